@@ -69,6 +69,19 @@ void Contest::act(std::uint64_t number, Random random) {
                  {first_deed + number, std::chrono::seconds(2), {}, std::move(request)});
 }
 
+bool Contest::change(unsigned node) {
+    const std::uint64_t number = deeds_.size();
+    const Deed& deed = deeds_[first_deed + number] = {.kind = Kind::put,
+                                                      .number = number,
+                                                      .key = Bytes(lock_prefix) + "0",
+                                                      .began = world_.timeline.now(),
+                                                      .value = "c" + std::to_string(number)};
+    const auto answer = cluster_.ask_and_wait(
+        node, wire::PutRequest{.key = deed.key, .value = deed.value}, std::chrono::seconds(10));
+    if (answer) hear({first_deed + number, 0, *answer});
+    return deed.told == Told::yes;
+}
+
 std::uint64_t Contest::round_of(const Bytes& key, const Bytes& token) const {
     const auto context = wire::decode_context(token, cluster_.id(), position_of(key));
     if (!context || context->seen.empty()) return 0;
@@ -105,8 +118,7 @@ void Contest::hear(const wire::Reply& reply) {
     memories_[{deed.number % contestants, deed.key}] = {token, deed.round, deed.live};
 }
 
-// ------------------------------------------------------------------------------------- the
-// judgement
+// ----------------------------------------------------------------------------------- the judgement
 
 void Contest::read_all(const Scene& scene) {
     for (std::uint64_t key = 0; key < contested_keys; ++key) {

@@ -1,8 +1,7 @@
 // A contest: clients that change keys with one winner while the faults go on
 // (daemon/node/registers/voter.h), and whether what they were told is one story.
 //
-//     ── put, round 7 ──► put with the context of 7, round 9 ──► delete, round 12 ──► create, round
-//     15
+//     put, round 7 ──► put with the context of 7, round 9 ──► delete, round 12 ──► create, round 15
 //
 // Each change of such a key has a round, which only grows. From the answers alone it follows what
 // must not have been: two changes that both replaced the same value, an answer older than one that
@@ -28,6 +27,8 @@ class Contest {
 
     /// Arranges for the requests of the setup.
     void schedule();
+    /// Makes one change through this node, and waits for it. Returns whether it succeeded.
+    [[nodiscard]] bool change(unsigned node);
     /// After the healing: all nodes answer, and the story is one.
     void check(const Scene& scene);
 

@@ -11,6 +11,7 @@
 #include "libdynamo/wire/state_codec.h"
 #include "tests/sim/change_watch.h"
 #include "tests/sim/checkers.h"
+#include "tests/sim/contest.h"
 #include "tests/sim/forger.h"
 #include "tests/sim/ring_changes.h"
 
@@ -18,6 +19,8 @@ namespace dynamo::sim {
 namespace {
 
 using Words = std::vector<std::string>;
+
+constexpr std::int64_t hour_ms = 3'600'000;
 
 class Story {
   public:
@@ -60,6 +63,7 @@ class Story {
     std::unique_ptr<Cluster> cluster_;
     std::unique_ptr<Workload> workload_;
     std::unique_ptr<Forger> forger_;
+    std::unique_ptr<Contest> contest_;
     std::unique_ptr<ChangeWatch> watch_;
     Bytes key_ = "key";
     std::map<std::string, unsigned> sessions_;
@@ -110,6 +114,7 @@ std::string Story::cluster(const Words& words) {
     cluster_->form();
     workload_ = std::make_unique<Workload>(*world_, *cluster_);
     forger_ = std::make_unique<Forger>(*world_, *cluster_);
+    contest_ = std::make_unique<Contest>(*world_, *cluster_);
     return violated();
 }
 
@@ -222,6 +227,8 @@ std::string Story::fault(const Words& words) {
     if (words[0] == "room") struck.fill_disk(Disk::Full::no, true);
     if (words[0] == "unreadable") struck.disk().fail_reads(1, Random(1));
     if (words[0] == "readable") struck.disk().fail_reads(0, Random(1));
+    if (words[0] == "ahead") struck.jump_clock(hour_ms);
+    if (words[0] == "back") struck.jump_clock(-hour_ms);
     if (words[0] == "flush") struck.disk().flush();
     if (words[0] == "damage") struck.disk().damage(key_, Random(1));
     if (words[0] == "break") struck.disk().break_engine();
@@ -404,6 +411,7 @@ std::string Story::finish() {
     settle(scene, *workload_);
     if (watch_ && !world_->verdict.failed()) watch_->finish(scene);
     if (!world_->verdict.failed()) judge(scene);
+    if (!world_->verdict.failed()) contest_->check(scene);
     return violated();
 }
 
@@ -441,11 +449,13 @@ std::string Story::line(const Words& words) {
         return ring({words.begin(), arrow},
                     {arrow == words.end() ? arrow : arrow + 1, words.end()});
     }
+    if (const auto via = node(words.back()); via && words[0] == "change")
+        return contest_->change(*via) ? violated() : "it failed";
     if (words[0] == "finish") return finish();
     if (words[0] == "watch") return watch(words);
     for (const char* known :
          {"kill", "power", "start", "pause", "resume", "flush", "wipe", "crash", "fill", "room",
-          "unreadable", "readable", "damage", "break", "move", "copy"})
+          "unreadable", "readable", "damage", "break", "move", "copy", "ahead", "back"})
         if (words[0] == known) return fault(words);
     return "not understood: " + words[0];
 }

@@ -10,6 +10,8 @@
 //     get bob via o2 -> milk bread            what it shows, tombstones left out; "none"
 //     get bob via o2 r=3 &                    "&": goes on without waiting for the answer
 //     await                                   waits for all of those
+//     change n1                               a put of a key with one winner, which must succeed
+//     ahead o1 | back o1                      its clock jumps by an hour
 //     kill o1 | power o1 | start o1 | wipe o1 | pause o1 | resume o1
 //     fill o1 | room o1                       its commits find no room, and it has not noticed
 //     unreadable o1 | readable o1             every read of its disk fails
@@ -29,8 +31,7 @@
 //     expect converged
 //     expect rest                             one ring everywhere, nothing moves or is to be moved
 //     expect moving 4                         partitions with more than one live list
-//     finish                                  every node back, everything whole, all checks of a
-//     run
+//     finish                                  every node back, everything whole, all checks
 //
 // Shape:   "#" begins a comment; a value is one word; every story ends with `finish` by itself
 // Errors:  what is wrong is printed with file and line
