@@ -16,11 +16,7 @@ void ExpectedKeys::expect(std::span<const BytesView> keys, const Routes& routes,
     if (expected_.size() < count_) expected_.resize(count_);
     for (std::size_t at = 0; at < count_; ++at) {
         expected_[at].key = keys[at];
-        expected_[at].position = dynamo::position_of(keys[at]);
-    }
-    // In a loop of their own the loads do not wait for each other.
-    for (std::size_t at = 0; at < count_; ++at) {
-        const Position& position = expected_[at].position;
+        const Position& position = expected_[at].position = dynamo::position_of(keys[at]);
         storage.expect(Table::objects(routes.partition_of(position)), position.high);
     }
     storage.read_expected();

@@ -51,7 +51,7 @@ class Buffer final : public Storage {
 
     [[nodiscard]] Result<std::optional<Bytes>> get(Table table, BytesView key) override;
     void expect(Table table, std::uint64_t position) override;
-    void read_expected() override { engine_->read_expected(); }
+    void read_expected() override;
     [[nodiscard]] Result<void> put(Table table, BytesView key, BytesView value) override;
     [[nodiscard]] Result<void> erase(Table table, BytesView key) override;
     [[nodiscard]] Result<void> scan(Table table, BytesView first, const Visit& visit) override;
@@ -112,6 +112,7 @@ class Buffer final : public Storage {
     void discount(const Row& row);
     void undo(Undo& undo);
 
+    [[nodiscard]] static std::uint16_t other(std::uint16_t journal) { return journal == 0 ? 1 : 0; }
     [[nodiscard]] Result<void> write_journal();
     void count_journal(std::size_t row_bytes) {
         progress_.octets += row_bytes + std::exchange(shrunk_bytes_, 0);
@@ -138,6 +139,7 @@ class Buffer final : public Storage {
     std::pair<std::uint16_t, Bytes> large_;  ///< the large row that was read last
     std::size_t room_ = 0;                   ///< partition where room is made next
     std::size_t room_after_ = 0;             ///< room is made when so many more rows have come
+    std::vector<std::pair<Table, std::uint64_t>> expected_;  ///< with their positions
 
     // State of the present transaction.
     Bytes entries_;                   ///< the journal row that is being built

@@ -9,6 +9,19 @@
 #include "libdynamo/base/numbers.h"
 
 namespace dynamo {
+namespace {
+
+constexpr std::size_t cache_line = 64;
+
+/// Some of the bytes may lie behind the object, which does no harm.
+void prefetch(const void* object, std::size_t bytes) {
+    for (std::size_t at = 0; at < bytes; at += cache_line)
+        __builtin_prefetch(static_cast<const char*>(object) + at);
+    // Without an effect that it knows, g++ would leave out the calls of this function.
+    asm volatile("");
+}
+
+}  // namespace
 
 std::uint64_t position_in(BytesView key) {
     if (key.size() >= 8) return big_endian_at(key, 0);
@@ -86,18 +99,17 @@ Row* Rows::find(BytesView key) const {
     return nullptr;
 }
 
+void Rows::expect_slot(std::uint64_t position) const {
+    if (!slots_.empty()) prefetch(&slots_[home(position)], 2 * cache_line);
+}
+
 bool Rows::expect(std::uint64_t position) const {
-    constexpr std::size_t cache_line = 64;
-    constexpr std::size_t usual_bytes = 256;
+    constexpr std::size_t usual_bytes = 6 * cache_line;
     if (slots_.empty()) return false;
     for (std::size_t slot = home(position); slot < slots_.size() && slots_[slot].row; ++slot) {
         if (slots_[slot].position < position) continue;
         if (slots_[slot].position > position) return false;
-        // Some of it may lie behind the row, which does no harm.
-        const char* const row = reinterpret_cast<const char*>(slots_[slot].row.get());
-        for (std::size_t at = 0; at < usual_bytes; at += cache_line) __builtin_prefetch(row + at);
-        // Without an effect that it knows, g++ would leave out the calls of this function.
-        asm volatile("");
+        prefetch(slots_[slot].row.get(), usual_bytes);
         return true;
     }
     return false;

@@ -73,8 +73,9 @@ class Rows {
     [[nodiscard]] std::size_t size() const { return size_; }
     /// Returns null if there is none.
     [[nodiscard]] Row* find(BytesView key) const;
-    /// Begins to load the row at this position into the processor's cache. Returns whether there is
-    /// one.
+    /// Begins to load the slot for this position into the processor's cache.
+    void expect_slot(std::uint64_t position) const;
+    /// The same for the row, which waits for the slot. Returns whether there is one.
     bool expect(std::uint64_t position) const;
     /// Walks over the rows that are not before `key`.
     [[nodiscard]] Cursor from(BytesView key) const;

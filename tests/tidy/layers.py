@@ -31,7 +31,7 @@ LAYERS = [
     ("client", ["libdynamo/client/*"], ["watch", "keys"]),
     ("storage contract", ["daemon/storage/storage.*"], ["base"]),
     ("storage memory", ["daemon/storage/memory*"], ["storage contract"]),
-    ("storage buffer", ["daemon/storage/buffer.*", "daemon/storage/rows.*"], ["storage contract"]),
+    ("storage buffer", ["daemon/storage/buffer*", "daemon/storage/rows.*"], ["storage contract"]),
     ("storage files", ["daemon/storage/files.*", "daemon/storage/high_water.*",
                        "daemon/storage/ballast.*", "daemon/storage/options.h",
                        "daemon/storage/descriptors.*", "daemon/storage/durable.*"],
