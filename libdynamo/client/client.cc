@@ -195,7 +195,7 @@ Result<Client> Client::open(ClientOptions options) {
 void Client::get_async(std::string key, const GetOptions& options,
                        std::function<void(Result<Got>)> done) {
     Parts& own = *parts();
-    auto finish = [done = std::move(done), &own](Session::Completion completion) {
+    auto finish = [done = std::move(done), &own](Session::Completion&& completion) {
         done(to_got(std::move(completion), own.session.routes()));
     };
     wire::ClientRequest request = wire::GetRequest{std::move(key), options.r, options.trace};
@@ -208,7 +208,7 @@ void Client::put_async(std::string key, std::string value, const PutOptions& opt
                        std::function<void(Result<Stored>)> done) {
     Parts& own = *parts();
     const bool ends = options.ttl.count() > 0;
-    auto finish = [done = std::move(done), &own, ends](Session::Completion completion) {
+    auto finish = [done = std::move(done), &own, ends](Session::Completion&& completion) {
         const Routes& routes = own.session.routes();
         done(ends ? to_stored<wire::TimedPutReply>(std::move(completion), routes)
                   : to_stored<wire::PutReply>(std::move(completion), routes));
@@ -223,7 +223,7 @@ void Client::put_async(std::string key, std::string value, const PutOptions& opt
 void Client::del_async(std::string key, const DelOptions& options,
                        std::function<void(Result<Stored>)> done) {
     Parts& own = *parts();
-    auto finish = [done = std::move(done), &own](Session::Completion completion) {
+    auto finish = [done = std::move(done), &own](Session::Completion&& completion) {
         done(to_stored<wire::DelReply>(std::move(completion), own.session.routes()));
     };
     auto del = request_of(std::move(key), options);
@@ -237,7 +237,7 @@ void Client::del_async(std::string key, const DelOptions& options,
 void Client::add_async(std::string key, std::int64_t by, const AddOptions& options,
                        std::function<void(Result<Added>)> done) {
     Parts& own = *parts();
-    auto finish = [done = std::move(done), &own](Session::Completion completion) {
+    auto finish = [done = std::move(done), &own](Session::Completion&& completion) {
         std::string address = completion.address;
         auto reply = reply_as<wire::AddReply>(std::move(completion));
         if (!reply) return done(std::unexpected(std::move(reply.error())));
@@ -255,7 +255,7 @@ void Client::add_async(std::string key, std::int64_t by, const AddOptions& optio
 }
 
 void Client::state_async(std::string key, unsigned r, std::function<void(Result<KeyState>)> done) {
-    auto finish = [done = std::move(done)](Session::Completion completion) {
+    auto finish = [done = std::move(done)](Session::Completion&& completion) {
         auto reply = reply_as<wire::StateReply>(std::move(completion));
         if (!reply) return done(std::unexpected(std::move(reply.error())));
         done(KeyState{std::move(reply->state)});
@@ -268,7 +268,7 @@ void Client::state_async(std::string key, unsigned r, std::function<void(Result<
 
 void Client::merge_async(std::string key, KeyState state, unsigned w,
                          std::function<void(Result<Merged>)> done) {
-    auto finish = [done = std::move(done)](Session::Completion completion) {
+    auto finish = [done = std::move(done)](Session::Completion&& completion) {
         std::string address = completion.address;
         auto reply = reply_as<wire::MergeReply>(std::move(completion));
         if (!reply) return done(std::unexpected(std::move(reply.error())));

@@ -14,26 +14,11 @@ namespace {
 // Bytes of values and keys per frame: large enough to keep the cost per request low, small enough
 // that the daemon starts with the first requests while the rest is still being sent.
 constexpr std::size_t frame_bytes = 1u << 20;
-// Upper estimate of what a request has besides its key, value and context.
-constexpr std::size_t request_overhead = 1024;
 
 // Minimum time for the remaining nodes to answer as well, once enough have answered.
 constexpr Duration shortest_grace = std::chrono::milliseconds(50);
 
 }  // namespace
-
-std::size_t bytes_of(const wire::ClientRequest& request) {
-    return std::visit(
-        [](const auto& body) {
-            std::size_t size = request_overhead;
-            if constexpr (requires { body.key; }) size += body.key.size();
-            if constexpr (requires { body.value; }) size += body.value.size();
-            if constexpr (requires { body.context; }) size += body.context.size();
-            if constexpr (requires { body.state; }) size += body.state.size();
-            return size;
-        },
-        request);
-}
 
 std::string name_of(const Routes& routes, BytesView node) {
     const NodeId id = NodeId::from(node);
@@ -197,44 +182,46 @@ void Client::Parts::on_closed(EndpointIndex endpoint, const std::string& reason,
 }
 
 void Client::Parts::flush() {
-    for (;;) {
-        auto outbox = std::exchange(session.outbox(), {});
-        for (auto& completion : outbox.completions)
+    while (!session.outbox().empty()) {
+        std::swap(taken, session.outbox());
+        for (auto& completion : taken.completions)
             if (auto caller = callers.extract(completion.ticket))
                 ready.emplace_back(std::move(caller.mapped()), std::move(completion));
-        if (outbox.closes.empty() && outbox.connects.empty() && outbox.sends.empty()) return;
-        for (const auto endpoint : outbox.closes) channel.close(endpoint);
-        for (const auto endpoint : outbox.connects)
+        for (const auto endpoint : taken.closes) channel.close(endpoint);
+        for (const auto endpoint : taken.connects)
             channel.connect(endpoint, session.address_of(endpoint));
-        send_all(std::move(outbox.sends));
+        send_all(taken.sends);
+        taken.clear();
     }
 }
 
-void Client::Parts::send_all(std::vector<Session::Send> sends) {
-    std::map<EndpointIndex, std::vector<wire::Request>> by_endpoint;
-    for (auto& send : sends) by_endpoint[send.endpoint].push_back(std::move(send.request));
-    for (auto& [endpoint, requests] : by_endpoint) {
-        bool is_open = true;
-        for (std::size_t first = 0; first < requests.size();) {
-            std::vector<wire::Request> batch;
-            std::size_t bytes = 0;
-            std::size_t next = first;
-            for (; next < requests.size() && batch.size() < wire::max_batch; ++next) {
-                bytes += bytes_of(requests[next].body);
-                if (!batch.empty() && bytes > frame_bytes) break;
-                batch.push_back(std::move(requests[next]));
-            }
-            const auto frames = wire::encode_requests(batch);
-            octets += frames.header.size() + frames.body.size();
-            is_open = is_open && channel.send(endpoint, frames);
-            if (!is_open)
-                for (const auto& request : batch) unsent[endpoint].push_back(request.id);
-            first = next;
+void Client::Parts::send_all(std::vector<Session::Send>& sends) {
+    std::map<EndpointIndex, std::vector<Session::Send*>> by_endpoint;
+    for (auto& send : sends) by_endpoint[send.endpoint].push_back(&send);
+    for (const auto& [endpoint, its] : by_endpoint) send_to(endpoint, its);
+}
+
+void Client::Parts::send_to(EndpointIndex endpoint, std::span<Session::Send* const> sends) {
+    bool is_open = true;
+    while (!sends.empty()) {
+        std::vector<wire::Request> batch;
+        batch.reserve(std::min(sends.size(), wire::max_batch));
+        std::size_t bytes = 0;
+        for (Session::Send* const send : sends) {
+            bytes += bytes_of(send->request.body);
+            if (batch.size() == wire::max_batch || (!batch.empty() && bytes > frame_bytes)) break;
+            batch.push_back(std::move(send->request));
         }
-        // The closing event comes after the replies that had arrived before.
-        if (!is_open && !channel.has(endpoint))
-            on_closed(endpoint, "closed the connection", steady_now());
+        sends = sends.subspan(batch.size());
+        const auto frames = wire::encode_requests(batch);
+        octets += frames.header.size() + frames.body.size();
+        is_open = is_open && channel.send(endpoint, frames);
+        if (!is_open)
+            for (const auto& request : batch) unsent[endpoint].push_back(request.id);
     }
+    // The closing event comes after the replies that had arrived before.
+    if (!is_open && !channel.has(endpoint))
+        on_closed(endpoint, "closed the connection", steady_now());
 }
 
 void Client::Parts::deliver() {

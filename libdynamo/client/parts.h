@@ -6,6 +6,7 @@
 #include <deque>
 #include <functional>
 #include <set>
+#include <span>
 #include <string>
 #include <unordered_map>
 
@@ -18,7 +19,7 @@ namespace dynamo {
 
 struct Client::Parts {
     using Completion = Session::Completion;
-    using Done = std::function<void(Completion)>;
+    using Done = std::function<void(Completion&&)>;
 
     /// `options` have been checked, and their seeds are canonical.
     explicit Parts(const ClientOptions& options)
@@ -62,7 +63,8 @@ struct Client::Parts {
                                       const std::vector<std::size_t>& doubtful);
 
     void flush();
-    void send_all(std::vector<Session::Send> sends);
+    void send_all(std::vector<Session::Send>& sends);
+    void send_to(EndpointIndex endpoint, std::span<Session::Send* const> sends);
     void handle(Channel::Event& event, Instant when);
     void on_closed(EndpointIndex endpoint, const std::string& reason, Instant when);
     void deliver();
@@ -72,8 +74,9 @@ struct Client::Parts {
     std::optional<Error> refusal;  ///< what every request ends with, instead of being sent
     Session session;
     Channel channel;
-    std::set<std::string> silent;   ///< addresses that ask_enough() does not wait for
-    std::uint64_t octets = 0;       ///< of all frames, sent and received
+    Session::Outbox taken;         ///< changes places with the session's, so both keep their memory
+    std::set<std::string> silent;  ///< addresses that ask_enough() does not wait for
+    std::uint64_t octets = 0;      ///< of all frames, sent and received
     std::optional<RingState> ring;  ///< the ring that learn_ring() last received
     Routes ring_routes;             ///< those of its current version
     std::unordered_map<Session::Ticket, Done> callers;
@@ -81,9 +84,6 @@ struct Client::Parts {
     std::map<EndpointIndex, std::vector<std::uint64_t>> unsent;
     std::deque<std::pair<Done, Completion>> ready;  ///< to be called at the end of a poll
 };
-
-/// Returns an upper bound of the bytes that a request adds to a frame.
-[[nodiscard]] std::size_t bytes_of(const wire::ClientRequest& request);
 
 /// Returns the member's name, or the first digits of its id.
 [[nodiscard]] std::string name_of(const Routes& routes, BytesView node);

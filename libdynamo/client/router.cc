@@ -9,6 +9,10 @@ namespace dynamo {
 
 namespace {
 
+/// More in one group would save little, and keep one node busy while the others have no work.
+constexpr std::size_t group_requests = 64;
+constexpr std::size_t group_bytes = 256u << 10;
+
 bool holds(const std::vector<EndpointIndex>& list, EndpointIndex index) {
     return std::ranges::find(list, index) != list.end();
 }
@@ -49,6 +53,8 @@ void Router::adopt(const RingState& state) {
         for (const auto& owner : routes_.owners(partition))
             if (const auto found = members_.find(owner); found != members_.end())
                 owners_[partition].push_back(found->second);
+    // In one order, so that the rotation goes to another node also when the partition is another.
+    for (auto& owners : owners_) std::ranges::sort(owners);
 }
 
 std::optional<EndpointIndex> Router::choose(const wire::ClientRequest& request,
@@ -61,6 +67,11 @@ std::optional<EndpointIndex> Router::choose(const wire::ClientRequest& request,
     if (key && has_ring()) partition = routes_.partition_of(position_of(*key));
 
     if (const auto fastest = fastest_of(request); fastest && usable(*fastest)) return fastest;
+
+    if (partition && routing_ == Routing::coordinator)
+        for (const Group& group : groups_)
+            if (holds(owners_[*partition], group.endpoint) && usable(group.endpoint))
+                return group.endpoint;
 
     // The usual case: takes the first ones in turn, without building a list.
     const bool in_turn = partition.has_value() || routing_ == Routing::any;
@@ -80,6 +91,13 @@ std::optional<EndpointIndex> Router::choose(const wire::ClientRequest& request,
             (!best || endpoints_[index].avoid_until < endpoints_[*best].avoid_until))
             best = index;
     return best;
+}
+
+void Router::on_queued(EndpointIndex index, std::size_t bytes) {
+    auto group = std::ranges::find(groups_, index, &Group::endpoint);
+    if (group == groups_.end()) group = groups_.insert(group, {index});
+    group->bytes += bytes;
+    if (++group->requests == group_requests || group->bytes >= group_bytes) groups_.erase(group);
 }
 
 std::optional<EndpointIndex> Router::fastest_of(const wire::ClientRequest& request) const {

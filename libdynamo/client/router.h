@@ -2,8 +2,9 @@
 //
 // With a cached ring and Routing::coordinator:
 // - a write with a context first tries the node that answered its read first (section 5);
-// - then come the owners of the key, in rotation, so that one popular key does not overload one
-//   node (section 4.5 lets any of the top N coordinate);
+// - then comes an owner of the key for which other requests are waiting to be sent: a message costs
+//   the nodes as much as a dozen requests in it (section 4.5 lets any of the top N coordinate);
+// - then the owners in rotation, so that one popular key does not overload one node;
 // - then their fallbacks, then the seeds.
 // Without a ring, or with Routing::any, only the seeds are tried. Endpoints that failed lately come
 // last, but they are still tried when no other is left.
@@ -37,7 +38,18 @@ class Router {
                                                       const std::vector<EndpointIndex>& tried,
                                                       Instant now);
 
+    /// A request waits to be sent to the endpoint, together with those since the last on_sent().
+    void on_queued(EndpointIndex index, std::size_t bytes);
+    void on_sent() { groups_.clear(); }
+
   private:
+    /// Requests that will leave in one message.
+    struct Group {
+        EndpointIndex endpoint = 0;
+        std::size_t requests = 0;
+        std::size_t bytes = 0;
+    };
+
     /// For a write with a context: returns the node that answered the read first, if the context
     /// names it.
     [[nodiscard]] std::optional<EndpointIndex> fastest_of(const wire::ClientRequest& request) const;
@@ -48,6 +60,7 @@ class Router {
     std::vector<EndpointIndex> seeds_;
     /// Position of the rotation over owners, or over seeds with Routing::any.
     std::size_t turn_ = 0;
+    std::vector<Group> groups_;  ///< those that take more requests, the oldest first
 
     Routes routes_;
     ClusterId cluster_;

@@ -10,6 +10,9 @@ namespace dynamo {
 
 namespace {
 
+// Upper estimate of what a request has besides its key, value and context.
+constexpr std::size_t request_overhead = 1024;
+
 // Pause between two rounds over all endpoints, when a daemon was busy or closed the connection.
 constexpr Duration first_pause = std::chrono::milliseconds(20);
 constexpr Duration longest_pause = std::chrono::milliseconds(500);
@@ -53,6 +56,19 @@ bool did_nothing(const Error& error) {
 
 }  // namespace
 
+std::size_t bytes_of(const wire::ClientRequest& request) {
+    return std::visit(
+        [](const auto& body) {
+            std::size_t size = request_overhead;
+            if constexpr (requires { body.key; }) size += body.key.size();
+            if constexpr (requires { body.value; }) size += body.value.size();
+            if constexpr (requires { body.context; }) size += body.context.size();
+            if constexpr (requires { body.state; }) size += body.state.size();
+            return size;
+        },
+        request);
+}
+
 Session::Session(ClientOptions options)
     : options_(std::move(options)),
       timeout_(std::max(options_.timeout, std::chrono::milliseconds(1))),
@@ -76,7 +92,7 @@ Session::Ticket Session::submit_to(const std::string& address, wire::ClientReque
     return start(Purpose::caller, std::move(request), endpoints_.intern(address), now);
 }
 
-Session::Ticket Session::start(Purpose purpose, wire::ClientRequest body,
+Session::Ticket Session::start(Purpose purpose, wire::ClientRequest&& body,
                                std::optional<EndpointIndex> pinned, Instant now) {
     const Ticket ticket = ++last_ticket_;
     Request& request = requests_[ticket];
@@ -101,6 +117,8 @@ Session::Ticket Session::start(Purpose purpose, wire::ClientRequest body,
 }
 
 std::optional<EndpointIndex> Session::next_for(const Request& request, Instant now) {
+    // The owner takes the outbox as a whole.
+    if (outbox_.sends.empty()) router_.on_sent();
     if (!request.pinned) return router_.choose(request.body, request.tried, now);
     if (request.tried.empty()) return request.pinned;
     return std::nullopt;
@@ -125,9 +143,13 @@ void Session::send(Ticket ticket, EndpointIndex index, Instant now) {
     request.sent.push_back(id);
     request.waiting_on.reset();
     const bool is_hello = std::holds_alternative<wire::HelloRequest>(request.body);
-    outbox_.sends.push_back({index,
-                             {id, daemon_timeout(request.deadline - now),
-                              is_hello ? Bytes{} : cluster_, request.body}});
+    if (!request.pinned) router_.on_queued(index, bytes_of(request.body));
+    Send& send = outbox_.sends.emplace_back();
+    send.endpoint = index;
+    send.request.id = id;
+    send.request.timeout = daemon_timeout(request.deadline - now);
+    if (!is_hello) send.request.cluster = cluster_;
+    send.request.body = request.body;
     request.patient_until = patience(now, request.deadline);
     set_wake(ticket, request, silent_from(request));
 }
@@ -147,7 +169,7 @@ Instant Session::silent_from(const Request& request) const {
 
 void Session::set_wake(Ticket ticket, Request& request, Instant at) {
     request.wake = std::min(at, request.deadline);
-    timers_.emplace(request.wake, ticket);
+    timers_.add(request.wake, ticket);
 }
 
 // ------------------------------------------------------------------------- what the channel saw
@@ -236,17 +258,17 @@ void Session::on_error(Ticket ticket, Request& request, EndpointIndex index, Err
 
 // ---------------------------------------------------------------------------------------- time
 
-Instant Session::wake_at() const { return timers_.empty() ? Instant::max() : timers_.top().first; }
+Instant Session::wake_at() const { return timers_.first(); }
 
 void Session::tick(Instant now) {
-    while (!timers_.empty() && timers_.top().first <= now) {
-        const auto [at, ticket] = timers_.top();
-        timers_.pop();
+    while (const auto timer = timers_.take_due(now)) {
+        const auto [at, ticket] = *timer;
         const auto found = requests_.find(ticket);
         // If the request has ended or has a new timer, this entry is void.
         if (found != requests_.end() && found->second.wake == at)
             on_woken(ticket, found->second, now);
     }
+    timers_.drop_void(requests_);
     keep_ring_fresh(now);
     close_unused(now);
 }
@@ -322,11 +344,10 @@ void Session::on_deadline(Ticket ticket, Request& request, Instant now) {
 
 // ----------------------------------------------------------------------------------- the end
 
-void Session::complete(Ticket ticket, Result<wire::ClientReply> result, std::string address,
+void Session::complete(Ticket ticket, Result<wire::ClientReply>&& result, std::string address,
                        Instant now) {
-    const auto found = requests_.find(ticket);
-    Request request = std::move(found->second);
-    requests_.erase(found);
+    const auto taken = requests_.extract(ticket);
+    const Request& request = taken.mapped();
     // With resend_unknown an earlier attempt may have been applied although the last one was not.
     const bool maybe = request.unknown || !request.sent.empty();
     if (!result && !changes_something(request.body))
@@ -339,7 +360,7 @@ void Session::complete(Ticket ticket, Result<wire::ClientReply> result, std::str
     switch (request.purpose) {
         case Purpose::caller:
             --in_flight_;
-            outbox_.completions.push_back({ticket, std::move(result), std::move(address)});
+            outbox_.completions.emplace_back(ticket, std::move(result), std::move(address));
             return;
         case Purpose::hello:
             return on_hello(std::move(result), address, now);

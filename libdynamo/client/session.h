@@ -20,14 +20,17 @@
 #pragma once
 
 #include <optional>
-#include <queue>
 #include <unordered_map>
 
+#include "libdynamo/base/timers.h"
 #include "libdynamo/client/response_time.h"
 #include "libdynamo/client/router.h"
 #include "libdynamo/wire/frames.h"
 
 namespace dynamo {
+
+/// Returns an upper bound of the bytes that a request adds to a frame.
+[[nodiscard]] std::size_t bytes_of(const wire::ClientRequest& request);
 
 class Session {
   public:
@@ -48,6 +51,16 @@ class Session {
         std::vector<EndpointIndex> connects;  ///< each is answered by on_connected or on_refused
         std::vector<Send> sends;              ///< to connected endpoints only
         std::vector<Completion> completions;
+
+        [[nodiscard]] bool empty() const {
+            return closes.empty() && connects.empty() && sends.empty() && completions.empty();
+        }
+        void clear() {
+            closes.clear();
+            connects.clear();
+            sends.clear();
+            completions.clear();
+        }
     };
 
     /// `options.seeds` are canonical addresses ("host:port"), at least one.
@@ -115,9 +128,8 @@ class Session {
         Instant sent_at;
         std::string_view op;
     };
-    using Timer = std::pair<Instant, Ticket>;
 
-    Ticket start(Purpose purpose, wire::ClientRequest body, std::optional<EndpointIndex> pinned,
+    Ticket start(Purpose purpose, wire::ClientRequest&& body, std::optional<EndpointIndex> pinned,
                  Instant now);
     std::optional<EndpointIndex> next_for(const Request& request, Instant now);
     void dispatch(Ticket ticket, Instant now);
@@ -136,7 +148,7 @@ class Session {
     void on_lost(std::uint64_t id, const std::string& reason, Instant now);
     void on_error(Ticket ticket, Request& request, EndpointIndex index, Error error, Instant now);
 
-    void complete(Ticket ticket, Result<wire::ClientReply> result, std::string address,
+    void complete(Ticket ticket, Result<wire::ClientReply>&& result, std::string address,
                   Instant now);
     void on_hello(Result<wire::ClientReply> result, const std::string& address, Instant now);
     void on_ring(const Result<wire::ClientReply>& result, Instant now);
@@ -164,8 +176,7 @@ class Session {
     std::uint64_t last_ticket_ = 0;
     std::uint64_t last_id_ = 0;
     std::size_t in_flight_ = 0;
-    /// Also has timers of requests that ended or have a new timer; they do nothing.
-    std::priority_queue<Timer, std::vector<Timer>, std::greater<>> timers_;
+    Timers timers_;
 
     Bytes cluster_;             ///< 16 bytes, sent with every request once it is known
     bool checking_ = false;     ///< a hello was sent and not answered yet

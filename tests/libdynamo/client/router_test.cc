@@ -48,6 +48,54 @@ TEST(router, spreads_one_hot_key_over_its_owners) {
     for (const auto& [address, times] : chosen) EXPECT_EQ(times, 100) << address;
 }
 
+/// Queues requests for different keys; returns how many each endpoint got, the most first.
+std::vector<int> queue(Router& router, int requests, std::size_t bytes_each = 100) {
+    std::map<EndpointIndex, int> chosen;
+    for (int i = 0; i < requests; ++i) {
+        const std::string key = std::to_string(i);
+        const EndpointIndex index = router.choose(get_of(key), {}, now).value();
+        const Routes& routes = router.routes();
+        EXPECT_TRUE(std::ranges::any_of(
+            routes.owners(routes.partition_of(position_of(key))), [&](const NodeId& owner) {
+                return routes.find(owner)->client_address == address_of(router, index);
+            }));
+        router.on_queued(index, bytes_each);
+        ++chosen[index];
+    }
+    router.on_sent();
+    std::vector<int> counts;
+    counts.reserve(chosen.size());
+    for (const auto& [index, count] : chosen) counts.push_back(count);
+    std::ranges::sort(counts, std::greater<>());
+    return counts;
+}
+
+TEST(router, gives_requests_that_leave_together_to_few_of_their_owners) {
+    Router router(Routing::coordinator, {"a:1"});
+    router.adopt(ring_of(3));
+    EXPECT_EQ(queue(router, 64), std::vector{64});
+    router.adopt(ring_of(5, 2));
+    EXPECT_LE(queue(router, 64).size(), 3u);
+}
+
+TEST(router, gives_other_owners_work_when_requests_are_many_or_large) {
+    Router router(Routing::coordinator, {"a:1"});
+    router.adopt(ring_of(3));
+    EXPECT_EQ(queue(router, 150), (std::vector{64, 64, 22}));
+    EXPECT_EQ(queue(router, 30, 1u << 20), (std::vector{10, 10, 10}));
+}
+
+TEST(router, adds_nothing_to_the_group_of_an_owner_that_failed_or_was_tried) {
+    Router router(Routing::coordinator, {"a:1"});
+    router.adopt(ring_of(3));
+    const EndpointIndex first = router.choose(get_of("k"), {}, now).value();
+    router.on_queued(first, 100);
+    EXPECT_EQ(router.choose(get_of("k"), {}, now), first);
+    EXPECT_NE(router.choose(get_of("k"), {first}, now), first);
+    router.endpoints().avoid(first, now);
+    EXPECT_NE(router.choose(get_of("k"), {}, now), first);
+}
+
 TEST(router, asks_owners_then_stand_ins_then_seeds) {
     Router router(Routing::coordinator, {"a:1"});
     router.adopt(ring_of(5));

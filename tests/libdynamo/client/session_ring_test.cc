@@ -19,6 +19,19 @@ class session_ring : public SessionTest {
     void SetUp() override { open(with_seeds({"s1:7100", "s2:7100"})); }
 };
 
+TEST_F(session_ring, sends_requests_of_one_poll_to_one_owner_and_those_of_the_next_to_another) {
+    learn_ring(ring_of(3));
+    for (int i = 0; i < 3; ++i) get();
+    for (const auto& address : connects()) connected(address);
+    ASSERT_EQ(sends().size(), 3u);
+    std::set<EndpointIndex> used;
+    for (std::size_t poll = 1; poll <= 3; ++poll) {
+        for (int i = 0; i < 10; ++i) session_->submit(wire::GetRequest{std::to_string(i)}, now_);
+        for (const auto& send : sends()) used.insert(send.endpoint);
+        EXPECT_EQ(used.size(), poll);
+    }
+}
+
 // ------------------------------------------------------------------------------ the cluster's name
 
 class session_named : public SessionTest {
