@@ -292,7 +292,7 @@ Node::~Node() = default;
 
 void Node::on_sent(const Outbox& outbox, Instant now) {
     parts_->runtime.note_latencies(outbox.answered, now);
-    parts_->read_turns.on_sent();
+    parts_->coordinator.on_sent();
 }
 
 bool Node::has_read_much() const { return parts_->read_turns.has_read_much(); }

@@ -74,12 +74,6 @@ const std::string& NodeRuntime::address_of(const Member& member) const {
     return at == moved.end() ? member.peer_address : at->second.peer_address;
 }
 
-void NodeRuntime::send(const NodeId& node, wire::PeerMessage message) {
-    const Member* member = routes.find(node);
-    if (!member) return;
-    outbox.peers.push_back({node, address_of(*member), std::move(message)});
-}
-
 void NodeRuntime::send_to_address(const std::string& address, wire::PeerMessage message) {
     outbox.peers.push_back({{}, address, std::move(message)});
 }

@@ -148,7 +148,11 @@ class NodeRuntime {
     /// Returns the address at which peers reach a member, as far as is known.
     [[nodiscard]] const std::string& address_of(const Member& member) const;
     /// Sends to a node that the ring names; does nothing for others.
-    void send(const NodeId& node, wire::PeerMessage message);
+    template <typename Message>
+    void send(const NodeId& node, Message&& message) {
+        if (const Member* const member = routes.find(node))
+            outbox.peers.emplace_back(node, address_of(*member), std::forward<Message>(message));
+    }
     void send_to_address(const std::string& address, wire::PeerMessage message);
     void log(Severity severity, std::string text);
     /// For lines that others can cause as often as they like. `kind` must be a literal.

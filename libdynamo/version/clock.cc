@@ -8,7 +8,7 @@
 namespace dynamo {
 namespace {
 
-/// Up to this number, adding entries one by one is faster than merging two lists.
+/// Up to this number, taking entries one by one is faster than a search or a merge of two lists.
 constexpr std::size_t few_entries = 8;
 
 /// Returns the first entry that ends at `dot` or after it.
@@ -18,27 +18,36 @@ auto reaching(auto& entries, const Dot& dot) {
     });
 }
 
-}  // namespace
-
-bool Clock::holds(const Entry& wanted) const {
-    const auto at = reaching(entries_, {wanted.actor, wanted.interval.last});
-    return at != entries_.end() && at->actor == wanted.actor &&
-           at->interval.first <= wanted.interval.first;
+bool holds(const Clock::Entry& entry, const Actor& actor, Interval wanted) {
+    return entry.actor.birth == actor.birth && entry.actor.node == actor.node &&
+           entry.interval.first <= wanted.first && wanted.last <= entry.interval.last;
 }
 
+bool holds(const std::vector<Clock::Entry>& entries, const Actor& actor, Interval wanted) {
+    // Ids are random, so the processor cannot predict how they are ordered.
+    if (entries.size() <= few_entries)
+        return std::ranges::any_of(entries,
+                                   [&](const auto& entry) { return holds(entry, actor, wanted); });
+    const auto at = reaching(entries, {actor, wanted.last});
+    return at != entries.end() && holds(*at, actor, wanted);
+}
+
+}  // namespace
+
 bool Clock::covers(const Dot& dot) const {
-    return holds(Entry{dot.actor, {dot.counter, dot.counter}});
+    return holds(entries_, dot.actor, {dot.counter, dot.counter});
 }
 
 bool Clock::covers(const Clock& other) const {
-    return std::ranges::all_of(other.entries_, [this](const Entry& entry) { return holds(entry); });
+    return std::ranges::all_of(other.entries_, [this](const Entry& entry) {
+        return holds(entries_, entry.actor, entry.interval);
+    });
 }
 
 void Clock::add(const Dot& dot) { add(dot.actor, {dot.counter, dot.counter}); }
 
 void Clock::add(const Actor& actor, Interval interval) {
     DYN_CHECK(interval.first >= 1 && interval.first <= interval.last);
-    // Decoders add entries in order.
     if (entries_.empty() || entries_.back().actor < actor) {
         entries_.push_back({actor, interval});
         return;
@@ -62,6 +71,7 @@ void Clock::add(const Actor& actor, Interval interval) {
 }
 
 void Clock::join(const Clock& other) {
+    if (*this == other) return;
     if (other.entries_.size() <= few_entries) {
         for (const Entry& entry : other.entries_) add(entry.actor, entry.interval);
         return;

@@ -62,6 +62,8 @@ class Clock {
     void add(const Dot& dot);
     /// Adds all counters of the interval; `first` is at least 1 and at most `last`.
     void add(const Actor& actor, Interval interval);
+    /// The same for decoders, which have checked that it comes after all entries, with a gap.
+    void append(const Actor& actor, Interval interval) { entries_.emplace_back(actor, interval); }
     /// Adds all dots of `other`.
     void join(const Clock& other);
 
@@ -80,8 +82,6 @@ class Clock {
     bool operator==(const Clock&) const = default;
 
   private:
-    [[nodiscard]] bool holds(const Entry& wanted) const;
-
     std::vector<Entry> entries_;
 };
 

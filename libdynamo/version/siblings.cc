@@ -14,7 +14,7 @@ namespace {
 /// Returns whether merging the two gives exactly `newer`: it has seen all that the other has and
 /// more, and none of its versions was replaced there.
 bool replaces(const Object& newer, const Object& older) {
-    return newer.clock.covers(older.clock) && !older.clock.covers(newer.clock) &&
+    return newer.clock.covers(older.clock) && newer.clock != older.clock &&
            std::ranges::none_of(newer.siblings, [&](const Sibling& sibling) {
                return older.clock.covers(sibling.dot) &&
                       !std::ranges::binary_search(older.siblings, sibling.dot, {}, &Sibling::dot);

@@ -379,6 +379,13 @@ void Reader::fail(std::string reason) {
     reason_ = std::move(reason);
 }
 
+[[gnu::noinline]] void Reader::fail_number(std::string_view before, std::uint64_t expected,
+                                           std::string_view after, std::uint64_t given) {
+    if (failed_) return;
+    fail("expected " + std::string(before) + std::to_string(expected) + std::string(after) +
+         ", got " + std::to_string(given));
+}
+
 void Reader::within(std::string_view name) {
     // The result reads as a path: "versions: value: expected bin".
     reason_.insert(0, std::string(name) + ": ");
@@ -397,7 +404,7 @@ const Token& Reader::refuse(Token::Kind expected) {
 std::uint64_t Reader::other_number(std::uint64_t last) {
     const std::uint64_t number = plain_ ? plain_number() : take(Token::Kind::number).value;
     if (number <= last) return number;
-    fail("expected at most " + std::to_string(last) + ", got " + std::to_string(number));
+    fail_number("at most ", last, "", number);
     return 0;
 }
 

@@ -103,6 +103,15 @@ class Writer {
     Bytes& out_;
 };
 
+/// Assigns bytes that are not a part of `out`. std::string's own functions take three times as
+/// long.
+inline void copy_into(Bytes& out, BytesView bytes) {
+    out.clear();
+    if (bytes.empty()) return;
+    out.resize_and_overwrite(
+        bytes.size(), [&](char* room, std::size_t) { return bytes.copy(room, bytes.size()); });
+}
+
 /// One parsed element. The elements of a container follow it.
 struct Token {
     enum class Kind : std::uint8_t { nil, boolean, number, negative, real, bin, str, array, map };
@@ -152,9 +161,13 @@ class Reader {
     [[nodiscard]] bool failed() const { return failed_; }
     [[nodiscard]] const std::string& reason() const { return reason_; }
     /// Records a failure; only the first reason is kept.
-    void fail(std::string reason);
+    [[gnu::cold]] void fail(std::string reason);
+    /// Fails with "expected 4 elements, got 3" or the like. Not inlined: the text would make each
+    /// caller slower.
+    [[gnu::cold]] void fail_number(std::string_view before, std::uint64_t expected,
+                                   std::string_view after, std::uint64_t given);
     /// Adds the name of the field that was being read before the reason of the failure.
-    void within(std::string_view name);
+    [[gnu::cold]] void within(std::string_view name);
     /// Returns whether every element had its shortest form, as Writer writes it.
     [[nodiscard]] bool shortest() const { return shortest_; }
 
@@ -169,7 +182,12 @@ class Reader {
         return plain_ ? is_at_plain_number() : peek().kind == Token::Kind::number;
     }
 
-    std::size_t array() { return plain_ ? plain_array() : take(Token::Kind::array).size; }
+    std::size_t array() {
+        // Most arrays are short, and far enough from the end for all their elements.
+        if (plain_end_ - plain_ > 15 && (static_cast<unsigned char>(*plain_) & 0xf0U) == 0x90)
+            return static_cast<unsigned char>(*plain_++) & 0x0fU;
+        return plain_ ? plain_array() : take(Token::Kind::array).size;
+    }
     std::size_t map() { return plain_ ? plain_map() : take(Token::Kind::map).size; }
     /// Reads a number from 0 to `last`.
     std::uint64_t number(std::uint64_t last = UINT64_MAX) {
@@ -206,7 +224,7 @@ class Reader {
         if (!failed_ && at_ < tape_.size() && tape_[at_].kind == kind) return tape_[at_++];
         return refuse(kind);
     }
-    const Token& refuse(Token::Kind expected);
+    [[gnu::cold]] const Token& refuse(Token::Kind expected);
     static BytesView string(const Token& token) {
         return token.is_string() ? token.octets() : BytesView{};
     }

@@ -43,7 +43,7 @@ std::uint32_t length_of(std::size_t count) {
 /// Lets `write` append up to `most` bytes; it returns the end of what it wrote. An element takes
 /// half as many instructions as with std::string's own functions, which are not compiled into this.
 template <typename Write>
-void append(Bytes& out, std::size_t most, const Write& write) {
+[[gnu::always_inline]] inline void append(Bytes& out, std::size_t most, const Write& write) {
     const std::size_t before = out.size();
     if (out.capacity() - before < most) grow(out, before + most);
     if (out.capacity() < before + most) std::unreachable();
@@ -52,7 +52,7 @@ void append(Bytes& out, std::size_t most, const Write& write) {
     });
 }
 
-void append_byte(Bytes& out, std::uint64_t byte) {
+[[gnu::always_inline]] inline void append_byte(Bytes& out, std::uint64_t byte) {
     append(out, 1, [byte](char* at) {
         *at = static_cast<char>(byte);
         return at + 1;

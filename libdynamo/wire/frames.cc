@@ -99,12 +99,9 @@ void decode_meta(Reader& reader, Header& header) {
 /// Returns whether at least the id is readable.
 bool decode_header_into(Header& header, Reader& reader, std::uint64_t kind) {
     const std::size_t count = reader.array();
-    if (!reader.failed() && count < 4)
-        reader.fail("expected 4 elements, got " + std::to_string(count));
+    if (count < 4) reader.fail_number("", 4, " elements", count);
     const std::uint64_t given_kind = reader.number();
-    if (!reader.failed() && given_kind != kind)
-        reader.fail("expected kind " + std::to_string(kind) + ", got " +
-                    std::to_string(given_kind));
+    if (given_kind != kind) reader.fail_number("kind ", kind, "", given_kind);
     header.id = reader.number(max_client_number);
     if (reader.failed()) return false;
 
@@ -295,25 +292,25 @@ Result<void> decode_request_into(ClientRequest& out, Reader& reader, std::string
     return known ? checked : no_such(op);
 }
 
-Result<ClientReply> decode_reply_with(Reader& reader, std::string_view op, std::uint16_t code,
-                                      BytesView body) {
+Result<void> decode_reply_into(ClientReply& out, Reader& reader, std::string_view op,
+                               std::uint16_t code, BytesView body) {
+    const auto read = [&](auto index) {
+        return reader.read(body,
+                           [&] { decode_struct(reader, out.emplace<index.value>(), Style::map); });
+    };
     if (code != 0) {
-        ErrorReply error;
-        if (!reader.read(body, [&] { decode_struct(reader, error = {}, Style::map); }))
+        if (!read(std::integral_constant<std::size_t, 0>{}))
             return fail(Code::bad_request, "error: " + reader.reason());
-        error.code = code;
-        return error;
+        std::get<ErrorReply>(out).code = code;
+        return {};
     }
-    Result<ClientReply> reply = fail(Code::unknown_op, {});
+    bool is_valid = false;
     const bool known = with_op(op, [&](auto index) {
-        using Message = std::variant_alternative_t<index.value + 1, ClientReply>;
-        Message message;
-        if (reader.read(body, [&] { decode_struct(reader, message = Message{}, Style::map); }))
-            reply = std::move(message);
-        else
-            reply = fail(Code::bad_request, std::string(op) + ": " + reader.reason());
+        is_valid = read(std::integral_constant<std::size_t, index.value + 1>{});
     });
-    return known ? std::move(reply) : no_such(op);
+    if (!known) return no_such(op);
+    if (!is_valid) return fail(Code::bad_request, std::string(op) + ": " + reader.reason());
+    return {};
 }
 
 using Understood = std::variant<Request, Rejected>;
@@ -332,21 +329,23 @@ void decode_request(std::vector<Understood>& out, Reader& reader, const Header& 
     if (!checked) out.back() = Rejected{header.id, std::move(checked.error())};
 }
 
-/// Returns nothing when no request waits for the reply.
+/// Adds nothing when no request waits for the reply.
 template <typename OpOf>
-std::optional<Reply> decode_reply(Reader& reader, const Header& header, BytesView body,
-                                  const OpOf& op_of) {
+void decode_reply(std::vector<Reply>& out, Reader& reader, const Header& header, BytesView body,
+                  const OpOf& op_of) {
     const std::string_view op = op_of(header.id);
-    if (op.empty()) return std::nullopt;
-    Result<ClientReply> reply = header.problem ? std::unexpected(*header.problem)
-                                               : decode_reply_with(reader, op, header.code, body);
-    if (!reply)
-        // The daemon has answered, so the request may have been applied.
-        reply = to_reply({Code::internal,
-                          "the reply cannot be read: " + reply.error().message,
-                          {},
-                          Applied::maybe});
-    return Reply{header.id, header.ring, std::move(*reply), header.drained};
+    if (op.empty()) return;
+    Reply& reply = out.emplace_back();
+    reply.id = header.id;
+    reply.ring = header.ring;
+    reply.drained = header.drained;
+    const Result<void> read = header.problem
+                                  ? std::unexpected(*header.problem)
+                                  : decode_reply_into(reply.body, reader, op, header.code, body);
+    if (read) return;
+    // The daemon has answered, so the request may have been applied.
+    reply.body = to_reply(
+        {Code::internal, "the reply cannot be read: " + read.error().message, {}, Applied::maybe});
 }
 
 }  // namespace
@@ -410,8 +409,7 @@ Result<std::vector<Reply>> decode_replies(
 
     std::vector<Reply> replies;
     if (head->op != batch_op) {
-        if (auto reply = decode_reply(reader, *head, body, op_of))
-            replies.push_back(std::move(*reply));
+        decode_reply(replies, reader, *head, body, op_of);
         return replies;
     }
     const Result<Pairs> pairs = decode_batch(body);
@@ -420,8 +418,7 @@ Result<std::vector<Reply>> decode_replies(
     for (const auto& [part_header, part_body] : *pairs) {
         const Result<Header> part = decode_header(reader, part_header, kind_reply);
         if (!part) continue;  // it has no request id, so there is no caller to inform
-        if (auto reply = decode_reply(reader, *part, part_body, op_of))
-            replies.push_back(std::move(*reply));
+        decode_reply(replies, reader, *part, part_body, op_of);
     }
     return replies;
 }
@@ -455,7 +452,10 @@ Result<ClientRequest> decode_request_body(std::string_view op, BytesView body,
 
 Result<ClientReply> decode_reply_body(std::string_view op, std::uint16_t code, BytesView body) {
     Reader reader;
-    return decode_reply_with(reader, op, code, body);
+    ClientReply reply;
+    const Result<void> read = decode_reply_into(reply, reader, op, code, body);
+    if (!read) return std::unexpected(read.error());
+    return reply;
 }
 
 }  // namespace dynamo::wire

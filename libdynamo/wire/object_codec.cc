@@ -40,7 +40,7 @@ void decode_intervals(Reader& reader, const Actor& actor, std::size_t count, Clo
         const bool apart = i == 0 ? first >= 1 : first > previous && first - previous >= 2;
         if (!apart) return reader.fail("counters overlap, are adjacent, not sorted or 0");
         if (first > last) return reader.fail("an interval is empty");
-        clock.add(actor, {first, last});
+        clock.append(actor, {first, last});
         previous = last;
     }
 }
@@ -142,23 +142,20 @@ class Actors {
     std::uint64_t place_ = 0;
 };
 
-Sibling decode_sibling(Reader& reader, const Clock& clock, Actors& actors, bool longer) {
-    Sibling sibling;
+void decode_sibling(Sibling& sibling, Reader& reader, const Clock& clock, Actors& actors,
+                    bool longer) {
     expect_array(reader, longer ? 7 : 5);
     const Actor* actor = actors.find(reader.number());
     sibling.dot.counter = reader.number();
     sibling.tombstone = reader.boolean();
     sibling.wall_ms = reader.signed_number();
-    sibling.value = Bytes(reader.bin());
+    copy_into(sibling.value, reader.bin());
     if (longer) {
         sibling.ends_ms = reader.signed_number();
         sibling.subtotal = reader.boolean();
     }
-    if (reader.failed()) return sibling;
-    if (!actor) {
-        reader.fail("its node is not in the clock");
-        return sibling;
-    }
+    if (reader.failed()) return;
+    if (!actor) return reader.fail("its node is not in the clock");
     sibling.dot.actor = *actor;
     if (!clock.covers(sibling.dot))
         reader.fail("the clock does not cover it");
@@ -168,7 +165,6 @@ Sibling decode_sibling(Reader& reader, const Clock& clock, Actors& actors, bool 
         reader.fail("it has no valid end");
     else if (sibling.subtotal && !is_subtotal(sibling.value))
         reader.fail("a subtotal that is no number");
-    return sibling;
 }
 
 }  // namespace
@@ -198,9 +194,10 @@ void decode_into(Object& object, Reader& reader) {
     object.clock = decode_clock(reader);
     Actors actors(object.clock);
     const std::size_t count = reader.array();
+    object.siblings.clear();
     object.siblings.reserve(count);
     for (std::size_t i = 0; i < count && !reader.failed(); ++i) {
-        object.siblings.push_back(decode_sibling(reader, object.clock, actors, longer));
+        decode_sibling(object.siblings.emplace_back(), reader, object.clock, actors, longer);
         if (i > 0 && object.siblings[i].dot <= object.siblings[i - 1].dot)
             reader.fail("siblings are repeated or not sorted");
         if (reader.failed()) reader.within("sibling " + std::to_string(i));
@@ -213,10 +210,9 @@ void decode_into(Object& object, Reader& reader) {
 
 Result<Object> decode_object(BytesView bytes) {
     Reader reader;
-    Object object;
-    (void)reader.read(bytes, [&] { decode_into(object = Object{}, reader); });
-    if (auto finished = finish(reader, "object"); !finished)
-        return std::unexpected(finished.error());
+    Result<Object> object;
+    if (!reader.read(bytes, [&] { decode_into(*object, reader); }) || !reader.shortest())
+        object = std::unexpected(finish(reader, "object").error());
     return object;
 }
 

@@ -26,11 +26,9 @@ bool with_place(std::uint64_t place, const Use& use) {
 
 void decode_envelope(Reader& reader, PeerEnvelope& envelope) {
     const std::size_t count = reader.array();
-    if (!reader.failed() && count < 4)
-        reader.fail("expected 4 elements, got " + std::to_string(count));
+    if (count < 4) reader.fail_number("", 4, " elements", count);
     const std::uint64_t kind = reader.number();
-    if (!reader.failed() && kind != kind_peer)
-        reader.fail("expected kind " + std::to_string(kind_peer) + ", got " + std::to_string(kind));
+    if (kind != kind_peer) reader.fail_number("kind ", kind_peer, "", kind);
     (void)reader.number();  // the id: messages between peers have their own
     if (!reader.failed() && reader.str() != peer_op) reader.fail("not a peer's frame");
     decode_struct(reader, envelope, Style::array);

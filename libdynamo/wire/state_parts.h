@@ -25,9 +25,7 @@ inline BytesView view_of(const Sha256& digest) {
 /// Requires an array of exactly `count` elements.
 inline void expect_array(Reader& reader, std::size_t count) {
     const std::size_t given = reader.array();
-    if (!reader.failed() && given != count)
-        reader.fail("expected " + std::to_string(count) + " elements, got " +
-                    std::to_string(given));
+    if (given != count) reader.fail_number("", count, " elements", given);
 }
 
 /// Requires a format version up to `newest`, and returns it.
@@ -58,9 +56,7 @@ inline std::size_t expect_format(Reader& reader, std::initializer_list<std::size
 /// Requires a bin of exactly this many bytes.
 inline BytesView fixed_bin(Reader& reader, std::size_t octets) {
     const BytesView bytes = reader.bin();
-    if (!reader.failed() && bytes.size() != octets)
-        reader.fail("expected " + std::to_string(octets) + " bytes, got " +
-                    std::to_string(bytes.size()));
+    if (bytes.size() != octets) reader.fail_number("", octets, " bytes", bytes.size());
     return bytes;
 }
 

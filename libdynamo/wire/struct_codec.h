@@ -75,8 +75,7 @@ void decode_value(Reader& reader, T& out, As as, Style style) {
     } else if constexpr (std::floating_point<T>) {
         out = reader.real();
     } else if constexpr (std::same_as<T, std::string>) {
-        // To make a string and move it takes half as long as to assign the bytes.
-        out = std::string(as == As::bin ? reader.bin() : reader.str());
+        copy_into(out, as == As::bin ? reader.bin() : reader.str());
     } else if constexpr (is_vector<T>) {
         const std::size_t count = reader.array();
         out.clear();
@@ -140,7 +139,8 @@ void decode_listed(Reader& reader, T& out, std::size_t count) {
 template <Fielded T>
 bool decode_named(Reader& reader, T& out, std::string_view name) {
     const auto one = [&](const auto& field) {
-        if (field.name != name) return false;
+        // Most names differ in their length, which needs no call to find out.
+        if (field.name.size() != name.size() || field.name != name) return false;
         decode_value(reader, out.*field.member, field.as, Style::map);
         if (reader.failed()) reader.within(field.name);
         return true;

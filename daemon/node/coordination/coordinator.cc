@@ -75,7 +75,7 @@ void Coordinator::set_timer(std::uint64_t id, Running& running) {
     const Instant wake = running.operation->wake_at();
     if (wake == running.wake) return;
     running.wake = wake;
-    timers_.emplace(wake, id);
+    timers_.add(wake, id);
 }
 
 void Coordinator::settle(std::uint64_t id, Running& running) {
@@ -322,12 +322,16 @@ void Coordinator::on_undone(const Error& error) {
     each([&](Operation& operation) { operation.on_undone(error); });
 }
 
+void Coordinator::on_sent() {
+    services_.read_turns.on_sent();
+    timers_.drop_void(operations_);
+}
+
 void Coordinator::tick() {
     const Instant now = services_.runtime.now.instant;
     std::vector<std::uint64_t> again;
-    while (!timers_.empty() && timers_.top().first <= now) {
-        const auto [wake, id] = timers_.top();
-        timers_.pop();
+    while (const auto timer = timers_.take_due(now)) {
+        const auto [wake, id] = *timer;
         Running* running = find(id);
         if (!running || running->wake != wake) continue;
         running->wake = {};
@@ -359,7 +363,7 @@ Duration Coordinator::idle() const {
 
 Instant Coordinator::wake_at() const {
     if (services_.read_turns.has_next()) return services_.runtime.now.instant;
-    return timers_.empty() ? Instant::max() : timers_.top().first;
+    return timers_.first();
 }
 
 }  // namespace dynamo

@@ -16,13 +16,13 @@
 
 #include <functional>
 #include <memory>
-#include <queue>
 #include <unordered_map>
 #include <utility>
 #include <vector>
 
 #include "daemon/node/coordination/forwards.h"
 #include "daemon/node/coordination/operation_services.h"
+#include "libdynamo/base/timers.h"
 
 namespace dynamo {
 
@@ -55,6 +55,8 @@ class Coordinator {
     void on_ring();
     /// The commit after the present steps failed: what they stored was undone.
     void on_undone(const Error& error);
+    /// The replies of the last steps have left.
+    void on_sent();
     void tick();
     /// Returns a time no later than anything is due. It may be earlier, if an operation does not
     /// wait for that time any more.
@@ -68,7 +70,6 @@ class Coordinator {
         std::unique_ptr<Operation> operation;
         Instant wake;
     };
-    using Timer = std::pair<Instant, std::uint64_t>;
     template <typename ReadRequest>
     void read(const Origin& origin, ReadRequest request, Duration timeout);
     template <typename WriteRequest>
@@ -97,9 +98,7 @@ class Coordinator {
     bool follows_turns_ = false;
     SeenForwards seen_;
     std::unordered_map<std::uint64_t, Running> operations_;  ///< never iterated unsorted
-    /// The next one first. A timer is ignored if its operation has ended or has a newer timer. Most
-    /// timers are; to find and remove them would cost more than everything else about them.
-    std::priority_queue<Timer, std::vector<Timer>, std::greater<>> timers_;
+    Timers timers_;
 };
 
 }  // namespace dynamo

@@ -18,7 +18,7 @@ std::string_view op_of(const wire::ClientReply& reply) {
 
 }  // namespace
 
-void OperationServices::answer(const Origin& origin, wire::ClientReply reply, bool after_write) {
+void OperationServices::answer(const Origin& origin, wire::ClientReply&& reply, bool after_write) {
     if (!origin.forwarder.is_none()) {
         const auto* error = std::get_if<wire::ErrorReply>(&reply);
         const std::uint16_t code = error ? error->code : 0;
@@ -27,10 +27,10 @@ void OperationServices::answer(const Origin& origin, wire::ClientReply reply, bo
                                         wire::encode_body(reply)});
         return;
     }
-    runtime.outbox.clients.push_back(
-        {origin.client,
-         {origin.id, runtime.routes.number(), std::move(reply), runtime.drained},
-         after_write});
+    runtime.outbox.clients.emplace_back(
+        origin.client,
+        wire::Reply{origin.id, runtime.routes.number(), std::move(reply), runtime.drained},
+        after_write);
 }
 
 void OperationServices::answer(const Origin& origin, Error error) {

@@ -34,7 +34,7 @@ struct OperationServices {
     ReadTurns& read_turns;
 
     /// `after_write`: the answer promises durability.
-    void answer(const Origin& origin, wire::ClientReply reply, bool after_write = false);
+    void answer(const Origin& origin, wire::ClientReply&& reply, bool after_write = false);
     void answer(const Origin& origin, Error error);
     /// Returns the error for requests that arrive while this node's data may be outdated.
     [[nodiscard]] static Error put_back();

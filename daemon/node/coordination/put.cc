@@ -445,9 +445,11 @@ void Put::reply_stored() {
     if (intent_.kind == WriteIntent::Kind::add)
         return services_.answer(origin_, wire::AddReply{total_, trace_.take()}, true);
     if (removes)
-        services_.answer(origin_, wire::DelReply{context_, existed_, trace_.take()}, true);
+        services_.answer(origin_, wire::DelReply{std::move(context_), existed_, trace_.take()},
+                         true);
     else
-        services_.answer(origin_, wire::PutReply{context_, existed_, trace_.take()}, true);
+        services_.answer(origin_, wire::PutReply{std::move(context_), existed_, trace_.take()},
+                         true);
 }
 
 /// A restore merges many keys, and nobody waits for one of them.

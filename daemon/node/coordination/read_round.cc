@@ -37,6 +37,7 @@ Result<void> ReadRound::start() {
                         std::to_string(quorum_.needed()) +
                         " nodes that must answer are healthy; see dyn-ring status");
     auto& places = preference_list_.places();
+    answers_.reserve(places.size());
     // This node's state comes first, so that others need not send a large one that is the same.
     const auto own =
         std::ranges::find(places, services_.runtime.self(), &ActivePreferenceList::Place::asked);

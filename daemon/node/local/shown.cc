@@ -16,7 +16,8 @@ const Object& shown(const NodeRuntime& runtime, const Object& object, Object& ro
 std::size_t values_shown(const NodeRuntime& runtime, BytesView key, const Object& stored) {
     Object room;
     const Object& object = shown(runtime, stored, room);
-    if (!runtime.last_write_wins(key)) return live_values(object).size();
+    if (object.siblings.size() > 1 && !runtime.last_write_wins(key))
+        return live_values(object).size();
     const Sibling* last = newest(object);
     return last && !last->tombstone ? 1 : 0;
 }
