@@ -97,9 +97,9 @@ Result<void> Loop::run(int signals) {
         bool signalled = stops(patience(now_of_system().instant));
         const auto began = now_of_system();
         step(began);
-        // A commit costs as much as a dozen requests, so it includes messages that have arrived
-        // since. But it costs less than one large value.
-        for (int more = 0; more < shared_steps && took_ && !took_much_; ++more) {
+        // A commit that waits for the disk includes messages that have arrived since. But it costs
+        // less than one large value.
+        for (int more = 0; more < shared_steps && took_ && !took_much_ && will_sync(); ++more) {
             const Now now = now_of_system();
             if (now.instant - began.instant >= longest_drain) break;
             signalled = stops(Duration(0)) || signalled;
@@ -280,8 +280,7 @@ void Loop::reject(ClientHandle client, const wire::Rejected& rejected) {
 Result<void> Loop::settle() {
     // Peers can work while this node waits for its disk. Otherwise it costs less to send them one
     // frame after the commit than two.
-    if (storage_.has_changes() && durability() == Durability::sync)
-        send_to_peers(node_.outbox().take_early());
+    if (will_sync()) send_to_peers(node_.outbox().take_early());
     const auto committed = commit();
     if (node_.outbox().ring) {
         if (auto saved = directory_.save_ring(*node_.outbox().ring); !saved) {
@@ -310,6 +309,8 @@ Result<void> Loop::settle() {
 Durability Loop::durability() {
     return node_.outbox().sync ? Durability::sync : options_.durability;
 }
+
+bool Loop::will_sync() { return storage_.has_changes() && durability() == Durability::sync; }
 
 Result<void> Loop::commit() {
     const auto began = now_of_system().instant;
@@ -392,7 +393,9 @@ void Loop::send_to_clients() {
     std::map<ClientHandle, std::vector<wire::Reply>> replies;
     for (auto& [client, reply] : rejections_) replies[client].push_back(std::move(reply));
     rejections_.clear();
-    for (auto& to : node_.outbox().clients) replies[to.client].push_back(std::move(to.reply));
+    auto& answered = node_.outbox().clients;
+    if (!answered.empty()) replies[answered.front().client].reserve(answered.size());
+    for (auto& to : answered) replies[to.client].push_back(std::move(to.reply));
     for (auto& [client, list] : replies) {
         if (batching_.contains(client)) {
             send_batch(client, std::move(list));

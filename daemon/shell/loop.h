@@ -81,6 +81,7 @@ class Loop {
     [[nodiscard]] std::uint64_t bytes_between_looks() const;
     [[nodiscard]] Result<void> settle();
     [[nodiscard]] Durability durability();
+    [[nodiscard]] bool will_sync();
     [[nodiscard]] Result<void> commit();
     /// Gives the storage engine a small share of the time for its own work.
     void tidy();
