@@ -25,6 +25,7 @@ def eventually(condition, what):
 class Cluster:
     def __init__(self, bin_directory, nodes, *options):
         self.scratch = tempfile.mkdtemp(prefix="dyn-interop-")
+        bin_directory = os.path.abspath(bin_directory)
         self.environment = dict(os.environ, PATH=f"{bin_directory}:{os.environ['PATH']}",
                                 TMPDIR=self.scratch, DYN_CLUSTER_DIR=f"{self.scratch}/cluster",
                                 LC_ALL="C.UTF-8")
