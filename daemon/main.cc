@@ -67,7 +67,7 @@ StorageOptions storage_options(const Config& config, const Shard& shard, std::ui
     options.directory = shard.path();
     // A page holds dozens of rows, and mostly only one of them is needed. So most is for rows.
     options.buffer_bytes = config.cache_bytes / 4 * 3;
-    options.cache_bytes = config.cache_bytes - options.buffer_bytes;
+    options.cache_bytes = std::max(config.cache_bytes - options.buffer_bytes, least_cache_bytes);
     options.page_bytes = static_cast<std::uint32_t>(config.page_bytes);
     options.partitions = partitions;
     options.log = [&log](StorageNotice notice, const std::string& text) {

@@ -370,7 +370,7 @@ Result<void> check_options(const StorageOptions& options) {
     if (!std::has_single_bit(page) || page < 512 || page > 65536)
         return fail(Code::bad_request, "a page of " + std::to_string(page) +
                                            " bytes is not a power of two from 512 to 65536");
-    if (options.cache_bytes < (1u << 20))
+    if (options.cache_bytes < least_cache_bytes)
         return fail(Code::bad_request, "a cache of " + std::to_string(options.cache_bytes) +
                                            " bytes is below the minimum of 1 MiB");
     return {};

@@ -12,6 +12,8 @@
 
 namespace dynamo {
 
+inline constexpr std::uint64_t least_cache_bytes = 1u << 20;
+
 /// Severity of an engine's message.
 enum class StorageNotice : std::uint8_t { info, warning, error };
 

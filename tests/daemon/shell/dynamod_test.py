@@ -235,6 +235,11 @@ class Life(DaemonTest):
             self.assertEqual(receiver.recv(100), b"EXTEND_TIMEOUT_USEC=3600000000")
             self.assertEqual(receiver.recv(100), b"READY=1")
 
+    def test_the_smallest_cache_that_the_option_takes_is_enough(self):
+        client = self.client(self.daemon("n1", "--copies", "1", "--cache-size", "1MiB").start())
+        client.ask("put", key=b"k", value=bytes(1 << 20))
+        self.assertEqual(client.value(b"k"), [bytes(1 << 20)])
+
     def test_a_node_keeps_its_identity_and_cluster_over_a_restart(self):
         node = self.single()
         before = self.client(node).ask("hello", client="test")
