@@ -359,12 +359,13 @@ class LostWrites(DamageTest):
         image = os.path.join(self.below, "image")
         for path in (self.below, self.disk):
             os.mkdir(path)
-        # Without a journal, whose own losses would end all writing.
+        # Without a journal, whose own losses would end all writing. And with blocks that are
+        # allocated at once: otherwise ext4 loses its own maps of files too, and cannot read them.
         for command in (["mount", "-t", "tmpfs", "-o", "size=96m", "tmpfs", self.below],
                         ["truncate", "-s", "1G", image],
                         ["mkfs.ext4", "-q", "-F", "-E", "nodiscard,lazy_itable_init=1",
                          "-O", "^has_journal", image],
-                        ["mount", "-o", "loop", image, self.disk]):
+                        ["mount", "-o", "loop,nodelalloc,nodioread_nolock", image, self.disk]):
             if subprocess.run(command, check=False, capture_output=True).returncode != 0:
                 self.skipTest("needs the right to mount a loop device: " + " ".join(command))
             if command[0] == "mount":
