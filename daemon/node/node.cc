@@ -267,7 +267,10 @@ void Node::Parts::follow_tombstones() {
     jobs.on_ring();
 }
 
-void Node::on_gone(ClientHandle client) { parts_->coordinator.on_gone(client); }
+void Node::on_gone(ClientHandle client) {
+    parts_->coordinator.on_gone(client);
+    parts_->watches.on_gone(client);
+}
 
 void Node::on_slow(ClientHandle client, bool is_slow) {
     parts_->coordinator.on_slow(client, is_slow);

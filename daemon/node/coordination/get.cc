@@ -46,6 +46,10 @@ Get::Get(OperationServices& service, std::uint64_t id, Origin origin, wire::Stat
 }
 
 void Get::start() {
+    if (services_.read_turns.is_full_for(origin_.client))
+        return give_up({Code::busy,
+                        "too many reads of this client are waiting; fetch the replies sooner, or "
+                        "send fewer at once"});
     if (services_.read_turns.enter(origin_.client, id_)) on_turn();
 }
 

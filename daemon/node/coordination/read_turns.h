@@ -39,7 +39,17 @@ class ReadTurns {
     static constexpr std::size_t most_before_sending = 1u << 20;
     /// The same with the first reads of clients.
     static constexpr std::size_t most_at_first = 32u << 20;
+    /// Reads that may wait before the clients with the most are refused. They count among the
+    /// node's requests in progress, so without a limit one client could take all places.
+    static constexpr std::size_t most_waiting = 16384;
 
+    /// Returns whether the client has its share of the reads that wait. Shares shrink with each
+    /// client, so that even thousands of them add only about twice `most_waiting`.
+    [[nodiscard]] bool is_full_for(ClientHandle client) const {
+        if (waiting_reads_ < most_waiting) return false;
+        const auto own = waiting_.find(client);
+        return own != waiting_.end() && own->second.size() >= most_waiting / 4 / waiting_.size();
+    }
     /// Returns whether the read may begin at once. Otherwise take_next() names it when it may.
     [[nodiscard]] bool enter(ClientHandle client, std::uint64_t read) {
         const bool is_next = !waiting_.contains(client) && !slow_.contains(client);
@@ -47,6 +57,7 @@ class ReadTurns {
         if (is_next && held_ < most_at_first && is_first) return true;
         if (is_next && held_ < most_bytes && !has_read_much()) return true;
         waiting_[client].push_back(read);
+        ++waiting_reads_;
         return false;
     }
     /// A read has found a state of this size. Returns the bytes to release() when it has replied.
@@ -93,6 +104,7 @@ class ReadTurns {
         last_ = next->first;
         const std::uint64_t read = next->second.front();
         next->second.pop_front();
+        --waiting_reads_;
         if (next->second.empty()) waiting_.erase(next);
         return read;
     }
@@ -100,11 +112,14 @@ class ReadTurns {
     [[nodiscard]] std::deque<std::uint64_t> leave(ClientHandle client) {
         slow_.erase(client);
         auto reads = waiting_.extract(client);
-        return reads.empty() ? std::deque<std::uint64_t>{} : std::move(reads.mapped());
+        if (reads.empty()) return {};
+        waiting_reads_ -= reads.mapped().size();
+        return std::move(reads.mapped());
     }
 
   private:
     std::map<ClientHandle, std::deque<std::uint64_t>> waiting_;
+    std::size_t waiting_reads_ = 0;
     std::set<ClientHandle> slow_;
     std::map<ClientHandle, std::size_t> held_by_;
     std::size_t held_ = 0;

@@ -46,6 +46,14 @@ bool Watches::answered(Waiting& waiting) {
     return true;
 }
 
+void Watches::on_gone(ClientHandle client) {
+    std::erase_if(waiting_, [&](const Waiting& waiting) {
+        if (waiting.origin.client != client) return false;
+        bytes_ -= waiting.bytes;
+        return true;
+    });
+}
+
 void Watches::tick() {
     if (services_.runtime.now.instant < wake_at()) return;
     looked_at_ = services_.runtime.now.instant;

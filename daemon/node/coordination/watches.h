@@ -23,6 +23,8 @@ class Watches {
     explicit Watches(OperationServices& services) : services_(services) {}
 
     void on(const Origin& origin, wire::WatchRequest request, Duration timeout);
+    /// The client has disconnected: its requests wait no longer.
+    void on_gone(ClientHandle client);
     void tick();
     [[nodiscard]] Instant wake_at() const;
 

@@ -103,6 +103,24 @@ TEST(reads_of_large_values, and_small_ones_of_a_slow_client_wait_until_it_has_fe
     EXPECT_NE(rig.answer(small), nullptr);
 }
 
+TEST(reads_of_a_slow_client, leave_room_for_the_requests_of_others) {
+    TestCluster rig;
+    (void)rig.put(0, "small", "v");
+    rig.node(0).on_slow(1, true);
+    rig.node(0).on_slow(3, true);
+    std::size_t last = 0;
+    for (std::size_t i = 0; i < NodeOptions{}.max_requests; ++i)
+        last = rig.ask(0, wire::GetRequest{"small"});
+    const std::size_t other = rig.ask(0, wire::GetRequest{"small"}, 2);
+    const std::size_t waits = rig.ask(0, wire::GetRequest{"small"}, 3);
+    rig.settle();
+    ASSERT_NE(rig.answer(other), nullptr);
+    EXPECT_TRUE(std::holds_alternative<wire::GetReply>(*rig.answer(other)));
+    EXPECT_EQ(rig.answer(waits), nullptr);
+    ASSERT_NE(rig.answer(last), nullptr);
+    EXPECT_EQ(std::get<wire::ErrorReply>(*rig.answer(last)).name, "busy");
+}
+
 TEST(reads_of_large_values, that_never_had_their_turn_are_answered_at_their_deadline) {
     TestCluster rig;
     const auto requests = ask_for_many(rig);

@@ -41,6 +41,22 @@ TEST(watches, every_node_that_stores_a_put_tells_of_it) {
     }
 }
 
+TEST(watches, of_a_client_that_has_gone_leave_their_places_to_others) {
+    TestCluster rig;
+    WatchRequest waiting = after(watch(rig, 0, {}));
+    waiting.wait_ms = 60'000;
+    std::size_t last = 0;
+    for (int i = 0; i < 2000; ++i) last = rig.ask(0, waiting, 2);
+    rig.settle();
+    ASSERT_NE(rig.answer(last), nullptr) << "all places are taken";
+    rig.node(0).on_gone(2);
+    const std::size_t next = rig.ask(0, waiting, 3);
+    (void)rig.put(0, "k", "v");
+    rig.pass(milliseconds(100));
+    ASSERT_NE(rig.answer(next), nullptr);
+    EXPECT_EQ(keys_of(std::get<WatchReply>(*rig.answer(next))), Keys{"k"});
+}
+
 TEST(watches, a_fallback_tells_of_the_hint_that_it_keeps_and_the_owner_not_when_it_gets_it) {
     TestCluster rig({.nodes = 4});
     const auto owners = rig.owners("k");
