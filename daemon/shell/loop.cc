@@ -51,6 +51,12 @@ bool read_signals(int descriptor, Log& log) {
     return stop;
 }
 
+bool only_reads(const wire::Request& request) {
+    return std::holds_alternative<wire::WatchRequest>(request.body) ||
+           (!key_in(request).empty() &&
+            wire::traits_of(request.body).changes == wire::Traits::Changes::nothing);
+}
+
 Role role_for(const wire::ClientRequest& request) {
     return wire::needs_admin(wire::traits_of(request)) ? Role::admin : Role::client;
 }
@@ -240,6 +246,8 @@ void Loop::serve(const Received& from, std::variant<wire::Request, wire::Rejecte
     if (const auto* rejected = std::get_if<wire::Rejected>(&request))
         return reject(from.sender, *rejected);
     auto& asked = std::get<wire::Request>(request);
+    // A client may send a write and go, but a read is only good for its reply.
+    if (from.sender == gone_client && only_reads(asked)) return;
     if (auto refused = refusal(from, asked.body))
         return reject(from.sender, {asked.id, std::move(*refused)});
     ++stats_.requests;

@@ -9,6 +9,7 @@
 #include <fstream>
 #include <sstream>
 #include <string>
+#include <system_error>
 
 // jemalloc's, in a program that is linked with it.
 extern "C" int mallctl(const char* name, void* old_value, std::size_t* old_size, void* new_value,
@@ -69,8 +70,15 @@ void give_back_memory() {
     (void)mallctl("arena.4096.purge", nullptr, nullptr, nullptr, 0);
 }
 
-MemoryKeeper::~MemoryKeeper() {
-    if (helper_.joinable()) helper_.join();
+bool MemoryKeeper::give_back() {
+    if (helper_.valid() && helper_.wait_for(Duration{0}) == std::future_status::timeout)
+        return false;
+    try {
+        helper_ = std::async(std::launch::async, give_back_memory);
+    } catch (const std::system_error&) {
+        give_back_memory();  // the process may start no more threads
+    }
+    return true;
 }
 
 void MemoryKeeper::look(Instant now) {
@@ -79,9 +87,7 @@ void MemoryKeeper::look(Instant now) {
     const std::uint64_t in_use = bytes_in_use();
     most_in_use_ = std::max(most_in_use_, in_use);
     if (most_in_use_ - in_use < std::max(least_freed, most_in_use_ / 4)) return;
-    most_in_use_ = in_use;
-    if (helper_.joinable()) helper_.join();
-    helper_ = std::thread([] { give_back_memory(); });
+    if (give_back()) most_in_use_ = in_use;
 }
 
 }  // namespace dynamo

@@ -12,7 +12,7 @@
 #pragma once
 
 #include <cstdint>
-#include <thread>
+#include <future>
 
 #include "libdynamo/base/time.h"
 
@@ -23,18 +23,15 @@ void give_back_memory();
 
 class MemoryKeeper {
   public:
-    MemoryKeeper() = default;
-    MemoryKeeper(const MemoryKeeper&) = delete;
-    MemoryKeeper& operator=(const MemoryKeeper&) = delete;
-    ~MemoryKeeper();
-
+    /// Begins to give free memory back. Returns false if it is still doing that.
+    [[nodiscard]] bool give_back();
     /// Gives memory back if much less is in use than before. Call it regularly.
     void look(Instant now);
 
   private:
     Instant next_look_{};
     std::uint64_t most_in_use_ = 0;  ///< since memory was last given back
-    std::thread helper_;
+    std::future<void> helper_;       ///< its destructor waits
 };
 
 }  // namespace dynamo

@@ -70,11 +70,15 @@ struct LinkCounters {
     std::uint64_t losses = 0;   ///< connections refused or broken
 };
 
+/// The sender of messages whose connection has ended. No reply reaches it.
+inline constexpr ClientHandle gone_client = 0;
+
 /// A received message. It has exactly the frames of wire/frames.h, or `fault` says what is wrong.
 struct Received {
-    ClientHandle sender = 0;
-    Bytes header;
-    Bytes body;
+    ClientHandle sender = gone_client;
+    BytesView header;
+    BytesView body;
+    std::shared_ptr<const void> memory;  ///< libzmq's frames, which those two are parts of
     const char* fault = nullptr;
     Role role = Role::peer;  ///< what the sender may do
     /// The keys that the sender may use; null: all. Valid until the next wait().

@@ -7,7 +7,6 @@
 #include <cerrno>
 #include <utility>
 
-#include "daemon/shell/memory.h"
 #include "daemon/shell/transport_calls.h"
 #include "daemon/shell/transport_gate.h"
 #include "daemon/shell/transport_socket.h"
@@ -16,24 +15,11 @@ namespace dynamo {
 
 namespace {
 
-/// No message is longer than a header and a body of the largest frame.
-constexpr std::uint64_t most_unfinished = wire::max_frame_bytes + (64u << 10);
-/// Unfinished messages below this size are ignored.
-constexpr std::uint64_t least_unfinished = 4u << 10;
-/// The greeting and the heartbeats, which the kernel counts but libzmq does not deliver.
-constexpr std::uint64_t handshake_bytes = 1024;
-constexpr std::uint64_t heartbeat_bytes_per_second = 64;
-
 /// A client with so much to fetch is slow, until it is half. Less would hold up a fast client that
 /// is far away.
 constexpr std::uint64_t most_unfetched = 8u << 20;
 /// The same for a client that has not fetched more than this yet: it may never do so.
 constexpr std::uint64_t most_unfetched_at_first = 1u << 20;
-
-/// If a client's host acknowledges nothing for this long, the client is gone; it may have been
-/// unplugged. The kernel would keep its connection, and the data sent to it, for a quarter of an
-/// hour.
-constexpr auto longest_client_silence = std::chrono::seconds(20);
 
 /// The frames of one message without its routing id. At most four frames are valid; further ones
 /// are only counted.
@@ -47,8 +33,9 @@ struct Parts {
     }
 };
 
-Parts receive_parts(zmq::socket_t& socket, bool more, bool is_encrypted) {
-    Parts parts;
+std::shared_ptr<Parts> receive_parts(zmq::socket_t& socket, bool more, bool is_encrypted) {
+    auto memory = std::make_shared<Parts>();
+    Parts& parts = *memory;
     zmq::message_t beyond;
     while (more) {
         auto& frame = parts.count < parts.frames.size() ? parts.frames[parts.count] : beyond;
@@ -58,7 +45,7 @@ Parts receive_parts(zmq::socket_t& socket, bool more, bool is_encrypted) {
         parts.octets += wire_bytes(frame.size(), is_encrypted);
         more = frame.more();
     }
-    return parts;
+    return memory;
 }
 
 /// Returns the message without the delimiter that a REQ socket puts before it.
@@ -72,8 +59,8 @@ Received shape(const Parts& parts, bool& delimited) {
     else if (parts.count != first + 3)
         received.fault = "a message must have three frames: DYN1, header and body";
     if (received.fault != nullptr) return received;
-    received.header = Bytes(parts.view(first + 1));
-    received.body = Bytes(parts.view(first + 2));
+    received.header = parts.view(first + 1);
+    received.body = parts.view(first + 2);
     return received;
 }
 
@@ -146,17 +133,19 @@ bool Listener::receive(std::size_t messages, std::size_t octets,
             drained_since_look_ = true;
             return true;
         }
-        auto parts = receive_parts(socket_, routing_id.more(), options_.keys != nullptr);
+        const auto memory = receive_parts(socket_, routing_id.more(), options_.keys != nullptr);
+        Parts& parts = *memory;
         const int descriptor =
             parts.count == 0 ? -1 : zmq_msg_get(parts.frames[0].handle(), ZMQ_SRCFD);
-        if (!connections_.contains(descriptor)) take_events();
-        if (const auto found = connections_.find(descriptor); found != connections_.end())
-            found->second.delivered += parts.octets;
 
         bool delimited = false;
         auto received = shape(parts, delimited);
-        received.sender = sender_of({routing_id.data<char>(), routing_id.size()}, descriptor);
-        senders_.at(received.sender).delimited = delimited;
+        received.memory = memory;
+        received.sender = sender_of(routing_id.to_string(), descriptor);
+        if (Senders::Sender* const sender = senders_.find(received.sender)) {
+            sender->delimited = delimited;
+            connections_.at(sender->descriptor).delivered += parts.octets;
+        }
         if (options_.keys != nullptr) {
             const Grant& grant = options_.keys->access.grant_of(sender_key(parts.frames[0]));
             received.role = grant.role;
@@ -172,88 +161,70 @@ bool Listener::receive(std::size_t messages, std::size_t octets,
     return false;
 }
 
-ClientHandle Listener::sender_of(BytesView routing_id, int descriptor) {
-    const auto [entry, is_new] = by_routing_id_.try_emplace(Bytes(routing_id), next_sender_);
-    if (!is_new) {
-        const auto known = entry->second;
-        if (senders_.at(known).descriptor == descriptor || descriptor < 0) return known;
-        // The client has connected again, and the end of its old connection was not reported yet.
-        // That event must not end the new sender.
-        forget(known);
-        return sender_of(routing_id, descriptor);
-    }
-    const auto sender = next_sender_++;
-    senders_.emplace(sender, Sender{Bytes(routing_id), descriptor});
+ClientHandle Listener::sender_of(const Bytes& routing_id, int descriptor) {
+    if (const ClientHandle* const known = senders_.known(routing_id)) return *known;
+    // The descriptor may have had another connection since the last wait, whose end is not this
+    // sender's. libzmq reports both connections before a message of the new one.
+    take_events();
     const auto connection = connections_.find(descriptor);
-    if (connection == connections_.end())
-        orphans_.push_back({sender, Clock::now()});
-    else if (const auto before = std::exchange(connection->second.sender, sender))
-        orphans_.push_back({*before, Clock::now()});
-    return sender;
+    if (connection == connections_.end() || connection->second.cut) return gone_client;
+    return senders_.enter(routing_id, descriptor);
 }
 
 bool Listener::send(ClientHandle handle, wire::Frames frames) {
-    const auto found = senders_.find(handle);
-    if (found == senders_.end() || !bound_) return false;
-    auto& sender = found->second;
-    const auto connection = connections_.find(sender.descriptor);
-    const bool is_connected =
-        connection != connections_.end() && connection->second.sender == handle;
-    // libzmq keeps what is sent to a client that has gone until all its requests were received.
-    if (!is_connected && sender.unmeasured > most_unfetched_at_first) return false;
+    Senders::Sender* const sender = senders_.find(handle);
+    if (sender == nullptr) return false;
     messages_.sent();
-    const auto octets = wire_bytes(frames);
-    const bool taken = send_frame(socket_, sender.routing_id, true) &&
-                       (!sender.delimited || send_frame(socket_, {}, true)) &&
+    const auto bytes = wire_bytes(frames);
+    const bool taken = send_frame(socket_, sender->routing_id, true) &&
+                       (!sender->delimited || send_frame(socket_, {}, true)) &&
                        send_message(socket_, frames);
     if (!taken) {
-        // EHOSTUNREACH: the client has disconnected, and the monitor may not have reported it yet.
-        if (errno == EAGAIN) cut(sender.descriptor, "does not fetch its replies");
-        forget(handle);
+        // EHOSTUNREACH: the client has disconnected, and the descriptor may be another's by now.
+        if (errno != EHOSTUNREACH)
+            cut(sender->descriptor,
+                errno == EAGAIN ? "does not fetch its replies" : "could not be sent a reply");
+        senders_.forget(handle);
         return false;
     }
     ++counters_.messages_out;
-    counters_.bytes_out += octets;
-    if (is_connected) {
-        connection->second.sent += octets;
-        return fetches(connection->first, connection->second);
+    counters_.bytes_out += bytes;
+    sender->sent += bytes;
+    connections_.at(sender->descriptor).sent_since_look += bytes;
+    return fetches(handle, *sender);
+}
+
+bool Listener::fetches(ClientHandle handle, const Senders::Sender& sender) {
+    if (has_to_fetch(options_.memory / 4, sender)) {
+        cut(sender.descriptor, "does not fetch its replies");
+        senders_.forget(handle);
+        return false;
     }
-    if (options_.can_measure) sender.unmeasured += octets;
-    if (sender.unmeasured > most_unfetched_at_first) paces_.push_back({handle, true});
+    if (has_to_fetch(patience_with(sender), sender) && slow_.insert(handle).second)
+        paces_.push_back({handle, true});
     return true;
 }
 
-bool Listener::fetches(int descriptor, Connection& connection) {
-    const std::uint64_t most = options_.memory / 4;
-    if (!has_to_fetch(std::min(patience_with(connection), most), descriptor, connection))
-        return true;
-    if (connection.unfetched() <= most) {
-        if (slow_.insert(*connection.sender).second) paces_.push_back({*connection.sender, true});
-        return true;
-    }
-    cut(descriptor, "does not fetch its replies");
-    if (connection.sender) forget(*connection.sender);
-    return false;
+std::uint64_t Listener::patience_with(const Senders::Sender& sender) const {
+    return std::clamp(connections_.at(sender.descriptor).fetched, most_unfetched_at_first,
+                      most_unfetched);
 }
 
-std::uint64_t Listener::patience_with(const Connection& connection) {
-    return std::clamp(connection.fetched, most_unfetched_at_first, most_unfetched);
-}
-
-bool Listener::has_to_fetch(std::uint64_t bytes, int descriptor, Connection& connection) const {
-    if (connection.unfetched() <= bytes || !options_.can_measure) return false;
-    if (const auto flow = flow_of(descriptor)) connection.fetched = flow->fetched;
-    return connection.unfetched() > bytes;
+bool Listener::has_to_fetch(std::uint64_t bytes, const Senders::Sender& sender) {
+    Connection& connection = connections_.at(sender.descriptor);
+    if (sender.sent <= connection.fetched + bytes || !options_.can_measure) return false;
+    const auto flow = flow_of(sender.descriptor);
+    if (!flow) return false;
+    connection.fetched = flow->fetched;
+    return sender.sent > connection.fetched + bytes;
 }
 
 std::vector<Pace> Listener::take_paces() {
-    std::erase_if(slow_, [this](ClientHandle sender) {
-        const int descriptor = senders_.at(sender).descriptor;
-        const auto connection = connections_.find(descriptor);
-        if (connection != connections_.end() &&
-            has_to_fetch(patience_with(connection->second) / 2, descriptor, connection->second))
-            return false;
-        paces_.push_back({sender, false});
+    std::erase_if(slow_, [this](ClientHandle handle) {
+        const Senders::Sender* const sender = senders_.find(handle);
+        if (sender == nullptr) return true;
+        if (has_to_fetch(patience_with(*sender) / 2, *sender)) return false;
+        paces_.push_back({handle, false});
         return true;
     });
     return std::exchange(paces_, {});
@@ -280,154 +251,26 @@ void Listener::take_events() {
 void Listener::on_accepted(int descriptor) {
     // The descriptor may have been reused before the end of its old connection was reported.
     on_closed(descriptor);
-    const auto cookie = cookie_of(descriptor);
-    if (!cookie) return;
-    Connection connection;
-    connection.cookie = *cookie;
-    connection.since = Clock::now();
-    connections_.emplace(descriptor, connection);
+    connections_.emplace(descriptor, Connection{cookie_of(descriptor), Clock::now()});
     if (connections_.size() > options_.max_connections)
         cut(descriptor, "is over the limit of connections");
 }
 
 void Listener::on_closed(int descriptor) {
-    const auto found = connections_.find(descriptor);
-    if (found == connections_.end()) return;
-    const auto sender = found->second.sender;
-    connections_.erase(found);
-    if (sender) forget(*sender);
+    connections_.erase(descriptor);
+    senders_.forget_at(descriptor);
 }
 
 void Listener::cut(int descriptor, std::string_view why) {
     const auto found = connections_.find(descriptor);
     if (found == connections_.end() || found->second.cut) return;
-    if (cookie_of(descriptor) != found->second.cookie) return;
+    if (!found->second.cookie || cookie_of(descriptor) != found->second.cookie) return;
     found->second.cut = true;
     has_cut_ = true;
     shut(descriptor);
     ++counters_.cut;
     log_.write_rarely(options_.who + " cut", Severity::warning,
                       fmt::format("closed a {}'s connection: it {}", options_.who, why));
-}
-
-void Listener::forget(ClientHandle sender) {
-    const auto found = senders_.find(sender);
-    if (found == senders_.end()) return;
-    by_routing_id_.erase(found->second.routing_id);
-    const auto connection = connections_.find(found->second.descriptor);
-    if (connection != connections_.end() && connection->second.sender == sender)
-        connection->second.sender.reset();
-    senders_.erase(found);
-    slow_.erase(sender);
-    gone_.push_back(sender);
-}
-
-std::vector<ClientHandle> Listener::take_gone() { return std::exchange(gone_, {}); }
-
-// ----------------------------------------------------------------------------------- memory in use
-
-void Listener::guard(std::uint64_t resident) {
-    if (!bound_ && !bind()) return;
-    follow();
-    // The memory of closed connections goes back to the system, not only to the allocator.
-    if (std::exchange(has_cut_, false)) give_back_memory();
-    while (!orphans_.empty() && Clock::now() - orphans_.front().since > std::chrono::minutes(1)) {
-        forget(orphans_.front().sender);
-        orphans_.pop_front();
-    }
-
-    // Every connection with a complete message was served since the last check.
-    const bool settled = drained_since_look_ || taken_since_look_ > 2 * connections_.size();
-    drained_since_look_ = false;
-    taken_since_look_ = 0;
-    bool counted = options_.can_measure;
-    std::vector<int> closed;
-    for (auto& [descriptor, connection] : connections_) {
-        if (cookie_of(descriptor) != connection.cookie)
-            closed.push_back(descriptor);
-        else if (counted)
-            counted = look(descriptor, connection, settled);
-    }
-    for (const int descriptor : closed) on_closed(descriptor);
-
-    if (baseline_ == 0) baseline_ = resident;
-    if (counted) {
-        cut_unfinished(resident);
-        cut_largest();
-    } else if (resident > baseline_ + options_.memory) {
-        rebind();
-    }
-}
-
-bool Listener::look(int descriptor, Connection& connection, bool settled) {
-    const auto flow = flow_of(descriptor);
-    if (!flow) return false;
-    const auto age =
-        std::chrono::duration_cast<std::chrono::seconds>(Clock::now() - connection.since);
-    const auto known = flow->unread + connection.delivered + handshake_bytes +
-                       heartbeat_bytes_per_second * static_cast<std::uint64_t>(age.count());
-    const auto held = flow->received > known ? flow->received - known : 0;
-    // Bytes that were held at the last check and not delivered since cannot be a complete message.
-    const bool stands_still = settled && connection.delivered == connection.delivered_at_look;
-    connection.unfinished = stands_still ? std::min(held, connection.held) : 0;
-    connection.held = held;
-    connection.delivered_at_look = connection.delivered;
-    connection.fetched = flow->fetched;
-    if (flow->unanswered > longest_client_silence)
-        cut(descriptor, "is on a host that does not answer");
-    return true;
-}
-
-void Listener::cut_unfinished(std::uint64_t resident) {
-    std::uint64_t unfinished = 0;
-    for (const auto& [descriptor, connection] : connections_) unfinished += connection.unfinished;
-    // Empty frames take 2 bytes on the wire and 64 in memory, so counting bytes is not enough. If
-    // the process grows while messages stay unfinished, they are taken for the cause.
-    if (unfinished < least_unfinished) baseline_ = resident;
-    const bool pressed = resident > baseline_ + options_.memory;
-    const auto most = pressed ? least_unfinished : most_unfinished;
-    for (const auto& [descriptor, connection] : connections_) {
-        if (connection.unfinished <= most || connection.cut) continue;
-        cut(descriptor,
-            fmt::format("sent {} bytes of a message without an end", connection.unfinished));
-    }
-}
-
-void Listener::cut_largest() {
-    std::uint64_t held = 0;
-    for (const auto& [descriptor, connection] : connections_)
-        if (!connection.cut) held += connection.memory();
-    while (held > options_.memory) {
-        const auto largest = std::ranges::max_element(connections_, {}, [](const auto& entry) {
-            return entry.second.cut ? 0 : entry.second.memory();
-        });
-        if (largest->second.cut) return;
-        held -= largest->second.memory();
-        cut(largest->first, fmt::format("made the daemon hold {} bytes, and all connections "
-                                        "together more than {}",
-                                        largest->second.memory(), options_.memory));
-        // If the connection could not be closed, it is closed already.
-        largest->second.cut = true;
-    }
-}
-
-void Listener::rebind() {
-    log_.write_rarely(options_.who + " rebind", Severity::warning,
-                      fmt::format("{}s make the daemon hold more than {} bytes: closing all of "
-                                  "their connections",
-                                  options_.who, options_.memory));
-    ++counters_.rebinds;
-    bound_ = false;
-    forget_accept_ceiling(std::exchange(listening_, -1));
-    close_watched(socket_, monitor_);
-    while (!connections_.empty()) on_closed(connections_.begin()->first);
-    while (!senders_.empty()) forget(senders_.begin()->first);
-    orphans_.clear();
-    baseline_ = 0;
-    give_back_memory();
-    // libzmq closes the socket in its own thread. Until then the address is in use, and the next
-    // check tries again.
-    (void)bind();
 }
 
 }  // namespace dynamo

@@ -7,25 +7,26 @@
 // together exceed the budget, the largest are closed. The same counts in the other direction show
 // clients that do not fetch their replies. Only single connections are closed, by shutting their
 // sockets down. If the kernel does not count, the whole socket is closed and bound again instead.
+// Connections that hold nothing are looked at a few at a time, unless the process grows.
 //
 // Threads: one owner at a time
 // Errors:  bind() returns why it failed; connections that misbehave are closed, counted and logged
 #pragma once
 
 #include <chrono>
-#include <deque>
 #include <limits>
 #include <map>
 #include <optional>
 #include <set>
-#include <unordered_map>
 #include <vector>
 #include <zmq.hpp>
 
 #include "daemon/node/outbox.h"
 #include "daemon/shell/log.h"
+#include "daemon/shell/memory.h"
 #include "daemon/shell/transport.h"
 #include "daemon/shell/transport_inbox.h"
+#include "daemon/shell/transport_senders.h"
 #include "libdynamo/base/address.h"
 #include "libdynamo/wire/frames.h"
 
@@ -75,7 +76,7 @@ class Listener {
     /// Returns whether there are slow senders. No event tells when they have fetched their replies.
     [[nodiscard]] bool has_slow() const { return !slow_.empty(); }
     /// Returns the senders that have disconnected since the last call.
-    [[nodiscard]] std::vector<ClientHandle> take_gone();
+    [[nodiscard]] std::vector<ClientHandle> take_gone() { return senders_.take_gone(); }
 
     [[nodiscard]] const ListenerCounters& counters() const { return counters_; }
     [[nodiscard]] std::size_t connections() const { return connections_.size(); }
@@ -86,47 +87,33 @@ class Listener {
     using Clock = std::chrono::steady_clock;
 
     struct Connection {
-        std::uint64_t cookie = 0;  ///< the socket's id: descriptors are reused
+        std::optional<std::uint64_t> cookie;  ///< the socket's id: descriptors are reused
         Clock::time_point since{};
         std::uint64_t delivered = 0;  ///< bytes, as on the wire
-        std::uint64_t sent = 0;
+        std::uint64_t sent_since_look = 0;
         std::uint64_t fetched = 0;  ///< bytes of those sent that the other kernel has acknowledged
         std::uint64_t held = 0;     ///< at the last check
         std::uint64_t delivered_at_look = 0;
         std::uint64_t unfinished = 0;
-        std::optional<ClientHandle> sender;
+        std::uint64_t unfetched = 0;  ///< at the last check
         bool cut = false;
-        [[nodiscard]] std::uint64_t unfetched() const {
-            return sent > fetched ? sent - fetched : 0;
-        }
-        [[nodiscard]] std::uint64_t memory() const { return held + unfetched(); }
-    };
-    struct Sender {
-        Bytes routing_id;
-        int descriptor = -1;
-        bool delimited = false;
-        /// Bytes sent without a connection that tells what the client has fetched.
-        std::uint64_t unmeasured = 0;
-    };
-    struct Orphan {
-        ClientHandle sender;
-        Clock::time_point since;
+        [[nodiscard]] std::uint64_t memory() const { return held + unfetched; }
     };
 
     void take_events();
     void on_accepted(int descriptor);
     void on_closed(int descriptor);
     void cut(int descriptor, std::string_view why);
-    ClientHandle sender_of(BytesView routing_id, int descriptor);
-    void forget(ClientHandle sender);
+    ClientHandle sender_of(const Bytes& routing_id, int descriptor);
     /// Returns false if the client leaves so many replies that it was disconnected. Notes whether
     /// it is slow.
-    [[nodiscard]] bool fetches(int descriptor, Connection& connection);
+    [[nodiscard]] bool fetches(ClientHandle handle, const Senders::Sender& sender);
     /// Returns how much the client may have to fetch before it counts as slow.
-    [[nodiscard]] static std::uint64_t patience_with(const Connection& connection);
+    [[nodiscard]] std::uint64_t patience_with(const Senders::Sender& sender) const;
     /// Returns whether more than this is to be fetched.
-    [[nodiscard]] bool has_to_fetch(std::uint64_t bytes, int descriptor,
-                                    Connection& connection) const;
+    [[nodiscard]] bool has_to_fetch(std::uint64_t bytes, const Senders::Sender& sender);
+    /// Returns the descriptors of the connections that this check asks the kernel about.
+    [[nodiscard]] std::vector<int> to_look_at(std::uint64_t resident);
     [[nodiscard]] bool look(int descriptor, Connection& connection, bool settled);
     void cut_unfinished(std::uint64_t resident);
     void cut_largest();
@@ -143,18 +130,17 @@ class Listener {
     int listening_ = -1;                     // its descriptor
     std::string endpoint_;                   // the bound address, in numbers
     std::map<int, Connection> connections_;  // by descriptor
-    std::map<ClientHandle, Sender> senders_;
-    std::unordered_map<Bytes, ClientHandle> by_routing_id_;  // never iterated
-    std::deque<Orphan> orphans_;  // connection closed before the message arrived
-    std::vector<ClientHandle> gone_;
+    Senders senders_;
     std::set<ClientHandle> slow_;
     std::vector<Pace> paces_;
-    ClientHandle next_sender_ = 1;
     ListenerCounters counters_;
     std::uint64_t taken_since_look_ = 0;
     bool drained_since_look_ = false;
-    bool has_cut_ = false;        // since the last check
-    std::uint64_t baseline_ = 0;  // the process's memory when nothing unfinished was held
+    bool has_cut_ = false;              // since the last check
+    std::uint64_t baseline_ = 0;        // the process's memory when nothing unfinished was held
+    std::uint64_t least_resident_ = 0;  // since all connections were looked at
+    int next_quiet_ = 0;  // the descriptor from which on quiet connections have their turn
+    MemoryKeeper memory_;
 };
 
 }  // namespace dynamo

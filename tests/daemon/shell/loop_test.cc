@@ -15,6 +15,7 @@
 
 #include "daemon/shell/process.h"
 #include "daemon/storage/memory.h"
+#include "tests/daemon/shell/raw_client.h"
 #include "tests/daemon/shell/temporary_directory.h"
 
 namespace dynamo {
@@ -170,6 +171,27 @@ class TestCluster {
         return values;
     }
 
+    /// Another client sends these and goes. Call it before start().
+    void send_and_go(const std::vector<wire::Request>& requests) {
+        const auto follow_until = [&](std::size_t connections) {
+            while (transport_->client_connections() != connections) {
+                transport_->wait(std::chrono::milliseconds(5), -1);
+                (void)transport_->take_noticed();
+            }
+        };
+        const auto frames = wire::encode_requests(requests);
+        {
+            RawClient client(transport_->client_address().port);
+            client.greet();
+            follow_until(2);
+            client.send(RawClient::frame("DYN1", true) + RawClient::frame(frames.header, true) +
+                        RawClient::frame(frames.body, false));
+        }
+        follow_until(1);
+    }
+
+    /// Requires stop().
+    [[nodiscard]] std::uint64_t requests() const { return loop_.stats().requests; }
     FailingStorage& storage() { return storage_; }
     [[nodiscard]] std::filesystem::path data() const { return directory_ / "d"; }
 
@@ -210,6 +232,17 @@ TEST(loop, does_not_begin_when_the_ring_cannot_be_saved) {
     ASSERT_FALSE(begun.has_value());
     EXPECT_THAT(begun.error().message, HasSubstr("cannot save the ring"));
     EXPECT_EQ(exit_code_of(begun.error().code), 8);
+}
+
+TEST(loop, stores_the_write_of_a_client_that_has_gone_and_drops_its_read) {
+    TestCluster rig;
+    rig.send_and_go({{.id = 1, .body = wire::PutRequest{.key = "k", .value = "v"}},
+                     {.id = 2, .body = wire::GetRequest{"k"}}});
+    rig.start();
+    (void)rig.get("other");  // clients take turns
+    EXPECT_EQ(rig.get("k"), std::vector<std::string>{"v"});
+    ASSERT_TRUE(rig.stop().has_value());
+    EXPECT_EQ(rig.requests(), 3u);
 }
 
 TEST(loop, ends_well_when_it_is_asked_to) {

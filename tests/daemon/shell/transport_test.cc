@@ -30,8 +30,8 @@ TEST(transport, answers_the_client_that_asked) {
     ASSERT_TRUE(rig.until([&] { return rig.clients.size() == 2; }));
     for (const auto& message : rig.clients) {
         EXPECT_EQ(message.fault, nullptr);
-        EXPECT_TRUE(
-            rig.transport->send_client(message.sender, {message.header + "!", message.body + "!"}));
+        EXPECT_TRUE(rig.transport->send_client(
+            message.sender, {Bytes(message.header) + "!", Bytes(message.body) + "!"}));
     }
     std::vector<std::string> first;
     std::vector<std::string> second;
@@ -407,7 +407,8 @@ TEST(links, do_not_take_an_old_refusal_for_news) {
     std::vector<std::string> came;
     ASSERT_TRUE(rig.until([&] {
         (*later)->wait(1ms, -1);
-        (*later)->receive_peers(64, mebi, [&](const Received& got) { came.push_back(got.header); });
+        (*later)->receive_peers(64, mebi,
+                                [&](const Received& got) { came.emplace_back(got.header); });
         return !came.empty();
     }));
     EXPECT_EQ(came.back(), "h");

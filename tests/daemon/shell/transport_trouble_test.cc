@@ -15,6 +15,7 @@
 #include <latch>
 #include <memory>
 #include <mutex>
+#include <set>
 #include <thread>
 #include <utility>
 #include <vector>
@@ -112,6 +113,64 @@ TEST(broken_connections, are_noticed_while_answers_wait_for_them) {
     EXPECT_TRUE(rig.until([&] { return rig.transport->client_connections() == 0; }));
 }
 
+/// The new connection gets the descriptor of the old one, between a wait and the next receive.
+TEST(descriptors, that_are_used_again_lose_no_reply) {
+    TestCluster rig;
+    RawClient busy(rig.client_port());
+    busy.greet();
+    RawClient old(rig.client_port());
+    old.greet();
+    ASSERT_TRUE(rig.until([&] { return rig.transport->client_connections() == 2; }));
+    const auto keep = [&](Received message) { rig.clients.push_back(std::move(message)); };
+    const auto receive = [&](std::size_t count) {
+        while (rig.clients.size() < count)
+            if (rig.transport->receive_clients(1, mebi, keep)) rig.transport->wait(5ms, -1);
+    };
+    busy.send(small_message());
+    receive(1);
+
+    const int before = open_descriptors();
+    old.break_off();
+    while (open_descriptors() > before - 2) std::this_thread::yield();
+    RawClient next(rig.client_port());
+    next.greet();
+    next.send(small_message());
+    wait_for_libzmq(rig.client_port());
+    receive(2);
+    rig.transport->wait(0ms, -1);
+    EXPECT_THAT(rig.transport->take_noticed().gone, testing::IsEmpty());
+    EXPECT_TRUE(rig.transport->send_client(rig.clients[1].sender, {"H", "B"}));
+}
+
+TEST(descriptors, that_are_used_again_make_no_new_clients_of_one_that_has_gone) {
+    constexpr std::size_t messages = 20;
+    TestCluster rig;
+    RawClient old(rig.client_port());
+    old.greet();
+    std::string bytes;
+    for (std::size_t i = 0; i < messages; ++i) bytes += small_message();
+    old.send(bytes);
+    const int before = open_descriptors();
+    old.break_off();
+    while (open_descriptors() > before - 2) std::this_thread::yield();
+    RawClient next(rig.client_port());
+    next.greet();
+    next.send(small_message());
+    wait_for_libzmq(rig.client_port());
+
+    rig.answer = wire::Frames{"H", "B"};
+    ASSERT_TRUE(rig.until([&] { return rig.clients.size() == messages + 1; }));
+    EXPECT_LE(rig.gone.size(), 1u);
+    std::set<ClientHandle> served;
+    for (const Received& message : rig.clients) {
+        const auto send = [&] {
+            return rig.transport->send_client(message.sender, {"H", std::string(mebi, 'x')});
+        };
+        if (send() && send() && send()) served.insert(message.sender);
+    }
+    EXPECT_EQ(served.size(), 1u) << "the client that is connected gets all its replies";
+}
+
 /// Returns whether a client with a fixed routing id gets an answer before it gives up.
 bool is_answered(TestCluster& rig) {
     Client client(rig.client_port(), zmq::socket_type::dealer, "worker-7");
@@ -137,6 +196,22 @@ TEST(routing_ids, may_come_back_at_once) {
 }
 
 // --------------------------------------------------------------------------------------- memory
+
+TEST(memory, of_a_message_without_an_end_is_found_among_many_quiet_connections) {
+    // So much that the growth of the process is no reason to look at all of them.
+    TestCluster rig({.client_memory = 16'000 * mebi});
+    std::vector<std::unique_ptr<RawClient>> clients(200);
+    for (auto& client : clients) {
+        client = std::make_unique<RawClient>(rig.client_port());
+        client->greet();
+    }
+    ASSERT_TRUE(rig.until([&] { return rig.transport->client_connections() == clients.size(); }));
+    for (int i = 0; i < 20; ++i)
+        clients.back()->send(RawClient::frame(std::string(mebi, 'x'), true));
+    EXPECT_TRUE(rig.until([&] { return rig.transport->client_connections() < clients.size(); }));
+    EXPECT_TRUE(clients.back()->is_closed_within(60'000));
+    EXPECT_EQ(rig.transport->client_counters().cut, 1u);
+}
 
 TEST(memory, that_is_missing_for_a_reply_spoils_no_other_reply) {
     if (is_sanitized()) GTEST_SKIP() << "a sanitizer needs all address space";
