@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """A hostile client, a hostile peer and a stranger on the port, against three real daemons.
 
-    usage: hostile.py BIN [--seed N] [--attacks N] [--seconds S] [--memory MIB]
+    usage: hostile.py BIN [--seed N] [--attacks N] [--seconds S] [--memory MIB] [--control]
 
 Ends when so many attacks were made or so much time has passed. Attack number i of a seed is the
 same in every run but for the identities that the cluster gave itself. The daemons have to stay
@@ -12,7 +12,7 @@ formed and of this cluster. Hence no attack names an honest key; and as a peer, 
 damaged or of other clusters only, for a sound one of this cluster would rightly be obeyed.
 """
 import argparse
-import copy
+import contextlib
 import glob
 import os
 import random
@@ -28,114 +28,28 @@ import msgpack
 import zmq
 
 from dynamo_client import BLIND, Client, Failure, values_of
+from mutations import LENGTHS, NUMBERS, changed, packed, some_object
 from real_cluster import PATIENCE, Cluster, eventually
 
 HONEST_KEYS = 60
 ATTACKS_BETWEEN_LOOKS = 200
 MEGABYTE = 1 << 20
-NUMBERS = [0, 1, 2, 127, 128, 255, 65535, 65536, 2**32 - 1, 2**53, 2**53 + 1, 2**63, 2**64 - 1, -1,
-           -2**63]
-LENGTHS = [0, 1, 8, 15, 16, 17, 32, 255, 1024, 1025, 8193]
 GREETING = b"\xff" + bytes(8) + b"\x7f\x03\x00NULL" + bytes(16) + b"\x00" + bytes(31)
-READY = b"\x04\x19\x05READY\x0bSocket-Type\x00\x00\x00\x06DEALER"
-
-
-# ------------------------------------------------------------------------------------ mutations
-
-def places(tree, found, path=()):
-    """Where in a tree of lists and dictionaries something may be changed."""
-    found.append(path)
-    if isinstance(tree, dict):
-        for key in list(tree):
-            places(tree[key], found, path + (key,))
-    elif isinstance(tree, list):
-        for index, child in enumerate(tree):
-            places(child, found, path + (index,))
-    return found
-
-
-def junk(chance):
-    return chance.choice([
-        lambda: None, lambda: chance.choice([True, False]), lambda: chance.choice(NUMBERS),
-        lambda: chance.random(), lambda: "x" * chance.choice(LENGTHS),
-        lambda: chance.randbytes(chance.choice(LENGTHS)), lambda: [], lambda: {},
-        lambda: [junk(chance) for _ in range(3)], lambda: {"key": chance.randbytes(16)},
-        lambda: nested(chance.choice([2, 15, 16, 17, 200])),
-        lambda: msgpack.ExtType(chance.randrange(128), b"x")])()
-
-
-def nested(depth):
-    tree = []
-    for _ in range(depth):
-        tree = [tree]
-    return tree
-
-
-def changed(tree, chance):
-    """A copy with one thing changed, somewhere."""
-    tree = copy.deepcopy(tree)
-    path = chance.choice(places(tree, []))
-    if not path:
-        return junk(chance)
-    parent = tree
-    for step in path[:-1]:
-        parent = parent[step]
-    last = path[-1]
-    value = parent[last]
-    how = chance.randrange(6)
-    if how == 0:
-        del parent[last]
-    elif how == 1 and isinstance(parent, list):
-        parent.extend([value] * chance.choice([1, 2, 100]))
-    elif how == 2 and isinstance(value, bytes) and value:
-        at = chance.randrange(len(value))
-        parent[last] = value[:at] + chance.choice([b"", chance.randbytes(1) + value[at + 1:]])
-    elif how == 3 and isinstance(value, (bytes, str)):
-        parent[last] = (value.decode("latin-1") if isinstance(value, bytes) else value.encode())
-    elif how == 4 and isinstance(value, int):
-        parent[last] = value + chance.choice([1, -1, 256])
-    else:
-        parent[last] = junk(chance)
-    return tree
-
-
-def encoded(tree):
-    """msgpack; for what msgpack cannot say, the octet that it never uses."""
-    try:
-        return msgpack.packb(tree)
-    except (OverflowError, ValueError, TypeError):
-        return b"\xc1"
-
-
-def packed(tree, chance):
-    """msgpack, now and then damaged as no tree can be."""
-    octets = encoded(tree)
-    how = chance.randrange(24)
-    if how == 0:
-        return octets + chance.randbytes(chance.choice([1, 9]))
-    if how == 1:
-        return octets[:chance.randrange(len(octets) + 1)]
-    if how == 2:
-        return chance.choice([b"\xdd", b"\xdf", b"\xdb", b"\xc6"]) + b"\xff\xff\xff\xff" + octets
-    if how == 3 and isinstance(tree, dict) and tree:
-        # The first pair twice.
-        pair = b"".join(map(encoded, next(iter(tree.items()))))
-        return bytes([0x82]) + pair + pair
-    if how == 4 and octets:
-        at = chance.randrange(len(octets))
-        return octets[:at] + chance.randbytes(1) + octets[at + 1:]
-    return octets
-
-
-def some_object(chance, value=b"v"):
-    """The canonical bytes of an object of one writer (libdynamo/wire/state_codec.h)."""
-    node, birth = chance.randbytes(16), chance.getrandbits(64)
-    last = chance.choice([1, 2, 300, 2**64 - 1])
-    tree = [1, [[node, birth, 1, last]], [[0, last, False, chance.choice([0, 2**62, -1]), value]]]
-    return encoded(changed(tree, chance) if chance.random() < 0.4 else tree)
+READY = b"\x04\x1c\x05READY\x0bSocket-Type\x00\x00\x00\x06DEALER"
 
 
 # -------------------------------------------------------------------------------------- attackers
+
+def greeted(connection):
+    """The connection after a handshake. An attack that the daemon refuses here would test nothing."""
+    connection.sendall(GREETING + READY)
+    with connection.makefile("rb") as answer:
+        answer.read(len(GREETING))
+        answer.read(int.from_bytes(answer.read(2)[1:]))
+        connection.sendall(b"\x04\x07\x04PING\0\0")
+        assert answer.read(7).endswith(b"PONG"), "the daemon has accepted the handshake"
+    return connection
+
 
 class Attackers:
     """One socket for each port and role; `attack` makes one attack of a number."""
@@ -168,7 +82,8 @@ class Attackers:
         self.kinds = [(kind, weight) for kind, weight in [
             (self.as_client, 45), (self.as_peer, 35), (self.replay, 8), (self.misshapen, 8),
             (self.garbage, 3), (self.unfinished, 0.5), (self.oversize, 0.5),
-            (self.ask_and_not_read, 0.5), (self.crowd_in, 0.5)] if only in ("", kind.__name__)]
+            (self.ask_and_not_read, 0.5), (self.ask_and_hang_up, 0.5), (self.crowd_in, 0.5)]
+            if only in ("", kind.__name__)]
 
     def dealer(self, address):
         dealer = self.context.socket(zmq.DEALER)
@@ -342,8 +257,7 @@ class Attackers:
     def unfinished(self, chance):
         """One message that has no end: 40 MiB of its frames."""
         try:
-            connection = self.connect_raw(chance)
-            connection.sendall(GREETING + READY)
+            connection = greeted(self.connect_raw(chance))
             frame = b"\x03" + struct.pack(">Q", MEGABYTE) + bytes(MEGABYTE)
             for _ in range(40):
                 connection.sendall(frame)
@@ -376,6 +290,14 @@ class Attackers:
         self.deaf.append(dealer)
         if len(self.deaf) > 8:
             self.deaf.pop(0).close(linger=0)
+
+    def ask_and_hang_up(self, chance):
+        """Requests for 60 or 200 MiB, of a client that has gone when they are read."""
+        host, port = chance.choice(self.client_addresses).rsplit(":", 1)
+        header, body = msgpack.packb([0, 1, "get", {}]), msgpack.packb({"key": b"hostile:large"})
+        request = b"\x01\x04DYN1\x01%c%s\x00%c%s" % (len(header), header, len(body), body)
+        with contextlib.suppress(OSError), socket.create_connection((host, int(port)), 5) as one:
+            greeted(one).sendall(request * chance.choice([60, 200]))
 
     def oversize(self, chance):
         dealer = chance.choice(self.clients + self.peers)
@@ -460,11 +382,16 @@ class Honest:
 
 
 def run(options):
-    cluster = Cluster(options.bin, 3)
-    try:
-        cluster.warm_up()
+    with contextlib.ExitStack() as ends:
+        def started():
+            cluster = Cluster(options.bin, 3)
+            ends.callback(cluster.end)
+            cluster.warm_up()
+            return cluster
+
+        cluster = started()
         honest = Honest(cluster, options.memory * MEGABYTE)
-        attackers = Attackers(cluster, options.seed, options.only)
+        attackers = Attackers(started() if options.control else cluster, options.seed, options.only)
         for _ in range(100):
             honest.look(random.Random(0))
         quiet = honest.percentile()
@@ -484,10 +411,8 @@ def run(options):
         attacked = honest.percentile() if honest.took else 0
         honest.look_at_all()
         print(f"{number} attacks in {time.monotonic() - began:.0f} s; at most "
-              f"{honest.largest >> 20} MiB in use; 99 % of honest reads within {attacked:.0f} ms, "
-              f"{quiet:.0f} ms before")
-    finally:
-        cluster.end()
+              f"{honest.largest >> 20} MiB in use; 99 % of honest reads within {attacked:.1f} ms, "
+              f"{quiet:.1f} ms before")
 
 
 def main():
@@ -497,6 +422,8 @@ def main():
     parser.add_argument("--attacks", type=int, default=10**12)
     parser.add_argument("--seconds", type=float, default=10**9)
     parser.add_argument("--only", default="", metavar="KIND", help="one kind of attack: as_client, ...")
+    parser.add_argument("--control", action="store_true",
+                        help="attack a second cluster, to see what sharing the cores alone costs")
     parser.add_argument("--memory", type=int, default=768, metavar="MIB")
     options = parser.parse_args()
     if options.attacks == 10**12 and options.seconds == 10**9:
