@@ -69,15 +69,16 @@ void Contest::act(std::uint64_t number, Random random) {
                  {first_deed + number, std::chrono::seconds(2), {}, std::move(request)});
 }
 
-bool Contest::change(unsigned node) {
+bool Contest::change(unsigned node, bool deletes) {
     const std::uint64_t number = deeds_.size();
-    const Deed& deed = deeds_[first_deed + number] = {.kind = Kind::put,
+    const Deed& deed = deeds_[first_deed + number] = {.kind = deletes ? Kind::remove : Kind::put,
                                                       .number = number,
                                                       .key = Bytes(lock_prefix) + "0",
                                                       .began = world_.timeline.now(),
                                                       .value = "c" + std::to_string(number)};
-    const auto answer = cluster_.ask_and_wait(
-        node, wire::PutRequest{.key = deed.key, .value = deed.value}, std::chrono::seconds(10));
+    wire::ClientRequest request = wire::PutRequest{.key = deed.key, .value = deed.value};
+    if (deletes) request = wire::DelRequest{.key = deed.key};
+    const auto answer = cluster_.ask_and_wait(node, request, std::chrono::seconds(10));
     if (answer) hear({first_deed + number, 0, *answer});
     return deed.told == Told::yes;
 }

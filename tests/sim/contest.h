@@ -27,8 +27,8 @@ class Contest {
 
     /// Arranges for the requests of the setup.
     void schedule();
-    /// Makes one change through this node, and waits for it. Returns whether it succeeded.
-    [[nodiscard]] bool change(unsigned node);
+    /// Makes one put or delete through this node, and waits for it. Returns whether it succeeded.
+    [[nodiscard]] bool change(unsigned node, bool deletes);
     /// After the healing: all nodes answer, and the story is one.
     void check(const Scene& scene);
 

@@ -449,8 +449,8 @@ std::string Story::line(const Words& words) {
         return ring({words.begin(), arrow},
                     {arrow == words.end() ? arrow : arrow + 1, words.end()});
     }
-    if (const auto via = node(words.back()); via && words[0] == "change")
-        return contest_->change(*via) ? violated() : "it failed";
+    if (const auto via = node(words.back()); via && (words[0] == "change" || words[0] == "release"))
+        return contest_->change(*via, words[0] == "release") ? violated() : "it failed";
     if (words[0] == "finish") return finish();
     if (words[0] == "watch") return watch(words);
     for (const char* known :

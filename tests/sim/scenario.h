@@ -10,13 +10,12 @@
 //     get bob via o2 -> milk bread            what it shows, tombstones left out; "none"
 //     get bob via o2 r=3 &                    "&": goes on without waiting for the answer
 //     await                                   waits for all of those
-//     change n1                               a put of a key with one winner, which must succeed
-//     ahead o1 | back o1                      its clock jumps by an hour
-//     kill o1 | power o1 | start o1 | wipe o1 | pause o1 | resume o1
-//     fill o1 | room o1                       its commits find no room, and it has not noticed
-//     unreadable o1 | readable o1             every read of its disk fails
-//     damage o1                               a bit of its record of the key flips
-//     break o1                                its engine meets a damaged page and gives up
+//     change n1 | release n1                  a put or delete of a key with one winner; must
+//     succeed ahead o1 | back o1                      its clock jumps by an hour kill o1 | power o1
+//     | start o1 | wipe o1 | pause o1 | resume o1 fill o1 | room o1                       its
+//     commits find no room, and it has not noticed unreadable o1 | readable o1             every
+//     read of its disk fails damage o1                               a bit of its record of the key
+//     flips break o1                                its engine meets a damaged page and gives up
 //     flush o1                                what it has committed is on its disk
 //     crash o1 at before-send                 at its next turn with something to store or to say
 //                                             (before-commit, before-send, mid-send, after-send)
