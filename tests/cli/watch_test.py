@@ -145,9 +145,10 @@ class NewMembers(Tools):
 
     def test_a_watch_without_changes_follows_them(self):
         """All members that it began with are replaced meanwhile."""
-        watch = subprocess.Popen(["dyn-watch", "--resume", "place", "--once", "key"],
-                                 env=self.environment, cwd=self.scratch, stdout=subprocess.PIPE)
-        self.addCleanup(watch.stdout.close)
+        told = pathlib.Path(self.scratch, "told")
+        with told.open("wb") as output:
+            watch = subprocess.Popen(["dyn-watch", "--resume", "place", "key"],
+                                     env=self.environment, cwd=self.scratch, stdout=output)
         self.addCleanup(watch.wait)
         self.addCleanup(watch.kill)
         self.eventually(pathlib.Path(self.scratch, "place").exists, "the watch has begun")
@@ -159,7 +160,9 @@ class NewMembers(Tools):
         self.ok("dyn-ring", "commit", "--accept-loss=256", "--wait")
         self.ok("dyn-cluster", "kill", "n1")
         self.ok("dyn-put", "--seed", newcomer, "key", "milk")
-        self.assertEqual(watch.communicate(timeout=60)[0], b"value     key  milk\n")
+        self.eventually(lambda: b"milk" in told.read_bytes(), "the put is reported")
+        # Changes may be lost with the only member, so the state before the put may come first.
+        self.assertEqual(told.read_bytes().removeprefix(b"deleted   key\n"), b"value     key  milk\n")
 
 
 if __name__ == "__main__":
