@@ -113,7 +113,21 @@ TEST(broken_connections, are_noticed_while_answers_wait_for_them) {
     EXPECT_TRUE(rig.until([&] { return rig.transport->client_connections() == 0; }));
 }
 
-/// The new connection gets the descriptor of the old one, between a wait and the next receive.
+/// Ends a client, and returns one that has its descriptor at the daemon and has sent a message.
+std::unique_ptr<RawClient> replace(RawClient& old, std::uint16_t port) {
+    const int without_both_ends = open_descriptors() - 2;
+    const auto deadline = std::chrono::steady_clock::now() + patience;
+    old.break_off();
+    while (open_descriptors() > without_both_ends && std::chrono::steady_clock::now() < deadline)
+        std::this_thread::yield();
+    auto next = std::make_unique<RawClient>(port);
+    next->greet();
+    next->send(small_message());
+    wait_for_libzmq(port);
+    return next;
+}
+
+/// The connection changes between a wait and the next receive.
 TEST(descriptors, that_are_used_again_lose_no_reply) {
     TestCluster rig;
     RawClient busy(rig.client_port());
@@ -129,13 +143,7 @@ TEST(descriptors, that_are_used_again_lose_no_reply) {
     busy.send(small_message());
     receive(1);
 
-    const int before = open_descriptors();
-    old.break_off();
-    while (open_descriptors() > before - 2) std::this_thread::yield();
-    RawClient next(rig.client_port());
-    next.greet();
-    next.send(small_message());
-    wait_for_libzmq(rig.client_port());
+    const auto next = replace(old, rig.client_port());
     receive(2);
     rig.transport->wait(0ms, -1);
     EXPECT_THAT(rig.transport->take_noticed().gone, testing::IsEmpty());
@@ -150,13 +158,7 @@ TEST(descriptors, that_are_used_again_make_no_new_clients_of_one_that_has_gone) 
     std::string bytes;
     for (std::size_t i = 0; i < messages; ++i) bytes += small_message();
     old.send(bytes);
-    const int before = open_descriptors();
-    old.break_off();
-    while (open_descriptors() > before - 2) std::this_thread::yield();
-    RawClient next(rig.client_port());
-    next.greet();
-    next.send(small_message());
-    wait_for_libzmq(rig.client_port());
+    const auto next = replace(old, rig.client_port());
 
     rig.answer = wire::Frames{"H", "B"};
     ASSERT_TRUE(rig.until([&] { return rig.clients.size() == messages + 1; }));
