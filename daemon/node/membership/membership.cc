@@ -304,6 +304,8 @@ Result<wire::StageReply> Membership::stage(const wire::StageRequest& request) {
         dynamo::stage(next, runtime_.self(), change->kind, change->subject, std::move(change->note),
                       runtime_.now.wall_ms);
     adopt(std::move(next));
+    // The operator's next command may go to another member, sooner than gossip would.
+    tell_all();
     return wire::StageReply{staged(*ring_).size()};
 }
 
