@@ -30,8 +30,8 @@ add_test(NAME released_output COMMAND ${Python3_EXECUTABLE} ${here}/output_test.
 set_tests_properties(released_output PROPERTIES LABELS cluster TIMEOUT 1200)
 
 # The first run builds the programs of that release.
-foreach(test upgrade repair)
+foreach(test upgrade repair missed_node)
     add_test(NAME released_${test} COMMAND /usr/bin/python3 -B ${here}/${test}_test.py ${bin} 2473fb6)
 endforeach()
-set_tests_properties(released_upgrade released_repair PROPERTIES
+set_tests_properties(released_upgrade released_repair released_missed_node PROPERTIES
                      LABELS "cluster;long" TIMEOUT 7200 SKIP_RETURN_CODE 77 RESOURCE_LOCK first_release)
