@@ -61,7 +61,7 @@ class RepairTool {
     [[nodiscard]] Result<std::vector<unsigned>> partitions_in_scope(const RingView& ring);
     [[nodiscard]] Result<void> repair_scope(KeyRun& keys, const RingView& ring,
                                             const std::vector<unsigned>& partitions);
-    [[nodiscard]] Result<void> repair_list(KeyRun& keys, const RingView& ring);
+    [[nodiscard]] Result<void> repair_list(KeyRun& run, const RingView& ring);
     [[nodiscard]] Result<void> repair_keys(KeyRun& keys, const RingView& ring,
                                            std::vector<std::string> some);
     [[nodiscard]] KeyJob key_job() const;

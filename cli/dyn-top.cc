@@ -186,7 +186,7 @@ Table table_of(const std::vector<Row>& rows, bool for_scripts) {
                  {"FREE", true},
                  {"WORK"}});
     for (const Row& row : rows) {
-        const auto known = [&row](std::string text) { return row.answers ? text : "-"; };
+        const auto known = [&row](const std::string& text) { return row.answers ? text : "-"; };
         table.add({row.node, row.state, rate_text(row.puts), rate_text(row.gets),
                    latency_text(row.put_p99), latency_text(row.get_p99),
                    known(std::to_string(row.hints)), known(size(row.stored)), known(size(row.free)),

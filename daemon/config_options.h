@@ -45,7 +45,7 @@ struct Option {
 [[nodiscard]] const std::vector<Option>& options();
 
 /// Returns a whole number within bounds.
-[[nodiscard]] Result<std::uint64_t> parse_number(const std::string& text, std::uint64_t least,
+[[nodiscard]] Result<std::uint64_t> parse_number(const std::string& given, std::uint64_t least,
                                                  std::uint64_t most);
 
 /// Turns the options that the nodes of a machine share into those of node `number`: its own ports,

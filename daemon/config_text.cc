@@ -22,7 +22,7 @@ const char* wide_encoding(std::string_view bytes) {
 }
 
 Result<std::string> from_wide(std::string bytes, const char* encoding) {
-    const iconv_t converter = iconv_open("UTF-8", encoding);
+    iconv_t converter = iconv_open("UTF-8", encoding);
     std::string out(bytes.size() * 2, '\0');  // a unit of two bytes becomes three at most
     char* from = bytes.data();
     char* to = out.data();
@@ -63,9 +63,9 @@ bool is_odd_space(std::string_view character) {
 std::string_view without_set_quotes(std::string_view text) {
     constexpr std::array<std::string_view, 8> quotes = {"\u201C", "\u201D", "\u201E", "\u2018",
                                                         "\u2019", "\u201A", "\u00AB", "\u00BB"};
-    const auto begins = std::ranges::find_if(
+    const auto* const begins = std::ranges::find_if(
         quotes, [&](std::string_view quote) { return text.starts_with(quote); });
-    const auto ends =
+    const auto* const ends =
         std::ranges::find_if(quotes, [&](std::string_view quote) { return text.ends_with(quote); });
     if (begins == quotes.end() || ends == quotes.end() ||
         text.size() < begins->size() + ends->size())

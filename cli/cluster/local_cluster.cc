@@ -20,6 +20,7 @@ namespace {
 using std::chrono::milliseconds;
 
 // A signal handler can use only a global variable.
+// NOLINTNEXTLINE(cppcoreguidelines-avoid-non-const-global-variables)
 volatile std::sig_atomic_t interrupted = 0;
 
 void on_interrupt(int) { interrupted = 1; }

@@ -18,9 +18,13 @@ struct Place {
 void step(Place& place, const std::string& word) {
     if (place.wants_value) {
         place.wants_value = nullptr;
-    } else if (place.literal) {
+        return;
+    }
+    if (place.literal) {
         ++place.operands;
-    } else if (word == "--") {
+        return;
+    }
+    if (word == "--") {
         place.literal = true;
     } else if (word.starts_with("-") && word.size() > 1) {
         const bool complete_word = word.find('=') != std::string::npos;

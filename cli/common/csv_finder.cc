@@ -66,8 +66,7 @@ std::optional<CsvRow> CsvFinder::chosen(std::vector<CsvRow> rows) {
     }
     const auto whole =
         std::ranges::find_if(rows, [](const CsvRow& row) { return row.cells().size() == 1; });
-    const std::optional<CsvRow> undivided =
-        whole == rows.end() ? std::nullopt : std::optional(*whole);
+    std::optional<CsvRow> undivided = whole == rows.end() ? std::nullopt : std::optional(*whole);
     std::erase_if(rows, [](const CsvRow& row) { return row.cells().size() == 1; });
     if (std::ranges::any_of(rows, [this](const CsvRow& row) { return is_header(row); })) {
         std::erase_if(rows, [this](const CsvRow& row) { return !is_header(row); });

@@ -10,6 +10,7 @@ namespace dynamo::cli {
 namespace {
 
 // A signal handler can use only global variables.
+// NOLINTBEGIN(cppcoreguidelines-avoid-non-const-global-variables)
 volatile std::sig_atomic_t seen = 0;  ///< the first signal
 volatile std::sig_atomic_t from_terminal = 0;
 timespec first_time{};

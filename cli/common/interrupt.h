@@ -21,7 +21,7 @@ enum class Interrupt : std::uint8_t {
 };
 
 /// Records Ctrl-C, SIGTERM and SIGHUP from now on.
-void catch_interrupt(Interrupt meaning = Interrupt::breaks_off);
+void catch_interrupt(Interrupt what_it_means = Interrupt::breaks_off);
 /// Whether to stop: a signal has arrived, or the output is lost.
 [[nodiscard]] bool interrupted();
 /// Sleeps until `end` or until interrupted(). Returns true if `end` was reached.

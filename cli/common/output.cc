@@ -17,6 +17,7 @@
 namespace dynamo::cli {
 namespace {
 
+// NOLINTNEXTLINE(cppcoreguidelines-avoid-non-const-global-variables)
 bool notes_are_silent = false;
 
 bool write_all(int descriptor, std::string_view octets) {
@@ -114,8 +115,8 @@ int hex_digit(char c) {
 
 }  // namespace
 
-bool write_out(std::string_view octets) {
-    if (lost_output() == 0 && !write_all(STDOUT_FILENO, octets)) {
+bool write_out(std::string_view bytes) {
+    if (lost_output() == 0 && !write_all(STDOUT_FILENO, bytes)) {
         note_lost_output(errno);
     }
     return lost_output() == 0;

@@ -35,7 +35,7 @@ class OutputFile {
     /// Removes the file unless keep() or keep_incomplete() was called.
     ~OutputFile();
 
-    [[nodiscard]] Result<void> write(std::string_view octets);
+    [[nodiscard]] Result<void> write(std::string_view bytes);
     /// The file is complete: gives it its name.
     [[nodiscard]] Result<void> keep();
     /// The file is incomplete: keeps it under another name, which is returned. Empty if it went to

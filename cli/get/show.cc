@@ -48,7 +48,7 @@ int Show::key(const std::string& key, const Got& got) const {
     if (settings_.stat) {
         return stat(key, got);
     }
-    const Values found = got.values();
+    const auto found = got.values();
     if (common_.json()) {
         return as_json(key, got);
     }
@@ -59,7 +59,7 @@ int Show::key(const std::string& key, const Got& got) const {
 }
 
 int Show::as_json(const std::string& key, const Got& got) const {
-    const Values found = got.values();
+    const auto found = got.values();
     nlohmann::ordered_json object = {{"schema", "dyn.get/1"}};
     object.update(got_fields(key, got));
     if (settings_.resolve && found.size() > 1) {

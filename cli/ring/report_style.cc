@@ -2,6 +2,7 @@
 
 namespace dynamo::cli {
 
+// NOLINTNEXTLINE(readability-function-size): one text
 std::string_view report_style() {
     return R"(:root {
     --page: #fff; --text: #1b1f24; --faint: #57606a; --line: #d0d7de; --code: #eef1f4;

@@ -47,7 +47,7 @@ class BackgroundThrottle {
     /// A request that this node coordinated was answered.
     void answered(Instant now, Duration took);
     /// Background work of this kind has read or moved this much.
-    void spend(Kind kind, std::size_t records, std::size_t octets, Instant now);
+    void spend(Kind kind, std::size_t records, std::size_t bytes, Instant now);
     /// Returns how long the kind has to wait at the present rate until what it has spent is paid
     /// for.
     [[nodiscard]] Duration owed(Kind kind, Instant now);

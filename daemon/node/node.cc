@@ -61,6 +61,7 @@ void Node::expect(std::span<const BytesView> keys) {
     runtime.keys.expect(keys, runtime.routes, runtime.storage);
 }
 
+// NOLINTNEXTLINE(*-rvalue-reference-param-not-moved): its body is moved
 void Node::on_client(ClientHandle client, wire::Request&& request, Now now) {
     Parts& parts = *parts_;
     parts.runtime.step(now);
@@ -227,6 +228,7 @@ void Node::Parts::hear(const wire::PeerEnvelope& envelope, const Heard& heard) {
     handoff.on_heard(heard.from);
 }
 
+// NOLINTNEXTLINE(*-rvalue-reference-param-not-moved): dispatch() moves its alternative
 void Node::on_peer(const wire::PeerEnvelope& envelope, wire::PeerMessage&& message, Now now) {
     Parts& parts = *parts_;
     parts.runtime.step(now);

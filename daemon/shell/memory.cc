@@ -43,6 +43,7 @@ void keep_small_pages() {
     for (std::string line; std::getline(areas, line);) {
         if (line.starts_with("VmFlags:")) {
             if (line.find(" hg") != std::string::npos)
+                // NOLINTNEXTLINE(performance-no-int-to-ptr): the kernel lists addresses as text
                 (void)::madvise(reinterpret_cast<void*>(first), end - first, MADV_NOHUGEPAGE);
             continue;
         }

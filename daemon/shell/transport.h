@@ -109,8 +109,8 @@ class Transport {
 
     /// Takes up to this many of the messages and bytes that had arrived at the last wait(), or have
     /// since. Returns false if there may be more.
-    bool receive_clients(std::size_t messages, std::size_t octets, const Take& take);
-    bool receive_peers(std::size_t messages, std::size_t octets, const Take& take);
+    bool receive_clients(std::size_t messages, std::size_t bytes, const Take& take);
+    bool receive_peers(std::size_t messages, std::size_t bytes, const Take& take);
 
     /// Returns false if the client has disconnected.
     bool send_client(ClientHandle client, wire::Frames frames);

@@ -73,6 +73,7 @@ int accept_below_ceiling(int listener, sockaddr* address, socklen_t* size, int f
 constexpr std::uint64_t without_input = std::uint64_t{1} << 63;
 constexpr std::uint64_t without_anything = std::uint64_t{1} << 62;
 
+// NOLINTNEXTLINE(cppcoreguidelines-avoid-non-const-global-variables)
 std::atomic<pid_t> own_process = 0;  // 0: not known
 const bool children_forget = pthread_atfork(nullptr, nullptr, [] { own_process = 0; }) == 0;
 

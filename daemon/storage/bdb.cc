@@ -100,7 +100,8 @@ class BdbStorage final : public Storage {
 
 Result<void> BdbStorage::read_everything() {
     const auto all = [](BytesView, BytesView) { return true; };
-    for (std::uint16_t journal = 0; journal < tables_.log_starts().size(); ++journal)
+    const auto journals = static_cast<std::uint16_t>(tables_.log_starts().size());
+    for (std::uint16_t journal = 0; journal < journals; ++journal)
         if (auto read = journal_.scan(journal, {}, commits_, all); !read) return read;
     return tables_.read_everything();
 }

@@ -291,6 +291,7 @@ void flush_many(int descriptor, const BdbPageGuard* guard) {
     const auto files = registry().unsynced(guard);
     if (files.size() < many_files) return;
     // The first failure may be an old one of another program.
+    // NOLINTNEXTLINE(misc-redundant-expression)
     if (::syncfs(descriptor) != 0 && ::syncfs(descriptor) != 0) return;
     for (const auto& [file, written] : files) raise(file->flushed, written);
 }

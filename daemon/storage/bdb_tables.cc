@@ -222,7 +222,7 @@ Result<void> BdbTables::read_pages(Db& db, const std::string& name) const {
     // To count a tree the library reads all of it, including inner pages and pages of large rows,
     // which reading row after row would miss. It checks each page's checksum on the way.
     DB_BTREE_STAT* stat = nullptr;
-    const int code = db.stat(nullptr, &stat, 0);
+    const int code = db.stat(nullptr, static_cast<void*>(&stat), 0);
     free_from_bdb(stat);
     if (code == 0) return {};
     return std::unexpected(environment_.error_of_file(code, "read all of " + name));

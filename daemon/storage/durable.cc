@@ -105,7 +105,7 @@ int wait_for_writes(int descriptor) {
 std::string device_of(const std::filesystem::path& path) {
     struct stat status{};
     if (::stat(path.c_str(), &status) != 0) return "under " + path.string();
-    const std::string number =
+    std::string number =
         std::to_string(major(status.st_dev)) + ":" + std::to_string(minor(status.st_dev));
     // "36 35 98:0 /mnt1 /mnt2 rw,noatime master:1 - ext3 /dev/root rw", see proc(5).
     std::ifstream mounts("/proc/self/mountinfo");

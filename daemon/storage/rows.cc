@@ -47,9 +47,7 @@ void Row::Free::operator()(Row* row) const {
     ::operator delete(row);
 }
 
-const char* Row::bytes() const {
-    return static_cast<const char*>(static_cast<const void*>(this)) + sizeof(Row);
-}
+const char* Row::bytes() const { return reinterpret_cast<const char*>(this) + sizeof(Row); }
 
 std::size_t Row::memory() const {
     // A slot, as many free ones, and what the allocator rounds up to.

@@ -129,7 +129,7 @@ bool Dealer::open(const Address& address, std::chrono::milliseconds patience, co
     set(dealer, ZMQ_HEARTBEAT_IVL, heartbeat_ms);
     set(dealer, ZMQ_HEARTBEAT_TIMEOUT, heartbeat_timeout_ms);
     set(dealer, ZMQ_IPV6, address.host.find(':') == std::string::npos ? 0 : 1);
-    if (patience > patience.zero()) {
+    if (patience.count() > 0) {
         set(dealer, ZMQ_CONNECT_TIMEOUT, static_cast<int>(patience.count()));
         set(dealer, ZMQ_HANDSHAKE_IVL, static_cast<int>(patience.count()));
     }

@@ -155,6 +155,7 @@ Result<Stored> to_stored(Session::Completion&& completion, const Routes& routes)
 template <typename Parts, typename T>
 Result<T> wait_for(const std::shared_ptr<Parts>& parts, std::optional<Result<T>>& answer) {
     // A callback of another request may destroy or move the client.
+    // NOLINTNEXTLINE(performance-unnecessary-copy-initialization)
     const auto kept = parts;
     while (!answer && !kept->ended) kept->poll(std::chrono::hours(1));
     if (!answer) return fail(Code::bad_request, "a callback destroyed the client");

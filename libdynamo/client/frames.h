@@ -17,7 +17,7 @@
 
 namespace dynamo {
 
-[[nodiscard]] std::string sha256_bytes(std::string_view octets);
+[[nodiscard]] std::string sha256_bytes(std::string_view bytes);
 
 [[nodiscard]] std::string framed(char kind, std::uint64_t number, std::string_view key,
                                  std::string_view body);

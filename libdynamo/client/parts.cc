@@ -38,6 +38,7 @@ Version to_version(wire::VersionReply&& reply, const Routes& routes) {
     return version;
 }
 
+// NOLINTNEXTLINE(*-rvalue-reference-param-not-moved): its copies are moved
 Held to_held(wire::PeekReply&& reply, const Routes& routes) {
     Held held{reply.owner, reply.rebuilding, {}};
     for (auto& copy : reply.copies) {
@@ -125,6 +126,7 @@ std::vector<Session::Completion> Client::Parts::ask_each(const std::vector<std::
 std::vector<Session::Completion> Client::Parts::ask_all(std::vector<Asked> requests) {
     std::vector<Completion> answers(requests.size());
     std::size_t left = requests.size();
+    // NOLINTNEXTLINE(modernize-loop-convert): it overlooks the index in the capture
     for (std::size_t i = 0; i < requests.size(); ++i)
         submit(
             std::move(requests[i].second),

@@ -30,6 +30,7 @@ Legacy::Legacy(const Legacy& /*other*/) noexcept {}
 // Moved versions stay at their place in memory, and pointers to them now belong to their new Got.
 Legacy::Legacy(Legacy&& other) noexcept : heir_(std::exchange(other.heir_, nullptr)) {}
 
+// NOLINTNEXTLINE(bugprone-unhandled-self-assignment): nothing is assigned
 Legacy& Legacy::operator=(const Legacy& /*other*/) noexcept { return *this; }
 
 Legacy& Legacy::operator=(Legacy&& other) noexcept {

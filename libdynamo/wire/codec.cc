@@ -93,6 +93,7 @@ class Keys {
 };
 
 /// The memory of a tape that is not in use: a message has several parts, each with a reader.
+// NOLINTNEXTLINE(cppcoreguidelines-avoid-non-const-global-variables)
 thread_local std::vector<Token> spare_tape;
 constexpr std::size_t most_spare_tokens = 4096;
 
@@ -237,6 +238,7 @@ class Scanner {
     template <typename Number>
     bool take(Number& number) {
         if (rest_.size() < sizeof number) return to_.refuse("truncated");
+        // NOLINTNEXTLINE(bugprone-suspicious-stringview-data-usage): the size is checked above
         std::memcpy(&number, rest_.data(), sizeof number);
         if constexpr (std::endian::native == std::endian::little) number = std::byteswap(number);
         rest_.remove_prefix(sizeof number);

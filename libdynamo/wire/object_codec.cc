@@ -79,10 +79,9 @@ bool needs_longer_format(const Sibling& sibling) {
 
 bool is_subtotal(BytesView text) {
     std::int64_t number = 0;
-    const char* end = text.data() + text.size();
-    const auto read = std::from_chars(text.data(), end, number);
-    return read.ec == std::errc() && read.ptr == end && text == std::to_string(number) &&
-           number >= -max_subtotal && number <= max_subtotal;
+    const auto read = std::from_chars(text.data(), text.data() + text.size(), number);
+    return read.ec == std::errc() && text == std::to_string(number) && number >= -max_subtotal &&
+           number <= max_subtotal;
 }
 
 std::size_t room_for(const Object& object) {

@@ -166,7 +166,7 @@ void Coordinator::write(const Origin& origin, WriteRequest&& request, Duration t
     NodeRuntime& runtime = services_.runtime;
     const Position position = runtime.keys.position_of(request.key);
     if (runtime.is_consistent(request.key))
-        return write_register(origin, std::move(request), position, timeout);
+        return write_register(origin, std::forward<WriteRequest>(request), position, timeout);
     const std::uint64_t id = runtime.next_id();
     const std::uint16_t partition = runtime.routes.partition_of(position);
     NodeId stands_for;
@@ -193,8 +193,9 @@ void Coordinator::write(const Origin& origin, WriteRequest&& request, Duration t
                               unsure ? "the coordinator has just started; try again"
                                      : "the node that forwarded it has another ring; try again"});
         if (owner != owners.end())
-            return run(id, std::make_unique<Forward>(services_, id, origin, std::move(request),
-                                                     *owner, deadline(timeout)));
+            return run(id, std::make_unique<Forward>(services_, id, origin,
+                                                     std::forward<WriteRequest>(request), *owner,
+                                                     deadline(timeout)));
         if (unsure)
             return services_.answer(
                 origin, Error{Code::busy,
@@ -202,7 +203,8 @@ void Coordinator::write(const Origin& origin, WriteRequest&& request, Duration t
                               "yet; try again, or ask another node"});
         if (!may_lead) stands_for = owners.front();
     }
-    run(id, std::make_unique<Put>(services_, id, origin, WriteIntent(std::move(request), position),
+    run(id, std::make_unique<Put>(services_, id, origin,
+                                  WriteIntent(std::forward<WriteRequest>(request), position),
                                   stands_for, deadline(timeout)));
 }
 
@@ -222,10 +224,12 @@ void Coordinator::write_register(const Origin& origin, WriteRequest&& request,
                           !runtime.leaves_writes() && !services_.turns.is_contended(request.key);
     if (!may_lead && origin.forwarder.is_none() && first != owners.end() &&
         *first != runtime.self())
-        return run(id, std::make_unique<Forward>(services_, id, origin, std::move(request), *first,
+        return run(id, std::make_unique<Forward>(services_, id, origin,
+                                                 std::forward<WriteRequest>(request), *first,
                                                  deadline(timeout)));
     run(id, std::make_unique<RegisterOperation>(
-                services_, id, origin, RegisterRequest(WriteIntent(std::move(request), position)),
+                services_, id, origin,
+                RegisterRequest(WriteIntent(std::forward<WriteRequest>(request), position)),
                 deadline(timeout)));
 }
 

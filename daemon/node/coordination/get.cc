@@ -122,7 +122,8 @@ void Get::advance() {
     if (outdated()) return;
     if (!replied_ && held_ == 0)
         held_ = services_.read_turns.hold(origin_.client, round_->largest_answer());
-    if (!replied_ && services_.runtime.fence.out_of_date()) return give_up(services_.put_back());
+    if (!replied_ && services_.runtime.fence.out_of_date())
+        return give_up(OperationServices::put_back());
     if (!replied_ && round_->met()) reply();
     if (!replied_ && round_->hopeless())
         return give_up(

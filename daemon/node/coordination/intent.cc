@@ -41,6 +41,7 @@ WriteIntent::WriteIntent(wire::PutRequest&& request, const Position& its_positio
 
 WriteIntent::WriteIntent(wire::TimedPutRequest&& request, const Position& its_position)
     : WriteIntent(wire::PutRequest(std::move(request)), its_position) {
+    // NOLINTNEXTLINE(bugprone-use-after-move): only its base was moved
     ttl_ms = request.ttl_ms;
 }
 

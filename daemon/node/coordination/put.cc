@@ -94,7 +94,7 @@ Result<void> Put::observe() {
 
 void Put::advance_observing() {
     if (outdated()) return;
-    if (services_.runtime.fence.out_of_date()) return give_up(services_.put_back());
+    if (services_.runtime.fence.out_of_date()) return give_up(OperationServices::put_back());
     if (round_->met()) return decide(round_->merged(), true);
     // Always writeable (section 2): the write supersedes what could be read, and any other version
     // survives as a sibling. Only an R that the client has set is required.

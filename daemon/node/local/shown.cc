@@ -6,6 +6,7 @@
 namespace dynamo {
 
 const Object& shown(const NodeRuntime& runtime, const Object& object, Object& room) {
+    // NOLINTNEXTLINE(bugprone-return-const-ref-from-parameter): saves a copy for each read
     if (!wire::needs_longer_format(object)) return object;
     room = object;
     end_versions(room, runtime.time());

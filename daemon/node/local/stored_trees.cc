@@ -11,7 +11,7 @@ namespace {
 
 /// Version of the rows and of tree_sum().
 constexpr std::uint64_t version = 1;
-constexpr std::size_t header_bytes = 3 * 8;                        // version, depth, checksum
+constexpr std::size_t header_bytes = 3uz * 8;                      // version, depth, checksum
 constexpr std::size_t part_bytes = (1 + 2 * part_leaves + 1) * 8;  // records, sums, checksum
 constexpr std::size_t number_bytes = 4;
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <map>
 #include <optional>
+#include <ranges>
 
 #include "daemon/node/membership/rule_change.h"
 #include "libdynamo/base/address.h"
@@ -105,9 +106,9 @@ Result<void> check_may_join(const NodeId& id, const RingState& ring, const Membe
 /// or is lost.
 std::optional<Member> former_member(const RingState& ring, const NodeId& id) {
     if (is_released(ring, id) || std::ranges::binary_search(ring.head().lost, id)) return {};
-    for (auto epoch = ring.epochs.rbegin(); epoch != ring.epochs.rend(); ++epoch)
-        if (const auto at = std::ranges::find(epoch->members, id, &Member::id);
-            at != epoch->members.end())
+    for (const Epoch& epoch : std::views::reverse(ring.epochs))
+        if (const auto at = std::ranges::find(epoch.members, id, &Member::id);
+            at != epoch.members.end())
             return *at;
     return {};
 }

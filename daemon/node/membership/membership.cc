@@ -110,8 +110,8 @@ void Membership::warn_at_start() {
     const Member* const named = runtime_.routes.find(runtime_.self());
     has_other_name_ =
         named && runtime_.options.name_given && named->name != runtime_.options.self.name;
-    for (const auto& [what, next] : own_warnings())
-        runtime_.log(Severity::warning, what + "; " + next);
+    for (auto& [what, next] : own_warnings())
+        runtime_.log(Severity::warning, what.append("; ").append(next));
 }
 
 // ------------------------------------------------------------------------------------------ gossip

@@ -202,7 +202,7 @@ bool AntiEntropy::next_range() {
         RowRange range = std::move(pass_->ranges.back());
         pass_->ranges.pop_back();
         if (!range.last.empty() && range.last <= pass_->reached) continue;
-        pass_->first = std::max(std::move(range.first), pass_->reached);
+        pass_->first = std::max(range.first, pass_->reached);
         pass_->end = std::move(range.last);
         return true;
     }

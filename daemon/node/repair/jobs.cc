@@ -244,7 +244,7 @@ Result<void> Jobs::begin(const wire::JobRequest& request) {
     job.share.id = request.id;
     job.share.scope = request.scope;
     job.share.began_ms = request.began_ms;
-    static_cast<wire::JobTerms&>(job.share) = request;
+    static_cast<wire::JobTerms&>(job.share) = static_cast<const wire::JobTerms&>(request);
     add(std::move(job), request.partitions);
     Job& added = jobs_.at(request.id);
     if (auto noted = note(added); !noted) {
@@ -265,7 +265,7 @@ Result<void> Jobs::begin(const wire::KeyJobRequest& request) {
     Job job;
     job.share.id = request.id;
     job.share.began_ms = runtime_.now.wall_ms;
-    static_cast<wire::JobTerms&>(job.share) = request;
+    static_cast<wire::JobTerms&>(job.share) = static_cast<const wire::JobTerms&>(request);
     job.keys = std::move(*keys);
     job.noted = true;
     add(std::move(job), request.partitions);

@@ -62,15 +62,15 @@ class Jobs {
     /// A comparison of the partition is complete.
     void compared(std::uint16_t partition);
     /// A comparison for the job found this many differing records.
-    void moved(const std::string& job, std::size_t records, std::size_t bytes);
+    void moved(const std::string& id, std::size_t records, std::size_t bytes);
     /// A comparison for the job was abandoned.
-    void failed(const std::string& job, std::uint16_t partition);
+    void failed(const std::string& id, std::uint16_t partition);
     /// Returns whether a comparison for the job may continue.
-    [[nodiscard]] bool may_go_on(const std::string& job);
+    [[nodiscard]] bool may_go_on(const std::string& id);
     /// Returns when; call it only if it may.
-    [[nodiscard]] Instant rests_until(const std::string& job) const;
+    [[nodiscard]] Instant rests_until(const std::string& id) const;
     /// Returns the keys that the job is about; null if it is about whole partitions.
-    [[nodiscard]] KeyScope* keys_of(const std::string& job);
+    [[nodiscard]] KeyScope* keys_of(const std::string& id);
 
   private:
     struct Job {

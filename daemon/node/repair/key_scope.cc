@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <ranges>
 
 #include "daemon/node/local/local_store.h"
 
@@ -38,8 +39,7 @@ std::vector<RowRange> KeyScope::rows_in(std::uint16_t partition) const {
     std::vector<RowRange> ranges;
     const auto at = rows_.find(partition);
     if (at == rows_.end()) return ranges;
-    for (auto row = at->second.rbegin(); row != at->second.rend(); ++row)
-        ranges.push_back({*row, *row + '\0'});
+    for (const Bytes& row : std::views::reverse(at->second)) ranges.push_back({row, row + '\0'});
     return ranges;
 }
 
