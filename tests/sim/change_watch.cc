@@ -16,6 +16,7 @@ constexpr Duration between_steps = milliseconds(20);
 constexpr Duration wait_at_node = milliseconds(400);
 constexpr Duration watch_timeout = seconds(1);
 constexpr Duration to_catch_up = seconds(12);
+constexpr Duration longest_catching_up = seconds(120);
 
 }  // namespace
 
@@ -148,6 +149,8 @@ void ChangeWatch::list_keys() {
 void ChangeWatch::finish(const Scene& scene) {
     if (!follower_ || scene.alive.size() < cluster_.size()) return;
     world_.run_for(to_catch_up);
+    // It lists one partition in a step, and may pause for seconds after each.
+    world_.run_for(longest_catching_up, [this] { return !follower_->catches_up(); });
     for (const Bytes& key : scene.keys)
         if (!world_.verdict.failed()) check(key);
 }
