@@ -9,7 +9,7 @@ dynamo_layer(dynamo_node
     coordination/operation_services.cc coordination/put.cc coordination/read_round.cc
     coordination/register_operation.cc coordination/register_request.cc
     coordination/replica.cc coordination/trace.cc coordination/watches.cc coordination/write_rules.cc
-    local/change_feed.cc local/given_state.cc local/local_store.cc
+    local/change_feed.cc local/given_state.cc local/local_store.cc local/lost_registers.cc
     local/local_store_hints.cc local/record.cc local/reducible.cc local/shown.cc local/stored_trees.cc local/subtotals.cc local/tree.cc
     local/trees.cc
     membership/change.cc membership/failure_detector.cc membership/identity.cc

@@ -264,7 +264,6 @@ void Node::Parts::follow_tombstones() {
     record_repair.on_ring();
     // First mark what has to be rebuilt: a copy that was dropped counts for nothing.
     report(anti_entropy.given_up());
-    report(register_copies.lose_all());
     transfer.rolled_back();
     jobs.on_ring();
 }

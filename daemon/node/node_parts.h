@@ -42,7 +42,7 @@ struct Node::Parts {
           tombstones(runtime, store),
           registers(runtime, store),
           register_turns(runtime),
-          register_copies(runtime, registers, register_turns),
+          register_copies(runtime, store.lost_registers(), registers, register_turns),
           services{runtime, store, failure_detector, registers, register_turns, read_turns},
           coordinator(services),
           replica(services),
@@ -51,7 +51,6 @@ struct Node::Parts {
         report(tombstones.start());
         report(store.count_hints());
         report(jobs.start());
-        report(register_copies.start(!runtime.outbox.ring));
         // A ring that still has to be persisted was created just now, so nothing can have been
         // lost.
         report(anti_entropy.on_ring(runtime.outbox.ring ? RingAdoption::just_now

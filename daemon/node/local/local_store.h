@@ -19,6 +19,7 @@
 #include <vector>
 
 #include "daemon/node/local/change_feed.h"
+#include "daemon/node/local/lost_registers.h"
 #include "daemon/node/local/record.h"
 #include "daemon/node/local/reducible.h"
 #include "daemon/node/local/state_digests.h"
@@ -167,6 +168,7 @@ class LocalStore {
     }
     [[nodiscard]] std::set<std::uint16_t>& rebuilding() { return rebuilding_; }
     [[nodiscard]] const std::set<std::uint16_t>& rebuilding() const { return rebuilding_; }
+    [[nodiscard]] LostRegisters& lost_registers() { return lost_registers_; }
 
   private:
     struct Changing {
@@ -207,6 +209,7 @@ class LocalStore {
     std::map<NodeId, std::uint64_t> hints_;  ///< held, by owner
     bool hints_counted_ = false;
     std::set<std::uint16_t> rebuilding_;
+    LostRegisters lost_registers_;
     std::map<Bytes, RecordLocation> damaged_;  ///< by row
     Instant next_doubt_;  ///< when the run may be replaced again because of what others claim
     Trees trees_;

@@ -15,23 +15,7 @@ constexpr std::size_t most_keys = 64;
 
 }  // namespace
 
-Result<void> RegisterCopies::start(bool knows_ring) {
-    if (auto read = voter_.read_lost(); !read) return read;
-    if (!knows_ring || !runtime_.routes.find(runtime_.self())) return {};
-    const auto formed = runtime_.storage.get(Table::notes(), formed_row);
-    if (!formed) return std::unexpected(formed.error());
-    return *formed ? Result<void>{} : lose_all();
-}
-
-Result<void> RegisterCopies::lose_all() {
-    for (const std::uint16_t partition : runtime_.routes.served_by(runtime_.self()))
-        if (auto lost = voter_.lose(partition); !lost) return lost;
-    follow();
-    return {};
-}
-
 void RegisterCopies::rolled_back() {
-    (void)voter_.read_lost();
     jobs_.clear();
     finished_.clear();
     follow();
@@ -40,7 +24,8 @@ void RegisterCopies::rolled_back() {
 void RegisterCopies::on_ring() {
     const auto& serves = runtime_.routes.served_by(runtime_.self());
     for (const std::uint16_t partition : served_)
-        if (!std::ranges::binary_search(serves, partition)) (void)voter_.drop(partition);
+        if (!std::ranges::binary_search(serves, partition))
+            (void)drop_registers(runtime_.storage, partition);
     served_ = serves;
     follow();
 }
@@ -57,7 +42,7 @@ std::map<std::uint16_t, RegisterCopies::Job> RegisterCopies::wanted() const {
         job.base = routes.base(partition);
         jobs.emplace(partition, std::move(job));
     };
-    for (const std::uint16_t partition : voter_.lost())
+    for (const std::uint16_t partition : followed_)
         if (routes.serves(runtime_.self(), partition)) add(partition, true);
     for (const std::uint16_t partition : routes.moving()) {
         const auto done = finished_.find(partition);
@@ -70,6 +55,7 @@ std::map<std::uint16_t, RegisterCopies::Job> RegisterCopies::wanted() const {
 }
 
 void RegisterCopies::follow() {
+    followed_ = lost_.noted();
     auto jobs = wanted();
     for (auto& [partition, job] : jobs) {
         const auto known = jobs_.find(partition);
@@ -83,6 +69,7 @@ void RegisterCopies::follow() {
 // ------------------------------------------------------------------------------------------- work
 
 void RegisterCopies::tick() {
+    if (followed_ != lost_.noted()) follow();
     for (const auto& [key, done] : turns_.take_carried()) {
         const auto at = jobs_.find(runtime_.routes.partition_of(position_of(key)));
         if (at == jobs_.end()) continue;
@@ -101,7 +88,8 @@ void RegisterCopies::tick() {
             continue;
         }
         if (job.lost) {
-            (void)voter_.regain(partition);  // if that fails, follow() begins again
+            // If that fails, follow() begins again.
+            if (lost_.remove(runtime_.storage, partition)) runtime_.outbox.sync = true;
             ended = true;
         } else {
             finished_[partition] = job.version;
@@ -177,7 +165,7 @@ void RegisterCopies::take(std::uint16_t partition, Job& job, const NodeId& from,
     source.asked = 0;
     source.next = reply.next;
     source.done = reply.next.empty();
-    source.whole = reply.status == wire::PeerStatusCode::ok;
+    source.whole = source.whole && reply.status == wire::PeerStatusCode::ok;
 }
 
 bool RegisterCopies::is_enough(std::uint16_t partition, const Job& job) const {
@@ -214,7 +202,7 @@ bool RegisterCopies::has_each_value(std::span<const NodeId> owners, const Job& j
 }
 
 Instant RegisterCopies::wake_at() const {
-    if (!carried_.empty()) return runtime_.now.instant;
+    if (!carried_.empty() || followed_ != lost_.noted()) return runtime_.now.instant;
     Instant wake = Instant::max();
     if (runtime_.fence.out_of_date() || runtime_.fence.unsure()) return wake;
     std::size_t looked = 0;

@@ -25,16 +25,12 @@ namespace dynamo {
 
 class RegisterCopies {
   public:
-    RegisterCopies(NodeRuntime& runtime, RegisterVoter& voter, RegisterTurns& turns)
-        : runtime_(runtime), voter_(voter), turns_(turns) {}
+    RegisterCopies(NodeRuntime& runtime, LostRegisters& lost, RegisterVoter& voter,
+                   RegisterTurns& turns)
+        : runtime_(runtime), lost_(lost), voter_(voter), turns_(turns) {}
 
-    /// Call it before the notes are written that a member begins with. `knows_ring`: the ring was
-    /// stored, so there was storage as well.
-    [[nodiscard]] Result<void> start(bool knows_ring);
     /// The ring has changed, or the lists in force have.
     void on_ring();
-    /// All data here was dropped.
-    [[nodiscard]] Result<void> lose_all();
     void rolled_back();
     void on(const NodeId& from, const wire::RegisterRowsReply& reply);
     void tick();
@@ -51,7 +47,7 @@ class RegisterCopies {
         std::uint64_t asked = 0;  ///< id of the question
         Bytes next;
         bool done = false;
-        bool whole = false;  ///< it has lost none itself
+        bool whole = true;  ///< it had lost none itself at any of its answers
     };
     struct Job {
         bool lost = false;  ///< this node's registers; otherwise the ring has changed
@@ -76,11 +72,13 @@ class RegisterCopies {
     [[nodiscard]] bool advance(std::uint16_t partition, Job& job);
 
     NodeRuntime& runtime_;
+    LostRegisters& lost_;
     RegisterVoter& voter_;
     RegisterTurns& turns_;
     std::map<std::uint16_t, Job> jobs_;
     /// Moving partitions whose registers were carried, with the version of the list.
     std::map<std::uint16_t, std::uint64_t> finished_;
+    std::set<std::uint16_t> followed_;  ///< the losses that `jobs_` was made for
     std::vector<std::uint16_t> served_;
     std::vector<Bytes> keys_;
     Carried carried_;

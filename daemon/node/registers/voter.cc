@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <utility>
-#include <vector>
 
 #include "daemon/node/local/shown.h"
 #include "libdynamo/base/hash.h"
@@ -16,19 +15,11 @@ using wire::RegisterBallot;
 
 namespace {
 
-constexpr std::string_view rows_prefix = "register/";
-constexpr std::string_view lost_prefix = "register-lost/";
 constexpr std::size_t ballot_bytes = 24;
 constexpr std::size_t head_bytes = 3 * ballot_bytes + 8;
 constexpr std::size_t checksum_bytes = 8;
 /// Most bytes of registers in one answer.
 constexpr std::size_t page_bytes = 256u << 10;
-
-Bytes key_of(std::string_view prefix, std::uint16_t partition, BytesView row = {}) {
-    Bytes key(prefix);
-    append_big_endian(key, partition, sizeof partition);
-    return key.append(row);
-}
 
 void append(Bytes& out, const RegisterBallot& ballot) {
     append_number(out, ballot.version);
@@ -76,16 +67,16 @@ bool is_majority(const Routes& routes, std::uint16_t partition,
 
 Result<void> RegisterVoter::scan(std::uint16_t partition, BytesView first,
                                  const LocalStore::VisitRow& visit) {
-    const Bytes prefix = key_of(rows_prefix, partition);
+    const Bytes prefix = register_key(partition);
     return runtime_.storage.scan(
-        Table::notes(), key_of(rows_prefix, partition, first), [&](BytesView key, BytesView value) {
+        Table::notes(), register_key(partition, first), [&](BytesView key, BytesView value) {
             if (!key.starts_with(prefix)) return false;
             return key.size() == prefix.size() || visit(key.substr(prefix.size()), value);
         });
 }
 
 Result<Register> RegisterVoter::decode(std::uint16_t partition, BytesView row, BytesView stored) {
-    const auto body = checked(key_of(rows_prefix, partition, row), stored, head_bytes);
+    const auto body = checked(register_key(partition, row), stored, head_bytes);
     if (!body) return std::unexpected(body.error());
     Register held{ballot_at(*body, 0),
                   ballot_at(*body, ballot_bytes),
@@ -114,13 +105,13 @@ std::uint64_t RegisterVoter::first_version(std::uint16_t partition) const {
 }
 
 Result<Register> RegisterVoter::read(std::uint16_t partition, BytesView row) {
-    const auto stored = runtime_.storage.get(Table::notes(), key_of(rows_prefix, partition, row));
+    const auto stored = runtime_.storage.get(Table::notes(), register_key(partition, row));
     if (!stored) return std::unexpected(stored.error());
     return *stored ? decode(partition, row, **stored) : Register{};
 }
 
 Result<RegisterBallot> RegisterVoter::floor(std::uint16_t partition) {
-    const Bytes key = key_of(rows_prefix, partition);
+    const Bytes key = register_key(partition);
     const auto stored = runtime_.storage.get(Table::notes(), key);
     if (!stored) return std::unexpected(stored.error());
     if (!*stored) return RegisterBallot{};
@@ -135,7 +126,7 @@ Result<void> RegisterVoter::raise_floor(std::uint16_t partition, const RegisterB
     if (floor <= *present) return {};
     Bytes body;
     append(body, floor);
-    const Bytes key = key_of(rows_prefix, partition);
+    const Bytes key = register_key(partition);
     return runtime_.storage.put(Table::notes(), key, with_checksum(key, std::move(body)));
 }
 
@@ -151,7 +142,7 @@ Result<void> RegisterVoter::store(std::uint16_t partition, BytesView row, const 
     append_number(body, before.size());
     for (const RegisterBallot& ballot : before) append(body, ballot);
     body += changed.value.object;
-    const Bytes key = key_of(rows_prefix, partition, row);
+    const Bytes key = register_key(partition, row);
     runtime_.outbox.sync = true;
     return runtime_.storage.put(Table::notes(), key, with_checksum(key, std::move(body)));
 }
@@ -174,7 +165,8 @@ Register RegisterVoter::adopted(const RecordLocation& slot) {
 // ----------------------------------------------------------------------------------------- voting
 
 bool RegisterVoter::may_vote(std::uint16_t partition) const {
-    return !lost_.contains(partition) && !runtime_.fence.out_of_date() && !runtime_.fence.unsure();
+    return !objects_.lost_registers().may_contain(partition) && !runtime_.fence.out_of_date() &&
+           !runtime_.fence.unsure();
 }
 
 wire::RegisterReply RegisterVoter::answer(const RegisterAsk& ask) {
@@ -191,7 +183,7 @@ wire::RegisterReply RegisterVoter::answer(const RegisterAsk& ask) {
     const auto floor = held ? this->floor(slot.partition) : std::unexpected(held.error());
     if (!floor) {
         // A damaged register may hold a promise: copies of all others are needed.
-        if (floor.error().code == Code::corrupt) (void)lose(slot.partition);
+        if (floor.error().code == Code::corrupt) objects_.lost_registers().add(slot.partition);
         reply.status = PeerStatusCode::storage;
         return reply;
     }
@@ -254,7 +246,7 @@ Result<void> RegisterVoter::remove(const RecordLocation& slot, const Register& h
     if (!merged) return std::unexpected(merged.error());
     if (auto raised = raise_floor(slot.partition, held.accepted); !raised) return raised;
     runtime_.outbox.sync = true;
-    return runtime_.storage.erase(Table::notes(), key_of(rows_prefix, slot.partition, slot.row));
+    return runtime_.storage.erase(Table::notes(), register_key(slot.partition, slot.row));
 }
 
 wire::RegisterRowsReply RegisterVoter::rows(const wire::RegisterRowsAsk& ask) {
@@ -285,51 +277,11 @@ wire::RegisterRowsReply RegisterVoter::rows(const wire::RegisterRowsAsk& ask) {
     return reply;
 }
 
-// -------------------------------------------------------------------------------- lost and copied
-
-Result<void> RegisterVoter::read_lost() {
-    lost_.clear();
-    return runtime_.storage.scan(Table::notes(), lost_prefix, [&](BytesView key, BytesView) {
-        if (!key.starts_with(lost_prefix)) return false;
-        lost_.insert(static_cast<std::uint16_t>(big_endian(key.substr(lost_prefix.size()))));
-        return true;
-    });
-}
-
-Result<void> RegisterVoter::lose(std::uint16_t partition) {
-    if (lost_.contains(partition)) return {};
-    if (auto noted = runtime_.storage.put(Table::notes(), key_of(lost_prefix, partition), "1");
-        !noted)
-        return noted;
-    lost_.insert(partition);
-    // What is left here may have been removed by the others since.
-    return drop(partition);
-}
-
 Result<void> RegisterVoter::learn(std::uint16_t partition, const wire::RegisterRow& row) {
     const auto held = read(partition, row.row);
     if (!held) return std::unexpected(held.error());
     if (row.accepted <= held->accepted) return {};
     return store(partition, row.row, {row.accepted, row.accepted, row.value});
-}
-
-Result<void> RegisterVoter::regain(std::uint16_t partition) {
-    auto noted = runtime_.storage.erase(Table::notes(), key_of(lost_prefix, partition));
-    if (!noted) return noted;
-    runtime_.outbox.sync = true;
-    lost_.erase(partition);
-    return {};
-}
-
-Result<void> RegisterVoter::drop(std::uint16_t partition) {
-    std::vector<Bytes> rows = {{}};  // and the floor
-    auto scanned = scan(partition, {}, [&](BytesView row, BytesView) {
-        rows.emplace_back(row);
-        return true;
-    });
-    for (std::size_t i = 0; scanned && i < rows.size(); ++i)
-        scanned = runtime_.storage.erase(Table::notes(), key_of(rows_prefix, partition, rows[i]));
-    return scanned;
 }
 
 }  // namespace dynamo

@@ -10,7 +10,6 @@
 //
 //     notes "register/" partition row   promised, accepted, value      row: position, key
 //     notes "register/" partition       the floor: the latest ballot of a register that was removed
-//     notes "register-lost/" partition  this node has lost registers, and does not vote
 //
 // *Ring change.* While a partition moves, each step needs a majority of each list in force. The new
 // list counts alone when one of its owners has written every register anew under the new ring
@@ -30,7 +29,6 @@
 
 #include <functional>
 #include <optional>
-#include <set>
 
 #include "daemon/node/local/local_store.h"
 #include "daemon/node/runtime.h"
@@ -63,24 +61,14 @@ class RegisterVoter {
     RegisterVoter(NodeRuntime& runtime, LocalStore& objects)
         : runtime_(runtime), objects_(objects) {}
 
-    /// Reads which registers are lost; call it at start and after a failed commit.
-    [[nodiscard]] Result<void> read_lost();
     /// Decides as a voter. The caller has checked that it serves the partition, by the same ring.
     [[nodiscard]] wire::RegisterReply answer(const wire::RegisterAsk& ask);
     [[nodiscard]] wire::RegisterRowsReply rows(const wire::RegisterRowsAsk& ask);
 
-    /// The registers of a partition are lost, or not complete: this node does not vote until they
-    /// have been copied.
-    [[nodiscard]] Result<void> lose(std::uint16_t partition);
-    [[nodiscard]] const std::set<std::uint16_t>& lost() const { return lost_; }
     /// Another owner of a lost partition has this register.
     [[nodiscard]] Result<void> learn(std::uint16_t partition, const wire::RegisterRow& row);
     [[nodiscard]] Result<void> raise_floor(std::uint16_t partition,
                                            const wire::RegisterBallot& floor);
-    /// Enough was copied: this node votes again.
-    [[nodiscard]] Result<void> regain(std::uint16_t partition);
-    /// This node does not serve the partition any more.
-    [[nodiscard]] Result<void> drop(std::uint16_t partition);
 
   private:
     [[nodiscard]] bool may_vote(std::uint16_t partition) const;
@@ -106,7 +94,6 @@ class RegisterVoter {
 
     NodeRuntime& runtime_;
     LocalStore& objects_;
-    std::set<std::uint16_t> lost_;
 };
 
 }  // namespace dynamo

@@ -21,13 +21,16 @@ Result<void> Rebuilds::on_ring(RingAdoption came) {
         notes_unread_ = notes_due_ = false;
         return {};
     }
-    if (std::exchange(notes_unread_, false) || came == RingAdoption::at_start) {
-        if (auto read = read_notes(); !read) {
-            wait_for_notes();
-            return read;
-        }
-    } else {
+    Result<void> read;
+    if (std::exchange(notes_unread_, false) || came == RingAdoption::at_start)
+        read = read_notes();
+    else
         notes_due_ = true;
+    if (read && !store_.lost_registers().is_known())
+        read = store_.lost_registers().read(runtime_.storage);
+    if (!read) {
+        wait_for_notes();
+        return read;
     }
     // There may be other owners to copy from.
     for (auto& [partition, rebuild] : rebuilds_) start_over(rebuild);
@@ -47,6 +50,7 @@ void Rebuilds::on_lists() {
 /// It is unknown whether the stored copies are complete, so none of them answers a read.
 void Rebuilds::wait_for_notes() {
     notes_unread_ = true;
+    store_.lost_registers().doubt();
     notes_at_ =
         runtime_.now.instant + std::min<Duration>(runtime_.options.exchange_interval, notes_again);
     for (const std::uint16_t partition : runtime_.routes.served_by(runtime_.self()))
@@ -64,6 +68,7 @@ Result<void> Rebuilds::read_notes() {
         if (lost || (noted->has_value() && is_in(**noted, partition)))
             rebuilds_[partition] = Rebuild{};
     if (!lost) return {};
+    if (!formed->has_value()) lose_registers();
     notes_due_ = true;
     runtime_.counters.add("storage.losses");
     std::string told =
@@ -75,13 +80,20 @@ Result<void> Rebuilds::read_notes() {
     return {};
 }
 
+void Rebuilds::lose_registers() {
+    for (const std::uint16_t partition : runtime_.routes.served_by(runtime_.self()))
+        store_.lost_registers().add(partition);
+}
+
 Result<void> Rebuilds::write_notes() {
-    if (auto put = runtime_.storage.put(Table::notes(), formed_row, "1"); !put) return put;
     auto noted = rebuilds_.empty()
                      ? runtime_.storage.erase(Table::notes(), rebuilding_row)
                      : runtime_.storage.put(Table::notes(), rebuilding_row,
                                             set_of_keys(rebuilds_, runtime_.routes.partitions()));
-    if (noted) notes_due_ = false;
+    if (noted) noted = store_.lost_registers().note(runtime_.storage);
+    // Last, because the next start takes it to mean that all losses are noted.
+    if (noted) noted = runtime_.storage.put(Table::notes(), formed_row, "1");
+    notes_due_ = !noted;
     return noted;
 }
 
@@ -142,7 +154,7 @@ void Rebuilds::rolled_back() {
     for (auto& [partition, rebuild] : rebuilds_) start_over(rebuild);
     const auto formed = runtime_.storage.get(Table::notes(), formed_row);
     const auto noted = runtime_.storage.get(Table::notes(), rebuilding_row);
-    if (!formed || !noted) {
+    if (!formed || !noted || !store_.lost_registers().read(runtime_.storage)) {
         notes_due_ = true;
         return wait_for_notes();
     }
@@ -163,6 +175,7 @@ void Rebuilds::rolled_back() {
 }
 
 Result<void> Rebuilds::given_up() {
+    lose_registers();
     rebuilds_.clear();
     for (const std::uint16_t partition : runtime_.routes.served_by(runtime_.self()))
         add(partition, OwnCopy::lost);

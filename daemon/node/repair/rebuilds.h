@@ -68,7 +68,8 @@ class Rebuilds {
     /// Tries again to read or write the notes; returns true if they have just been read.
     [[nodiscard]] bool tick();
     [[nodiscard]] Instant wake_at() const {
-        return notes_due_ || notes_unread_ ? notes_at_ : Instant::max();
+        const bool is_due = notes_due_ || store_.lost_registers().has_unnoted();
+        return is_due || notes_unread_ ? notes_at_ : Instant::max();
     }
 
   private:
@@ -81,6 +82,7 @@ class Rebuilds {
     [[nodiscard]] Result<void> read_notes();
     [[nodiscard]] Result<void> write_notes();
     void wait_for_notes();
+    void lose_registers();
     void add(std::uint16_t partition, OwnCopy own);
     void start_over(Rebuild& rebuild) const;
     /// Ends rebuilds that are done or not needed any more; returns whether there were any.

@@ -4,6 +4,8 @@
 
 #include <chrono>
 
+#include "daemon/node/local/local_store.h"
+#include "libdynamo/base/hash.h"
 #include "libdynamo/wire/state_codec.h"
 #include "tests/daemon/node/test_cluster.h"
 
@@ -120,6 +122,18 @@ TEST(registers, who_has_lost_its_disk_copies_them_before_it_votes) {
     rig.stop(0);
     EXPECT_EQ(rig.get(1, lock), "a");
     EXPECT_EQ(refusal(create(rig, 2, "b")), Code::exists);
+}
+
+TEST(registers, who_finds_one_damaged_copies_them_and_votes_again) {
+    TestCluster rig;
+    context_of(create(rig, 0, "a"));
+    rig.pass(5s);
+    const auto slot = RecordLocation::of(rig.routes(), position_of(lock), lock);
+    ASSERT_TRUE(rig.storage(1).put(Table::notes(), register_key(slot.partition, slot.row), "bad"));
+    EXPECT_EQ(rig.get(1, lock), "a");
+    rig.pass(5s);
+    rig.stop(0);
+    EXPECT_EQ(rig.get(1, lock), "a");
 }
 
 TEST(registers, follow_the_ring) {

@@ -1,0 +1,82 @@
+#include "daemon/node/local/lost_registers.h"
+
+#include <utility>
+#include <vector>
+
+#include "libdynamo/base/numbers.h"
+
+namespace dynamo {
+namespace {
+
+constexpr std::string_view lost_prefix = "register-lost/";
+
+Bytes partition_note(std::string_view prefix, std::uint16_t partition) {
+    Bytes key(prefix);
+    append_big_endian(key, partition, sizeof partition);
+    return key;
+}
+
+Result<std::vector<Bytes>> notes_with(Storage& storage, BytesView prefix) {
+    std::vector<Bytes> keys;
+    const auto scanned = storage.scan(Table::notes(), prefix, [&](BytesView key, BytesView) {
+        if (!key.starts_with(prefix)) return false;
+        keys.emplace_back(key);
+        return true;
+    });
+    if (!scanned) return std::unexpected(scanned.error());
+    return keys;
+}
+
+}  // namespace
+
+Bytes register_key(std::uint16_t partition, BytesView row) {
+    return partition_note("register/", partition).append(row);
+}
+
+Result<void> drop_registers(Storage& storage, std::uint16_t partition) {
+    const auto keys = notes_with(storage, register_key(partition));
+    if (!keys) return std::unexpected(keys.error());
+    for (const Bytes& key : *keys)
+        if (auto erased = storage.erase(Table::notes(), key); !erased) return erased;
+    return {};
+}
+
+Result<void> LostRegisters::read(Storage& storage) {
+    const auto keys = notes_with(storage, lost_prefix);
+    is_known_ = keys.has_value();
+    if (!keys) return std::unexpected(keys.error());
+    const auto before = std::exchange(noted_, {});
+    for (const BytesView key : *keys) {
+        const auto partition =
+            static_cast<std::uint16_t>(big_endian(key.substr(lost_prefix.size())));
+        if (!unnoted_.contains(partition)) noted_.insert(partition);
+    }
+    // A failed commit has taken back the note, not the loss.
+    for (const std::uint16_t partition : before) add(partition);
+    return {};
+}
+
+void LostRegisters::add(std::uint16_t partition) {
+    if (!noted_.contains(partition)) unnoted_.insert(partition);
+}
+
+Result<void> LostRegisters::note(Storage& storage) {
+    for (const std::uint16_t partition : unnoted_)
+        if (auto put = storage.put(Table::notes(), partition_note(lost_prefix, partition), "1");
+            !put)
+            return put;
+    // What is left here may have been removed by the others since.
+    while (!unnoted_.empty()) {
+        if (auto dropped = drop_registers(storage, *unnoted_.begin()); !dropped) return dropped;
+        noted_.insert(unnoted_.extract(unnoted_.begin()));
+    }
+    return {};
+}
+
+Result<void> LostRegisters::remove(Storage& storage, std::uint16_t partition) {
+    auto erased = storage.erase(Table::notes(), partition_note(lost_prefix, partition));
+    if (erased) noted_.erase(partition);
+    return erased;
+}
+
+}  // namespace dynamo
