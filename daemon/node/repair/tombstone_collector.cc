@@ -222,6 +222,9 @@ Result<std::uint64_t> TombstoneCollector::strays() const {
 }
 
 void TombstoneCollector::raise(std::uint64_t number) {
+    // Others may hear a number whose commit then fails. Two behind them, this node would take
+    // itself for a restored backup and drop its data.
+    if (raised_in_ == runtime_.outbox.commits) return;
     const auto may = may_raise();
     if (!may || !*may) return;
     if (const auto set = runtime_.fence.set(runtime_.storage, number); !set) {
@@ -231,6 +234,7 @@ void TombstoneCollector::raise(std::uint64_t number) {
     // All data here was written before the number, so after a power failure none of it is older
     // than that.
     runtime_.outbox.sync = true;
+    raised_in_ = runtime_.outbox.commits;
     runtime_.counters.add("purge.raised");
 }
 

@@ -157,6 +157,7 @@ class TombstoneCollector {
     bool settled_ = false;
     bool given_up_ = false;
     std::optional<std::uint64_t> given_up_in_;    ///< commit that dropped all data
+    std::optional<std::uint64_t> raised_in_;      ///< the commit with the latest fence number
     std::optional<std::uint64_t> raisable_ring_;  ///< only own records under this ring
     std::uint64_t ring_came_at_ = 0;              ///< fence number at the ring change or start
     std::optional<Batch> batch_;
