@@ -1,6 +1,7 @@
 #include "daemon/node/coordination/claims.h"
 
 #include <algorithm>
+#include <set>
 
 #include "libdynamo/version/context.h"
 #include "libdynamo/wire/state_codec.h"
@@ -12,6 +13,7 @@ void Claims::tell(const Clock& claimed, const Clock& known, const Bytes& key,
     const NodeRuntime& runtime = services_.runtime;
     if (known.covers(claimed)) return;
     Clock unknown;
+    std::set<NodeId> makers;
     for (const Clock::Entry& entry : claimed.entries()) {
         const NodeId& maker = entry.actor.node;
         if (maker == runtime.self() || !runtime.routes.is_member(maker)) continue;
@@ -19,14 +21,17 @@ void Claims::tell(const Clock& claimed, const Clock& known, const Bytes& key,
         one.add(entry.actor, entry.interval);
         if (known.covers(one)) continue;
         unknown.join(one);
-        const auto is_told = [&](const Waiting& waiting) { return waiting.node == maker; };
-        if (services_.failure_detector.healthy(maker) && std::ranges::none_of(waiting_, is_told))
-            waiting_.push_back({maker, runtime.now.instant});
+        makers.insert(maker);
     }
-    if (waiting_.empty()) return;
+    if (makers.empty()) return;
     services_.runtime.counters.add("versions.claims_told");
     request_ = {id_, key, {}, wire::encode(Context{runtime.cluster, position, unknown, {}})};
-    for (const Waiting& waiting : waiting_) send(waiting.node);
+    for (const NodeId& maker : makers) {
+        // One that seems to be down may only be slow, and go on writing.
+        send(maker);
+        if (services_.failure_detector.healthy(maker))
+            waiting_.push_back({maker, runtime.now.instant});
+    }
 }
 
 void Claims::send(const NodeId& node) { services_.runtime.send(node, request_); }

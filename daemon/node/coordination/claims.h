@@ -9,8 +9,8 @@
 // writes as superseded when they arrive. So a node that is told of writes which it has not made yet
 // continues with a new actor, which no client can have named (LocalStore::heed).
 //
-// The coordinator does not wait for members that cannot be reached. They notice the false claim
-// when they receive the write itself (LocalStore::merge_in).
+// The coordinator does not wait for members that seem unreachable. They notice the false claim when
+// they receive the write itself (LocalStore::merge_in), unless they have made those writes by then.
 //
 // Shape:   at most one entry per member
 // Threads: event loop only
@@ -28,7 +28,7 @@ class Claims {
   public:
     Claims(OperationServices& service, std::uint64_t id) : services_(service), id_(id) {}
 
-    /// Tells the healthy members that made writes in `claimed` that `known` does not cover.
+    /// Tells the members that made writes in `claimed` that `known` does not cover.
     void tell(const Clock& claimed, const Clock& known, const Bytes& key, const Position& position);
     void heard(const NodeId& node);
     /// Tells members that did not answer once more, then gives up on them.
