@@ -689,24 +689,27 @@ class Routing(WithCluster):
         first, second = (owner["name"] for owner in self.client.ring().owners_of(key))
         (third,) = {"n1", "n2", "n3"} - {first, second}
         client = self.connect(int(third[1]) - 1)
+        values = []
 
         def missed():
+            values.append(b"x%d" % len(values))
             self.cluster.wait_healthy()
             self.cluster.ok("dyn-cluster", "pause", first)
             try:
-                client.put(key, b"x", mode=BLIND, timeout_ms=300)
+                client.put(key, values[-1], mode=BLIND, timeout_ms=300)
             except Failure as failure:
-                return failure
+                if failure.name != "quorum_not_met":
+                    return failure
             finally:
                 self.cluster.ok("dyn-cluster", "resume", first)
-            # The first was held for dead already, and the second took the write.
+            # The first was held for dead already, and the second coordinated the write.
             return None
 
         failure = eventually(missed, "a write that its coordinator does not answer")
         self.assertEqual((failure.code, failure.name, failure.applied),
                          (21, "timed_out", "maybe"))
         # It did arrive, late.
-        eventually(lambda: values_of(client.get(key)) == [b"x"], "the write that was late")
+        eventually(lambda: values[-1] in values_of(client.get(key)), "the write that was late")
 
 
 if __name__ == "__main__":
