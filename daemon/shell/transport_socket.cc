@@ -23,20 +23,31 @@ constexpr std::uint8_t repeated = 3;
 /// Smaller frames are copied sooner than handed over.
 constexpr std::size_t large_frame = 16u << 10;
 
+/// A frame that libzmq's thread frees.
+struct HandedFrame {
+    explicit HandedFrame(Bytes frame) : bytes(std::move(frame)) {}
+    ~HandedFrame() { (void)is_handed.load(std::memory_order_acquire); }
+
+    Bytes bytes;
+    /// libzmq's queue orders the two threads too, but ThreadSanitizer cannot see into it.
+    std::atomic<bool> is_handed = false;
+};
+
 /// Sends the last frame of a message by giving its memory to libzmq.
 bool hand_over(zmq::socket_t& socket, Bytes& frame) {
-    auto owned = std::make_unique<Bytes>(std::move(frame));
-    const auto free = [](void*, void* bytes) { delete static_cast<Bytes*>(bytes); };
+    auto owned = std::make_unique<HandedFrame>(std::move(frame));
+    const auto free = [](void*, void* handed) { delete static_cast<HandedFrame*>(handed); };
+    Bytes& bytes = owned->bytes;
     zmq_msg_t message;
-    if (zmq_msg_init_data(&message, owned->data(), owned->size(), free, owned.get()) == 0) {
-        Bytes* const held = owned.release();
+    if (zmq_msg_init_data(&message, bytes.data(), bytes.size(), free, owned.get()) == 0) {
+        owned.release()->is_handed.store(true, std::memory_order_release);
         if (zmq_msg_send(&message, socket.handle(), ZMQ_DONTWAIT) >= 0) return true;
         const int error = errno;
-        frame = std::move(*held);
+        frame = std::move(bytes);
         (void)zmq_msg_close(&message);
         errno = error;
     } else {
-        frame = std::move(*owned);
+        frame = std::move(bytes);
     }
     return false;
 }

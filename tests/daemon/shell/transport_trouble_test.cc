@@ -95,7 +95,7 @@ TEST(broken_connections, that_hold_a_message_are_told_of_once) {
     close(ends[1]);
     ASSERT_EQ(epoll_wait(epoll, &event, 1, 10'000), 1);
     EXPECT_EQ(event.events, std::uint32_t{EPOLLIN});
-    EXPECT_EQ(event.data.u64, 7u);
+    EXPECT_EQ(std::uint64_t{event.data.u64}, 7u);  // a copy: the field is packed
     close(ends[0]);
     close(epoll);
 }
