@@ -2,6 +2,7 @@
 import os
 import pathlib
 import subprocess
+import sys
 import tempfile
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
@@ -24,6 +25,18 @@ def programs_of(commit):
             if not place.exists():  # another run may have been faster
                 built.rename(place)
     return place
+
+
+def releases_from_arguments(usage):
+    """Today's programs and the earlier ones. Takes BIN and COMMIT, and leaves the rest to unittest."""
+    if len(sys.argv) < 3:
+        sys.exit(usage)
+    today = pathlib.Path(sys.argv.pop(1)).resolve()
+    try:
+        return today, programs_of(sys.argv.pop(1))
+    except NoHistory as missing:
+        print(f"skipped: {missing}")
+        sys.exit(77)
 
 
 def build(commit, scratch):

@@ -7,10 +7,9 @@ The others cannot know its release meanwhile, and to refuse writes would cost th
 Exits 77 without the commit.
 """
 import pathlib
-import sys
 import unittest
 
-from builds import NoHistory, programs_of
+from builds import releases_from_arguments
 from nodes import Nodes, address, eventually
 
 KEYS = 20
@@ -69,14 +68,7 @@ class MissedNode(unittest.TestCase):
 
 
 def main():
-    if len(sys.argv) < 3:
-        sys.exit(__doc__)
-    MissedNode.today = pathlib.Path(sys.argv.pop(1)).resolve()
-    try:
-        MissedNode.earlier = programs_of(sys.argv.pop(1))
-    except NoHistory as missing:
-        print(f"skipped: {missing}")
-        sys.exit(77)
+    MissedNode.today, MissedNode.earlier = releases_from_arguments(__doc__)
     unittest.main()
 
 

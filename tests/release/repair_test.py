@@ -15,7 +15,7 @@ sys.path.insert(0, str(HERE.parent / "cluster"))
 
 import cleanup  # noqa: E402
 from bench import Local  # noqa: E402
-from builds import NoHistory, programs_of  # noqa: E402
+from builds import releases_from_arguments  # noqa: E402
 
 # Nobody compares by himself, so what differs stays.
 OPTIONS = ("--copies", "2", "--durability", "os", "--exchange-interval", "24h", "--exchange-pass",
@@ -59,15 +59,8 @@ class Repair(unittest.TestCase):
 
 
 def main():
-    if len(sys.argv) < 3:
-        sys.exit(__doc__)
-    Repair.today = pathlib.Path(sys.argv.pop(1)).resolve()
     cleanup.install()
-    try:
-        Repair.earlier = programs_of(sys.argv.pop(1))
-    except NoHistory as missing:
-        print(f"skipped: {missing}")
-        sys.exit(77)
+    Repair.today, Repair.earlier = releases_from_arguments(__doc__)
     unittest.main(verbosity=2)
 
 
