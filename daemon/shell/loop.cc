@@ -251,6 +251,7 @@ void Loop::serve(const Received& from, std::variant<wire::Request, wire::Rejecte
     if (auto refused = refusal(from, asked.body))
         return reject(from.sender, {asked.id, std::move(*refused)});
     ++stats_.requests;
+    if (std::holds_alternative<wire::StatsRequest>(asked.body)) sample_load(now.instant);
     const std::size_t before = node_.outbox().clients.size();
     node_.on_client(from.sender, std::move(asked), now);
     if (from.limit != nullptr) hide_keys(*from.limit, before);

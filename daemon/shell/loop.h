@@ -107,6 +107,7 @@ class Loop {
     bool took_ = false;             // the last step took a message
     bool took_much_ = false;        // and many bytes, or read as many
     bool is_full_ = false;
+    Usage usage_;  // at the last look at the load
     std::optional<Instant> last_failure_;
     Duration last_commit_{0};
     Instant next_load_{};

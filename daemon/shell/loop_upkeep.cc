@@ -46,6 +46,7 @@ void Loop::sample_load(Instant now) {
     }
     LoadSample sample;
     if (const auto usage = storage_.usage()) {
+        usage_ = *usage;
         sample.free_bytes = usage->free_bytes;
         sample.stored_bytes = usage->stored_bytes;
         const bool was_full = is_full_;
@@ -77,6 +78,8 @@ void Loop::sample_load(Instant now) {
 std::vector<std::pair<std::string, double>> Loop::gauges() const {
     auto gauges = gauges_of(stats_, transport_);
     gauges.emplace_back("storage.set_aside", static_cast<double>(options_.shards_set_aside));
+    gauges.emplace_back("storage.merged_records", static_cast<double>(usage_.merged_rows));
+    gauges.emplace_back("storage.checkpoints", static_cast<double>(usage_.checkpoints));
     return gauges;
 }
 

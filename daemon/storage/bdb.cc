@@ -348,7 +348,7 @@ Result<Usage> BdbStorage::usage() {
     if (!free) return std::unexpected(free.error());
     // Changes that are only in the log still have to be written to the tables.
     const std::uint64_t pending = helper_->pending_bytes();
-    return Usage{helper_->stored_bytes() + pending, *free - std::min(*free, pending)};
+    return Usage{.stored_bytes = helper_->stored_bytes() + pending, .free_bytes = *free - std::min(*free, pending), .checkpoints = helper_->checkpoints()};
 }
 
 Result<bool> BdbStorage::tidy(const Upkeep& upkeep) {

@@ -115,6 +115,7 @@ void BdbHelper::measure() {
 }
 
 Result<void> BdbHelper::checkpoint() {
+    ++checkpoints_;
     // Read before the checkpoint: it makes durable what was committed when it began.
     const std::uint64_t commits = commits_.load(std::memory_order_acquire);
     const std::uint32_t needed = journal_.oldest_file();

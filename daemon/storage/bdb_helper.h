@@ -40,6 +40,8 @@ class BdbHelper {
     [[nodiscard]] Result<void> checkpoint();
     /// Size of the files when last measured, at most a second ago.
     [[nodiscard]] std::uint64_t stored_bytes() const { return stored_bytes_.load(); }
+    /// How many have begun.
+    [[nodiscard]] std::uint64_t checkpoints() const { return checkpoints_.load(); }
 
     /// Bytes of log since the last checkpoint: the tables will grow by about as much.
     [[nodiscard]] std::uint64_t pending_bytes();
@@ -56,6 +58,7 @@ class BdbHelper {
     const BdbJournal& journal_;
     std::atomic<std::uint64_t> commits_ = 0;
     std::atomic<std::uint64_t> stored_bytes_ = 0;
+    std::atomic<std::uint64_t> checkpoints_ = 0;
     std::atomic<bool> is_short_ = false;
     std::mutex lock_;  // guards what follows
     std::condition_variable wake_;

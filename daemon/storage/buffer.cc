@@ -356,6 +356,7 @@ Result<void> Buffer::commit(Durability durability) {
         return done;
     }
     undo_.clear();
+    merged_rows_ += written_back_.size();
     written_back_.clear();
     committed_ = progress_;
     return done;
@@ -371,6 +372,12 @@ void Buffer::rollback() {
     for (Undo& change : std::views::reverse(undo_)) undo(change);
     undo_.clear();
     progress_ = committed_;
+}
+
+Result<Usage> Buffer::usage() {
+    auto usage = engine_->usage();
+    if (usage) usage->merged_rows = merged_rows_;
+    return usage;
 }
 
 Result<void> Buffer::write_journal() {

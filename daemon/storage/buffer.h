@@ -59,7 +59,7 @@ class Buffer final : public Storage {
     [[nodiscard]] Result<void> commit(Durability durability) override;
     [[nodiscard]] bool has_changes() const override;
     void rollback() override;
-    [[nodiscard]] Result<Usage> usage() override { return engine_->usage(); }
+    [[nodiscard]] Result<Usage> usage() override;
     [[nodiscard]] Result<bool> tidy(const Upkeep& upkeep) override;
     [[nodiscard]] Result<void> lock_out_older_releases(unsigned format) override {
         return engine_->lock_out_older_releases(format);
@@ -134,6 +134,7 @@ class Buffer final : public Storage {
     std::vector<Rows> tables_;      ///< by partition
     std::uint64_t held_bytes_ = 0;  ///< estimate of the memory in use
     std::size_t held_rows_ = 0;
+    std::uint64_t merged_rows_ = 0;
     Row* found_ = nullptr;                   ///< the row that was found last, while it stays
     std::uint16_t found_partition_ = 0;      ///< where it is
     std::pair<std::uint16_t, Bytes> large_;  ///< the large row that was read last

@@ -71,6 +71,9 @@ struct Usage {
     std::uint64_t stored_bytes = 0;
     /// Free space on their disk, once everything has been written to them.
     std::uint64_t free_bytes = 0;
+    // Work besides requests, since the store was opened.
+    std::uint64_t merged_rows = 0;  ///< written from a journal to their tables
+    std::uint64_t checkpoints = 0;
 };
 
 /// What an engine may do in its upkeep.

@@ -83,6 +83,11 @@ class Local:
                    all(self.stat("hints.held", name) == 0 for name in self.names),
                    "all owners hold the same", PATIENCE, 0.2)
 
+    def is_rebuilding(self):
+        """Also true while a node does not answer."""
+        nodes = self.object_of("dyn-repair", "status", codes=(0, 1, 7))["nodes"]
+        return any(node["rebuilding"] for node in nodes) or len(nodes) < len(self.names)
+
     def data_of(self, name):
         found = [path.parent for path in pathlib.Path(self.scratch, "cluster").glob("**/identity")
                  if name in path.parts]
