@@ -346,8 +346,10 @@ bool Buffer::has_changes() const { return !entries_.empty() || engine_->has_chan
 Result<void> Buffer::commit(Durability durability) {
     Result<void> done;
     if (!entries_.empty()) {
+        const std::uint64_t added =
+            progress_.octets - committed_.octets + entries_.size() + checksum_bytes + shrunk_bytes_;
         if (!progress_.in_round && progress_.octets >= options_.journal_bytes / 2) begin_round();
-        if (progress_.in_round) done = write_back(visits_due());
+        if (progress_.in_round) done = write_back(step_due(added));
         if (done) done = write_journal();
     }
     if (done) done = engine_->commit(durability);

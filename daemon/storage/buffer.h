@@ -86,6 +86,15 @@ class Buffer final : public Storage {
         std::size_t partition = 0;  ///< all partitions before it are written back
         Bytes key;                  ///< all rows of `partition` before this key are written back
     };
+    /// How many rows a round may look at and write before requests are served again.
+    struct Step {
+        std::size_t visits = SIZE_MAX;
+        std::size_t writes = SIZE_MAX;
+        /// Counts a row; returns false if it belongs to the next step.
+        [[nodiscard]] bool take(bool is_written) {
+            return visits-- > 0 && (!is_written || writes-- > 0);
+        }
+    };
 
     Buffer(std::unique_ptr<Storage> engine, const BufferOptions& options);
 
@@ -117,16 +126,16 @@ class Buffer final : public Storage {
     void count_journal(std::size_t row_bytes) {
         progress_.octets += row_bytes + std::exchange(shrunk_bytes_, 0);
     }
-    [[nodiscard]] std::size_t visits_due() const;
+    /// For a commit that adds so much to the journal.
+    [[nodiscard]] Step step_due(std::uint64_t added_bytes) const;
     void begin_round();
     [[nodiscard]] Result<void> write_back(Table table, const Row& row);
     /// Has the engine read what write_back() will need.
-    void expect_write_back(std::size_t most);
+    void expect_write_back(Step left);
     /// Whether so many bytes are free on the engine's disk.
     [[nodiscard]] bool has_free(std::uint64_t bytes);
-    /// Writes back up to `most` rows while so many bytes are free, and ends the round after the
-    /// last.
-    [[nodiscard]] Result<void> write_back(std::size_t most, std::uint64_t least_free = 0);
+    /// Writes back rows while so many bytes are free, and ends the round after the last.
+    [[nodiscard]] Result<void> write_back(Step left, std::uint64_t least_free = 0);
     [[nodiscard]] Result<void> write_everything_back();
 
     std::unique_ptr<Storage> engine_;

@@ -7,16 +7,23 @@
 namespace dynamo {
 namespace {
 
-/// Rows per transaction when everything is written back at the end.
+/// Rows written per transaction when everything is written back at the end.
 constexpr std::size_t most_at_end = 4096;
-/// The same while requests are served.
-constexpr std::size_t most_between = 256;
+/// The same while requests are served, and the rows that may be looked at for them.
+constexpr std::size_t most_between = 64;
+constexpr std::size_t most_visits_between = 8192;
+constexpr std::size_t speedup_if_late = 8;
 
 }  // namespace
 
-/// Ensures that the round ends before the current journal has reached three quarters of its limit.
-std::size_t Buffer::visits_due() const {
-    return held_rows_ * (entries_.size() + shrunk_bytes_) / (options_.journal_bytes / 8 * 3) + 1;
+/// The round passes all rows at an even pace, until the current journal has three quarters of its
+/// limit. To be faster would write more: a row that is changed before its turn is passed over. The
+/// round is late if many new rows were ahead of it.
+Buffer::Step Buffer::step_due(std::uint64_t added_bytes) const {
+    const std::uint64_t round_bytes = options_.journal_bytes / 8 * 3;
+    const std::size_t visits = held_rows_ * added_bytes / round_bytes + 1;
+    const bool is_late = progress_.octets > round_bytes + round_bytes / 8;
+    return {.visits = is_late ? visits * speedup_if_late : visits};
 }
 
 void Buffer::begin_round() {
@@ -33,15 +40,15 @@ Result<void> Buffer::write_back(Table table, const Row& row) {
                          : engine_->put(table, row.key(), row.value());
 }
 
-void Buffer::expect_write_back(std::size_t most) {
+void Buffer::expect_write_back(Step left) {
     if (!engine_->waits_for_disk()) return;
     const auto journal = static_cast<std::uint8_t>(other(progress_.journal));
     BytesView first = progress_.key;
     for (std::size_t partition = progress_.partition; partition < tables_.size(); ++partition) {
         auto rows = tables_[partition].from(std::exchange(first, {}));
         while (const Row* const row = rows.next()) {
+            if (!left.take(row->journal == journal)) return engine_->read_expected();
             if (row->journal != journal) continue;
-            if (most-- == 0) return engine_->read_expected();
             engine_->expect(Table::objects(static_cast<std::uint16_t>(partition)),
                             position_in(row->key()));
         }
@@ -51,22 +58,22 @@ void Buffer::expect_write_back(std::size_t most) {
 
 /// Rows that have changed again since the round began are in the current journal, so they wait for
 /// the next round.
-Result<void> Buffer::write_back(std::size_t most, std::uint64_t least_free) {
-    expect_write_back(most);
+Result<void> Buffer::write_back(Step left, std::uint64_t least_free) {
+    expect_write_back(left);
     const auto journal = static_cast<std::uint8_t>(other(progress_.journal));
-    for (std::size_t written = 0; progress_.partition < tables_.size(); ++progress_.partition) {
+    for (; progress_.partition < tables_.size(); ++progress_.partition) {
         const Table table = Table::objects(static_cast<std::uint16_t>(progress_.partition));
         auto rows = tables_[progress_.partition].from(progress_.key);
         while (Row* const row = rows.next()) {
-            if (row->journal != journal) continue;
-            if (written == most || !has_free(least_free)) {
+            const bool is_due = row->journal == journal;
+            if (!left.take(is_due) || (is_due && !has_free(least_free))) {
                 progress_.key = row->key();
                 return {};
             }
+            if (!is_due) continue;
             if (auto done = write_back(table, *row); !done) return done;
             row->journal = Row::unchanged;
             written_back_.push_back(row);
-            ++written;
         }
         progress_.key.clear();
     }
@@ -95,8 +102,10 @@ Result<bool> Buffer::tidy(const Upkeep& upkeep) {
     }
     // The log grows meanwhile, and is only deleted after the round. But erased rows make no room
     // before they are written back, so this may take half of what is to stay free.
-    auto done = write_back(most_between, upkeep.least_free / 2);
-    const bool is_stuck = done && progress_.in_round && written_back_.empty();
+    auto done =
+        write_back({.visits = most_visits_between, .writes = most_between}, upkeep.least_free / 2);
+    const bool is_stuck =
+        done && progress_.in_round && written_back_.empty() && !has_free(upkeep.least_free / 2);
     if (done)
         done = commit(Durability::os);
     else
@@ -114,7 +123,7 @@ Result<void> Buffer::write_everything_back() {
     if (!has_free(2 * most)) return {};
     const auto end_round = [this]() -> Result<void> {
         while (progress_.in_round) {
-            if (auto gone = write_back(most_at_end); !gone) return gone;
+            if (auto gone = write_back({.writes = most_at_end}); !gone) return gone;
             if (auto committed = commit(Durability::os); !committed) return committed;
         }
         return {};

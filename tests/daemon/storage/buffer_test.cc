@@ -57,10 +57,10 @@ class buffer : public testing::Test {
     void SetUp() override { start(); }
     void TearDown() override { buffer_.reset(); }
 
-    void start() {
+    void start(const BufferOptions& options = small) {
         auto engine = std::make_unique<Borrowed>(disk_);
         engine_ = engine.get();
-        auto opened = Buffer::open(std::move(engine), small);
+        auto opened = Buffer::open(std::move(engine), options);
         ASSERT_TRUE(opened) << opened.error().message;
         buffer_ = std::move(*opened);
     }
@@ -171,6 +171,23 @@ TEST_F(buffer, journals_stay_within_their_limit_however_much_is_written) {
                 for (const auto& [key, entries] : rows->second) bytes += entries.size();
         ASSERT_LE(bytes, small.journal_bytes * 5 / 4) << "after commit " << i;
     }
+}
+
+TEST_F(buffer, a_round_writes_at_an_even_pace_however_many_unchanged_rows_are_held) {
+    const auto key_of = [](int number) { return std::to_string(10'000'000 + number); };
+    buffer_.reset();
+    for (int i = 0; i < 10'000; ++i) ASSERT_TRUE(disk_.put(table_, key_of(i), "old"));
+    ASSERT_TRUE(disk_.commit(Durability::sync));
+    start({.memory_bytes = 4u << 20, .journal_bytes = 8000});
+    for (int i = 0; i < 10'000; ++i) ASSERT_EQ(get(table_, key_of(i)), "old");
+    std::uint64_t merged = 0;
+    for (int i = 0; i < 1000; ++i) {
+        put(table_, key_of(i * 6181 % 10'000), "new");
+        commit();
+        const std::uint64_t before = std::exchange(merged, buffer_->usage()->merged_rows);
+        ASSERT_LE(merged - before, 4u) << "in commit " << i;
+    }
+    EXPECT_GT(merged, 700u);
 }
 
 /// Writes of all kinds, commits that fail, kills and power losses, against a plain map.
