@@ -1,6 +1,9 @@
 #include "daemon/storage/bdb_read_ahead.h"
 
+#include <sys/resource.h>
+
 #include <algorithm>
+#include <utility>
 
 #include "daemon/storage/bdb_dbt.h"
 #include "libdynamo/base/numbers.h"
@@ -57,9 +60,16 @@ void BdbReadAhead::read() {
         begin_.notify_all();
         end_.wait(hold, [this] { return working_ == 0; });
         const std::size_t in_turn = wanted_.size() / most_threads + 1;
-        if (Clock::now() - began >= slow_ * in_turn) rows_left_ = rows_after_slow_read;
+        if (Clock::now() - began >= slow_ * in_turn) note_slow(2 * wanted_.size());
     }
     wanted_.clear();
+}
+
+void BdbReadAhead::note_slow(std::size_t rows) {
+    rusage usage{};
+    (void)::getrusage(RUSAGE_SELF, &usage);
+    const bool has_read = std::exchange(blocks_read_, usage.ru_inblock) != usage.ru_inblock;
+    if (has_read || slow_.count() == 0) rows_left_ = std::min(rows_left_ + rows, most_rows_left);
 }
 
 void BdbReadAhead::run() {

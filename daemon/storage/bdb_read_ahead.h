@@ -30,7 +30,7 @@ namespace dynamo {
 
 class BdbReadAhead {
   public:
-    /// A read that takes this long has waited for the disk.
+    /// A read that takes this long may have waited for the disk; with 0 every read counts as such.
     explicit BdbReadAhead(std::chrono::microseconds slow) : slow_(slow) {}
     BdbReadAhead(const BdbReadAhead&) = delete;
     BdbReadAhead& operator=(const BdbReadAhead&) = delete;
@@ -44,7 +44,7 @@ class BdbReadAhead {
         Watch& operator=(const Watch&) = delete;
         ~Watch() {
             if (!is_large_ && Clock::now() - began_ >= owner_.slow_)
-                owner_.rows_left_ = rows_after_slow_read;
+                owner_.note_slow(rows_per_slow_read);
         }
         /// The row takes long to read even from memory.
         void note_large() { is_large_ = true; }
@@ -64,7 +64,9 @@ class BdbReadAhead {
 
   private:
     using Clock = std::chrono::steady_clock;
-    static constexpr std::size_t rows_after_slow_read = 1024;
+    /// If fewer reads than one in so many wait for the disk, the threads cost more than they save.
+    static constexpr std::size_t rows_per_slow_read = 16;
+    static constexpr std::size_t most_rows_left = 1024;
     /// A thread may have to write a page before it can read one, and BdbPageGuard has 8 slots, also
     /// for the checkpoint.
     static constexpr std::size_t most_threads = 6;
@@ -75,11 +77,15 @@ class BdbReadAhead {
         auto operator<=>(const Wanted&) const = default;
     };
 
+    /// Reads so many more rows ahead, if the disk was the cause. A busy processor makes reads slow
+    /// too, and more threads would make that worse.
+    void note_slow(std::size_t rows);
     void run();
     void read_rows(Bytes& room);
 
     std::chrono::microseconds slow_;
     std::size_t rows_left_ = 0;  ///< that are read ahead before another slow read is needed
+    long blocks_read_ = 0;       ///< by the process, at the last slow read
     std::vector<Wanted> wanted_;
     std::atomic<std::size_t> next_ = 0;  ///< of wanted_
     std::vector<std::thread> threads_;

@@ -39,6 +39,21 @@ TEST(bdb_read_ahead, begins_when_a_read_was_slow) {
     }
 }
 
+TEST(bdb_read_ahead, ends_when_reads_are_slow_without_the_disk) {
+    const Scratch scratch;
+    const auto storage = open_bdb(options_in(scratch, std::chrono::microseconds(1)));
+    ASSERT_TRUE(storage) << storage.error().message;
+    const Table table = Table::objects(1);
+    ASSERT_TRUE((*storage)->put(table, "key", Bytes(50'000, 'v')));
+    for (int batch = 0; batch < 1000; ++batch) {
+        for (std::uint64_t position = 0; position < 8; ++position)
+            (*storage)->expect(table, position);
+        (*storage)->read_expected();
+        ASSERT_TRUE((*storage)->get(table, "key"));
+    }
+    EXPECT_FALSE((*storage)->waits_for_disk());
+}
+
 /// Writes and reads rows of random positions, as a node does, and remembers what they should be.
 class Story {
   public:
