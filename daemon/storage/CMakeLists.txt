@@ -5,8 +5,8 @@ dynamo_layer(dynamo_storage_buffer buffer.cc buffer_round.cc rows.cc LINKS dynam
 find_path(DB_CXX_INCLUDE_DIR db_cxx.h REQUIRED)
 find_library(DB_CXX_LIBRARY NAMES db_cxx db_cxx-5.3 REQUIRED)
 dynamo_layer(dynamo_storage_bdb ballast.cc bdb.cc bdb_checksum.cc bdb_environment.cc bdb_error.cc bdb_format.cc
-             bdb_helper.cc bdb_journal.cc bdb_memory.cc bdb_page_guard.cc bdb_process.cc bdb_read_ahead.cc bdb_repack.cc
-             bdb_system.cc bdb_tables.cc descriptors.cc durable.cc files.cc high_water.cc
+             bdb_helper.cc bdb_journal.cc bdb_log_syncer.cc bdb_memory.cc bdb_page_guard.cc bdb_process.cc
+             bdb_read_ahead.cc bdb_repack.cc bdb_system.cc bdb_tables.cc descriptors.cc durable.cc files.cc high_water.cc
              LINKS dynamo_storage_memory ${DB_CXX_LIBRARY} Threads::Threads)
 # No object refers to this function: the library calls it (bdb_checksum.h).
 target_link_options(dynamo_storage_bdb INTERFACE LINKER:--undefined=__ham_func4)

@@ -13,6 +13,7 @@
 #include "daemon/storage/bdb_format.h"
 #include "daemon/storage/bdb_helper.h"
 #include "daemon/storage/bdb_journal.h"
+#include "daemon/storage/bdb_log_syncer.h"
 #include "daemon/storage/bdb_process.h"
 #include "daemon/storage/bdb_read_ahead.h"
 #include "daemon/storage/bdb_repack.h"
@@ -81,6 +82,7 @@ class BdbStorage final : public Storage {
     BdbRepack repack_;
     std::unique_ptr<HighWater> high_water_;
     std::optional<BdbHelper> helper_;
+    std::optional<BdbLogSyncer> log_syncer_;
     std::uint64_t commits_ = 0;
     DbTxn* transaction_ = nullptr;  // begins with the first write after a commit
     std::optional<Error> poison_;   // why the present transaction cannot be committed
@@ -125,12 +127,14 @@ Result<void> BdbStorage::start() {
     helper_.emplace(*environment_, *high_water_, journal_);
     helper_->note(commits_);
     helper_->start();
+    log_syncer_.emplace(*environment_);
     return {};
 }
 
 BdbStorage::~BdbStorage() {
     rollback();
     if (!helper_) return;
+    log_syncer_.reset();
     helper_->stop();
     auto ended = helper_->checkpoint();
     if (ended) ended = journal_.close();
@@ -320,7 +324,7 @@ Result<void> BdbStorage::commit(Durability durability) {
     commits_ = number;
     (void)high_water_->note(number, durability);
     helper_->note(number);
-    if (has_late_logs()) helper_->sync_log();
+    log_syncer_->committed(durability);
     tables_.committed();
     repack_.committed();
     journal_.committed();
@@ -348,7 +352,9 @@ Result<Usage> BdbStorage::usage() {
     if (!free) return std::unexpected(free.error());
     // Changes that are only in the log still have to be written to the tables.
     const std::uint64_t pending = helper_->pending_bytes();
-    return Usage{.stored_bytes = helper_->stored_bytes() + pending, .free_bytes = *free - std::min(*free, pending), .checkpoints = helper_->checkpoints()};
+    return Usage{.stored_bytes = helper_->stored_bytes() + pending,
+                 .free_bytes = *free - std::min(*free, pending),
+                 .checkpoints = helper_->checkpoints()};
 }
 
 Result<bool> BdbStorage::tidy(const Upkeep& upkeep) {

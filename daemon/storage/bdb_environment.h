@@ -48,6 +48,8 @@ class BdbEnvironment {
     /// Records why the library gives up. Thread-safe.
     void note_panic(int cause);
     [[nodiscard]] bool is_stopped() const { return panic_cause_ != 0; }
+    /// Returns the bytes that were written to the log since it was opened.
+    [[nodiscard]] std::uint64_t log_bytes() const { return page_guard_->log_bytes(); }
 
   private:
     explicit BdbEnvironment(const StorageOptions& options);

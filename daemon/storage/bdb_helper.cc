@@ -2,6 +2,7 @@
 
 #include <sys/stat.h>
 
+#include <algorithm>
 #include <charconv>
 #include <chrono>
 #include <filesystem>
@@ -20,6 +21,11 @@ constexpr auto look_interval = std::chrono::seconds(1);
 // A recovery makes the tables grow by about as much as it replays, and fails if the disk is full by
 // then. So the log to replay stays below half of the free space, except for this little.
 constexpr std::uint64_t little_log_bytes = 1u << 20;
+// A checkpoint leaves the processor to requests after every few pages.
+constexpr int pages_between_pauses = 16;
+constexpr int pause_share = 8;
+constexpr std::chrono::microseconds shortest_pause{100};
+constexpr std::chrono::microseconds longest_pause{4000};
 
 }  // namespace
 
@@ -40,43 +46,25 @@ void BdbHelper::stop() {
         stopping_ = true;
     }
     wake_.notify_all();
+    set_pause({});
     helper_.join();
-}
-
-void BdbHelper::sync_log() {
-    {
-        const std::lock_guard guard(lock_);
-        has_late_log_ = true;
-    }
-    wake_.notify_all();
 }
 
 void BdbHelper::run() {
     bool failing = false;
-    auto next_look = std::chrono::steady_clock::now() + look_interval;
     std::unique_lock guard(lock_);
-    for (;;) {
-        const bool is_called =
-            wake_.wait_until(guard, next_look, [this] { return stopping_ || has_late_log_; });
-        if (stopping_) return;
-        has_late_log_ = false;
+    while (!wake_.wait_for(guard, look_interval, [this] { return stopping_; })) {
         guard.unlock();
-        sync_late_logs();
-        if (is_called) {
-            guard.lock();
-            continue;
-        }
         measure();
         keep_descriptors_aside();
         environment_.lay_ballast();  // deleted at a start, perhaps, and now there is room again
         if (is_checkpoint_due()) {
-            const auto taken = checkpoint();
+            const auto taken = checkpoint(affordable_pause());
             // Report it once, not every second while the disk is full.
             if (!taken && !failing)
                 environment_.notice(StorageNotice::warning, taken.error().message);
             failing = !taken;
         }
-        next_look = std::chrono::steady_clock::now() + look_interval;
         guard.lock();
     }
 }
@@ -97,6 +85,27 @@ bool BdbHelper::is_checkpoint_due() {
     return is_short_ || (free && written >= *free / 2);
 }
 
+/// Even with a cache full of changed pages, the pauses take a small part of the time until the next
+/// checkpoint is due. So a recovery has little more to replay.
+std::chrono::microseconds BdbHelper::affordable_pause() {
+    const StorageOptions& options = environment_.options();
+    // One that comes early is for lack of space.
+    if (is_short_ || pending_bytes() < options.checkpoint_bytes) return {};
+    const auto interval = std::chrono::duration_cast<std::chrono::microseconds>(
+        std::chrono::steady_clock::now() - last_checkpoint_);
+    const auto pauses =
+        static_cast<std::int64_t>(options.cache_bytes / options.page_bytes) / pages_between_pauses +
+        1;
+    const auto pause = interval / pause_share / pauses;
+    if (pause < shortest_pause) return {};
+    return std::min(pause, longest_pause);
+}
+
+void BdbHelper::set_pause(std::chrono::microseconds pause) {
+    (void)environment_.handle().set_mp_max_write(pause.count() == 0 ? 0 : pages_between_pauses,
+                                                 static_cast<db_timeout_t>(pause.count()));
+}
+
 void BdbHelper::measure() {
     const std::filesystem::path& directory = environment_.options().directory;
     const auto names = names_in(directory);
@@ -114,14 +123,19 @@ void BdbHelper::measure() {
     stored_bytes_ = bytes;
 }
 
-Result<void> BdbHelper::checkpoint() {
+Result<void> BdbHelper::checkpoint(std::chrono::microseconds pause) {
+    last_checkpoint_ = std::chrono::steady_clock::now();
     ++checkpoints_;
     // Read before the checkpoint: it makes durable what was committed when it began.
     const std::uint64_t commits = commits_.load(std::memory_order_acquire);
     const std::uint32_t needed = journal_.oldest_file();
-    const CheckpointScope scope(environment_.options().directory);
-    if (const int code = environment_.handle().txn_checkpoint(0, 0, DB_FORCE))
-        return std::unexpected(environment_.error(code, "take a checkpoint"));
+    const CheckpointScope scope(environment_.options().directory, pause.count() == 0);
+    set_pause(pause);
+    const int code = environment_.handle().txn_checkpoint(0, 0, DB_FORCE);
+    set_pause({});
+    if (code != 0) return std::unexpected(environment_.error(code, "take a checkpoint"));
+    // The library lets threads share a sync of the log, and the owner may have postponed it.
+    sync_late_logs();
     remove_log_files(needed);
     return high_water_.save(commits);
 }

@@ -10,6 +10,7 @@
 #pragma once
 
 #include <atomic>
+#include <chrono>
 #include <condition_variable>
 #include <cstdint>
 #include <mutex>
@@ -30,14 +31,13 @@ class BdbHelper {
 
     void start();
     void stop();
-    /// A log file is full, and its sync was postponed (bdb_system.h): runs it soon.
-    void sync_log();
     /// Commit number `commit` was made.
     void note(std::uint64_t commit) { commits_.store(commit, std::memory_order_release); }
     /// Whether the disk is nearly full: checkpoints are taken sooner, because they free the log.
     void note_short(bool is_short) { is_short_ = is_short; }
-    /// Takes a checkpoint now; returns when it is on the disk.
-    [[nodiscard]] Result<void> checkpoint();
+    /// Takes a checkpoint now; returns when it is on the disk. It pauses so long after every few
+    /// pages.
+    [[nodiscard]] Result<void> checkpoint(std::chrono::microseconds pause = {});
     /// Size of the files when last measured, at most a second ago.
     [[nodiscard]] std::uint64_t stored_bytes() const { return stored_bytes_.load(); }
     /// How many have begun.
@@ -49,6 +49,8 @@ class BdbHelper {
   private:
     void run();
     [[nodiscard]] bool is_checkpoint_due();
+    [[nodiscard]] std::chrono::microseconds affordable_pause();
+    void set_pause(std::chrono::microseconds pause);
     void measure();
     /// Deletes the log files before number `needed` that no recovery needs.
     void remove_log_files(std::uint32_t needed);
@@ -60,10 +62,10 @@ class BdbHelper {
     std::atomic<std::uint64_t> stored_bytes_ = 0;
     std::atomic<std::uint64_t> checkpoints_ = 0;
     std::atomic<bool> is_short_ = false;
+    std::chrono::steady_clock::time_point last_checkpoint_ = std::chrono::steady_clock::now();
     std::mutex lock_;  // guards what follows
     std::condition_variable wake_;
     bool stopping_ = false;
-    bool has_late_log_ = false;
     std::thread helper_;
 };
 

@@ -221,6 +221,7 @@ ssize_t BdbPageGuard::write(int descriptor, const std::string& file, BytesView p
 }
 
 ssize_t BdbPageGuard::write_log(int descriptor, BytesView bytes, off_t offset) {
+    log_bytes_ += bytes.size();
     if (write_all(descriptor, bytes, offset)) return static_cast<ssize_t>(bytes.size());
     if (serving_) end_process(descriptor, errno);
     return -1;

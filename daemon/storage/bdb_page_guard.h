@@ -56,6 +56,8 @@ class BdbPageGuard {
     /// afterwards may be in memory only (measured: a hundred of them, after a new log file could
     /// not be written on a full disk), and the library writes pages that are ahead of the log.
     [[nodiscard]] ssize_t write_log(int descriptor, BytesView bytes, off_t offset);
+    /// Returns the bytes that write_log() was given so far.
+    [[nodiscard]] std::uint64_t log_bytes() const { return log_bytes_; }
     /// Recovery is done: from here on, commits are acknowledged.
     void set_serving() { serving_ = true; }
     /// The file was deleted; removes the marks of pages in flight to it.
@@ -84,6 +86,7 @@ class BdbPageGuard {
     FileHandle file_;
     std::unique_ptr<Slot[]> slots_;  // as in the file
     std::atomic<int> last_failure_ = 0;
+    std::atomic<std::uint64_t> log_bytes_ = 0;
     std::atomic<bool> serving_ = false;
     std::mutex lock_;  // guards what follows
     std::array<bool, slot_count> busy_{};

@@ -29,6 +29,9 @@ namespace {
 
 /// From this many files on, one sync of the file system is quicker than one per file.
 constexpr std::size_t many_files = 32;
+/// What a checkpoint without hurry gives the disk at a time, and what is not worth a step.
+constexpr std::uint64_t pages_at_once = 128;
+constexpr std::uint64_t few_pages = 4;
 
 /// A file of a guarded directory, with all its descriptors. The numbers count its writes.
 struct File {
@@ -218,6 +221,10 @@ thread_local bool puts_off = false;
 // NOLINTNEXTLINE(cppcoreguidelines-avoid-non-const-global-variables)
 thread_local bool puts_off_logs = false;
 
+/// The directory of this thread's checkpoint, until its tables were written out in steps.
+// NOLINTNEXTLINE(cppcoreguidelines-avoid-non-const-global-variables)
+thread_local const std::filesystem::path* to_write_out = nullptr;
+
 /// Repeats a call after errors that may pass, as often as the library does without a hook.
 template <typename Call>
 int error_of(const Call& call) {
@@ -296,6 +303,18 @@ void flush_many(int descriptor, const BdbPageGuard* guard) {
     for (const auto& [file, written] : files) raise(file->flushed, written);
 }
 
+/// A sync gives the disk all pages at once, and reads and commits queue behind them. After this it
+/// finds little to do.
+void write_out_tables(const std::filesystem::path& directory, const BdbPageGuard* guard) {
+    for (const auto& [file, written] : registry().unsynced(guard)) {
+        const std::uint64_t pages = written - std::min<std::uint64_t>(written, file->synced);
+        if (pages < few_pages) continue;
+        const FileHandle table(open_file(directory / file->name, O_RDONLY, 0));
+        if (!table.is_open() || !tells_failed_writes(table.get())) continue;
+        if (write_out(table.get(), pages / pages_at_once + 1) != 0) end_process(table.get(), errno);
+    }
+}
+
 int guarded_sync(int descriptor) {
     if (WithoutSync::is_in_force()) return 0;
     const FilePointer file = registry().find(descriptor);
@@ -307,6 +326,8 @@ int guarded_sync(int descriptor) {
     // Read before the sync: later writes may not be part of it.
     const std::uint64_t written = file->written;
     if (file->synced >= written || (puts_off && registry().put_off(*file))) return 0;
+    if (const auto* directory = std::exchange(to_write_out, nullptr))
+        write_out_tables(*directory, file->guard);
     if (file->flushed < written) flush_many(descriptor, file->guard);
     (void)sync_or_end(descriptor, file->flushed >= written ? &wait_for_writes : &::fdatasync);
     raise(file->synced, written);
@@ -345,7 +366,7 @@ bool has_late_logs() { return late_logs().has_any(); }
 
 void sync_late_logs() { late_logs().sync(); }
 
-CheckpointScope::CheckpointScope(std::filesystem::path directory)
+CheckpointScope::CheckpointScope(std::filesystem::path directory, bool hurries)
     : directory_(std::move(directory)) {
     for (const FilePointer& file : registry().begin_checkpoint(directory_)) {
         const int descriptor = guarded_open((directory_ / file->name).c_str(), O_RDWR, 0);
@@ -354,8 +375,12 @@ CheckpointScope::CheckpointScope(std::filesystem::path directory)
         (void)guarded_sync(descriptor);
         (void)guarded_close(descriptor);
     }
+    if (!hurries) to_write_out = &directory_;
 }
 
-CheckpointScope::~CheckpointScope() { registry().end_checkpoint(directory_); }
+CheckpointScope::~CheckpointScope() {
+    to_write_out = nullptr;
+    registry().end_checkpoint(directory_);
+}
 
 }  // namespace dynamo

@@ -65,10 +65,10 @@ class PutOffLogSync {
 void sync_late_logs();
 
 /// Exists during a checkpoint of that directory: runs the postponed syncs first, and postpones none
-/// meanwhile.
+/// meanwhile. Unless it hurries, the disk gets the pages of the tables a few at a time.
 class CheckpointScope {
   public:
-    explicit CheckpointScope(std::filesystem::path directory);
+    CheckpointScope(std::filesystem::path directory, bool hurries);
     CheckpointScope(const CheckpointScope&) = delete;
     CheckpointScope& operator=(const CheckpointScope&) = delete;
     ~CheckpointScope();

@@ -102,6 +102,16 @@ int wait_for_writes(int descriptor) {
     return ::sync_file_range(descriptor, 0, 0, SYNC_FILE_RANGE_WAIT_BEFORE);
 }
 
+int write_out(int descriptor, std::uint64_t steps) {
+    struct stat status{};
+    if (::fstat(descriptor, &status) != 0) return -1;
+    const off_t step = status.st_size / static_cast<off_t>(steps) + 1;
+    constexpr unsigned flags = SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER;
+    for (off_t at = 0; at < status.st_size; at += step)
+        if (::sync_file_range(descriptor, at, step, flags) != 0 && errno != EINTR) return -1;
+    return 0;
+}
+
 std::string device_of(const std::filesystem::path& path) {
     struct stat status{};
     if (::stat(path.c_str(), &status) != 0) return "under " + path.string();

@@ -41,6 +41,10 @@ enum class Synced : std::uint8_t {
 /// errno set when any of them failed since the file was opened.
 [[nodiscard]] int wait_for_writes(int descriptor);
 
+/// Gives the disk the file's changes in so many steps, and waits for each. It does not replace a
+/// sync. Returns -1 with errno set if a write failed, which a later sync may not report again.
+[[nodiscard]] int write_out(int descriptor, std::uint64_t steps);
+
 /// Returns the device of the file system that a path is on, such as "/dev/sda1", or what else the
 /// system calls it.
 [[nodiscard]] std::string device_of(const std::filesystem::path& path);

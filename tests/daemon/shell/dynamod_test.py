@@ -423,8 +423,8 @@ class Protocol(DaemonTest):
     def test_stats_show_what_only_the_loop_counts(self):
         client = self.client(self.single())
         client.ask("put", key=b"k", value=b"v")
-        wait_until(lambda: client.stats()["loop.commits"] > 0, "loop.commits")
         stats = client.stats()
+        self.assertEqual(client.stats()["clients.requests"], stats["clients.requests"] + 1)
         for name in ("clients.messages_in", "loop.commit.p99", "loop.iteration.p50",
                      "process.resident_bytes"):
             self.assertGreater(stats[name], 0, name)

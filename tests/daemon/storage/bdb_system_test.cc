@@ -24,6 +24,14 @@ namespace {
 bool is_table(int descriptor) { return name_of(descriptor).ends_with(".db"); }
 bool is_log(int descriptor) { return name_of(descriptor).starts_with("log."); }
 
+/// Waits until another thread has counted something.
+bool rises(const std::atomic<int>& count) {
+    const auto deadline = std::chrono::steady_clock::now() + std::chrono::minutes(1);
+    while (count == 0 && std::chrono::steady_clock::now() < deadline)
+        std::this_thread::sleep_for(std::chrono::milliseconds(10));
+    return count > 0;
+}
+
 // Leaves so few descriptors that `spare` more can be opened.
 void leave_descriptors(int spare) {
     const int next = ::open("/dev/null", O_RDONLY);
@@ -144,17 +152,52 @@ TEST_F(bdb_system, ends_the_process_when_one_of_many_tables_was_not_taken) {
                 "the disk did not take .*/objects-0041.db: Input/output error; the device is ");
 }
 
+TEST_F(bdb_system, commits_while_another_thread_syncs_the_log) {
+    open();
+    put_to_each(2, "first");
+    std::atomic<int> syncing = 0;
+    std::atomic<int> committed = 0;
+    const SystemFaults faults([&](std::string_view call, int descriptor) {
+        if (call != "fdatasync" || !is_log(descriptor)) return 0;
+        ++syncing;
+        EXPECT_TRUE(rises(committed));
+        return 0;
+    });
+    put_to_each(2, "second");
+    EXPECT_TRUE(rises(syncing));
+    put_to_each(2, "third");
+    ++committed;
+    close();
+}
+
+TEST_F(bdb_system, ends_the_process_when_a_step_of_a_checkpoint_was_not_taken) {
+    options_.checkpoint_bytes = 100'000;
+    const FileHandle directory(::open(scratch_.path().c_str(), O_RDONLY | O_DIRECTORY));
+    if (!tells_failed_writes(directory.get())) GTEST_SKIP() << "not on this file system";
+    const auto write_and_wait = [this] {
+        options_.log = nullptr;
+        open();
+        // The kernel reports a failure once, so the sync that follows would succeed.
+        std::atomic<int> synced = 0;
+        const SystemFaults faults([&](std::string_view call, int descriptor) {
+            if (name_of(descriptor) != "objects-0000.db") return 0;
+            if (call == "fdatasync") ++synced;
+            return call == "sync_file_range" ? EIO : 0;
+        });
+        put_to_each(1, Bytes(200'000, 'v'));
+        (void)rises(synced);
+    };
+    EXPECT_EXIT(write_and_wait(), testing::ExitedWithCode(disk_failed_exit),
+                "the disk did not take .*/objects-0000.db: Input/output error");
+}
+
 TEST_F(bdb_system, goes_on_while_a_directory_cannot_be_read) {
     open();
     put_to_each(2, "value");
     std::atomic<int> asked = 0;
     const SystemFaults faults(
         [&](std::string_view call, int) { return call == "readdir" ? ++asked, EIO : 0; });
-    const auto deadline = std::chrono::steady_clock::now() + std::chrono::minutes(1);
-    while (asked == 0) {
-        ASSERT_LT(std::chrono::steady_clock::now(), deadline);
-        std::this_thread::sleep_for(std::chrono::milliseconds(10));
-    }
+    ASSERT_TRUE(rises(asked));
     put_to_each(2, "another");
     EXPECT_EQ(get(Table::objects(1), "key"), "another");
     close();
