@@ -44,6 +44,22 @@ Result<void> check_size(std::string_view what, std::size_t octets, std::size_t l
                                      " bytes, the limit is " + std::to_string(limit));
 }
 
+/// Refuses a value that is too large before it is copied, which would take milliseconds. Leaves a
+/// body with other faults to the decoder and check_limits().
+Result<void> check_value_in(Reader& reader, BytesView body, const Limits& limits) {
+    std::size_t bytes = 0;
+    const bool is_valid = reader.read(body, [&] {
+        std::uint64_t marks = 0;
+        for (std::size_t left = reader.map(); left > 0 && !reader.failed(); --left) {
+            if (reader.key(marks) == "value")
+                bytes = reader.bin().size();
+            else
+                reader.skip();
+        }
+    });
+    return is_valid ? check_size("value", bytes, limits.value_bytes) : Result<void>{};
+}
+
 template <typename Message>
 Result<void> check_limits(const Message& message, const Limits& limits) {
     Result<void> checked;
@@ -283,6 +299,10 @@ Result<void> decode_request_into(ClientRequest& out, Reader& reader, std::string
                                  BytesView body, const Limits& limits) {
     Result<void> checked;
     const bool known = with_op(op, [&](auto index) {
+        if constexpr (requires { std::get<index.value>(out).value; }) {
+            if (body.size() > limits.value_bytes) checked = check_value_in(reader, body, limits);
+            if (!checked) return;
+        }
         const auto decode = [&] { decode_struct(reader, out.emplace<index.value>(), Style::map); };
         if (reader.read(body, decode))
             checked = check_limits(std::get<index.value>(out), limits);
