@@ -21,6 +21,11 @@ constexpr std::uint64_t most_unfetched = 8u << 20;
 /// The same for a client that has not fetched more than this yet: it may never do so.
 constexpr std::uint64_t most_unfetched_at_first = 1u << 20;
 
+/// To look at a slow client takes two system calls. So the next look comes after this part of the
+/// time for which it has been slow, or after the longest wait.
+constexpr int slow_wait_share = 8;
+constexpr std::chrono::steady_clock::duration longest_slow_wait = std::chrono::milliseconds(100);
+
 /// The frames of one message without its routing id. At most four frames are valid; further ones
 /// are only counted.
 struct Parts {
@@ -144,7 +149,9 @@ bool Listener::receive(std::size_t messages, std::size_t octets,
         received.sender = sender_of(routing_id.to_string(), descriptor);
         if (Senders::Sender* const sender = senders_.find(received.sender)) {
             sender->delimited = delimited;
-            connections_.at(sender->descriptor).delivered += parts.octets;
+            Connection& connection = connections_.at(sender->descriptor);
+            connection.delivered += parts.octets;
+            if (connection.hung_up) received.sender = gone_client;
         }
         if (options_.keys != nullptr) {
             const Grant& grant = options_.keys->access.grant_of(sender_key(parts.frames[0]));
@@ -168,6 +175,8 @@ ClientHandle Listener::sender_of(const Bytes& routing_id, int descriptor) {
     take_events();
     const auto connection = connections_.find(descriptor);
     if (connection == connections_.end() || connection->second.cut) return gone_client;
+    // libzmq finds the end only after all messages before it were taken.
+    if (connection->second.delivered == 0) connection->second.hung_up = has_hung_up(descriptor);
     return senders_.enter(routing_id, descriptor);
 }
 
@@ -200,7 +209,8 @@ bool Listener::fetches(ClientHandle handle, const Senders::Sender& sender) {
         senders_.forget(handle);
         return false;
     }
-    if (has_to_fetch(patience_with(sender), sender) && slow_.insert(handle).second)
+    if (has_to_fetch(patience_with(sender), sender) &&
+        slow_.emplace(handle, Slow{Clock::now()}).second)
         paces_.push_back({handle, true});
     return true;
 }
@@ -219,14 +229,20 @@ bool Listener::has_to_fetch(std::uint64_t bytes, const Senders::Sender& sender) 
     return sender.sent > connection.fetched + bytes;
 }
 
+bool Listener::stays_slow(ClientHandle handle, Slow& slow, Clock::time_point now) {
+    if (now < slow.next_look) return true;
+    slow.next_look = now + std::min((now - slow.since) / slow_wait_share, longest_slow_wait);
+    const Senders::Sender* const sender = senders_.find(handle);
+    if (sender == nullptr) return false;
+    if (has_to_fetch(patience_with(*sender) / 2, *sender)) return true;
+    paces_.push_back({handle, false});
+    return false;
+}
+
 std::vector<Pace> Listener::take_paces() {
-    std::erase_if(slow_, [this](ClientHandle handle) {
-        const Senders::Sender* const sender = senders_.find(handle);
-        if (sender == nullptr) return true;
-        if (has_to_fetch(patience_with(*sender) / 2, *sender)) return false;
-        paces_.push_back({handle, false});
-        return true;
-    });
+    const auto now = Clock::now();
+    for (auto at = slow_.begin(); at != slow_.end();)
+        at = stays_slow(at->first, at->second, now) ? std::next(at) : slow_.erase(at);
     return std::exchange(paces_, {});
 }
 

@@ -17,7 +17,6 @@
 #include <limits>
 #include <map>
 #include <optional>
-#include <set>
 #include <vector>
 #include <zmq.hpp>
 
@@ -97,7 +96,13 @@ class Listener {
         std::uint64_t unfinished = 0;
         std::uint64_t unfetched = 0;  ///< at the last check
         bool cut = false;
+        bool hung_up = false;  ///< before its first message was taken
         [[nodiscard]] std::uint64_t memory() const { return held + unfetched; }
+    };
+
+    struct Slow {
+        Clock::time_point since;
+        Clock::time_point next_look{};
     };
 
     void take_events();
@@ -108,6 +113,7 @@ class Listener {
     /// Returns false if the client leaves so many replies that it was disconnected. Notes whether
     /// it is slow.
     [[nodiscard]] bool fetches(ClientHandle handle, const Senders::Sender& sender);
+    [[nodiscard]] bool stays_slow(ClientHandle handle, Slow& slow, Clock::time_point now);
     /// Returns how much the client may have to fetch before it counts as slow.
     [[nodiscard]] std::uint64_t patience_with(const Senders::Sender& sender) const;
     /// Returns whether more than this is to be fetched.
@@ -131,7 +137,7 @@ class Listener {
     std::string endpoint_;                   // the bound address, in numbers
     std::map<int, Connection> connections_;  // by descriptor
     Senders senders_;
-    std::set<ClientHandle> slow_;
+    std::map<ClientHandle, Slow> slow_;
     std::vector<Pace> paces_;
     ListenerCounters counters_;
     std::uint64_t taken_since_look_ = 0;

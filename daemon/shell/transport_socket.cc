@@ -3,6 +3,7 @@
 #include <linux/sockios.h>
 #include <linux/tcp.h>
 #include <netinet/in.h>
+#include <poll.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
 
@@ -160,6 +161,11 @@ std::optional<std::uint64_t> cookie_of(int descriptor) {
     socklen_t size = sizeof cookie;
     if (getsockopt(descriptor, SOL_SOCKET, SO_COOKIE, &cookie, &size) != 0) return std::nullopt;
     return cookie;
+}
+
+bool has_hung_up(int descriptor) {
+    pollfd item{.fd = descriptor, .events = POLLRDHUP, .revents = 0};
+    return ::poll(&item, 1, 0) == 1;
 }
 
 void shut(int descriptor) {

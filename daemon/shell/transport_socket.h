@@ -61,6 +61,8 @@ struct Flow {
 [[nodiscard]] std::optional<Flow> flow_of(int descriptor);
 /// Returns the kernel's id of a socket, which is never reused; none if `descriptor` is no socket.
 [[nodiscard]] std::optional<std::uint64_t> cookie_of(int descriptor);
+/// Returns whether the other side has closed the connection, even if its bytes are still unread.
+[[nodiscard]] bool has_hung_up(int descriptor);
 /// Ends a connection; libzmq's thread notices that and cleans up.
 void shut(int descriptor);
 

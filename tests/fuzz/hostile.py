@@ -51,6 +51,11 @@ def greeted(connection):
     return connection
 
 
+def large_get():
+    header, body = msgpack.packb([0, 1, "get", {}]), msgpack.packb({"key": b"hostile:large"})
+    return b"\x01\x04DYN1\x01%c%s\x00%c%s" % (len(header), header, len(body), body)
+
+
 class Attackers:
     """One socket for each port and role; `attack` makes one attack of a number."""
 
@@ -78,11 +83,13 @@ class Attackers:
         self.sent = []  # for replays
         self.raw = []  # connections that are left open for a while
         self.crowd = []
+        self.stalled = []
         self.deaf = []  # sockets that ask and never read
         self.kinds = [(kind, weight) for kind, weight in [
             (self.as_client, 45), (self.as_peer, 35), (self.replay, 8), (self.misshapen, 8),
             (self.garbage, 3), (self.unfinished, 0.5), (self.oversize, 0.5),
-            (self.ask_and_not_read, 0.5), (self.ask_and_hang_up, 0.5), (self.crowd_in, 0.5)]
+            (self.ask_and_not_read, 0.5), (self.ask_and_hang_up, 0.5), (self.crowd_in, 0.5),
+            (self.stall, 0.1)]
             if only in ("", kind.__name__)]
 
     def dealer(self, address):
@@ -94,7 +101,7 @@ class Attackers:
         return dealer
 
     def close(self):
-        for connection in [self.port, *self.raw, *self.crowd]:
+        for connection in [self.port, *self.raw, *self.crowd, *self.stalled]:
             connection.close()
         self.context.destroy(linger=0)
 
@@ -294,10 +301,16 @@ class Attackers:
     def ask_and_hang_up(self, chance):
         """Requests for 60 or 200 MiB, of a client that has gone when they are read."""
         host, port = chance.choice(self.client_addresses).rsplit(":", 1)
-        header, body = msgpack.packb([0, 1, "get", {}]), msgpack.packb({"key": b"hostile:large"})
-        request = b"\x01\x04DYN1\x01%c%s\x00%c%s" % (len(header), header, len(body), body)
         with contextlib.suppress(OSError), socket.create_connection((host, int(port)), 5) as one:
-            greeted(one).sendall(request * chance.choice([60, 200]))
+            greeted(one).sendall(large_get() * chance.choice([60, 200]))
+
+    def stall(self, chance):
+        """A client that stays, and never fetches two large replies; there are up to 150."""
+        if len(self.stalled) < 150:
+            host, port = chance.choice(self.client_addresses).rsplit(":", 1)
+            with contextlib.suppress(OSError):
+                self.stalled.append(socket.create_connection((host, int(port)), 5))
+                greeted(self.stalled[-1]).sendall(large_get() * 2)
 
     def oversize(self, chance):
         dealer = chance.choice(self.clients + self.peers)

@@ -115,6 +115,22 @@ TEST(broken_connections, are_noticed_while_answers_wait_for_them) {
     EXPECT_TRUE(rig.until([&] { return rig.transport->client_connections() == 0; }));
 }
 
+TEST(broken_connections, are_noticed_before_the_messages_that_wait_in_them) {
+    constexpr std::size_t messages = 200;
+    TestCluster rig;
+    {
+        RawClient client(rig.client_port());
+        client.greet();
+        std::string bytes;
+        for (std::size_t i = 0; i < messages; ++i) bytes += small_message();
+        client.send(bytes);
+        wait_for_libzmq(rig.client_port());
+    }
+    wait_for_libzmq(rig.client_port());
+    ASSERT_TRUE(rig.until([&] { return !rig.clients.empty(); }));
+    EXPECT_EQ(rig.clients.front().sender, gone_client);
+}
+
 /// Ends a client, and returns one that has its descriptor at the daemon and has sent a message.
 std::unique_ptr<RawClient> replace(RawClient& old, std::uint16_t port) {
     const int without_both_ends = open_descriptors() - 2;
