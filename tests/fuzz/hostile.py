@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """A hostile client, a hostile peer and a stranger on the port, against three real daemons.
 
-    usage: hostile.py BIN [--seed N] [--attacks N] [--seconds S] [--memory MIB] [--control]
+    usage: hostile.py BIN [--seed N] [--attacks N] [--seconds S] [--rate N] [--memory MIB]
 
 Ends when so many attacks were made or so much time has passed. Attack number i of a seed is the
 same in every run but for the identities that the cluster gave itself. The daemons have to stay
@@ -14,10 +14,13 @@ damaged or of other clusters only, for a sound one of this cluster would rightly
 import argparse
 import contextlib
 import glob
+import json
 import os
 import random
+import signal
 import socket
 import struct
+import subprocess
 import sys
 import time
 
@@ -33,6 +36,7 @@ from real_cluster import PATIENCE, Cluster, eventually
 
 HONEST_KEYS = 60
 ATTACKS_BETWEEN_LOOKS = 200
+ENDLESS = 10**9
 MEGABYTE = 1 << 20
 GREETING = b"\xff" + bytes(8) + b"\x7f\x03\x00NULL" + bytes(16) + b"\x00" + bytes(31)
 READY = b"\x04\x1c\x05READY\x0bSocket-Type\x00\x00\x00\x06DEALER"
@@ -327,7 +331,6 @@ class Honest:
         self.cluster = cluster
         self.most_memory = most_memory
         self.largest = 0
-        self.took = []  # by each read, in seconds
         self.clients = [Client(address, timeout_ms=5000) for address in cluster.addresses]
         self.values = {b"honest:%d" % number: random.Random(number).randbytes(200)
                        for number in range(HONEST_KEYS)}
@@ -370,15 +373,8 @@ class Honest:
                 self.check(client, key)
 
     def check(self, client, key):
-        began = time.monotonic()
         got = eventually(lambda: self.try_to(lambda: client.get(key)), f"{key} is read")
-        self.took.append(time.monotonic() - began)
         assert values_of(got) == [self.values[key]], f"{key} was changed"
-
-    def percentile(self):
-        """The 99th of the reads since the last call, in milliseconds."""
-        took, self.took = sorted(self.took), []
-        return 1000 * took[int(0.99 * (len(took) - 1))]
 
     def look_at_all(self):
         self.look(random.Random(0))
@@ -394,6 +390,21 @@ class Honest:
                     assert "runtime error" not in log.read(), f"{path}: a sanitizer's finding"
 
 
+class Timed:
+    """Reads at a fixed rate, by a process of their own: the attacker's work is not in their time."""
+    WORDS = ("--prefix", "timed:", "--keys", "1000", "--format", "json", "--quiet")
+
+    def __init__(self, cluster, seconds):
+        cluster.ok("dyn-bench", "load", *self.WORDS)
+        self.process = subprocess.Popen(
+            ["dyn-bench", "run", "--rate", "500", "--reads", "100", "--for", f"{seconds:.0f}s",
+             *self.WORDS], env=cluster.environment, stdout=subprocess.PIPE)
+
+    def result(self):
+        report = json.loads(self.process.communicate()[0])
+        return f"p99 {report['p99_us'] / 1000:.1f} ms, {report['errors']} of {report['ops']} failed"
+
+
 def run(options):
     with contextlib.ExitStack() as ends:
         def started():
@@ -405,13 +416,17 @@ def run(options):
         cluster = started()
         honest = Honest(cluster, options.memory * MEGABYTE)
         attackers = Attackers(started() if options.control else cluster, options.seed, options.only)
-        for _ in range(100):
-            honest.look(random.Random(0))
-        quiet = honest.percentile()
+        timed = None
+        if options.seconds < ENDLESS:
+            print("honest reads without attacks:", Timed(cluster, 1 + options.seconds / 10).result())
+            timed = Timed(cluster, 1 + options.seconds)
+            ends.callback(timed.process.kill)
         began = time.monotonic()
         number = 0
         try:
             while number < options.attacks and time.monotonic() - began < options.seconds:
+                if options.rate:
+                    time.sleep(max(0, began + number / options.rate - time.monotonic()))
                 attackers.attack(number)
                 number += 1
                 if number % ATTACKS_BETWEEN_LOOKS == 0:
@@ -421,11 +436,12 @@ def run(options):
             raise
         finally:
             attackers.close()
-        attacked = honest.percentile() if honest.took else 0
-        honest.look_at_all()
         print(f"{number} attacks in {time.monotonic() - began:.0f} s; at most "
-              f"{honest.largest >> 20} MiB in use; 99 % of honest reads within {attacked:.1f} ms, "
-              f"{quiet:.1f} ms before")
+              f"{honest.largest >> 20} MiB in use")
+        if timed:
+            timed.process.send_signal(signal.SIGINT)
+            print("honest reads during attacks:", timed.result())
+        honest.look_at_all()
 
 
 def main():
@@ -433,13 +449,14 @@ def main():
     parser.add_argument("bin")
     parser.add_argument("--seed", type=int, default=random.SystemRandom().randrange(10**6))
     parser.add_argument("--attacks", type=int, default=10**12)
-    parser.add_argument("--seconds", type=float, default=10**9)
+    parser.add_argument("--seconds", type=float, default=ENDLESS)
+    parser.add_argument("--rate", type=float, help="attacks per second; default: as many as possible")
     parser.add_argument("--only", default="", metavar="KIND", help="one kind of attack: as_client, ...")
     parser.add_argument("--control", action="store_true",
                         help="attack a second cluster, to see what sharing the cores alone costs")
     parser.add_argument("--memory", type=int, default=768, metavar="MIB")
     options = parser.parse_args()
-    if options.attacks == 10**12 and options.seconds == 10**9:
+    if options.attacks == 10**12 and options.seconds == ENDLESS:
         options.attacks = 2000
     print(f"hostile.py --seed {options.seed} (patience {PATIENCE} s)", flush=True)
     run(options)
