@@ -17,6 +17,7 @@ from ports import free_base_port
 BUILT = pathlib.Path(__file__).resolve().parents[2] / "build" / "bin"
 # No benchmark waits for less time than it takes a busy machine.
 PATIENCE = 600
+TICKS = os.sysconf("SC_CLK_TCK")
 
 
 class Local:
@@ -137,6 +138,13 @@ def change(local, meanwhile=lambda: None):
         if time.monotonic() > began + PATIENCE:
             raise Stuck("the change does not end: " + local.must("dyn-ring", "transfers"))
     return time.monotonic() - began
+
+
+def cpu_of(processes):
+    """The seconds of processor time that they have used."""
+    fields = (pathlib.Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
+              for pid in processes)
+    return sum(int(field[11]) + int(field[12]) for field in fields) / TICKS
 
 
 def last_object(out):
