@@ -26,6 +26,8 @@ constexpr int pages_between_pauses = 16;
 constexpr int pause_share = 8;
 constexpr std::chrono::microseconds shortest_pause{100};
 constexpr std::chrono::microseconds longest_pause{4000};
+// Meanwhile the load may rise, and this thread does not watch the disk.
+constexpr std::chrono::microseconds all_pauses = std::chrono::seconds(5);
 
 }  // namespace
 
@@ -93,10 +95,8 @@ std::chrono::microseconds BdbHelper::affordable_pause() {
     if (is_short_ || pending_bytes() < options.checkpoint_bytes) return {};
     const auto interval = std::chrono::duration_cast<std::chrono::microseconds>(
         std::chrono::steady_clock::now() - last_checkpoint_);
-    const auto pauses =
-        static_cast<std::int64_t>(options.cache_bytes / options.page_bytes) / pages_between_pauses +
-        1;
-    const auto pause = interval / pause_share / pauses;
+    const auto pages = static_cast<std::int64_t>(options.cache_bytes / options.page_bytes);
+    const auto pause = std::min(interval / pause_share, all_pauses) * pages_between_pauses / pages;
     if (pause < shortest_pause) return {};
     return std::min(pause, longest_pause);
 }

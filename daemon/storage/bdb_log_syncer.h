@@ -32,8 +32,8 @@ class BdbLogSyncer {
     void run(const std::stop_token& stop);
 
     BdbEnvironment& environment_;
-    std::uint64_t covered_ =
-        0;             ///< bytes of log that are synced, or that the thread was called for
+    /// Bytes of log that are synced, or that the thread was called for.
+    std::uint64_t covered_ = 0;
     std::mutex lock_;  // guards is_called_
     std::condition_variable_any wake_;
     bool is_called_ = false;
