@@ -61,6 +61,11 @@ const NodeId* NodeRuntime::who_lacks(wire::Stores what) const {
     return found == behind_.end() ? nullptr : &found->first;
 }
 
+bool NodeRuntime::lacks(const NodeId& member, wire::Stores what) const {
+    const auto found = behind_.find(member);
+    return found != behind_.end() && found->second < what;
+}
+
 std::vector<NodeId> NodeRuntime::unheard() const {
     std::vector<NodeId> unheard;
     for (const Member& peer : routes_.peers())

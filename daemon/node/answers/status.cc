@@ -93,12 +93,13 @@ Result<wire::StatusReply> answer(const NodeView& node, const wire::StatusRequest
     reply.vote_open = node.vote.open();
     reply.warnings = node.membership.warnings();
     // It may have been down while the others were upgraded and took such writes.
-    if (const NodeId* const behind = node.runtime.who_lacks(wire::Stores::ends);
-        behind && node.failure_detector.healthy(*behind) && node.store.hints_held_for(*behind) > 0)
-        reply.warnings.push_back({node.runtime.name_of(*behind) +
-                                      " runs an older release, which cannot store counters and "
-                                      "values with a time to live",
-                                  "if hints for it stay, upgrade it"});
+    for (const Member& member : node.runtime.routes.peers())
+        if (node.runtime.lacks(member.id, wire::Stores::ends) &&
+            node.failure_detector.healthy(member.id) && node.store.hints_held_for(member.id) > 0)
+            reply.warnings.push_back({node.runtime.name_of(member.id) +
+                                          " runs an older release, which cannot store counters and "
+                                          "values with a time to live",
+                                      "if hints for it stay, upgrade it"});
     reply.kept_free = node.runtime.options.kept_free;
     return reply;
 }
