@@ -2,6 +2,7 @@
 """A hostile client, a hostile peer and a stranger on the port, against three real daemons.
 
     usage: hostile.py BIN [--seed N] [--attacks N] [--seconds S] [--rate N] [--memory MIB]
+                          [--only KIND] [--control]
 
 Ends when so many attacks were made or so much time has passed. Attack number i of a seed is the
 same in every run but for the identities that the cluster gave itself. The daemons have to stay

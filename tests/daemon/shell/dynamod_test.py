@@ -425,6 +425,7 @@ class Protocol(DaemonTest):
         client.ask("put", key=b"k", value=b"v")
         stats = client.stats()
         self.assertEqual(client.stats()["clients.requests"], stats["clients.requests"] + 1)
+        self.assertGreater(stats["loop.commits"], 0)
         for name in ("clients.messages_in", "loop.commit.p99", "loop.iteration.p50",
                      "process.resident_bytes"):
             self.assertGreater(stats[name], 0, name)

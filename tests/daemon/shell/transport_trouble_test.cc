@@ -39,6 +39,12 @@ std::string small_message() {
            RawClient::frame("b", false);
 }
 
+std::string small_messages(std::size_t count) {
+    std::string bytes;
+    while (count-- > 0) bytes += small_message();
+    return bytes;
+}
+
 /// Returns when libzmq's thread has seen all that happened before: it answers in turn.
 void wait_for_libzmq(std::uint16_t port) {
     RawClient next(port);
@@ -121,9 +127,7 @@ TEST(broken_connections, are_noticed_before_the_messages_that_wait_in_them) {
     {
         RawClient client(rig.client_port());
         client.greet();
-        std::string bytes;
-        for (std::size_t i = 0; i < messages; ++i) bytes += small_message();
-        client.send(bytes);
+        client.send(small_messages(messages));
         wait_for_libzmq(rig.client_port());
     }
     wait_for_libzmq(rig.client_port());
@@ -173,9 +177,7 @@ TEST(descriptors, that_are_used_again_make_no_new_clients_of_one_that_has_gone) 
     TestCluster rig;
     RawClient old(rig.client_port());
     old.greet();
-    std::string bytes;
-    for (std::size_t i = 0; i < messages; ++i) bytes += small_message();
-    old.send(bytes);
+    old.send(small_messages(messages));
     const auto next = replace(old, rig.client_port());
 
     rig.answer = wire::Frames{"H", "B"};
