@@ -75,7 +75,7 @@ void Node::on_client(ClientHandle client, wire::Request&& request, Now now) {
             else if constexpr (std::is_same_v<Request, wire::WatchRequest>)
                 parts.watches.on(origin, std::move(body), timeout);
             else if constexpr (std::is_same_v<Request, wire::StageRequest>)
-                parts.answer(origin, parts.membership.stage(body));
+                parts.answer(origin, parts.announcer.stage(body));
             else if constexpr (std::is_same_v<Request, wire::PlanRequest>)
                 parts.answer(origin, parts.membership.plan());
             else if constexpr (std::is_same_v<Request, wire::CommitRequest>)
@@ -168,7 +168,7 @@ void Node::Parts::dispatch(const wire::PeerEnvelope& envelope, wire::PeerMessage
                                  std::is_same_v<Message, wire::GossipState>) {
                 membership.on(envelope, body);
             } else if constexpr (std::is_same_v<Message, wire::Ping>) {
-                membership.answer(envelope, wire::Pong{body.id});
+                membership.answer(envelope, announcer.answer(from, body));
             } else if constexpr (std::is_same_v<Message, wire::ExchangeOffer> ||
                                  std::is_same_v<Message, wire::TreeOffer>) {
                 anti_entropy.on(from, envelope.ring, body);
@@ -195,6 +195,7 @@ void Node::Parts::dispatch(const wire::PeerEnvelope& envelope, wire::PeerMessage
             } else {
                 static_assert(std::is_same_v<Message, wire::Pong>);
                 membership.seeds().on(envelope, body);
+                announcer.on(from, body);
                 vote.on(from, body);
             }
         },
@@ -238,7 +239,8 @@ void Node::on_peer(const wire::PeerEnvelope& envelope, wire::PeerMessage&& messa
         if (!parts.speaks_for_itself(envelope, message)) {
             // It may look for members that have moved, too.
             if (const auto* ping = std::get_if<wire::Ping>(&message))
-                parts.runtime.send_to_address(envelope.peer_address, wire::Pong{ping->id});
+                parts.runtime.send_to_address(envelope.peer_address,
+                                              parts.announcer.answer(from, *ping));
             return;
         }
         parts.hear(envelope, {from, envelope.run, envelope.fence, envelope.drained, now.instant});
@@ -283,6 +285,7 @@ void Node::on_unreachable(const NodeId& node, Now now) {
     parts_->last_heard = {};
     parts_->membership.whereabouts().unreachable(node);
     parts_->failure_detector.unreachable(node);
+    parts_->announcer.unreachable(node);
     parts_->coordinator.on_unreachable(node);
 }
 
@@ -318,6 +321,7 @@ void Node::tick(Now now) {
     parts.tombstones.tick();
     parts.store.trees().tick();
     parts.vote.tick();
+    parts.announcer.tick();
     parts.watches.tick();
     parts.follow_ring();
     parts.follow_transfer();
@@ -330,7 +334,7 @@ Instant Node::wake_at() const {
                      parts.anti_entropy.wake_at(), parts.record_repair.wake_at(),
                      parts.tombstones.wake_at(), parts.store.trees().wake_at(),
                      parts.register_copies.wake_at(), parts.transfer.wake_at(),
-                     parts.vote.wake_at(), parts.watches.wake_at()});
+                     parts.vote.wake_at(), parts.announcer.wake_at(), parts.watches.wake_at()});
 }
 
 void Node::recall(wire::Ballots ballots) { parts_->vote.recall(std::move(ballots)); }

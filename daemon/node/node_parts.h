@@ -11,6 +11,7 @@
 #include "daemon/node/coordination/coordinator.h"
 #include "daemon/node/coordination/replica.h"
 #include "daemon/node/coordination/watches.h"
+#include "daemon/node/membership/announcer.h"
 #include "daemon/node/membership/membership.h"
 #include "daemon/node/membership/vote.h"
 #include "daemon/node/node.h"
@@ -47,7 +48,8 @@ struct Node::Parts {
           coordinator(services),
           replica(services),
           watches(services),
-          vote(runtime, membership) {
+          vote(runtime, membership),
+          announcer(runtime, membership, failure_detector) {
         report(tombstones.start());
         report(store.count_hints());
         report(jobs.start());
@@ -130,9 +132,9 @@ struct Node::Parts {
             services.answer(origin, result.error());
     }
     [[nodiscard]] NodeView view() {
-        return {runtime,  started,     store,         failure_detector, membership,
-                vote,     coordinator, handoff,       progress,         anti_entropy,
-                transfer, jobs,        record_repair, tombstones};
+        return {runtime,      started,   store,       failure_detector, membership,
+                vote,         announcer, coordinator, handoff,          progress,
+                anti_entropy, transfer,  jobs,        record_repair,    tombstones};
     }
     /// Returns whether a request may be served at all; otherwise it has been answered.
     [[nodiscard]] bool admits(const Origin& origin, const wire::Request& request);
@@ -177,6 +179,7 @@ struct Node::Parts {
     Replica replica;
     Watches watches;
     Vote vote;
+    Announcer announcer;
     Heard last_heard;  ///< from a peer
     std::uint64_t known_ring = 0;
     std::uint64_t known_revision = 0;

@@ -300,9 +300,7 @@ Result<unsigned> Admin::stage_join(const std::string& address, const JoinOptions
     request.client_address = joining.client_address;
     request.peer_address = joining.peer_address;
     request.note = options.note;
-    const auto reply = reply_as<wire::StageReply>(client_.parts()->ask(std::move(request)));
-    if (!reply) return std::unexpected(reply.error());
-    return static_cast<unsigned>(reply->staged);
+    return client_.parts()->stage(std::move(request));
 }
 
 Result<unsigned> Admin::stage_leave(const NodeInfo& node, Leaving leaving,
@@ -313,9 +311,7 @@ Result<unsigned> Admin::stage_leave(const NodeInfo& node, Leaving leaving,
     if (!from_hex(node.id, request.node_id))
         return fail(Code::bad_request, node.id + " is not a node's id");
     request.note = note;
-    const auto reply = reply_as<wire::StageReply>(client_.parts()->ask(std::move(request)));
-    if (!reply) return std::unexpected(reply.error());
-    return static_cast<unsigned>(reply->staged);
+    return client_.parts()->stage(std::move(request));
 }
 
 Result<unsigned> Admin::stage_set(const NodeInfo& node, const std::string& note) {
@@ -329,9 +325,7 @@ Result<unsigned> Admin::stage_set(const NodeInfo& node, const std::string& note)
     request.client_address = node.client_address;
     request.peer_address = node.peer_address;
     request.note = note;
-    const auto reply = reply_as<wire::StageReply>(client_.parts()->ask(std::move(request)));
-    if (!reply) return std::unexpected(reply.error());
-    return static_cast<unsigned>(reply->staged);
+    return client_.parts()->stage(std::move(request));
 }
 
 Result<unsigned> Admin::stage_rebalance(const std::string& note) {
@@ -350,9 +344,7 @@ Result<unsigned> Admin::stage_discard(bool head, const std::string& note) {
     wire::StageRequest request;
     request.kind = head ? wire::stage_cancel : wire::stage_discard;
     request.note = note;
-    const auto reply = reply_as<wire::StageReply>(client_.parts()->ask(std::move(request)));
-    if (!reply) return std::unexpected(reply.error());
-    return static_cast<unsigned>(reply->staged);
+    return client_.parts()->stage(std::move(request));
 }
 
 Result<Plan> Admin::plan() {

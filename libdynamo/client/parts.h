@@ -54,6 +54,11 @@ struct Client::Parts {
     /// Blocks until the answer; asks exactly `address`, or any node when it is empty.
     [[nodiscard]] Completion ask(wire::ClientRequest request, const std::string& address = {});
 
+    /// Stages a change, and waits until the members that are up know it: the next call may go to
+    /// any of them. Returns the number of staged changes.
+    [[nodiscard]] Result<unsigned> stage(wire::StageRequest request);
+    void await_announcement(const std::string& address);
+
     /// Asks for the ring, for calls that need it whatever the routing is.
     [[nodiscard]] Result<void> learn_ring();
     [[nodiscard]] Result<KeyPage> to_page(const KeyQuery& query, unsigned partition,

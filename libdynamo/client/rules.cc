@@ -5,14 +5,6 @@
 #include "libdynamo/ring/ring.h"
 
 namespace dynamo {
-namespace {
-
-Result<unsigned> staged_in(const Result<wire::StageReply>& reply) {
-    if (!reply) return std::unexpected(reply.error());
-    return static_cast<unsigned>(reply->staged);
-}
-
-}  // namespace
 
 Result<unsigned> Admin::stage_rule(const PrefixRule& rule, const std::string& note) {
     wire::StageRequest request;
@@ -22,7 +14,7 @@ Result<unsigned> Admin::stage_rule(const PrefixRule& rule, const std::string& no
     request.ttl_ms = rule.ttl_ms;
     request.last_write_wins = rule.last_write_wins;
     request.consistency = static_cast<std::uint8_t>(rule.consistency);
-    return staged_in(reply_as<wire::StageReply>(client_.parts()->ask(std::move(request))));
+    return client_.parts()->stage(std::move(request));
 }
 
 Result<unsigned> Admin::stage_rule_removal(const std::string& prefix, const std::string& note) {
@@ -30,7 +22,7 @@ Result<unsigned> Admin::stage_rule_removal(const std::string& prefix, const std:
     request.kind = static_cast<std::uint8_t>(MemberOp::Kind::remove_rule);
     request.note = note;
     request.prefix = prefix;
-    return staged_in(reply_as<wire::StageReply>(client_.parts()->ask(std::move(request))));
+    return client_.parts()->stage(std::move(request));
 }
 
 Result<StoredKeys> Admin::stored_keys_at(const std::string& address, const std::string& prefix,

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "libdynamo/base/time.h"
 #include "libdynamo/wire/codec.h"
 #include "libdynamo/wire/traits.h"
 
@@ -83,6 +84,7 @@ struct StatusReply {
     bool vote_open = false;  ///< a vote on the next ring is open: it may or may not be committed
     std::vector<Warning> warnings;
     std::uint64_t kept_free = 0;  ///< it refuses writes while its disk has fewer free bytes
+    bool announcing = false;      ///< a member has yet to confirm a change that was staged here
     static constexpr auto fields(auto&& use) {
         return use(bin("node_id", &StatusReply::node_id), field("ring", &StatusReply::ring),
                    field("stored_bytes", &StatusReply::stored_bytes),
@@ -94,7 +96,8 @@ struct StatusReply {
                    field("peers", &StatusReply::peers), field("drained", &StatusReply::drained),
                    field("vote_open", &StatusReply::vote_open),
                    field("warnings", &StatusReply::warnings),
-                   field("kept_free", &StatusReply::kept_free));
+                   field("kept_free", &StatusReply::kept_free),
+                   field("announcing", &StatusReply::announcing));
     }
 };
 
@@ -130,9 +133,15 @@ struct StageRequest {
                    field("consistency", &StageRequest::consistency));
     }
 };
+/// How long members have to confirm a staged change. They need 2 s to accept a new address.
+inline constexpr Duration longest_announcement = std::chrono::seconds(5);
 struct StageReply {
     std::uint64_t staged = 0;  ///< number of operations that are staged
-    static constexpr auto fields(auto&& use) { return use(field("staged", &StageReply::staged)); }
+    bool announcing = false;   ///< as in StatusReply
+    static constexpr auto fields(auto&& use) {
+        return use(field("staged", &StageReply::staged),
+                   field("announcing", &StageReply::announcing));
+    }
 };
 
 struct PlanRequest {

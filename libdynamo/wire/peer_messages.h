@@ -101,7 +101,7 @@ struct ForwardReply {
     }
 };
 
-/// Asks whether the receiver is up. Sent to suspected peers only (paper section 4.8.3).
+/// Asks whether the receiver is up. There is no regular heartbeat (paper section 4.8.3).
 struct Ping {
     std::uint64_t id = 0;
     static constexpr Traits traits{.for_any_node = true};
@@ -109,8 +109,13 @@ struct Ping {
 };
 struct Pong {
     std::uint64_t id = 0;
+    /// How many of the changes that were staged at the receiver the sender knows. Older releases do
+    /// not say, and nobody waits for them to.
+    std::uint64_t last_change = UINT64_MAX;
     static constexpr Traits traits{.for_any_node = true};
-    static constexpr auto fields(auto&& use) { return use(field("id", &Pong::id)); }
+    static constexpr auto fields(auto&& use) {
+        return use(field("id", &Pong::id), field("last_change", &Pong::last_change));
+    }
 };
 
 /// The root of the sender's ring state. A receiver with a different root answers with its own

@@ -26,16 +26,17 @@ def row(title):
 
 
 class Operations(OnHosts):
-    def follow(self, *, advised=True):
-        """Types what the row says. `dyn-ring check` names the same commands."""
+    def follow(self, *, advised=True, seeds=()):
+        """Types what the row says, at `seeds` in turn. `dyn-ring check` names the same commands."""
         commands = ROWS[getattr(self, self._testMethodName).row]
         self.assertTrue(commands)
         changes = [command for command in commands if " commit" not in command]
         if advised:
             self.eventually(lambda: all(command in self.check() for command in changes),
                             lambda: f"{changes} in {self.check()}")
-        for command in commands:
-            self.tool(0, "bash", "-c", command)
+        for at, command in enumerate(commands):
+            seed = f" --seed {seeds[at % len(seeds)]}" if seeds else ""
+            self.tool(0, "bash", "-c", command + seed)
 
     @row("The disk of a host is gone; the host, its name and its address are the same")
     def test_lost_disk(self):
@@ -91,18 +92,28 @@ class Operations(OnHosts):
         self.healthy()
         self.end_writing()
 
-    @row("Two hosts have exchanged their addresses")
-    def test_exchanged_addresses(self):
-        self.begin_writing()
+    def exchange_addresses(self):
         for number in (2, 3):
             self.hosts[number].kill()
         self.move(2, 3)
         self.move(3, 2)
         for number in (2, 3):
             self.start(number, "--seeds", "h1:7101")
+
+    @row("Two hosts have exchanged their addresses")
+    def test_exchanged_addresses(self):
+        self.begin_writing()
+        self.exchange_addresses()
         self.follow()
         self.healthy()
         self.end_writing()
+
+    @row("Two hosts have exchanged their addresses")
+    def test_change_staged_at_a_moved_host(self):
+        """The others ignore a host at a new address at first, and a tool may ask any seed."""
+        self.exchange_addresses()
+        self.follow(seeds=("h1:7100", "h2:7100"))
+        self.healthy()
 
     @row("A data directory was copied to another host and started there")
     def test_copied_directory(self):

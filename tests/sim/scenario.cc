@@ -48,6 +48,7 @@ class Story {
                                                                   unsigned via,
                                                                   const Process* subject) const;
     std::string expect(const Words& words);
+    std::string announced(const Words& words);
     std::string invent(const Words& words);
     std::string shown_as(const WriteSet& set, const Words& expected) const;
     [[nodiscard]] std::optional<unsigned> node(const std::string& name) const;
@@ -344,6 +345,20 @@ std::string Story::ring(const Words& words, const Words& expected) {
     return told == (expected.empty() ? "ok" : expected[0]) ? std::string{} : "answered " + told;
 }
 
+std::string Story::announced(const Words& words) {
+    const auto via = node(words.back());
+    if (!via) return "by which node?";
+    const Instant end = world_->timeline.now() + wire::longest_announcement;
+    while (world_->timeline.now() < end) {
+        const auto answer =
+            cluster_->ask_and_wait(*via, wire::StatusRequest{}, std::chrono::seconds(1));
+        const auto* status = answer ? std::get_if<wire::StatusReply>(&*answer) : nullptr;
+        if (status && !status->announcing) return violated();
+        world_->run_for(std::chrono::milliseconds(10));
+    }
+    return "a member has not confirmed the change";
+}
+
 std::string Story::expect(const Words& words) {
     Scene scene{*world_, *cluster_, {}, {key_}};
     for (unsigned i = 0; i < cluster_->size(); ++i)
@@ -442,6 +457,7 @@ std::string Story::line(const Words& words) {
     }
     if (words[0] == "cut" || words[0] == "heal" || words[0] == "isolate") return network(words);
     if (words[0] == "expect") return expect(words);
+    if (words[0] == "announced") return announced(words);
     if (words[0] == "invent") return invent(words);
     for (const char* known : {"join", "leave", "lost", "discard", "cancel", "commit"}) {
         if (words[0] != known) continue;

@@ -22,11 +22,11 @@
 //     cut o1 o2 | cut o1 > o2 | isolate o1 | heal
 //     join n4 | leave n2 | lost n2 | discard | cancel | commit      what an operator does; "via n1"
 //                                             else through the first that is up; "-> refused"
-//     watch | watch busy                      a client watches the keys; it does something else
-//     watch again                             it ends, and another one continues with its token
-//     run 5s                                  or 300ms
-//     expect replica o1 milk bread            what its record shows; "none"
-//     expect hints s1 o1 1                    how many it holds for whom
+//     announced n1                            waits as the tools do after they staged a change
+//     there watch | watch busy                      a client watches the keys; it does something
+//     else watch again                             it ends, and another one continues with its
+//     token run 5s                                  or 300ms expect replica o1 milk bread what its
+//     record shows; "none" expect hints s1 o1 1                    how many it holds for whom
 //     expect converged
 //     expect rest                             one ring everywhere, nothing moves or is to be moved
 //     expect moving 4                         partitions with more than one live list

@@ -4,6 +4,7 @@
 
 #include "daemon/node/coordination/coordinator.h"
 #include "daemon/node/local/local_store.h"
+#include "daemon/node/membership/announcer.h"
 #include "daemon/node/membership/membership.h"
 #include "daemon/node/membership/vote.h"
 #include "daemon/node/repair/anti_entropy.h"
@@ -91,6 +92,7 @@ Result<wire::StatusReply> answer(const NodeView& node, const wire::StatusRequest
     }
     reply.drained = node.runtime.drained;
     reply.vote_open = node.vote.open();
+    reply.announcing = node.announcer.is_announcing();
     reply.warnings = node.membership.warnings();
     // It may have been down while the others were upgraded and took such writes.
     for (const Member& member : node.runtime.routes.peers())

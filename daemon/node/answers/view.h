@@ -14,6 +14,7 @@
 
 namespace dynamo {
 
+class Announcer;
 class AntiEntropy;
 class Coordinator;
 class FailureDetector;
@@ -34,6 +35,7 @@ struct NodeView {
     const FailureDetector& failure_detector;
     Membership& membership;
     const Vote& vote;
+    const Announcer& announcer;
     const Coordinator& coordinator;
     HintedHandoff& handoff;
     const Progress& progress;

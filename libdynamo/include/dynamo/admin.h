@@ -5,7 +5,8 @@
 //     auto plan = admin->plan();
 //     admin->commit(plan->id);
 //
-// Threads: one owner at a time; every call blocks until its answer or the client's timeout
+// Threads: one owner at a time; every call blocks until its answer or the client's timeout;
+//          stage_ calls then wait up to 5 s until the other members know the change
 // Errors:  Result<T>, as client.h
 #pragma once
 

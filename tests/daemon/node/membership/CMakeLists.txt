@@ -1,6 +1,6 @@
-dynamo_test(membership_test failure_detector_test.cc membership_test.cc vote_test.cc vote_outcome_test.cc
-            whereabouts_test.cc
-            LINKS dynamo_node dynamo_storage_memory
+dynamo_test(membership_test announcer_test.cc failure_detector_test.cc membership_test.cc vote_test.cc
+            vote_outcome_test.cc whereabouts_test.cc
+            LINKS dynamo_rig
             LABELS unit)
 
 # A benchmark: no test, for its figures are none.

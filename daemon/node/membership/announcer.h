@@ -1,0 +1,55 @@
+// Makes sure that the members learn of a change that was staged at this node. The operator's next
+// command may go to any of them, and a commit there would leave out what has not arrived.
+//
+//     ring state, Ping  ──►  each member
+//                       ◄──  Pong: the last change of this node that it knows
+//
+// Both are sent again until a member confirms: a message can be lost, and a node at a new address
+// is ignored at first (whereabouts.h). Members that are down are left to gossip.
+//
+// Threads: event loop only
+#pragma once
+
+#include <set>
+
+#include "daemon/node/membership/failure_detector.h"
+#include "daemon/node/membership/membership.h"
+
+namespace dynamo {
+
+class Announcer {
+  public:
+    Announcer(NodeRuntime& runtime, Membership& members, FailureDetector& detector)
+        : runtime_(runtime),
+          members_(members),
+          detector_(detector),
+          started_(runtime.now.instant) {}
+
+    /// Stages a change, and asks the members to confirm it.
+    [[nodiscard]] Result<wire::StageReply> stage(const wire::StageRequest& request);
+    /// Returns whether a member that may be up has not confirmed yet.
+    [[nodiscard]] bool is_announcing() const { return !awaited_.empty(); }
+
+    [[nodiscard]] wire::Pong answer(const NodeId& from, const wire::Ping& ping) const;
+    void on(const NodeId& from, const wire::Pong& pong);
+    /// The node's address refuses connections.
+    void unreachable(const NodeId& node) { awaited_.erase(node); }
+    void tick();
+    [[nodiscard]] Instant wake_at() const { return is_announcing() ? asks_again_ : Instant::max(); }
+
+  private:
+    [[nodiscard]] std::uint64_t last_change_of(const NodeId& issuer) const;
+    [[nodiscard]] bool is_down(const NodeId& node) const;
+    void ask();
+    void give_up();
+
+    NodeRuntime& runtime_;
+    Membership& members_;
+    FailureDetector& detector_;
+    Instant started_;
+    std::set<NodeId> awaited_;
+    Instant staged_at_;
+    Instant asks_again_;
+};
+
+}  // namespace dynamo
