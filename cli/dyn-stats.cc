@@ -254,7 +254,7 @@ int StatsTool::run() {
     const auto answers = [](const NodeStats& node) { return node.stats.has_value(); };
     const bool any = std::ranges::any_of(sample->nodes, answers);
     if (any && !finds_any(*sample)) {
-        return reporter.no("no statistic has such a name");
+        return reporter.no("no statistic has such a name; dyn-stats --all prints all");
     }
     if (any && (watch_ || delta_)) {
         return watch(*admin);

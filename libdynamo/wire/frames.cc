@@ -44,6 +44,12 @@ Result<void> check_size(std::string_view what, std::size_t octets, std::size_t l
                                      " bytes, the limit is " + std::to_string(limit));
 }
 
+Result<void> check_value_size(std::size_t bytes, const Limits& limits) {
+    auto checked = check_size("value", bytes, limits.value_bytes);
+    if (!checked) checked.error().message += "; split it, or see --max-value in dynamod(8)";
+    return checked;
+}
+
 /// Refuses a value that is too large before it is copied, which would take milliseconds. Leaves a
 /// body with other faults to the decoder and check_limits().
 Result<void> check_value_in(Reader& reader, BytesView body, const Limits& limits) {
@@ -57,7 +63,7 @@ Result<void> check_value_in(Reader& reader, BytesView body, const Limits& limits
                 reader.skip();
         }
     });
-    return is_valid ? check_size("value", bytes, limits.value_bytes) : Result<void>{};
+    return is_valid ? check_value_size(bytes, limits) : Result<void>{};
 }
 
 template <typename Message>
@@ -68,7 +74,7 @@ Result<void> check_limits(const Message& message, const Limits& limits) {
         checked = check_size("key", message.key.size(), limits.key_bytes);
     }
     if constexpr (requires { message.value; }) {
-        if (checked) checked = check_size("value", message.value.size(), limits.value_bytes);
+        if (checked) checked = check_value_size(message.value.size(), limits);
     }
     if constexpr (requires { message.context; }) {
         if (checked) checked = check_size("context", message.context.size(), limits.context_bytes);

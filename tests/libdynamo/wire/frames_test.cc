@@ -145,8 +145,9 @@ TEST(frames, a_request_past_a_limit_is_told_the_size_and_the_limit) {
         return told.error.message;
     };
     EXPECT_EQ(reason(get_of(7, "12345")), "the key has 5 bytes, the limit is 4");
-    EXPECT_EQ(reason({8, Duration(0), "", PutRequest{"1234", "12345678901", PutMode::blind, ""}}),
-              "the value has 11 bytes, the limit is 10");
+    EXPECT_EQ(
+        reason({8, Duration(0), "", PutRequest{"1234", "12345678901", PutMode::blind, ""}}),
+        "the value has 11 bytes, the limit is 10; split it, or see --max-value in dynamod(8)");
     EXPECT_EQ(reason({9, Duration(0), "", DelRequest{"1234", PutMode::context, "1234567"}}),
               "the context has 7 bytes, the limit is 6");
     const auto exact = decoded(
