@@ -478,7 +478,8 @@ class FullDisk(DamageTest):
         raise AssertionError("the disk does not fill up")
 
     def holds(self, node, prefix, acknowledged):
-        client = self.client(node)
+        client = FrailClient(node)
+        self.cleanup.callback(client.close)
         for i in acknowledged:
             self.assertEqual(client.value(prefix + b"%d" % i), [bytes([i % 256]) * 20000])
 
@@ -512,6 +513,10 @@ class FullDisk(DamageTest):
             try:
                 node.start()
                 self.holds(node, b"a", acknowledged)
+            except Gone:
+                # Background work writes to the log too, and may come before the last read.
+                self.assertEqual(node.process.poll(), 8, node.log())
+                self.assertRegex(node.log().splitlines()[-1], "fatal: .*No space left on device")
             except AssertionError as error:
                 # The ballast is for what a recovery needs at least; it may need more.
                 self.assertEqual(node.process.poll(), 8, error)
