@@ -12,8 +12,7 @@ dynamo_layer(dynamo_node
     local/change_feed.cc local/given_state.cc local/local_store.cc local/lost_registers.cc
     local/local_store_hints.cc local/record.cc local/reducible.cc local/shown.cc local/stored_trees.cc local/subtotals.cc local/tree.cc
     local/trees.cc
-    membership/change.cc membership/failure_detector.cc membership/identity.cc
-    membership/announcer.cc
+    membership/announcer.cc membership/change.cc membership/failure_detector.cc membership/identity.cc
     membership/membership.cc membership/rule_change.cc membership/seeds.cc membership/vote.cc membership/whereabouts.cc
     registers/copies.cc registers/voter.cc
     repair/anti_entropy.cc repair/anti_entropy_trees.cc repair/anti_entropy_turns.cc

@@ -10,23 +10,26 @@
 //     get bob via o2 -> milk bread            what it shows, tombstones left out; "none"
 //     get bob via o2 r=3 &                    "&": goes on without waiting for the answer
 //     await                                   waits for all of those
-//     change n1 | release n1                  a put or delete of a key with one winner; must
-//     succeed ahead o1 | back o1                      its clock jumps by an hour kill o1 | power o1
-//     | start o1 | wipe o1 | pause o1 | resume o1 fill o1 | room o1                       its
-//     commits find no room, and it has not noticed unreadable o1 | readable o1             every
-//     read of its disk fails damage o1                               a bit of its record of the key
-//     flips break o1                                its engine meets a damaged page and gives up
+//     change n1 | release n1                  a put or delete of a key with one winner;
+//                                             must succeed
+//     ahead o1 | back o1                      its clock jumps by an hour
+//     kill o1 | power o1 | start o1 | wipe o1 | pause o1 | resume o1
+//     fill o1 | room o1                       its commits find no room, and it has not noticed
+//     unreadable o1 | readable o1             every read of its disk fails
+//     damage o1                               a bit of its record of the key flips
+//     break o1                                its engine meets a damaged page and gives up
 //     flush o1                                what it has committed is on its disk
 //     crash o1 at before-send                 at its next turn with something to store or to say
 //                                             (before-commit, before-send, mid-send, after-send)
 //     cut o1 o2 | cut o1 > o2 | isolate o1 | heal
 //     join n4 | leave n2 | lost n2 | discard | cancel | commit      what an operator does; "via n1"
 //                                             else through the first that is up; "-> refused"
-//     announced n1                            waits as the tools do after they staged a change
-//     there watch | watch busy                      a client watches the keys; it does something
-//     else watch again                             it ends, and another one continues with its
-//     token run 5s                                  or 300ms expect replica o1 milk bread what its
-//     record shows; "none" expect hints s1 o1 1                    how many it holds for whom
+//     announced n1                            waits until the members know what was staged there
+//     watch | watch busy                      a client watches the keys; it does something else
+//     watch again                             it ends, and another one continues with its token
+//     run 5s                                  or 300ms
+//     expect replica o1 milk bread            what its record shows; "none"
+//     expect hints s1 o1 1                    how many it holds for whom
 //     expect converged
 //     expect rest                             one ring everywhere, nothing moves or is to be moved
 //     expect moving 4                         partitions with more than one live list
