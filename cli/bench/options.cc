@@ -144,7 +144,7 @@ void BenchOptions::declare_length(App& run) {
                });
     run.option({.letter = "",
                 .name = "--warmup",
-                .help = "how long to run before the measurement starts; default: 0s",
+                .help = "how long to run before the measurement starts; default: none",
                 .value = "TIME"},
                duration(warm_up));
     run.flag({.letter = "", .name = "--load", .help = "put every key once before"}, load_first);
