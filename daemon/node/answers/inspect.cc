@@ -9,7 +9,6 @@
 namespace dynamo {
 namespace {
 
-constexpr std::size_t page_bytes = 4u << 20;
 constexpr unsigned most_levels_down = 4;
 constexpr std::size_t most_nodes_asked = 2048;
 constexpr std::size_t most_roots_asked = 4096;
@@ -97,7 +96,7 @@ Result<wire::KeysReply> answer(const NodeView& node, const wire::KeysRequest& re
     std::size_t octets = 0;  // read from storage
     const auto visit = [&](BytesView row, BytesView record) {
         if (!range.last.empty() && row >= range.last) return false;
-        if (examined == rows_examined || reply.rows.size() == limit || octets > page_bytes) {
+        if (examined == rows_examined || reply.rows.size() == limit || octets > bytes_examined) {
             reply.next = Bytes(row);
             return false;
         }

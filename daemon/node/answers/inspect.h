@@ -5,7 +5,8 @@
 //     tree    hashes of its Merkle tree nodes (paper section 4.7)
 //     roots   the roots of several trees
 //
-// Shape:   a page examines at most `rows_examined` rows, so that one request never holds the loop
+// Shape:   a page ends after `rows_examined` rows or `bytes_examined` bytes, so that one request
+//          never holds the loop
 // Threads: event loop only
 // Errors:  storage; bad_request for a partition that is not owned here; a damaged record is
 //          reported and never left out
@@ -16,8 +17,10 @@
 
 namespace dynamo {
 
-inline constexpr std::size_t rows_examined = 4096;  ///< for one page of keys
-inline constexpr std::size_t rows_returned = 1000;  ///< in one page of keys
+// Limits of one page of keys.
+inline constexpr std::size_t rows_examined = 4096;
+inline constexpr std::size_t bytes_examined = 4u << 20;
+inline constexpr std::size_t rows_returned = 1000;
 
 [[nodiscard]] Result<wire::PeekReply> answer(const NodeView& node,
                                              const wire::PeekRequest& request);

@@ -20,11 +20,13 @@ class Page {
 
     /// `table`: what precedes the row in a place. Returns false where the next page begins.
     bool take(BytesView table, BytesView row, BytesView record) {
-        if (examined_ == rows_examined || reply_.keys.size() == rows_returned) {
+        if (examined_ == rows_examined || bytes_ > bytes_examined ||
+            reply_.keys.size() == rows_returned) {
             reply_.next = Bytes(table).append(row);
             return false;
         }
         ++examined_;
+        bytes_ += row.size() + record.size();
         const BytesView key = row.substr(std::min(position_bytes, row.size()));
         if (key.starts_with(prefix_) && has_value(row, record)) reply_.keys.emplace_back(key);
         return true;
@@ -44,6 +46,7 @@ class Page {
     const NodeRuntime& runtime_;
     BytesView prefix_;
     std::size_t examined_ = 0;
+    std::size_t bytes_ = 0;
     wire::StoredKeysReply reply_;
 };
 

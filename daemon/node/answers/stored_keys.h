@@ -1,6 +1,6 @@
 // Lists the keys with a prefix that this node stores, whatever for.
 //
-// Shape:   a page examines at most `rows_examined` rows (inspect.h)
+// Shape:   a page has the limits of inspect.h
 // Threads: event loop only
 #pragma once
 

@@ -9,8 +9,9 @@ namespace {
 /// Most states, and bytes of states, in one reply. One state always fits.
 constexpr std::size_t max_states_given = 128;
 constexpr std::size_t max_bytes_given = 1u << 20;
-/// Most rows of this node that are read for one offer.
+/// Most rows of this node that are read for one offer, and the bytes after which no more are.
 constexpr std::size_t max_rows_read = 1024;
+constexpr std::size_t max_bytes_read = 2 * max_bytes_given;
 constexpr std::size_t max_items = 4096;
 constexpr std::size_t sum_bytes = 16;
 
@@ -53,7 +54,7 @@ class Comparison {
 
 bool Comparison::take(BytesView row, BytesView record) {
     if (!offer_.last.empty() && row >= offer_.last) return false;
-    if (rows_++ == max_rows_read) return stop_at(row);
+    if (rows_++ == max_rows_read || bytes_read_ > max_bytes_read) return stop_at(row);
     bytes_read_ += row.size() + record.size();
     while (item_ != offer_.items.end() && item_->row < row) want_item();
     const bool offered = item_ != offer_.items.end() && item_->row == row;

@@ -144,7 +144,7 @@ Result<std::vector<HintedHandoff::Found>> HintedHandoff::find(const NodeId& owne
         // One hint always has room, however large.
         const bool full = hints >= runtime_.options.hints_in_flight ||
                           (hints > 0 && bytes + record.size() > max_bytes_in_flight);
-        if (full || looked_at == max_hints_per_look) {
+        if (full || looked_at == max_hints_per_look || octets > max_bytes_in_flight) {
             present.waits_for_room = full;
             present.next_row = row;
             return false;

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <set>
 
 #include "daemon/node/local/local_store.h"
 #include "libdynamo/wire/state_codec.h"
@@ -211,6 +212,21 @@ TEST(keys, of_one_page_examine_a_bounded_number_of_rows) {
     // However many are asked for.
     EXPECT_EQ(keys_at(rig, 0, {.limit = 1'000'000}).rows.size(), rows_returned);
     EXPECT_EQ(keys_at(rig, 0, {}).rows.size(), rows_returned);
+}
+
+TEST(stored_keys, of_one_page_examine_a_bounded_number_of_bytes) {
+    TestCluster rig(one_partition(1));
+    constexpr std::size_t value_bytes = 512u << 10;
+    for (int i = 0; i < 20; ++i) (void)rig.put(0, std::to_string(i), Bytes(value_bytes, 'v'));
+    std::set<Bytes> listed;
+    wire::StoredKeysRequest request;
+    do {
+        const auto page = std::get<wire::StoredKeysReply>(rig.call(0, request));
+        EXPECT_LE(page.keys.size(), bytes_examined / value_bytes);
+        listed.insert(page.keys.begin(), page.keys.end());
+        request.place = page.next;
+    } while (!request.place.empty());
+    EXPECT_EQ(listed.size(), 20u);
 }
 
 TEST(keys, count_conflicts_and_tombstones) {

@@ -122,6 +122,14 @@ TEST(exchange, bounds_the_bytes_of_a_stretch_but_lets_one_large_object_pass) {
     EXPECT_EQ(group.at(0).everything(), group.at(1).everything());
 }
 
+TEST(exchange, reads_a_bounded_number_of_bytes_for_a_node_that_hands_over) {
+    Group group(2, {.partitions = 1});
+    Replica& replica = group.at(0);
+    for (unsigned i = 0; i < 20; ++i) replica.keep(key(i), object(std::string(1u << 20, 'x')));
+    replica.on(node_id(1), ExchangeOffer{.id = 7, .hands_over = true});
+    EXPECT_FALSE(replica.said_of<ExchangeReply>().at(0).resume.empty());
+}
+
 // ----------------------------------------------------------------------------- turns
 
 TEST(exchange, waits_for_its_turn_and_wakes_exactly_then) {

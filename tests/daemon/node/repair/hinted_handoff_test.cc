@@ -165,6 +165,18 @@ TEST(handback, bounds_the_bytes_on_the_way_too_but_lets_one_large_hint_pass) {
     EXPECT_EQ(keeper.objects.hints_held(), 0u);
 }
 
+TEST(handback, reads_a_bounded_number_of_bytes_while_nothing_can_be_sent) {
+    Keeper keeper;
+    // Hints for a node that has left go to all owners, and one of them is down.
+    for (unsigned i = 0; i < 20; ++i)
+        keeper.keep(keeper.key_of(node_id(1), i), object(std::string(1u << 20, 'x')), node_id(60));
+    keeper.failure_detector.unreachable(node_id(1));
+    EXPECT_TRUE(keeper.tick().empty());
+    EXPECT_LT(keeper.handback.wake_at(),
+              keeper.runtime.now.instant + keeper.runtime.options.handback_interval)
+        << "the rest is read in a later step";
+}
+
 TEST(handback, lets_every_owner_have_its_turn) {
     Keeper keeper;
     for (unsigned i = 0; i < 200; ++i)
