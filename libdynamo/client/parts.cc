@@ -175,6 +175,7 @@ void Client::Parts::handle(Channel::Event& event, Instant when) {
         const std::string& why = replies.error().message;
         return on_closed(event.endpoint, "sent a malformed reply (" + why + ")", when);
     }
+    if (replies->empty()) session.on_late_replies(event.endpoint, when);
     for (auto& reply : *replies) session.on_reply(event.endpoint, std::move(reply), when);
 }
 

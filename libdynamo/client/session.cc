@@ -154,8 +154,8 @@ void Session::send(Ticket ticket, EndpointIndex index, Instant now) {
     set_wake(ticket, request, silent_from(request));
 }
 
-/// Returns when all endpoints that were asked have been silent for too long. Each further one gets
-/// twice the time, in case all of them have become slower.
+/// Returns when all endpoints that were asked have been silent for too long. From the third on,
+/// each gets twice the time of the one before, in case all of them have become slower.
 Instant Session::silent_from(const Request& request) const {
     if (!is_quick(request.body)) return request.patient_until;
     Instant last;
@@ -163,7 +163,7 @@ Instant Session::silent_from(const Request& request) const {
         const Attempt& attempt = attempts_.at(id);
         last = std::max({last, attempt.sent_at, endpoints_[attempt.endpoint].heard});
     }
-    const auto doublings = std::min<std::size_t>(request.sent.size() - 1, 5);
+    const auto doublings = std::clamp<std::size_t>(request.sent.size(), 2, 7) - 2;
     return std::min(request.patient_until, last + response_time_.limit() * (1 << doublings));
 }
 
@@ -228,7 +228,7 @@ void Session::on_reply(EndpointIndex index, wire::Reply reply, Instant now) {
     attempts_.erase(found);
     Request& request = requests_.at(ticket);
     std::erase(request.sent, reply.id);
-    if (is_quick(request.body)) response_time_.add(now - sent_at);
+    if (is_quick(request.body)) time_reply(request, sent_at, reply.body, now);
 
     const auto* failure = std::get_if<wire::ErrorReply>(&reply.body);
     const auto* hello = std::get_if<wire::HelloReply>(&reply.body);
@@ -242,6 +242,16 @@ void Session::on_reply(EndpointIndex index, wire::Reply reply, Instant now) {
     else
         complete(ticket, std::move(reply.body), endpoints_[index].address, now);
     keep_ring_fresh(now);
+}
+
+/// `request.sent` has the other attempts, whose replies will be of no use.
+void Session::time_reply(const Request& request, Instant sent_at, const wire::ClientReply& reply,
+                         Instant now) {
+    if (request.sent.empty()) return response_time_.add(now - sent_at);
+    response_time_.add(now - std::min(sent_at, attempts_.at(request.sent.front()).sent_at));
+    if (const auto* got = std::get_if<wire::GetReply>(&reply))
+        for (const auto& version : got->versions)
+            response_time_.wasted(version.value.size() * request.sent.size());
 }
 
 void Session::on_error(Ticket ticket, Request& request, EndpointIndex index, Error error,
@@ -296,8 +306,10 @@ void Session::on_silence(Ticket ticket, Request& request, Instant now) {
     if (early && !wire::traits_of(request.body).repeatable)
         return set_wake(ticket, request, request.patient_until);
     // The attempts stay open: the first answer ends the request.
-    if (may_repeat(request) && next_for(request, now)) return dispatch(ticket, now);
-    set_wake(ticket, request, request.deadline);
+    if (!may_repeat(request) || !next_for(request, now))
+        return set_wake(ticket, request, request.deadline);
+    response_time_.repeated();
+    dispatch(ticket, now);
 }
 
 void Session::on_exhausted(Ticket ticket, Request& request, Instant now) {

@@ -82,6 +82,8 @@ class Session {
                    const std::vector<std::uint64_t>& unsent, Instant now);
     /// Ignores a reply to an id that is not (or no longer) expected from this endpoint.
     void on_reply(EndpointIndex index, wire::Reply reply, Instant now);
+    /// A message has only replies that nothing waits for any more.
+    void on_late_replies(EndpointIndex index, Instant now) { endpoints_.hear(index, now); }
     /// The caller has received this ring. Ignores one that is older than the cached ring.
     void learn(const RingState& ring, Instant now);
     void tick(Instant now);
@@ -146,6 +148,8 @@ class Session {
     void on_deadline(Ticket ticket, Request& request, Instant now);
     void release_waiting(EndpointIndex index, const std::string& reason, Instant now);
     void on_lost(std::uint64_t id, const std::string& reason, Instant now);
+    void time_reply(const Request& request, Instant sent_at, const wire::ClientReply& reply,
+                    Instant now);
     void on_error(Ticket ticket, Request& request, EndpointIndex index, Error error, Instant now);
 
     void complete(Ticket ticket, Result<wire::ClientReply>&& result, std::string address,
