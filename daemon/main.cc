@@ -24,10 +24,12 @@
 
 /// Options of jemalloc. Records are read all over the memory, and with small pages the processor
 /// would spend a tenth of a busy node's time on finding the pages. Without the background thread an
-/// idle node would keep the memory that it freed last (shell/memory.h).
+/// idle node would keep the memory that it freed last (shell/memory.h). Blocks of 8 MiB and more
+/// would go back to the system at once, and each request for a large object would wait for new
+/// pages.
 extern "C" {
 extern const char* malloc_conf;
-const char* malloc_conf = "thp:always,background_thread:true";
+const char* malloc_conf = "thp:always,background_thread:true,oversize_threshold:0";
 }
 
 namespace dynamo {

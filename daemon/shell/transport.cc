@@ -34,7 +34,7 @@ constexpr auto link_patience = std::chrono::minutes(10);
 constexpr int most_sockets = 65536;
 
 /// For libzmq's threads, both listening sockets and their monitors.
-constexpr int own_descriptors = 24;
+constexpr int own_descriptors = 26;
 /// A peer takes four: one for its connection to us, three for ours to it.
 constexpr int least_for_peers = 16;
 constexpr int most_for_peers = 1024;
@@ -97,14 +97,16 @@ struct Transport::Parts {
                    .memory = options.client_memory,
                    .descriptor_ceiling = shares.for_clients,
                    .keys = guarding(),
-                   .least = Role::client},
+                   .least = Role::client,
+                   .thread = thread_of_clients},
                   its_log),
           peers(context,
                 {.who = "peer",
                  .address = options.listen_peer,
                  .descriptor_ceiling = shares.for_links,
                  .keys = guarding(),
-                 .least = Role::peer},
+                 .least = Role::peer,
+                 .thread = thread_of_peers},
                 its_log),
           refused(refused_for_descriptors()) {
         if (guarding() != nullptr) gate.emplace(context, keys->access);
@@ -117,7 +119,7 @@ struct Transport::Parts {
     [[nodiscard]] Result<void> check_gate();
     void look_at_access();
 
-    zmq::context_t context;
+    zmq::context_t context{io_threads};
     Log& log;
     Descriptors descriptors;
     std::size_t most_clients;

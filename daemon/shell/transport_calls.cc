@@ -8,6 +8,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <atomic>
 #include <cerrno>
 #include <map>
@@ -72,6 +73,9 @@ int accept_below_ceiling(int listener, sockaddr* address, socklen_t* size, int f
 /// set.
 constexpr std::uint64_t without_input = std::uint64_t{1} << 63;
 constexpr std::uint64_t without_anything = std::uint64_t{1} << 62;
+
+/// To copy it takes ten times as long as the system calls for it.
+constexpr std::size_t piece_bytes = 128u << 10;
 
 // NOLINTNEXTLINE(cppcoreguidelines-avoid-non-const-global-variables)
 std::atomic<pid_t> own_process = 0;  // 0: not known
@@ -143,7 +147,13 @@ int epoll_wait(int epoll, epoll_event* events, int most, int milliseconds) {
     return count < 0 ? count : kept;
 }
 
+ssize_t recv(int descriptor, void* bytes, size_t size, int flags) {
+    if ((flags & MSG_WAITALL) == 0) size = std::min(size, dynamo::piece_bytes);
+    return ::syscall(SYS_recvfrom, descriptor, bytes, size, flags, nullptr, nullptr);
+}
+
 ssize_t send(int descriptor, const void* bytes, size_t size, int flags) {
+    size = std::min(size, dynamo::piece_bytes);
     const auto sent =
         ::syscall(SYS_sendto, descriptor, bytes, size, flags | MSG_NOSIGNAL, nullptr, 0);
     if (sent < 0 && errno == EACCES) errno = ECONNRESET;

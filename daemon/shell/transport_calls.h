@@ -1,5 +1,5 @@
 // Replaces system calls of libzmq 4.3.4 whose results would abort the process or use its last
-// descriptor, and one that costs too much.
+// descriptor, and those that cost too much.
 //
 // libzmq has no option for any of this, and Debian 12 has no newer release. So the program defines
 // these functions of the C library itself, as it may (jemalloc does the same for malloc), and the
@@ -13,6 +13,9 @@
 //   its next log file. So connections are closed at once while only a reserve is left.
 // - send: a firewall that rejects IPv6 packets causes EACCES, which libzmq treats as a bug of its
 //   own, and aborts. It is told that the connection has broken.
+// - recv, send: libzmq asks for all of a large frame in one call, and expects the kernel's buffers
+//   to be small. They have megabytes, and all other connections wait meanwhile. So a call moves one
+//   piece, and the rest follows when the others have had their turns.
 // - getpid: libzmq looks whether it runs in a forked process each time that it looks for messages.
 //   The system is asked once for the answer.
 // Errors:  none

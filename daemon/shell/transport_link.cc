@@ -114,6 +114,7 @@ void Link::open(const std::string& host) {
     socket_ = zmq::socket_t(context_, zmq::socket_type::dealer);
     if (socket_.get(zmq::sockopt::fd) >= options_.descriptor_ceiling) throw zmq::error_t(EMFILE);
     set_common(socket_);
+    socket_.set(zmq::sockopt::affinity, thread_of_peers);
     // A message is accepted only if there is a connection for it.
     socket_.set(zmq::sockopt::immediate, true);
     socket_.set(zmq::sockopt::connect_timeout, 2000);

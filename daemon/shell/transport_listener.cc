@@ -83,6 +83,7 @@ Result<void> Listener::bind() {
     try {
         socket_ = zmq::socket_t(context_, zmq::socket_type::router);
         set_common(socket_);
+        socket_.set(zmq::sockopt::affinity, options_.thread);
         if (options_.keys != nullptr) guard_socket(socket_, *options_.keys, options_.least);
         socket_.set(zmq::sockopt::router_mandatory, true);
         // ZMQ_ROUTER_HANDOVER is not used: libzmq never closes the connection that lost its routing
@@ -283,6 +284,7 @@ void Listener::cut(int descriptor, std::string_view why) {
     if (!found->second.cookie || cookie_of(descriptor) != found->second.cookie) return;
     found->second.cut = true;
     has_cut_ = true;
+    last_cut_ = Clock::now();
     shut(descriptor);
     ++counters_.cut;
     log_.write_rarely(options_.who + " cut", Severity::warning,

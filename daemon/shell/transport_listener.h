@@ -41,6 +41,7 @@ struct ListenerOptions {
     bool can_measure = true;              ///< false, for tests: as if the kernel did not count
     const TransportKeys* keys = nullptr;  ///< none: everybody may connect
     Role least = Role::client;            ///< what is necessary to connect
+    std::uint64_t thread = 0;             ///< of libzmq (transport_socket.h); 0: any
 };
 
 class Listener {
@@ -118,6 +119,7 @@ class Listener {
     [[nodiscard]] std::uint64_t patience_with(const Senders::Sender& sender) const;
     /// Returns whether more than this is to be fetched.
     [[nodiscard]] bool has_to_fetch(std::uint64_t bytes, const Senders::Sender& sender);
+    void give_back(std::uint64_t resident);
     /// Returns the descriptors of the connections that this check asks the kernel about.
     [[nodiscard]] std::vector<int> to_look_at(std::uint64_t resident);
     [[nodiscard]] bool look(int descriptor, Connection& connection, bool settled);
@@ -142,7 +144,9 @@ class Listener {
     ListenerCounters counters_;
     std::uint64_t taken_since_look_ = 0;
     bool drained_since_look_ = false;
-    bool has_cut_ = false;              // since the last check
+    bool has_cut_ = false;  // since memory was given back
+    Clock::time_point last_cut_{};
+    std::uint64_t resident_before_cuts_ = 0;
     std::uint64_t baseline_ = 0;        // the process's memory when nothing unfinished was held
     std::uint64_t least_resident_ = 0;  // since all connections were looked at
     int next_quiet_ = 0;  // the descriptor from which on quiet connections have their turn

@@ -29,13 +29,17 @@ constexpr auto longest_client_silence = std::chrono::seconds(20);
 constexpr int quiet_per_check = 64;
 constexpr std::uint64_t growth_share = 16;
 
+/// The part of the budget that closed connections may leave with the allocator, and the time after
+/// which it gives free memory back by itself (jemalloc's dirty_decay_ms).
+constexpr std::uint64_t kept_share = 2;
+constexpr auto allocator_keeps = std::chrono::seconds(10);
+
 }  // namespace
 
 void Listener::guard(std::uint64_t resident) {
     if (!bound_ && !bind()) return;
     follow();
-    // The memory of closed connections goes back to the system, not only to the allocator.
-    if (has_cut_) has_cut_ = !memory_.give_back();
+    give_back(resident);
 
     // Every connection with a complete message was served since the last check.
     const bool settled = drained_since_look_ || taken_since_look_ > 2 * connections_.size();
@@ -59,6 +63,14 @@ void Listener::guard(std::uint64_t resident) {
     } else if (resident > baseline_ + options_.memory) {
         rebind();
     }
+}
+
+/// The allocator keeps the memory of closed connections for the next ones. To give it back after
+/// each would make all requests wait for new pages.
+void Listener::give_back(std::uint64_t resident) {
+    if (Clock::now() - last_cut_ > allocator_keeps) resident_before_cuts_ = resident;
+    if (has_cut_ && resident > resident_before_cuts_ + options_.memory / kept_share)
+        has_cut_ = !memory_.give_back();
 }
 
 std::vector<int> Listener::to_look_at(std::uint64_t resident) {

@@ -15,6 +15,12 @@
 
 namespace dynamo {
 
+/// libzmq's I/O threads, as values of ZMQ_AFFINITY. Peers have their own, so that a node answers
+/// other coordinators whatever its clients send.
+inline constexpr int io_threads = 2;
+inline constexpr std::uint64_t thread_of_peers = 1;
+inline constexpr std::uint64_t thread_of_clients = 2;
+
 /// Returns "tcp://host:port", the form that libzmq expects.
 [[nodiscard]] std::string endpoint_of(const Address& address);
 

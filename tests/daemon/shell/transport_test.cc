@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <array>
 #include <atomic>
 #include <chrono>
 #include <thread>
@@ -278,6 +279,17 @@ TEST(transport, keeps_large_messages_of_honest_clients) {
     }
     EXPECT_EQ(octets, 32 * body.size());
     EXPECT_EQ(rig.transport->client_counters().cut, 0u);
+}
+
+TEST(transport, moves_a_large_frame_in_pieces) {
+    std::array<int, 2> ends{};
+    ASSERT_EQ(socketpair(AF_UNIX, SOCK_STREAM, 0, ends.data()), 0);
+    std::string frame(mebi, 'x');
+    const ssize_t piece = send(ends[0], frame.data(), frame.size(), MSG_DONTWAIT);
+    EXPECT_EQ(piece, 128 << 10);
+    ASSERT_GT(write(ends[0], frame.data(), 4096), 0);
+    EXPECT_EQ(recv(ends[1], frame.data(), frame.size(), MSG_DONTWAIT), piece);
+    for (const int end : ends) close(end);
 }
 
 TEST(transport, closes_connections_beyond_the_most) {
