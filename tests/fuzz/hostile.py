@@ -2,11 +2,15 @@
 """A hostile client, a hostile peer and a stranger on the port, against three real daemons.
 
     usage: hostile.py BIN [--seed N] [--attacks N] [--seconds S] [--rate N] [--memory MIB]
-                          [--only KIND] [--control]
+                          [--only KIND] [--most-ratio X]
 
 Ends when so many attacks were made or so much time has passed. Attack number i of a seed is the
 same in every run but for the identities that the cluster gave itself. The daemons have to stay
 alive, keep their memory bounded and serve an honest client, whose data has to stay what it was.
+
+With --seconds, honest reads are timed too. The attacks take most of two cores, which delays every
+process of the machine. So the reads go to a second cluster as well, which nobody attacks, and the
+two are compared.
 
 Nobody is authenticated, so a client may write any key and a peer may do anything that is well
 formed and of this cluster. Hence no attack names an honest key; and as a peer, ring states are sent
@@ -396,14 +400,35 @@ class Timed:
     WORDS = ("--prefix", "timed:", "--keys", "1000", "--format", "json", "--quiet")
 
     def __init__(self, cluster, seconds):
-        cluster.ok("dyn-bench", "load", *self.WORDS)
         self.process = subprocess.Popen(
             ["dyn-bench", "run", "--rate", "500", "--reads", "100", "--for", f"{seconds:.0f}s",
              *self.WORDS], env=cluster.environment, stdout=subprocess.PIPE)
 
-    def result(self):
+    def tell(self, what):
+        """Prints the result, and returns the 99th percentile."""
         report = json.loads(self.process.communicate()[0])
-        return f"p99 {report['p99_us'] / 1000:.1f} ms, {report['errors']} of {report['ops']} failed"
+        print(f"honest reads {what}: p50 {report['p50_us'] / 1000:.1f} ms, p99 "
+              f"{report['p99_us'] / 1000:.1f} ms, {report['errors']} of {report['ops']} failed")
+        return report["p99_us"]
+
+
+class Comparison:
+    """Timed reads of the cluster that is attacked, and of its neighbour."""
+
+    def __init__(self, attacked, neighbour, seconds):
+        for cluster in (attacked, neighbour):
+            cluster.ok("dyn-bench", "load", *Timed.WORDS)
+        Timed(attacked, 1 + seconds / 10).tell("before the attacks")
+        self.readers = [Timed(cluster, 1 + seconds) for cluster in (neighbour, attacked)]
+
+    def stop(self):
+        for reader in self.readers:
+            reader.process.send_signal(signal.SIGINT)
+
+    def ratio(self):
+        self.stop()
+        neighbour = self.readers[0].tell("of the neighbour")
+        return self.readers[1].tell("of the attacked cluster") / neighbour
 
 
 def run(options):
@@ -416,12 +441,11 @@ def run(options):
 
         cluster = started()
         honest = Honest(cluster, options.memory * MEGABYTE)
-        attackers = Attackers(started() if options.control else cluster, options.seed, options.only)
-        timed = None
+        attackers = Attackers(cluster, options.seed, options.only)
+        comparison = None
         if options.seconds < ENDLESS:
-            print("honest reads without attacks:", Timed(cluster, 1 + options.seconds / 10).result())
-            timed = Timed(cluster, 1 + options.seconds)
-            ends.callback(timed.process.kill)
+            comparison = Comparison(cluster, started(), options.seconds)
+            ends.callback(comparison.stop)
         began = time.monotonic()
         number = 0
         try:
@@ -439,10 +463,11 @@ def run(options):
             attackers.close()
         print(f"{number} attacks in {time.monotonic() - began:.0f} s; at most "
               f"{honest.largest >> 20} MiB in use")
-        if timed:
-            timed.process.send_signal(signal.SIGINT)
-            print("honest reads during attacks:", timed.result())
+        ratio = comparison.ratio() if comparison else 0
         honest.look_at_all()
+        if comparison:
+            print(f"p99 is {ratio:.2f} times the neighbour's")
+        assert ratio <= options.most_ratio, f"that is more than {options.most_ratio}"
 
 
 def main():
@@ -453,8 +478,8 @@ def main():
     parser.add_argument("--seconds", type=float, default=ENDLESS)
     parser.add_argument("--rate", type=float, help="attacks per second; default: as many as possible")
     parser.add_argument("--only", default="", metavar="KIND", help="one kind of attack: as_client, ...")
-    parser.add_argument("--control", action="store_true",
-                        help="attack a second cluster, to see what sharing the cores alone costs")
+    parser.add_argument("--most-ratio", type=float, default=ENDLESS, metavar="X",
+                        help="fail if p99 of honest reads is more than X times the neighbour's")
     parser.add_argument("--memory", type=int, default=768, metavar="MIB")
     options = parser.parse_args()
     if options.attacks == 10**12 and options.seconds == ENDLESS:
