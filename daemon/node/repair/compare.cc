@@ -54,9 +54,10 @@ class Comparison {
 
 bool Comparison::take(BytesView row, BytesView record) {
     if (!offer_.last.empty() && row >= offer_.last) return false;
+    // Also if it stops here: the next offer begins with this row.
+    while (item_ != offer_.items.end() && item_->row < row) want_item();
     if (rows_++ == max_rows_read || bytes_read_ > max_bytes_read) return stop_at(row);
     bytes_read_ += row.size() + record.size();
-    while (item_ != offer_.items.end() && item_->row < row) want_item();
     const bool offered = item_ != offer_.items.end() && item_->row == row;
     const auto object = object_bytes(row, record);
     if (!object || is_partial(record)) {

@@ -1,6 +1,7 @@
 // What two owners of a partition give each other, when, and with whom.
 #include <gtest/gtest.h>
 
+#include <map>
 #include <set>
 
 #include "tests/daemon/node/repair/replicas.h"
@@ -128,6 +129,32 @@ TEST(exchange, reads_a_bounded_number_of_bytes_for_a_node_that_hands_over) {
     for (unsigned i = 0; i < 20; ++i) replica.keep(key(i), object(std::string(1u << 20, 'x')));
     replica.on(node_id(1), ExchangeOffer{.id = 7, .hands_over = true});
     EXPECT_FALSE(replica.said_of<ExchangeReply>().at(0).resume.empty());
+}
+
+TEST(exchange, wants_every_offered_row_before_the_one_where_it_stops) {
+    for (const std::size_t value_bytes : {std::size_t{1}, std::size_t{256} << 10}) {
+        Group group(2, {.partitions = 1});
+        Replica& replica = group.at(0);
+        const unsigned keys = value_bytes == 1 ? 3000 : 40;
+        std::map<Bytes, Bytes> by_row;
+        for (unsigned i = 0; i < keys; ++i) by_row[replica.slot(key(i)).row] = key(i);
+        // Every other row is held here, and the ones between them are handed over.
+        ExchangeOffer offer{.id = 7, .hands_over = true};
+        for (bool is_held = false; const auto& [row, its_key] : by_row) {
+            if ((is_held = !is_held))
+                replica.keep(its_key, object(std::string(value_bytes, 'x')));
+            else
+                offer.items.push_back({row, Bytes(16, 'd')});
+        }
+        replica.on(node_id(1), offer);
+        const ExchangeReply reply = replica.said_of<ExchangeReply>().at(0);
+        ASSERT_FALSE(reply.resume.empty());
+        std::vector<Bytes> before;
+        for (const auto& item : offer.items)
+            if (item.row < reply.resume) before.push_back(item.row);
+        EXPECT_EQ(reply.want.size(), before.size()) << value_bytes;
+        EXPECT_TRUE(reply.want == before);
+    }
 }
 
 // ----------------------------------------------------------------------------- turns
