@@ -74,7 +74,7 @@ int accept_below_ceiling(int listener, sockaddr* address, socklen_t* size, int f
 constexpr std::uint64_t without_input = std::uint64_t{1} << 63;
 constexpr std::uint64_t without_anything = std::uint64_t{1} << 62;
 
-/// To copy it takes ten times as long as the system calls for it.
+/// What one call moves of a large frame.
 constexpr std::size_t piece_bytes = 128u << 10;
 
 // NOLINTNEXTLINE(cppcoreguidelines-avoid-non-const-global-variables)
