@@ -101,6 +101,8 @@ std::string Story::cluster(const Words& words) {
             setup_.first_members = number_in(*m);
         else if (const auto s = setting(word, "seed"))
             setup_.seed = number_in(*s);
+        else if (word == "hurried")
+            setup_.hurried = true;
         else if (word == "last-write-wins")
             setup_.last_write_wins = true;
         else if (word == "durability=os")

@@ -2,6 +2,7 @@
 //
 //     cluster nodes=5 n=3 r=2 w=2 q=8 durability=sync seed=1     first line; any may be left out
 //     cluster nodes=5 members=3               two nodes wait to be joined
+//     cluster hurried                         short timeouts, and one row in each offer
 //     key cart                                what the story is about: o1 o2 o3 are its owners in
 //                                             order of preference, s1 s2 ... those who stand in
 //                                             n1 n2 ... all nodes

@@ -9,8 +9,9 @@ namespace {
 /// Most states, and bytes of states, in one reply. One state always fits.
 constexpr std::size_t max_states_given = 128;
 constexpr std::size_t max_bytes_given = 1u << 20;
-/// Most rows of this node that are read for one offer, and the bytes after which no more are.
-constexpr std::size_t max_rows_read = 1024;
+/// For one offer this node reads at most so many times the rows that an offer may have, and no
+/// more after these bytes.
+constexpr std::size_t offers_read = 4;
 constexpr std::size_t max_bytes_read = 2 * max_bytes_given;
 constexpr std::size_t max_items = 4096;
 constexpr std::size_t sum_bytes = 16;
@@ -56,7 +57,8 @@ bool Comparison::take(BytesView row, BytesView record) {
     if (!offer_.last.empty() && row >= offer_.last) return false;
     // Also if it stops here: the next offer begins with this row.
     while (item_ != offer_.items.end() && item_->row < row) want_item();
-    if (rows_++ == max_rows_read || bytes_read_ > max_bytes_read) return stop_at(row);
+    if (rows_++ == offers_read * runtime_.options.exchange_rows || bytes_read_ > max_bytes_read)
+        return stop_at(row);
     bytes_read_ += row.size() + record.size();
     const bool offered = item_ != offer_.items.end() && item_->row == row;
     const auto object = object_bytes(row, record);
