@@ -17,7 +17,9 @@ constexpr std::uint64_t lag = 4;
 /// The same after a ring change. A member may have reached the next number before it knew the new
 /// ring, and until then hold older forms that it has to hand over.
 constexpr std::uint64_t ring_lag = 1 + lag;
+/// Every owner reads the records of a batch in one step. It ends after so many, or these bytes.
 constexpr std::size_t max_rows_sent = 256;
+constexpr std::size_t max_batch_bytes = 1u << 20;
 /// Most rows that one step reads; the next step continues behind them.
 constexpr std::size_t max_looked = 4096;
 constexpr std::size_t entry_bytes = 64;
@@ -357,12 +359,19 @@ Result<void> TombstoneCollector::collect(Batch& batch) {
     };
     if (auto scanned = store_.reducible().scan(batch.partition, Bytes(next_row_), visit); !scanned)
         return scanned;
+    std::size_t bytes = 0;
     for (Bytes& row : rows) {
+        if (bytes >= max_batch_bytes) {
+            next_row_ = std::move(row);
+            break;
+        }
         const auto object = store_.read_bytes({batch.partition, {}, row});
         if (!object) ++unreadable_;
         if (!object || object->empty()) continue;
+        bytes += object->size();
         batch.items.push_back({std::move(row), digest_bytes(*object)});
     }
+    runtime_.throttle.spend(BackgroundThrottle::Kind::exchange, 0, bytes, runtime_.now.instant);
     return {};
 }
 

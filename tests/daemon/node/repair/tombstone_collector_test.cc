@@ -67,6 +67,23 @@ TEST(purge, forgets_a_delete_that_all_owners_hold) {
     EXPECT_EQ(rig.get(2, "k"), "");
 }
 
+TEST(purge, removes_large_values_that_have_ended_in_small_batches) {
+    TestCluster rig({.cluster = {.partitions = 1}});
+    constexpr int keys = 9;
+    for (int i = 0; i < keys; ++i)
+        (void)rig.call(0, wire::TimedPutRequest{
+                              {.key = std::to_string(i), .value = Bytes(600'000, 'v')}, 1000});
+    std::size_t largest = 0;
+    rig.filter = [&](std::size_t, std::size_t, const wire::PeerMessage& message) {
+        if (const auto* offer = std::get_if<wire::PurgeOffer>(&message))
+            largest = std::max(largest, offer->items.size());
+        return true;
+    };
+    rig.pass(minutes(10));
+    EXPECT_EQ(largest, 2u);
+    for (int i = 0; i < keys; ++i) EXPECT_EQ(copies(rig, std::to_string(i)), 0u) << i;
+}
+
 TEST(purge, leaves_the_number_alone_when_there_is_nothing_to_forget) {
     TestCluster rig;
     (void)rig.put(0, "k", "v");
