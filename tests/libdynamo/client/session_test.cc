@@ -1,5 +1,6 @@
 #include "libdynamo/client/session.h"
 
+#include <algorithm>
 #include <set>
 
 #include "libdynamo/wire/state_codec.h"
@@ -389,11 +390,10 @@ TEST_F(session, reads_elsewhere_soon_after_an_answer_is_late) {
     EXPECT_FALSE(completion(write));
 }
 
-class hedging : public SessionTest {
+class hedging : public session {
   protected:
     /// Both seeds are connected; so many puts were answered, each after this time.
     void answer(int count, Duration after) {
-        open({});
         for (int i = 0; i < count; ++i) {
             const char* const address = i % 2 == 0 ? "s1:7100" : "s2:7100";
             put_to(address);
@@ -453,9 +453,12 @@ TEST_F(hedging, waits_longer_when_many_answers_are_slow) {
 TEST_F(hedging, does_not_double_a_sudden_load) {
     answer(50, milliseconds(1));
     for (int i = 0; i < 100; ++i) get();
-    ASSERT_EQ(sends().size(), 100u);
+    const auto is_get = [](const Session::Send& send) {
+        return std::holds_alternative<wire::GetRequest>(send.request.body);
+    };
+    ASSERT_EQ(std::ranges::count_if(sends(), is_get), 100);
     pass(milliseconds(19));
-    EXPECT_EQ(sends().size(), 50u / 4);
+    EXPECT_EQ(std::ranges::count_if(sends(), is_get), 50 / 4);
 }
 
 TEST_F(hedging, pauses_after_a_large_value_was_fetched_twice) {
@@ -487,8 +490,8 @@ TEST_F(session, does_not_blame_a_node_that_answers_others) {
     }
     get();
     sent_to("s1:7100");
-    for (int i = 0; i < 50; ++i) {
-        pass(milliseconds(10));
+    for (int i = 0; i < 1000; ++i) {
+        pass(std::chrono::microseconds(500));
         put_to("s1:7100");
         reply(sent_to("s1:7100"), wire::PutReply{});
     }
