@@ -17,6 +17,16 @@ bool holds(const std::vector<EndpointIndex>& list, EndpointIndex index) {
     return std::ranges::find(list, index) != list.end();
 }
 
+/// Of two endpoints that are avoided, the connected one that was heard last may only be busy. A
+/// write that is sent to a frozen one has an unknown outcome.
+bool is_likelier(const Endpoint& one, const Endpoint& other) {
+    const auto heard = [](const Endpoint& endpoint) {
+        return endpoint.state == Endpoint::State::connected ? endpoint.heard : Instant{};
+    };
+    if (heard(one) != heard(other)) return heard(one) > heard(other);
+    return one.avoid_until < other.avoid_until;
+}
+
 /// Returns the key of a request that belongs to a partition; null for all others.
 const Bytes* key_of(const wire::ClientRequest& request) {
     return std::visit(
@@ -84,11 +94,10 @@ std::optional<EndpointIndex> Router::choose(const wire::ClientRequest& request,
     const auto rest = everyone(partition);
     if (const auto found = std::ranges::find_if(rest, usable); found != rest.end()) return *found;
 
-    // No endpoint is healthy. The one whose avoidance ends first is the best guess.
+    // No endpoint is healthy.
     std::optional<EndpointIndex> best;
     for (const auto index : rest)
-        if (!holds(tried, index) &&
-            (!best || endpoints_[index].avoid_until < endpoints_[*best].avoid_until))
+        if (!holds(tried, index) && (!best || is_likelier(endpoints_[index], endpoints_[*best])))
             best = index;
     return best;
 }

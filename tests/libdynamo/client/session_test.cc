@@ -474,6 +474,20 @@ TEST_F(hedging, returns_to_a_node_as_soon_as_its_late_reply_has_come) {
     sent_to("s1:7100");
 }
 
+TEST_F(hedging, prefers_a_node_that_is_late_for_a_moment_to_a_frozen_one) {
+    answer(20, milliseconds(1));
+    put_to("s1:7100");
+    sent_to("s1:7100");
+    pass(milliseconds(50));
+    put_to("s2:7100");
+    reply(sent_to("s2:7100"), wire::PutReply{});
+    put_to("s2:7100");
+    sent_to("s2:7100");
+    pass(milliseconds(5));
+    put();
+    sent_to("s2:7100");
+}
+
 TEST_F(hedging, sends_no_write_twice) {
     answer(20, milliseconds(1));
     put();
