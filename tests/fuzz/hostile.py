@@ -482,6 +482,8 @@ def main():
                         help="fail if p99 of honest reads is more than X times the neighbour's")
     parser.add_argument("--memory", type=int, default=768, metavar="MIB")
     options = parser.parse_args()
+    if options.most_ratio != ENDLESS and options.seconds == ENDLESS:
+        parser.error("--most-ratio needs --seconds: reads are timed only then")
     if options.attacks == 10**12 and options.seconds == ENDLESS:
         options.attacks = 2000
     print(f"hostile.py --seed {options.seed} (patience {PATIENCE} s)", flush=True)
