@@ -2,6 +2,7 @@
 # modules; another one that comes first on the PATH may not.
 set(here ${CMAKE_CURRENT_SOURCE_DIR})
 add_test(NAME cluster_ledger COMMAND /usr/bin/python3 -B ${here}/ledger_test.py)
+add_test(NAME cluster_harness COMMAND /usr/bin/python3 -B ${here}/harness_test.py)
 
 # One test for faults of a kind, so that they run side by side. Those that lack what they need
 # (root, libfaketime) are skipped, by themselves or with the whole test.

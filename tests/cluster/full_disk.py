@@ -33,7 +33,8 @@ class SmallDisk(Node):
                     os.posix_fallocate(file.fileno(), file.tell(), room)
                     return
                 except OSError:
-                    room -= 4096
+                    # The node has taken some meanwhile, maybe a whole ballast.
+                    room = min(room - 4096, self.free() - left)
 
     def is_filled(self):
         return os.path.exists(self.filler)

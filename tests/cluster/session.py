@@ -93,12 +93,12 @@ class Session:
 
     # ---------------------------------------------------------------------------------- audits
 
-    def audit(self, everything=False, wait_hints=True):
+    def audit(self, everything=False):
         """Stops the load, waits until all copies agree, judges keys, lets the load go on."""
         self.load.hold()
         try:
             keys = self.load.keys(in_use_only=not everything)
-            states = self.settle(keys, wait_hints)
+            states = self.settle(keys)
             for key in keys:
                 self.load.judge(key, states[key])
             if everything:
@@ -106,21 +106,21 @@ class Session:
         finally:
             self.load.release()
 
-    def settle(self, keys, wait_hints=True):
+    def settle(self, keys):
         """Waits until every key is the same on all its owners; returns what they hold."""
         state = {"left": list(keys), "held": {}, "why": "nothing was asked"}
 
         def settled():
             if self.tend():
                 return False
-            if state["left"]:
-                state["left"], state["why"] = self.apart(state["left"], state["held"])
-            if state["left"]:
-                return False
+            # Hints come first: all owners agree on an old state while only fallbacks hold a write.
             hints = {node.name: self.cluster.told(node, "status").get("hints_held")
                      for node in self.members}
-            state["why"] = f"hints held: {hints}"
-            return not wait_hints or all(count == 0 for count in hints.values())
+            if any(count != 0 for count in hints.values()):
+                state["why"] = f"hints held: {hints}"
+                return False
+            state["left"], state["why"] = self.apart(state["left"], state["held"])
+            return not state["left"]
 
         eventually(settled, lambda: f"copies agree: {len(state['left'])} keys left, e.g. "
                    f"{state['why']}", pause=0.05)
