@@ -53,6 +53,7 @@ struct Config {
 
     Durability durability = Durability::sync;
     std::string engine = "bdb";
+    std::uint64_t loops = 1;  ///< each with a shard
     std::uint64_t cache_bytes = 512u << 20;
     std::uint64_t page_bytes = 8192;
     std::uint64_t min_free_bytes = 64u << 20;

@@ -277,6 +277,10 @@ std::vector<Option> make_options() {
          [](const Config& config) {
              return toml_string(config.durability == Durability::sync ? "sync" : "os");
          }},
+        {"", "loops", "NUMBER",
+         "Threads that serve requests, each with a part of the data; another number moves the "
+         "data at the start; up to 64, default 1",
+         set_number<&Config::loops, 1, most_shards>, show_number<&Config::loops>},
         {"", "cache-size", "SIZE",
          "Memory for records, and a quarter of it for pages of the storage engine; default an "
          "eighth of the machine's memory, up to 4GiB",

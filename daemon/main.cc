@@ -18,7 +18,7 @@
 #include "daemon/shell/loop.h"
 #include "daemon/shell/memory.h"
 #include "daemon/shell/process.h"
-#include "daemon/shell/shard.h"
+#include "daemon/shell/shard_directories.h"
 #include "daemon/shell/transport.h"
 #include "daemon/storage/open.h"
 
@@ -62,11 +62,9 @@ Result<void> compare_with_ring(const Config& config, const RingState& ring, Log&
     return {};
 }
 
-StorageOptions storage_options(const Config& config, const Shard& shard, std::uint16_t partitions,
-                               Log& log) {
+StorageOptions storage_options(const Config& config, std::uint16_t partitions, Log& log) {
     StorageOptions options;
     options.engine = config.engine;
-    options.directory = shard.path();
     // A page holds dozens of rows, and mostly only one of them is needed. So most is for rows.
     options.buffer_bytes = config.cache_bytes / 4 * 3;
     options.cache_bytes = std::max(config.cache_bytes - options.buffer_bytes, least_cache_bytes);
@@ -142,7 +140,7 @@ Result<std::optional<TransportKeys>> keys_of(const Config& config, std::optional
                          .allow_insecure = config.allow_insecure};
 }
 
-/// Files that the storage opens besides one per partition: logs, and new files of emptied
+/// Files that each shard opens besides one per partition: logs, and new files of emptied
 /// partitions.
 constexpr int descriptors_for_logs = 64;
 
@@ -190,36 +188,39 @@ Result<void> serve(const Config& config, int signals, Log& log) {
     notify_starting();
     // Lives until the storage is closed, because the last checkpoint can take long.
     std::optional<LongStep> step(std::in_place, LongStep::Kind::start, signals, log);
-    Shard shard(config.data_directory, {open_storage, check_storage}, log);
-    auto storage = shard.open(storage_options(config, shard, partitions, log),
-                              replicas_of(*ring, directory->node()), config.set_aside_limit,
-                              now_of_system().wall_ms);
+    ShardDirectories shards(config.data_directory, static_cast<unsigned>(config.loops),
+                            {open_storage, check_storage}, log);
+    auto storage =
+        shards.open(storage_options(config, partitions, log), replicas_of(*ring, directory->node()),
+                    config.set_aside_limit, now_of_system().wall_ms);
     if (!storage) return std::unexpected(storage.error());
 
     std::optional<Access> access;
     const auto keys = keys_of(config, access);
     if (!keys) return std::unexpected(keys.error());
-    auto transport = Transport::open({.listen = config.listen,
-                                      .listen_peer = config.listen_peer,
-                                      .max_clients = config.max_clients,
-                                      .client_memory = config.client_memory,
-                                      .descriptors_kept = partitions + descriptors_for_logs,
-                                      .keys = *keys},
-                                     log);
+    auto transport = Transport::open(
+        {.listen = config.listen,
+         .listen_peer = config.listen_peer,
+         .max_clients = config.max_clients,
+         .client_memory = config.client_memory,
+         .descriptors_kept = partitions + descriptors_for_logs * static_cast<int>(config.loops),
+         .keys = *keys},
+        log);
     if (!transport) return std::unexpected(transport.error());
 
     auto options = node_options(config, directory->node(), **transport);
     std::optional<KeyedTags> tags;
     if (*keys) options.tags = &tags.emplace((*keys)->own, *access);
-    Node node(options, std::move(*ring), **storage, Random(random_seed()), now_of_system());
+    Node node(options, std::move(*ring), storage->set.shards(), Random(random_seed()),
+              now_of_system());
     node.recall(std::move(*vote));
     MemoryKeeper memory;
     Loop loop(
-        node, **storage, *directory, **transport, log,
+        node, storage->set, *directory, **transport, log,
         {.durability = config.durability,
          .limits = config.limits,
          .min_free_bytes = config.min_free_bytes,
-         .shards_set_aside = shard.set_aside(),
+         .shards_set_aside = shards.set_aside(),
          .slow = config.slow,
          .on_ready =
              [&] {
@@ -229,9 +230,10 @@ Result<void> serve(const Config& config, int signals, Log& log) {
              },
          .still_runs =
              [&](Instant now) {
-                 shard.still_runs(now);
+                 shards.still_runs(now);
                  memory.look(now);
-             }});
+             },
+         .on_access = [&] { tags->follow(*access); }});
     auto ended = loop.begin();
     step.reset();
     if (ended) {
@@ -240,7 +242,7 @@ Result<void> serve(const Config& config, int signals, Log& log) {
     }
     step.emplace(LongStep::Kind::stop, signals, log);
     if (!ended && ended.error().code == Code::corrupt)
-        return std::unexpected(shard.suspect(ended.error(), now_of_system().wall_ms));
+        return std::unexpected(shards.suspect(ended.error(), now_of_system().wall_ms));
     return ended;
 }
 

@@ -1,7 +1,7 @@
 # The node core: free of I/O. It links nothing but our own layers and the storage contract's header.
 dynamo_layer(dynamo_node
-    background_throttle.cc cluster_time.cc counters.cc expected_keys.cc fence.cc node.cc node_undo.cc
-    runtime.cc
+    all_shards.cc background_throttle.cc cluster_time.cc counters.cc expected_keys.cc fence.cc node.cc
+    node_undo.cc runtime.cc shard_parts.cc
     answers/gc.cc answers/inspect.cc answers/status.cc answers/stored_keys.cc
     answers/upkeep.cc
     coordination/active_preference_list.cc coordination/claims.cc coordination/coordinator.cc
@@ -11,7 +11,7 @@ dynamo_layer(dynamo_node
     coordination/replica.cc coordination/trace.cc coordination/watches.cc coordination/write_rules.cc
     local/change_feed.cc local/given_state.cc local/local_store.cc local/lost_registers.cc
     local/local_store_hints.cc local/record.cc local/reducible.cc local/shown.cc local/stored_trees.cc local/subtotals.cc local/tree.cc
-    local/trees.cc
+    local/trees.cc local/local_stores.cc local/shard_set.cc local/shard_set_moves.cc
     membership/announcer.cc membership/change.cc membership/failure_detector.cc membership/identity.cc
     membership/membership.cc membership/rule_change.cc membership/seeds.cc membership/vote.cc membership/whereabouts.cc
     registers/copies.cc registers/voter.cc

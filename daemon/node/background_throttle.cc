@@ -26,6 +26,11 @@ void BackgroundThrottle::answered(Instant now, Duration took) {
         static_cast<std::uint64_t>(std::max<Duration::rep>(took.count(), 0)));
 }
 
+void BackgroundThrottle::answered(Instant now, const Histogram& took) {
+    advance(now);
+    window_[present_].latencies.add(took);
+}
+
 void BackgroundThrottle::spend(Kind kind, std::size_t records, std::size_t bytes, Instant now) {
     advance(now);
     const auto cost = static_cast<double>(bytes + records * bytes_a_record);

@@ -46,6 +46,8 @@ class BackgroundThrottle {
 
     /// A request that this node coordinated was answered.
     void answered(Instant now, Duration took);
+    /// The same for many; in microseconds.
+    void answered(Instant now, const Histogram& took);
     /// Background work of this kind has read or moved this much.
     void spend(Kind kind, std::size_t records, std::size_t bytes, Instant now);
     /// Returns how long the kind has to wait at the present rate until what it has spent is paid

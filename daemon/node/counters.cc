@@ -1,6 +1,7 @@
 #include "daemon/node/counters.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace dynamo {
 namespace {
@@ -21,6 +22,12 @@ void Counters::add(std::string_view name, std::uint64_t by) {
         counts_.emplace(name, by);
     else
         at->second += by;
+}
+
+void Counters::take(Counters& other) {
+    for (auto& [name, count] : other.counts_) add(name, std::exchange(count, 0));
+    get_latency.add(std::exchange(other.get_latency, {}));
+    put_latency.add(std::exchange(other.put_latency, {}));
 }
 
 std::uint64_t Counters::of(std::string_view name) const {

@@ -18,6 +18,8 @@ class Counters {
   public:
     /// Adds to a counter and creates it at the first use. Names are literals with dots.
     void add(std::string_view name, std::uint64_t by = 1);
+    /// Adds all that `other` has counted, which begins again.
+    void take(Counters& other);
     [[nodiscard]] std::uint64_t of(std::string_view name) const;
 
     /// Microseconds from a request's arrival until its reply was sent, after the commit.

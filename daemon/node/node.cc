@@ -56,22 +56,36 @@ bool Node::Parts::admits(const Origin& origin, const wire::Request& request) {
     return false;
 }
 
+/// Several shards are told by their own steps.
 void Node::expect(std::span<const BytesView> keys) {
-    NodeRuntime& runtime = parts_->runtime;
-    runtime.keys.expect(keys, runtime.routes, runtime.storage);
+    if (parts_->shards.size() == 1) parts_->shards[0].expect(keys);
 }
 
-// NOLINTNEXTLINE(*-rvalue-reference-param-not-moved): its body is moved
+std::optional<unsigned> Node::shard_for(const wire::Request& request) const {
+    const Parts& parts = *parts_;
+    const bool is_ours =
+        request.cluster.empty() || ClusterId::from(request.cluster) == parts.runtime.cluster;
+    if (!is_ours || !parts.membership.joined() || parts_->membership.identity().refusal())
+        return std::nullopt;
+    return parts.shards.holder_of(request.body);
+}
+
 void Node::on_client(ClientHandle client, wire::Request&& request, Now now) {
     Parts& parts = *parts_;
-    parts.runtime.step(now);
+    parts.step(now);
     const Origin origin{client, request.id, {}};
     if (!parts.admits(origin, request)) return;
+    if (const auto shard = parts.shards.holder_of(request.body)) {
+        parts.shards[*shard].on_client(client, std::move(request), now);
+        return parts.follow_shards();
+    }
+    parts.follow_shards();
+    parts.shards.collect_counters();
     const Duration timeout = request.timeout;
     std::visit(
         [&]<typename Request>(Request& body) {
-            if constexpr (requires { parts.coordinator.on(origin, std::move(body), timeout); })
-                parts.coordinator.on(origin, std::move(body), timeout);
+            if constexpr (Coordinated<Request>)
+                DYN_CHECK(!"a shard has taken it");
             else if constexpr (std::is_same_v<Request, wire::WatchRequest>)
                 parts.watches.on(origin, std::move(body), timeout);
             else if constexpr (std::is_same_v<Request, wire::StageRequest>)
@@ -143,27 +157,21 @@ bool Node::Parts::accepts(const wire::PeerEnvelope& envelope, const wire::PeerMe
     return false;
 }
 
+std::optional<unsigned> Node::Parts::holder_of(const wire::PeerMessage& message) const {
+    const auto* stored = std::get_if<wire::WriteReply>(&message);
+    return stored && anti_entropy.awaits(stored->id) ? std::nullopt : shards.holder_of(message);
+}
+
 void Node::Parts::dispatch(const wire::PeerEnvelope& envelope, wire::PeerMessage& message) {
+    if (const auto shard = holder_of(message))
+        return shards[*shard].on_peer(Sender(envelope), message, runtime.now);
     const NodeId from = NodeId::from(envelope.from);
     std::visit(
         [&]<typename Message>(Message& body) {
-            if constexpr (std::is_same_v<Message, wire::ReadRequest> ||
-                          std::is_same_v<Message, wire::WriteRequest> ||
-                          std::is_same_v<Message, wire::RegisterAsk> ||
-                          std::is_same_v<Message, wire::RegisterRowsAsk>) {
-                if (!replica.on(from, envelope.ring, body)) membership.tell(from);
-            } else if constexpr (std::is_same_v<Message, wire::ReadReply>) {
-                if (!coordinator.on(from, body)) record_repair.on(from, body);
-            } else if constexpr (std::is_same_v<Message, wire::RegisterRowsReply>) {
-                register_copies.on(from, body);
-            } else if constexpr (std::is_same_v<Message, wire::ForwardReply> ||
-                                 std::is_same_v<Message, wire::RegisterReply>) {
-                coordinator.on(from, body);
-            } else if constexpr (std::is_same_v<Message, wire::WriteReply>) {
-                if (!coordinator.on(from, body) && !handoff.on(from, body))
-                    anti_entropy.on(from, body);
-            } else if constexpr (std::is_same_v<Message, wire::ForwardRequest>) {
-                coordinator.on(envelope, body);
+            if constexpr (std::is_same_v<Message, wire::WriteReply>) {
+                anti_entropy.on(from, body);
+            } else if constexpr (ForShard<Message>) {
+                DYN_CHECK(!"a shard has taken it");
             } else if constexpr (std::is_same_v<Message, wire::GossipDigest> ||
                                  std::is_same_v<Message, wire::GossipState>) {
                 membership.on(envelope, body);
@@ -226,13 +234,29 @@ void Node::Parts::hear(const wire::PeerEnvelope& envelope, const Heard& heard) {
     tombstones.on_member(heard.from, heard.fence, run != 0 && run != heard.run);
     if (!failure_detector.heard(heard.from)) return;
     membership.whereabouts().heard_again(envelope);
-    handoff.on_heard(heard.from);
+    for (const auto& shard : shards) shard->handoff.on_heard(heard.from);
+}
+
+/// The next fence number need not be followed at once: gossip carries it too.
+std::optional<unsigned> Node::shard_for(const wire::PeerEnvelope& envelope,
+                                        const wire::PeerMessage& message, Instant now) {
+    const NodeRuntime& runtime = parts_->runtime;
+    const Member* const member = runtime.routes.find(NodeId::from(envelope.from));
+    const bool is_as_expected = member && envelope.peer_address == runtime.address_of(*member) &&
+                                envelope.to == runtime.self().bytes() &&
+                                envelope.cluster == runtime.cluster.bytes() &&
+                                envelope.ring == runtime.routes.number() &&
+                                envelope.fingerprint == runtime.routes.fingerprint() &&
+                                envelope.fence <= runtime.fence.number() + 1;
+    if (!is_as_expected || !parts_->failure_detector.heard_as_before(envelope, now))
+        return std::nullopt;
+    return parts_->holder_of(message);
 }
 
 // NOLINTNEXTLINE(*-rvalue-reference-param-not-moved): dispatch() moves its alternative
 void Node::on_peer(const wire::PeerEnvelope& envelope, wire::PeerMessage&& message, Now now) {
     Parts& parts = *parts_;
-    parts.runtime.step(now);
+    parts.step(now);
     if (!parts.accepts(envelope, message)) return;
     const NodeId from = NodeId::from(envelope.from);
     if (parts.runtime.routes.find(from)) {
@@ -255,15 +279,26 @@ void Node::on_peer(const wire::PeerEnvelope& envelope, wire::PeerMessage&& messa
         parts.tombstones.on_joined(envelope.fence);
     parts.follow_ring();
     parts.follow_tombstones();
+    parts.follow_shards();
+}
+
+void Node::Parts::take_news(ShardParts& shard) {
+    shard.news_taken = runtime.now.instant;
+    if (shard.runtime.doubts_run()) shard.runtime.begin_run();
+    for (const NodeId& peer : std::exchange(shard.outdated_peers, {})) membership.tell(peer);
+    watches.on(shard.store.take_changes());
 }
 
 void Node::Parts::follow_tombstones() {
     if (!tombstones.take_given_up()) return;
     // The dots of this run and the requests that rely on the dropped data are void.
     runtime.begin_run();
-    coordinator.on_undone({Code::timed_out, "this node dropped its data, which was out of date",
-                           runtime.options.self.name, Applied::maybe});
-    record_repair.on_ring();
+    for (const auto& shard : shards) {
+        shard->coordinator.on_undone({Code::timed_out,
+                                      "this node dropped its data, which was out of date",
+                                      runtime.options.self.name, Applied::maybe});
+        shard->record_repair.on_ring();
+    }
     // First mark what has to be rebuilt: a copy that was dropped counts for nothing.
     report(anti_entropy.given_up());
     transfer.rolled_back();
@@ -271,75 +306,91 @@ void Node::Parts::follow_tombstones() {
 }
 
 void Node::on_gone(ClientHandle client) {
-    parts_->coordinator.on_gone(client);
+    for (const auto& shard : parts_->shards) shard->coordinator.on_gone(client);
     parts_->watches.on_gone(client);
 }
 
 void Node::on_slow(ClientHandle client, bool is_slow) {
-    parts_->coordinator.on_slow(client, is_slow);
+    for (const auto& shard : parts_->shards) shard->coordinator.on_slow(client, is_slow);
 }
 
 void Node::on_unreachable(const NodeId& node, Now now) {
-    parts_->runtime.step(now);
+    parts_->step(now);
     if (!parts_->runtime.routes.find(node)) return;
     parts_->last_heard = {};
     parts_->membership.whereabouts().unreachable(node);
     parts_->failure_detector.unreachable(node);
     parts_->announcer.unreachable(node);
-    parts_->coordinator.on_unreachable(node);
+    for (const auto& shard : parts_->shards) shard->coordinator.on_unreachable(node);
+    parts_->follow_shards();
 }
 
 // ------------------------------------------------------------------------------ called by the loop
 
-Node::Node(NodeOptions options, std::optional<RingState> ring, Storage& storage, Random random,
-           Now now)
-    : parts_(std::make_unique<Parts>(std::move(options), std::move(ring), storage, random, now)) {}
+Node::Node(NodeOptions options, std::optional<RingState> ring, const std::vector<Storage*>& shards,
+           Random random, Now now)
+    : parts_(std::make_unique<Parts>(std::move(options), std::move(ring), shards, random, now)) {}
 
 Node::~Node() = default;
 
 void Node::on_sent(const Outbox& outbox, Instant now) {
     parts_->runtime.note_latencies(outbox.answered, now);
-    parts_->coordinator.on_sent();
+    for (const auto& shard : parts_->shards) shard->coordinator.on_sent();
 }
 
-bool Node::has_read_much() const { return parts_->read_turns.has_read_much(); }
+bool Node::has_read_much() const {
+    return std::ranges::any_of(parts_->shards,
+                               [](const auto& shard) { return shard->read_turns.has_read_much(); });
+}
 
 void Node::on_load(const LoadSample& sample) { parts_->runtime.measured(sample); }
 
 void Node::tick(Now now) {
     Parts& parts = *parts_;
-    parts.runtime.step(now);
-    parts.coordinator.tick();
+    parts.step(now);
+    parts.follow_shards();
+    parts.shards.collect_counters();
+    for (const auto& shard : parts.shards) shard->coordinator.tick();
     parts.failure_detector.tick();
     parts.membership.tick();
-    parts.handoff.tick();
+    for (const auto& shard : parts.shards) shard->handoff.tick();
     parts.jobs.tick();
-    parts.follow_registers();
+    for (const auto& shard : parts.shards) parts.follow_registers(*shard);
     parts.transfer.tick();
     parts.anti_entropy.tick();
-    parts.record_repair.tick();
+    for (const auto& shard : parts.shards) shard->record_repair.tick();
     parts.tombstones.tick();
-    parts.store.trees().tick();
+    for (const auto& shard : parts.shards) shard->store.trees().tick();
     parts.vote.tick();
     parts.announcer.tick();
+    parts.follow_shards();
     parts.watches.tick();
     parts.follow_ring();
     parts.follow_transfer();
 }
 
 Instant Node::wake_at() const {
-    const Parts& parts = *parts_;
-    return std::min({parts.coordinator.wake_at(), parts.failure_detector.wake_at(),
-                     parts.membership.wake_at(), parts.handoff.wake_at(), parts.jobs.wake_at(),
-                     parts.anti_entropy.wake_at(), parts.record_repair.wake_at(),
-                     parts.tombstones.wake_at(), parts.store.trees().wake_at(),
-                     parts.register_copies.wake_at(), parts.transfer.wake_at(),
-                     parts.vote.wake_at(), parts.announcer.wake_at(), parts.watches.wake_at()});
+    Instant wake = own_wake_at();
+    for (const auto& shard : parts_->shards) wake = std::min(wake, shard->wake_at());
+    return wake;
 }
+
+Instant Node::own_wake_at() const {
+    const Parts& parts = *parts_;
+    return std::min({parts.failure_detector.wake_at(), parts.membership.wake_at(),
+                     parts.jobs.wake_at(), parts.anti_entropy.wake_at(), parts.tombstones.wake_at(),
+                     parts.transfer.wake_at(), parts.vote.wake_at(), parts.announcer.wake_at(),
+                     parts.watches.wake_at()});
+}
+
+ShardParts& Node::shard(unsigned number) { return parts_->shards[number]; }
 
 void Node::recall(wire::Ballots ballots) { parts_->vote.recall(std::move(ballots)); }
 
-Outbox& Node::outbox() { return parts_->runtime.outbox; }
+Outbox& Node::outbox() {
+    parts_->shards.collect_outboxes();
+    return parts_->runtime.outbox;
+}
 
 const Member& Node::self() const { return parts_->runtime.options.self; }
 
@@ -360,7 +411,7 @@ wire::PeerEnvelope Node::envelope() const {
 }
 
 Result<bool> Node::tree_is_right(std::uint16_t partition) const {
-    return parts_->store.trees().is_right(partition);
+    return parts_->stores.of(partition).trees().is_right(partition);
 }
 
 const RingState* Node::ring() const { return parts_->membership.ring(); }
@@ -369,6 +420,6 @@ bool Node::settled() const { return parts_->tombstones.settled(); }
 
 bool Node::vote_open() const { return parts_->vote.open(); }
 
-std::size_t Node::in_progress() const { return parts_->coordinator.in_progress(); }
+std::size_t Node::in_progress() const { return parts_->shards.in_progress(); }
 
 }  // namespace dynamo

@@ -12,7 +12,17 @@
 //
 // When the commit fails, the loop calls commit_failed() instead of sending.
 //
-// Threads: one owner at a time
+// A node may divide its partitions among several shards, each with a storage of its own. The steps
+// above are then those of the whole node, and commit all shards (local/shard_set.h). Between two
+// of them the shards can take steps side by side, for the messages that are about one key:
+//
+//     shard_for(message) ──► shard(i).on_client / on_peer ──► commit its storage, send its outbox
+//                       └──► none: wait until all shards have sent, then a step of the whole node
+//
+// When the commit of a shard fails, it takes no further step before commit_failed().
+//
+// Threads: one owner at a time. While shards take steps, each has an owner of its own, and the
+//          node's owner may call only shard_for(), self() and is_ready(); they may call envelope().
 // Errors:  a bad request gets an error reply; a message between peers that makes no sense is
 //          dropped and counted; neither changes anything
 #pragma once
@@ -20,6 +30,7 @@
 #include <memory>
 #include <optional>
 #include <span>
+#include <vector>
 
 #include "daemon/node/options.h"
 #include "daemon/node/outbox.h"
@@ -30,13 +41,15 @@
 
 namespace dynamo {
 
+struct ShardParts;
+
 class Node {
   public:
     /// `ring` is what was persisted. Without one, on a first start, a node without seeds creates a
     /// cluster, and its outbox then holds the ring to persist. `random` seeds the run id and the
     /// actors' incarnations, so it must never repeat a stream between two runs.
-    Node(NodeOptions options, std::optional<RingState> ring, Storage& storage, Random random,
-         Now now);
+    Node(NodeOptions options, std::optional<RingState> ring, const std::vector<Storage*>& shards,
+         Random random, Now now);
     ~Node();
     /// Restores the promises and votes that were persisted. Call it before anything else.
     void recall(wire::Ballots ballots);
@@ -49,6 +62,13 @@ class Node {
     /// `envelope` must be decoded. A message of another cluster or for another node is dropped
     /// here.
     void on_peer(const wire::PeerEnvelope& envelope, wire::PeerMessage&& message, Now now);
+    /// Returns the shard that can handle a message by itself; none if it needs the whole node. That
+    /// is also so if the envelope tells something new of its sender.
+    [[nodiscard]] std::optional<unsigned> shard_for(const wire::Request& request) const;
+    [[nodiscard]] std::optional<unsigned> shard_for(const wire::PeerEnvelope& envelope,
+                                                    const wire::PeerMessage& message, Instant now);
+    [[nodiscard]] ShardParts& shard(unsigned number);
+
     /// The client has disconnected.
     void on_gone(ClientHandle client);
     /// The client has much to fetch. Its further reads wait until this is called with false.
@@ -59,6 +79,8 @@ class Node {
     /// Does what is due. Call it at wake_at() or later; an early call does nothing.
     void tick(Now now);
     [[nodiscard]] Instant wake_at() const;
+    /// The same without what the shards' own wake_at() returns.
+    [[nodiscard]] Instant own_wake_at() const;
 
     /// Returns the messages that the present steps want to send.
     [[nodiscard]] Outbox& outbox();

@@ -7,19 +7,15 @@
 #include <set>
 #include <utility>
 
+#include "daemon/node/all_shards.h"
 #include "daemon/node/answers/view.h"
-#include "daemon/node/coordination/coordinator.h"
-#include "daemon/node/coordination/replica.h"
 #include "daemon/node/coordination/watches.h"
 #include "daemon/node/membership/announcer.h"
 #include "daemon/node/membership/membership.h"
 #include "daemon/node/membership/vote.h"
 #include "daemon/node/node.h"
-#include "daemon/node/registers/copies.h"
 #include "daemon/node/repair/anti_entropy.h"
-#include "daemon/node/repair/hinted_handoff.h"
 #include "daemon/node/repair/jobs.h"
-#include "daemon/node/repair/record_repair.h"
 #include "daemon/node/repair/tombstone_collector.h"
 #include "daemon/node/repair/transfer.h"
 
@@ -27,37 +23,31 @@ namespace dynamo {
 
 /// The parts, in the order in which they depend on each other.
 struct Node::Parts {
-    Parts(NodeOptions options, std::optional<RingState> ring, Storage& storage, Random random,
-          Now now)
-        : runtime(std::move(options), storage, random, now),
-          store(runtime),
+    Parts(NodeOptions options, std::optional<RingState> ring, const std::vector<Storage*>& storages,
+          Random random, Now now)
+        : runtime(std::move(options), *storages.front(), random, now),
           failure_detector(runtime),
+          shards(runtime, storages, failure_detector),
+          stores(runtime, shards.stores()),
+          services(shards[0].services),
           started(now.instant),
           membership(runtime, std::move(ring)),
-          handoff(runtime, store, failure_detector),
           progress(runtime),
           jobs(runtime, failure_detector, progress),
-          transfer(runtime, store, failure_detector, progress),
-          anti_entropy(runtime, store, failure_detector, progress, jobs, transfer),
-          record_repair(runtime, store, failure_detector),
-          tombstones(runtime, store),
-          registers(runtime, store),
-          register_turns(runtime),
-          register_copies(runtime, store.lost_registers(), registers, register_turns),
-          services{runtime, store, failure_detector, registers, register_turns, read_turns},
-          coordinator(services),
-          replica(services),
+          transfer(runtime, stores, failure_detector, progress),
+          anti_entropy(runtime, stores, failure_detector, progress, jobs, transfer),
+          tombstones(runtime, stores),
           watches(services),
           vote(runtime, membership),
           announcer(runtime, membership, failure_detector) {
         report(tombstones.start());
-        report(store.count_hints());
+        for (const auto& shard : shards) report(shard->store.count_hints());
         report(jobs.start());
         // A ring that still has to be persisted was created just now, so nothing can have been
         // lost.
         report(anti_entropy.on_ring(runtime.outbox.ring ? RingAdoption::just_now
                                                         : RingAdoption::at_start));
-        register_copies.on_ring();
+        for (const auto& shard : shards) shard->register_copies.on_ring();
         transfer.on_ring();
         known_ring = runtime.routes.number();
         known_revision = membership.revision();
@@ -66,6 +56,17 @@ struct Node::Parts {
     void report(const Result<void>& result) {
         if (!result) runtime.log(Severity::error, "storage: " + result.error().message);
     }
+
+    void step(Now now) {
+        for (const auto& shard : shards) shard->runtime.step(now);
+    }
+    /// Takes the news of the shards. Call it after a step in which they may have worked, and before
+    /// one that needs to know.
+    void follow_shards() {
+        for (const auto& shard : shards)
+            if (shard->has_news()) take_news(*shard);
+    }
+    void take_news(ShardParts& shard);
 
     /// Call it after a step that may have changed the ring.
     void follow_ring() {
@@ -83,22 +84,23 @@ struct Node::Parts {
             known_ring = runtime.routes.number();
             report(anti_entropy.on_ring(RingAdoption::just_now));
             jobs.on_ring();
-            record_repair.on_ring();
+            for (const auto& shard : shards) shard->record_repair.on_ring();
             tombstones.on_ring();
         }
-        register_copies.on_ring();
+        for (const auto& shard : shards) shard->register_copies.on_ring();
         transfer.on_ring();
         if (const auto lacking = transfer.take_lacking(); !lacking.empty())
             report(anti_entropy.rebuild(lacking));
-        coordinator.on_ring();
+        for (const auto& shard : shards) shard->coordinator.on_ring();
         vote.on_ring();
     }
 
     /// Writes registers anew, and lets copies count whose registers are complete.
-    void follow_registers() {
-        register_copies.tick();
-        for (Bytes& key : register_copies.take_keys()) coordinator.carry(std::move(key));
-        for (const auto& [partition, version] : register_copies.take_carried())
+    void follow_registers(ShardParts& shard) {
+        shard.register_copies.tick();
+        for (Bytes& key : shard.register_copies.take_keys())
+            shard.coordinator.carry(std::move(key));
+        for (const auto& [partition, version] : shard.register_copies.take_carried())
             transfer.on_registers(partition, version);
     }
 
@@ -110,8 +112,8 @@ struct Node::Parts {
         const bool leaves =
             runtime.routes.find(runtime.self()) && !runtime.routes.is_member(runtime.self());
         const bool holds_nothing = leaves && runtime.routes.served_by(runtime.self()).empty() &&
-                                   transfer.has_left() && store.hints_counted() &&
-                                   coordinator.in_progress() == 0 && store.hints_held() == 0;
+                                   transfer.has_left() && stores.hints_counted() &&
+                                   shards.in_progress() == 0 && stores.hints_held() == 0;
         if (transfer.is_emptied(holds_nothing)) membership.note_released();
     }
 
@@ -132,9 +134,9 @@ struct Node::Parts {
             services.answer(origin, result.error());
     }
     [[nodiscard]] NodeView view() {
-        return {runtime,      started,   store,       failure_detector, membership,
-                vote,         announcer, coordinator, handoff,          progress,
-                anti_entropy, transfer,  jobs,        record_repair,    tombstones};
+        return {runtime,    started, shards,    stores,   failure_detector,
+                membership, vote,    announcer, progress, anti_entropy,
+                transfer,   jobs,    tombstones};
     }
     /// Returns whether a request may be served at all; otherwise it has been answered.
     [[nodiscard]] bool admits(const Origin& origin, const wire::Request& request);
@@ -156,27 +158,21 @@ struct Node::Parts {
     [[nodiscard]] bool accepts(const wire::PeerEnvelope& envelope,
                                const wire::PeerMessage& message);
     [[nodiscard]] bool is_split_from(const wire::PeerEnvelope& envelope);
+    [[nodiscard]] std::optional<unsigned> holder_of(const wire::PeerMessage& message) const;
     void dispatch(const wire::PeerEnvelope& envelope, wire::PeerMessage& message);
 
     NodeRuntime runtime;
-    LocalStore store;
     FailureDetector failure_detector;
+    AllShards shards;
+    LocalStores stores;
+    OperationServices& services;  ///< of the first shard, for answers
     Instant started;
     Membership membership;
-    HintedHandoff handoff;
     Progress progress;
     Jobs jobs;
     Transfer transfer;
     AntiEntropy anti_entropy;
-    RecordRepair record_repair;
     TombstoneCollector tombstones;
-    RegisterVoter registers;
-    RegisterTurns register_turns;
-    ReadTurns read_turns;
-    RegisterCopies register_copies;
-    OperationServices services;
-    Coordinator coordinator;
-    Replica replica;
     Watches watches;
     Vote vote;
     Announcer announcer;

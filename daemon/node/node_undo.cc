@@ -7,7 +7,7 @@ namespace dynamo {
 
 void Node::commit_failed(const Error& error) {
     Parts& parts = *parts_;
-    Outbox& outbox = parts.runtime.outbox;
+    Outbox& outbox = this->outbox();
     parts.runtime.counters.add("storage.failed_commits");
     outbox.log.push_back({Severity::error, "a commit failed and was undone: " + error.message});
     outbox.answered.clear();
@@ -42,17 +42,19 @@ void Node::commit_failed(const Error& error) {
         }
         return false;
     });
-    parts.coordinator.on_undone(told);
+    for (const auto& shard : parts.shards) shard->coordinator.on_undone(told);
     // Dots assigned in this step are gone from the records, so a new run has to begin.
     parts.runtime.begin_run();
-    parts.store.forget_seen();
-    parts.store.trees().rolled_back();
-    parts.report(parts.store.count_hints());
-    parts.handoff.rolled_back();
+    for (const auto& shard : parts.shards) {
+        shard->store.forget_seen();
+        shard->store.trees().rolled_back();
+        parts.report(shard->store.count_hints());
+        shard->handoff.rolled_back();
+    }
     parts.jobs.rolled_back();
     parts.anti_entropy.rolled_back();
     parts.transfer.rolled_back();
-    parts.register_copies.rolled_back();
+    for (const auto& shard : parts.shards) shard->register_copies.rolled_back();
     parts.tombstones.rolled_back();
 }
 

@@ -17,6 +17,8 @@ namespace dynamo {
 
 class ContextTags;
 
+inline constexpr unsigned most_shards = 64;
+
 struct NodeOptions {
     Member self;                     ///< as announced to others
     bool name_given = false;         ///< the operator chose its name

@@ -52,6 +52,7 @@ struct Outbox {
     /// Before anything is sent, what was written must be synced to disk, whatever the durability
     /// setting: a power failure must not undo it.
     bool sync = false;
+    bool has_node_notes = false;  ///< notes about the whole node were changed
     std::vector<LogLine> log;
     /// Gets, puts and deletes that are answered in this outbox.
     struct Answered {
@@ -63,6 +64,8 @@ struct Outbox {
     std::uint64_t commits = 0;
     /// Call it when the commit is done or undone, and all is sent.
     void clear();
+    /// Moves here what the outbox of a further shard holds.
+    void take(Outbox& other);
 
     /// Takes out what may be sent before the commit: requests to peers, which promise nothing.
     /// Takes none while their envelope names a ring or a fence number that is not on disk yet.

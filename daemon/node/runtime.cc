@@ -7,38 +7,66 @@
 
 namespace dynamo {
 
+NodeRuntime::NodeRuntime(NodeOptions its_options, Storage& its_storage, Random its_random,
+                         Now start)
+    : own_common_(std::make_unique<Common>(std::move(its_options), start.instant)),
+      common_(own_common_.get()),
+      now_(start),
+      storage(its_storage),
+      random(its_random) {
+    begin_run();
+    common_->first_id = (random.bits() >> 2) / most_shards * most_shards;
+}
+
+NodeRuntime::NodeRuntime(NodeRuntime& first, Storage& its_storage)
+    : common_(first.common_),
+      now_(first.now),
+      shard(common_->shards++),
+      storage(its_storage),
+      random(first.random.bits()) {}
+
+/// The numbers follow the clock, so that those of all shards grow together: an owner remembers
+/// only the highest numbers of forwarded writes (coordination/forwards.h).
+std::uint64_t NodeRuntime::next_id() {
+    constexpr std::uint64_t per_microsecond = std::uint64_t{16} * most_shards;
+    const auto time = static_cast<std::uint64_t>(now_.instant.time_since_epoch().count());
+    const std::uint64_t least = common_->first_id + time * per_microsecond + shard;
+    return last_id_ = std::max(last_id_ + most_shards, least);
+}
+
 void NodeRuntime::note_latencies(const std::vector<Outbox::Answered>& answered, Instant left) {
     for (const Outbox::Answered& one : answered) {
         const Duration took = std::max(left - one.arrived, Duration{0});
         (one.reads ? counters.get_latency : counters.put_latency)
             .record(static_cast<std::uint64_t>(took.count()));
-        throttle.answered(left, took);
+        // The throttle gets those of other shards with their counters.
+        if (shard == 0) throttle.answered(left, took);
     }
 }
 
 void NodeRuntime::follow(const RingState& ring, const Sha256& head) {
-    cluster_ = ring.cluster;
-    settings_ = ring.settings;
-    rules_ = ring.head().rules;
-    const Routes before = std::exchange(routes_, Routes(ring, head));
+    common_->cluster = ring.cluster;
+    common_->settings = ring.settings;
+    common_->rules = ring.head().rules;
+    const Routes before = std::exchange(common_->routes, Routes(ring, head));
     // A new address in the ring replaces the address that was observed.
-    std::erase_if(moved_, [&](const auto& entry) {
+    std::erase_if(common_->moved, [&](const auto& entry) {
         const Member* const was = before.find(entry.first);
-        const Member* const is = routes_.find(entry.first);
+        const Member* const is = routes.find(entry.first);
         return !was || !is || was->peer_address != is->peer_address;
     });
-    const auto is_member = [this](const NodeId& node) { return routes_.find(node) != nullptr; };
-    cluster_time_.keep(is_member);
-    std::erase_if(behind_, [&](const auto& entry) { return !is_member(entry.first); });
-    std::erase_if(heard_, [&](const NodeId& node) { return !is_member(node); });
+    const auto is_member = [this](const NodeId& node) { return routes.find(node) != nullptr; };
+    common_->cluster_time.keep(is_member);
+    std::erase_if(common_->behind, [&](const auto& entry) { return !is_member(entry.first); });
+    std::erase_if(common_->heard, [&](const NodeId& node) { return !is_member(node); });
 }
 
 Result<void> NodeRuntime::check_room(bool for_delete) const {
-    if (for_delete && load_.refuse_deletes)
+    if (for_delete && load.refuse_deletes)
         return fail(Code::storage_full,
                     "the disk is so full that even deletes are refused until the node has made "
                     "room; try again in a few seconds, free other space, or lower --min-free");
-    if (!for_delete && load_.refuse_writes)
+    if (!for_delete && load.refuse_writes)
         return fail(Code::storage_full,
                     "the disk is nearly full, so writes are refused; delete keys, free other "
                     "space, or lower --min-free");
@@ -46,30 +74,30 @@ Result<void> NodeRuntime::check_room(bool for_delete) const {
 }
 
 void NodeRuntime::heard(const NodeId& from, const wire::GossipDigest& message) {
-    if (!routes_.find(from)) return;
-    heard_.insert(from);
-    if (message.wall_ms != 0) cluster_time_.heard(from, message.wall_ms, now_);
+    if (!routes.find(from)) return;
+    common_->heard.insert(from);
+    if (message.wall_ms != 0) common_->cluster_time.heard(from, message.wall_ms, now_);
     if (message.objects < static_cast<std::uint32_t>(wire::newest_stored))
-        behind_[from] = static_cast<wire::Stores>(message.objects);
+        common_->behind[from] = static_cast<wire::Stores>(message.objects);
     else
-        behind_.erase(from);
+        common_->behind.erase(from);
 }
 
 const NodeId* NodeRuntime::who_lacks(wire::Stores what) const {
-    const auto found =
-        std::ranges::find_if(behind_, [&](const auto& entry) { return entry.second < what; });
-    return found == behind_.end() ? nullptr : &found->first;
+    const auto found = std::ranges::find_if(common_->behind,
+                                            [&](const auto& entry) { return entry.second < what; });
+    return found == common_->behind.end() ? nullptr : &found->first;
 }
 
 bool NodeRuntime::lacks(const NodeId& member, wire::Stores what) const {
-    const auto found = behind_.find(member);
-    return found != behind_.end() && found->second < what;
+    const auto found = common_->behind.find(member);
+    return found != common_->behind.end() && found->second < what;
 }
 
 std::vector<NodeId> NodeRuntime::unheard() const {
     std::vector<NodeId> unheard;
-    for (const Member& peer : routes_.peers())
-        if (peer.id != self() && !heard_.contains(peer.id)) unheard.push_back(peer.id);
+    for (const Member& peer : routes.peers())
+        if (peer.id != self() && !common_->heard.contains(peer.id)) unheard.push_back(peer.id);
     return unheard;
 }
 
@@ -101,10 +129,22 @@ void Outbox::clear() {
     peers.clear();
     ring.reset();
     vote.reset();
-    sync = false;
+    sync = has_node_notes = false;
     log.clear();
     answered.clear();
     ++commits;
+}
+
+void Outbox::take(Outbox& other) {
+    const auto append = [](auto& to, auto& from) {
+        std::ranges::move(from, std::back_inserter(to));
+    };
+    append(clients, other.clients);
+    append(peers, other.peers);
+    append(log, other.log);
+    append(answered, other.answered);
+    sync = sync || other.sync;
+    other.clear();
 }
 
 std::vector<Outbox::ToPeer> Outbox::take_early() {

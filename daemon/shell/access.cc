@@ -91,7 +91,6 @@ Result<void> Access::read(std::string_view text) {
                     file_ + " names no peer; add the line 'peer KEY' with this node's key");
     grants_ = std::move(grants);
     peers_ = std::move(peers);
-    ++edition_;
     return {};
 }
 

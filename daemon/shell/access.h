@@ -49,9 +49,6 @@ class Access {
     /// Returns the keys of all peers, in the order of the file.
     [[nodiscard]] const std::vector<std::string>& peers() const { return peers_; }
 
-    /// Returns a number that is higher after each change; at least 1.
-    [[nodiscard]] std::uint64_t edition() const { return edition_; }
-
     /// Reads the file again if it has changed. Returns whether it had, or why it is invalid.
     [[nodiscard]] Result<bool> look();
 
@@ -62,7 +59,6 @@ class Access {
 
     std::string file_;
     std::optional<std::string> text_;  ///< as it was last read
-    std::uint64_t edition_ = 0;
     Grants grants_;
     std::vector<std::string> peers_;
 };

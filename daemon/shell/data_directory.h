@@ -5,7 +5,7 @@
 //     DIR/ring        the ring state as of the last step, with a checksum
 //     DIR/vote        what it has promised to members that propose the next ring, with a checksum
 //     DIR/ballast     space reserved for a new ring on a full disk (daemon/storage/ballast.h)
-//     DIR/shard-000/  the storage engine's own directory (shard.h)
+//     DIR/shard-NNN/  the storage engine's own directories (shard_directories.h)
 //
 // Files are replaced as a whole (written under another name, synced, renamed, directory synced), so
 // a crash leaves the old file or the new one. A damaged or missing file is never created again: a

@@ -53,16 +53,15 @@ Bytes text_of(const Context& context) {
 
 }  // namespace
 
-KeyedTags::KeyedTags(KeyPair own, const Access& access) : own_(std::move(own)), access_(access) {
+KeyedTags::KeyedTags(KeyPair own, const Access& access) : own_(std::move(own)) {
     DYN_CHECK(sodium_init() >= 0);
+    follow(access);
 }
 
-const std::vector<KeyedTags::Secret>& KeyedTags::secrets() const {
-    if (edition_ == access_.edition()) return secrets_;
-    edition_ = access_.edition();
+void KeyedTags::follow(const Access& access) {
     secrets_.clear();
     const Key own = key_from(own_.secret_key);
-    for (const std::string& peer : access_.peers()) {
+    for (const std::string& peer : access.peers()) {
         if (secrets_.size() == most_tags) break;
         Key shared{};
         if (crypto_box_beforenm(shared.data(), key_from(peer).data(), own.data()) != 0) continue;
@@ -75,18 +74,17 @@ const std::vector<KeyedTags::Secret>& KeyedTags::secrets() const {
         secrets_.push_back(secret);
     }
     std::ranges::sort(secrets_, {}, &Secret::name);
-    return secrets_;
 }
 
 void KeyedTags::add_to(Context& context) const {
     const Bytes text = text_of(context);
     context.tags.clear();
-    for (const Secret& secret : secrets())
+    for (const Secret& secret : secrets_)
         context.tags.push_back({secret.name, hash_of(text, secret.key)});
 }
 
 ContextTags::Finding KeyedTags::check(const Context& context) const {
-    for (const Secret& secret : secrets()) {
+    for (const Secret& secret : secrets_) {
         const auto tag = std::ranges::find(context.tags, secret.name, &ContextTag::secret);
         if (tag == context.tags.end()) continue;
         return tag->hash == hash_of(text_of(context), secret.key) ? Finding::valid

@@ -9,7 +9,7 @@
 //                            accept what the others made
 //     a key for each node    a tag for each, of 38 bytes; but no more than `most_tags`
 //
-// Threads: one owner at a time
+// Threads: the const functions are thread-safe
 // Errors:  none; a public key that cannot be used gets no tag
 #pragma once
 
@@ -28,8 +28,10 @@ class KeyedTags final : public ContextTags {
     /// With more keys, tokens would become too long.
     static constexpr std::size_t most_tags = 16;
 
-    /// `access` must live as long as this object; its changes are followed.
     KeyedTags(KeyPair own, const Access& access);
+
+    /// The keys of the peers may have changed.
+    void follow(const Access& access);
 
     void add_to(Context& context) const override;
     [[nodiscard]] Finding check(const Context& context) const override;
@@ -39,12 +41,9 @@ class KeyedTags final : public ContextTags {
         std::uint64_t name = 0;
         std::array<std::uint8_t, 32> key{};
     };
-    [[nodiscard]] const std::vector<Secret>& secrets() const;
 
     KeyPair own_;
-    const Access& access_;
-    mutable std::uint64_t edition_ = 0;    ///< of `access_`, from which the secrets come
-    mutable std::vector<Secret> secrets_;  ///< sorted by name
+    std::vector<Secret> secrets_;  ///< sorted by name
 };
 
 }  // namespace dynamo

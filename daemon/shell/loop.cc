@@ -7,9 +7,10 @@
 
 #include <algorithm>
 #include <chrono>
-#include <numeric>
+#include <iterator>
 
 #include "daemon/shell/message_parts.h"
+#include "daemon/shell/packing.h"
 #include "daemon/shell/process.h"
 #include "libdynamo/wire/peer_frames.h"
 
@@ -28,9 +29,6 @@ constexpr auto longest_drain = std::chrono::milliseconds(20);
 constexpr std::size_t few_messages = 8;
 /// Further steps that one commit may include, while messages keep arriving.
 constexpr int shared_steps = 2;
-/// A new frame begins beyond this size, which is well below what a receiver accepts.
-constexpr std::size_t frame_bytes = 4u << 20;
-
 /// If two commits fail within this time, the loop ends.
 constexpr auto failure_memory = std::chrono::minutes(1);
 
@@ -80,7 +78,7 @@ std::optional<Error> refusal(const Received& from, const wire::ClientRequest& re
 
 }  // namespace
 
-Loop::Loop(Node& node, Storage& storage, DataDirectory& directory, Transport& transport, Log& log,
+Loop::Loop(Node& node, ShardSet& storage, DataDirectory& directory, Transport& transport, Log& log,
            LoopOptions options)
     : node_(node),
       storage_(storage),
@@ -91,53 +89,80 @@ Loop::Loop(Node& node, Storage& storage, DataDirectory& directory, Transport& tr
 
 Result<void> Loop::begin() {
     sample_load(now_of_system().instant);
-    return settle();
+    if (auto settled = settle(); !settled) return settled;
+    return storage_.shards().size() > 1 ? start_shards() : Result<void>{};
 }
 
 Result<void> Loop::run(int signals) {
     for (;;) {
         if (options_.on_ready && node_.is_ready()) std::exchange(options_.on_ready, nullptr)();
-        const auto stops = [&](Duration at_most) {
-            return transport_.wait(at_most, signals) && read_signals(signals, log_);
-        };
-        bool signalled = stops(patience(now_of_system().instant));
-        const auto began = now_of_system();
-        step(began);
-        // A commit that waits for the disk includes messages that have arrived since. But it costs
-        // less than one large value.
-        for (int more = 0; more < shared_steps && took_ && !took_much_ && will_sync(); ++more) {
-            const Now now = now_of_system();
-            if (now.instant - began.instant >= longest_drain) break;
-            signalled = stops(Duration(0)) || signalled;
-            step(now);
-        }
-        if (const auto settled = settle(); !settled) return settled;
-        ++stats_.iterations;
-        stats_.iteration.record(now_of_system().instant - began.instant);
-        tidy();
+        bool signalled = wait(patience(now_of_system().instant), signals);
+        const auto turned = shard_loops_.empty() ? turn(signals, signalled) : route(signalled);
         // Everything that had arrived before the signal has been answered.
-        if (signalled) return {};
+        if (!turned || signalled) return turned;
     }
+}
+
+bool Loop::wait(Duration at_most, int signals) {
+    return transport_.wait(at_most, signals, bell_.descriptor()) && read_signals(signals, log_);
 }
 
 Duration Loop::patience(Instant now) const {
     if (more_) return Duration(0);
-    return std::max(std::min({node_.wake_at(), next_load_, next_tidy_}) - now, Duration(0));
+    return std::max(next_due() - now, Duration(0));
+}
+
+Instant Loop::next_due() const {
+    Instant due = std::min(next_load_, next_tidy_);
+    if (shard_loops_.empty()) return std::min(due, node_.wake_at());
+    for (const auto& loop : shard_loops_) due = std::min(due, loop->wake_at());
+    return std::min(due, node_wakes_at_);
+}
+
+Result<void> Loop::turn(int signals, bool& signalled) {
+    const auto began = now_of_system();
+    step(began);
+    // A commit that waits for the disk includes messages that have arrived since. But it costs less
+    // than one large value.
+    for (int more = 0; more < shared_steps && took_ && !took_much_ && will_sync(); ++more) {
+        const Now now = now_of_system();
+        if (now.instant - began.instant >= longest_drain) break;
+        signalled = wait(Duration(0), signals) || signalled;
+        step(now);
+    }
+    return finish(began.instant);
+}
+
+Result<void> Loop::finish(Instant began) {
+    if (auto settled = settle(); !settled) return settled;
+    ++stats_.iterations;
+    stats_.iteration.record(now_of_system().instant - began);
+    tidy();
+    return {};
 }
 
 // -------------------------------------------------------------------------------------------- step
 
 void Loop::step(Now now) {
-    took_ = took_much_ = false;
-    const auto noticed = transport_.take_noticed();
+    follow(transport_.take_noticed(), now);
+    receive(now);
+    do_what_is_due(now);
+}
+
+void Loop::follow(const Transport::Noticed& noticed, Now now) {
+    if (noticed.has_new_access) options_.on_access();
     // A client that has become slow may be gone already.
     for (const auto& [client, is_slow] : noticed.paces) node_.on_slow(client, is_slow);
     for (const auto client : noticed.gone) {
         batching_.erase(client);
+        for (const auto& loop : shard_loops_) loop->forget(client);
         node_.on_gone(client);
     }
     for (const auto& peer : noticed.unreachable) node_.on_unreachable(peer, now);
+}
 
+void Loop::receive(Now now) {
+    took_ = took_much_ = false;
     // Peers come first, because clients mostly wait for a peer's answer.
     const bool peers_done = drain([&] {
         return transport_.receive_peers(few_messages, drain_bytes, [&](const Received& received) {
@@ -148,11 +173,13 @@ void Loop::step(Now now) {
         const bool done = transport_.receive_clients(
             few_messages, drain_bytes,
             [&](Received received) { take_client_frame(std::move(received)); });
-        serve_arrived(now);
+        if (shard_loops_.empty()) serve_arrived(now);
         return done;
     });
     more_ = !peers_done || !clients_done;
+}
 
+void Loop::do_what_is_due(Now now) {
     if (now.instant >= next_load_ || taken_bytes_ >= bytes_between_looks())
         sample_load(now.instant);
     if (now.instant >= node_.wake_at()) node_.tick(now);
@@ -165,7 +192,11 @@ bool Loop::drain(const std::function<bool()>& receive) {
     const std::uint64_t before = taken_bytes_;
     for (std::size_t taken = 0; taken < drain_messages; taken += few_messages) {
         const bool is_all = receive();
-        took_much_ = took_much_ || taken_bytes_ - before >= drain_bytes || node_.has_read_much();
+        // What waits for a step of the whole node has not shown yet how long it takes.
+        const bool costs_much = shard_loops_.empty()
+                                    ? node_.has_read_much()
+                                    : arrived_.size() + from_peers_.size() >= few_messages;
+        took_much_ = took_much_ || taken_bytes_ - before >= drain_bytes || costs_much;
         if (is_all || took_much_) return is_all;
         if (now_of_system().instant - began >= longest_drain) return false;
     }
@@ -185,9 +216,16 @@ void Loop::take_peer_frame(const Received& received, Now now) {
         return;
     }
     stats_.peer_messages += frame->messages.size();
-    add_keys(frame->messages);
+    if (shard_loops_.empty())
+        serve(*frame, now);
+    else
+        pass_on(std::move(*frame), now.instant);
+}
+
+void Loop::serve(wire::PeerFrame& frame, Now now) {
+    add_keys(frame.messages);
     expect_keys();
-    for (auto& message : frame->messages) node_.on_peer(frame->envelope, std::move(message), now);
+    for (auto& message : frame.messages) node_.on_peer(frame.envelope, std::move(message), now);
 }
 
 /// Tells a client that has connected to the port for peers which port serves clients.
@@ -231,6 +269,7 @@ void Loop::take_client_frame(Received received) {
     }
     if (batched) batching_.insert(client);
     arrived_.push_back({std::move(received), std::move(*requests)});
+    if (!shard_loops_.empty()) pass_on_last_arrived();
 }
 
 void Loop::serve_arrived(Now now) {
@@ -241,16 +280,23 @@ void Loop::serve_arrived(Now now) {
     arrived_.clear();
 }
 
+bool Loop::admits(const Received& from, const wire::Request& request) {
+    // A client may send a write and go, but a read is only good for its reply.
+    if (from.sender == gone_client && only_reads(request)) return false;
+    if (auto refused = refusal(from, request.body)) {
+        reject(from.sender, {request.id, std::move(*refused)});
+        return false;
+    }
+    ++stats_.requests;
+    return true;
+}
+
 void Loop::serve(const Received& from, std::variant<wire::Request, wire::Rejected>& request,
                  Now now) {
     if (const auto* rejected = std::get_if<wire::Rejected>(&request))
         return reject(from.sender, *rejected);
     auto& asked = std::get<wire::Request>(request);
-    // A client may send a write and go, but a read is only good for its reply.
-    if (from.sender == gone_client && only_reads(asked)) return;
-    if (auto refused = refusal(from, asked.body))
-        return reject(from.sender, {asked.id, std::move(*refused)});
-    ++stats_.requests;
+    if (!admits(from, asked)) return;
     if (std::holds_alternative<wire::StatsRequest>(asked.body)) sample_load(now.instant);
     const std::size_t before = node_.outbox().clients.size();
     node_.on_client(from.sender, std::move(asked), now);
@@ -281,7 +327,7 @@ void Loop::reject(ClientHandle client, const wire::Rejected& rejected) {
     Error error = rejected.error;
     error.node = node_.self().name;
     reply.body = wire::to_reply(error);
-    rejections_.emplace_back(client, std::move(reply));
+    rejections_.push_back({client, std::move(reply)});
 }
 
 // ------------------------------------------------------------------------------------------ settle
@@ -303,11 +349,7 @@ Result<void> Loop::settle() {
             return saved;
         }
     }
-    write_log();
-    send_to_peers(node_.outbox().peers);
-    send_to_clients();
-    node_.on_sent(node_.outbox(), now_of_system().instant);
-    node_.outbox().clear();
+    send_outbox();
     if (!committed) return committed;
     // Check this after reads too: otherwise each read would fail, and the process would go on
     // forever.
@@ -323,19 +365,26 @@ bool Loop::will_sync() { return storage_.has_changes() && durability() == Durabi
 
 Result<void> Loop::commit() {
     const auto began = now_of_system().instant;
-    auto committed = storage_.commit(durability());
-    last_commit_ = now_of_system().instant - began;
-    stats_.commit.record(last_commit_);
+    const auto committed = storage_.commit(durability(), node_.outbox().has_node_notes);
+    count_commit(now_of_system().instant - began);
+    return committed ? committed : commit_failed(committed.error(), began);
+}
+
+void Loop::count_commit(Duration took) {
+    last_commit_ = took;
+    stats_.commit.record(took);
     ++stats_.commits;
-    if (options_.slow > Duration(0) && last_commit_ >= options_.slow)
+    if (options_.slow > Duration(0) && took >= options_.slow)
         log_.write_rarely("slow commit", Severity::warning,
                           fmt::format("the disk took {} ms for a commit, and all requests waited",
-                                      in_milliseconds(last_commit_)));
-    if (committed) return {};
+                                      in_milliseconds(took)));
+}
+
+Result<void> Loop::commit_failed(const Error& error, Instant began) {
     ++stats_.commit_failures;
-    log_.write_rarely("commit", Severity::error, "commit failed: " + committed.error().message);
-    node_.commit_failed(committed.error());
-    if (committed.error().code == Code::storage_full) {
+    log_.write_rarely("commit", Severity::error, "commit failed: " + error.message);
+    node_.commit_failed(error);
+    if (error.code == Code::storage_full) {
         // Refuse writes until the next check of the disk; the engine itself still works.
         is_full_ = true;
         LoadSample sample;
@@ -350,12 +399,12 @@ Result<void> Loop::commit() {
     // succeed.
     const bool is_second = last_failure_ && began - *last_failure_ < failure_memory;
     last_failure_ = began;
-    if (committed.error().code == Code::corrupt || is_second) return committed;
+    if (error.code == Code::corrupt || is_second) return std::unexpected(error);
     return {};
 }
 
-void Loop::write_log() {
-    for (const auto& line : node_.outbox().log) {
+void Loop::write_log(const std::vector<Outbox::LogLine>& lines) {
+    for (const auto& line : lines) {
         if (line.kind.empty())
             log_.write(line.severity, line.text);
         else
@@ -365,80 +414,24 @@ void Loop::write_log() {
 
 void Loop::send_to_peers(const std::vector<Outbox::ToPeer>& messages) {
     if (messages.empty()) return;
-    struct Destination {
-        NodeId node;
-        std::string_view address;
-        std::vector<const wire::PeerMessage*> messages;
-        std::size_t octets = 0;
-    };
-    // A step has few destinations, so a linear search costs less than a tree.
-    std::vector<Destination> destinations;
-    auto envelope = node_.envelope();
-    const auto send = [&](Destination& to) {
-        envelope.to = to.node.is_none() ? Bytes{} : Bytes(to.node.bytes());
-        (void)transport_.send_peer(std::string(to.address), to.node,
-                                   wire::encode_peer(envelope, to.messages));
-        to.messages.clear();
-        to.octets = 0;
-    };
-    for (const auto& message : messages) {
-        auto to = std::ranges::find_if(destinations, [&](const Destination& known) {
-            return known.node == message.node && known.address == message.address;
-        });
-        if (to == destinations.end()) {
-            to = destinations.insert(to, {message.node, message.address, {}, 0});
-            to->messages.reserve(messages.size());
-        }
-        const auto octets = weight_of(message.message);
-        if (to->octets > 0 && to->octets + octets > frame_bytes) send(*to);
-        to->octets += octets;
-        to->messages.push_back(&message.message);
-    }
-    for (Destination& to : destinations)
-        if (!to.messages.empty()) send(to);
+    pack_for_peers(node_.envelope(), messages,
+                   [&](std::string_view address, const NodeId& node, wire::Frames frames) {
+                       (void)transport_.send_peer(std::string(address), node, std::move(frames));
+                   });
 }
 
-void Loop::send_to_clients() {
-    std::map<ClientHandle, std::vector<wire::Reply>> replies;
-    for (auto& [client, reply] : rejections_) replies[client].push_back(std::move(reply));
+void Loop::send_outbox() {
+    Outbox& outbox = node_.outbox();
+    write_log(outbox.log);
+    send_to_peers(outbox.peers);
+    outbox.clients.insert(outbox.clients.begin(), std::move_iterator(rejections_.begin()),
+                          std::move_iterator(rejections_.end()));
     rejections_.clear();
-    auto& answered = node_.outbox().clients;
-    if (!answered.empty()) replies[answered.front().client].reserve(answered.size());
-    for (auto& to : answered) replies[to.client].push_back(std::move(to.reply));
-    for (auto& [client, list] : replies) {
-        if (batching_.contains(client)) {
-            send_batch(client, std::move(list));
-            continue;
-        }
-        for (const auto& reply : list)
-            if (!transport_.send_client(client, wire::encode_reply(reply))) break;
-    }
-}
-
-void Loop::send_batch(ClientHandle client, std::vector<wire::Reply> replies) {
-    const auto weight_so_far = [](std::size_t octets, const wire::Reply& reply) {
-        return octets + weight_of(reply.body);
-    };
-    // Nearly always all replies fit into one frame.
-    if (replies.size() <= wire::max_batch &&
-        std::accumulate(replies.begin(), replies.end(), std::size_t{0}, weight_so_far) <=
-            frame_bytes) {
-        (void)transport_.send_client(client, wire::encode_replies(replies, true));
-        return;
-    }
-    std::vector<wire::Reply> batch;
-    std::size_t octets = 0;
-    for (auto& reply : replies) {
-        const auto weight = weight_of(reply.body);
-        if (!batch.empty() && (octets + weight > frame_bytes || batch.size() >= wire::max_batch)) {
-            if (!transport_.send_client(client, wire::encode_replies(batch, true))) return;
-            batch.clear();
-            octets = 0;
-        }
-        octets += weight;
-        batch.push_back(std::move(reply));
-    }
-    (void)transport_.send_client(client, wire::encode_replies(batch, true));
+    pack_for_clients(outbox.clients, batching_, [&](ClientHandle client, wire::Frames frames) {
+        return transport_.send_client(client, std::move(frames));
+    });
+    node_.on_sent(outbox, now_of_system().instant);
+    outbox.clear();
 }
 
 }  // namespace dynamo

@@ -9,7 +9,11 @@
 // node forms batches by itself. A drain is bounded in messages and bytes, for peers and clients
 // alike, so that neither waits for the other. Nothing is sent before it is durable.
 //
-// Threads: one; run() returns at the end of the process
+// With several shards, each has a loop of its own (shard_loop.h). This one still owns all sockets.
+// It decodes what arrives, and routes the messages about keys to the shards. For all others, and
+// for what is due, it waits until the shards are idle and takes the step above itself.
+//
+// Threads: one, and one for each of several shards; run() returns at the end of the process
 // Errors:  after a first failed commit the node is told, and the loop continues. The loop ends when
 //          the storage engine reports that it is broken (after reads too), or when another commit
 //          fails soon after; it sends pending replies first. It ends at once when a ring or a vote
@@ -17,18 +21,21 @@
 #pragma once
 
 #include <functional>
-#include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
 #include <variant>
 #include <vector>
 
+#include "daemon/node/local/shard_set.h"
 #include "daemon/node/node.h"
 #include "daemon/shell/data_directory.h"
 #include "daemon/shell/log.h"
+#include "daemon/shell/shard_loop.h"
 #include "daemon/shell/stats.h"
 #include "daemon/shell/transport.h"
+#include "libdynamo/wire/peer_frames.h"
 
 namespace dynamo {
 
@@ -42,11 +49,13 @@ struct LoopOptions {
     std::function<void()> on_ready;
     /// Called about once a second, while the storage engine works.
     std::function<void(Instant now)> still_runs = [](Instant) {};
+    /// Called when the file of --access has changed, while no shard takes a step.
+    std::function<void()> on_access = [] {};
 };
 
 class Loop {
   public:
-    Loop(Node& node, Storage& storage, DataDirectory& directory, Transport& transport, Log& log,
+    Loop(Node& node, ShardSet& storage, DataDirectory& directory, Transport& transport, Log& log,
          LoopOptions options);
 
     /// Commits and sends what the node produced when it was created: call it once, before run().
@@ -63,12 +72,22 @@ class Loop {
         std::vector<std::variant<wire::Request, wire::Rejected>> requests;
     };
 
+    /// Returns true if a stop was requested.
+    [[nodiscard]] bool wait(Duration at_most, int signals);
+    [[nodiscard]] Result<void> turn(int signals, bool& signalled);
+    [[nodiscard]] Result<void> finish(Instant began);
     void step(Now now);
+    void follow(const Transport::Noticed& noticed, Now now);
+    void receive(Now now);
+    void do_what_is_due(Now now);
     bool drain(const std::function<bool()>& receive);
     void take_peer_frame(const Received& received, Now now);
     void take_client_frame(Received received);
     /// Handles what take_client_frame() has decoded.
     void serve_arrived(Now now);
+    /// Returns false if the request is refused or dropped.
+    [[nodiscard]] bool admits(const Received& from, const wire::Request& request);
+    void serve(wire::PeerFrame& frame, Now now);
     void serve(const Received& from, std::variant<wire::Request, wire::Rejected>& request, Now now);
     template <typename Messages>
     void add_keys(const Messages& messages);
@@ -83,24 +102,37 @@ class Loop {
     [[nodiscard]] Durability durability();
     [[nodiscard]] bool will_sync();
     [[nodiscard]] Result<void> commit();
+    void count_commit(Duration took);
+    /// Returns the error if the loop has to end.
+    [[nodiscard]] Result<void> commit_failed(const Error& error, Instant began);
     /// Gives the storage engine a small share of the time for its own work.
     void tidy();
     void send_to_peers(const std::vector<Outbox::ToPeer>& messages);
-    void send_to_clients();
-    void send_batch(ClientHandle client, std::vector<wire::Reply> replies);
-    void write_log();
+    void send_outbox();
+    void write_log(const std::vector<Outbox::LogLine>& lines);
     [[nodiscard]] std::vector<std::pair<std::string, double>> gauges() const;
     [[nodiscard]] Duration patience(Instant now) const;
+    [[nodiscard]] Instant next_due() const;
+
+    // With several shards.
+    [[nodiscard]] Result<void> start_shards();
+    /// Takes the place of turn(). `is_last`: the process is about to stop.
+    [[nodiscard]] Result<void> route(bool is_last);
+    void pass_on(wire::PeerFrame frame, Instant now);
+    void pass_on_last_arrived();
+    void take_reports();
+    [[nodiscard]] Result<void> halt_shards();
+    void resume_shards();
 
     Node& node_;
-    Storage& storage_;
+    ShardSet& storage_;
     DataDirectory& directory_;
     Transport& transport_;
     Log& log_;
     LoopOptions options_;
     LoopStats stats_;
     std::set<ClientHandle> batching_;  // clients that send batches, and so understand them
-    std::vector<std::pair<ClientHandle, wire::Reply>> rejections_;
+    std::vector<Outbox::ToClient> rejections_;
     std::vector<Arrived> arrived_;  // frames of clients that are not handled yet
     std::vector<BytesView> keys_;   // of messages that are handled one after the other
     bool more_ = false;             // a drain stopped at its bounds
@@ -114,6 +146,11 @@ class Loop {
     std::uint64_t taken_bytes_ = 0;  // since the last look at the load
     Instant next_turn_{};
     Instant next_tidy_{};
+
+    Bell bell_;
+    std::vector<wire::PeerFrame> from_peers_;              // wait for a step of the whole node
+    Instant node_wakes_at_{};                              // as of its last step
+    std::vector<std::unique_ptr<ShardLoop>> shard_loops_;  // none if there is one shard
 };
 
 }  // namespace dynamo

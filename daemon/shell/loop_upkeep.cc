@@ -77,6 +77,7 @@ void Loop::sample_load(Instant now) {
 
 std::vector<std::pair<std::string, double>> Loop::gauges() const {
     auto gauges = gauges_of(stats_, transport_);
+    gauges.emplace_back("storage.shards", static_cast<double>(storage_.shards().size()));
     gauges.emplace_back("storage.set_aside", static_cast<double>(options_.shards_set_aside));
     gauges.emplace_back("storage.merged_records", static_cast<double>(usage_.merged_rows));
     gauges.emplace_back("storage.checkpoints", static_cast<double>(usage_.checkpoints));

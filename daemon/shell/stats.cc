@@ -45,6 +45,7 @@ Gauges gauges_of(const LoopStats& stats, const Transport& transport) {
     Gauges gauges;
     add_count(gauges, "loop.iterations", stats.iterations);
     add_times(gauges, "loop.iteration", stats.iteration);
+    add_count(gauges, "loop.halts", stats.halts);
     add_count(gauges, "loop.commits", stats.commits);
     add_count(gauges, "loop.commit_failures", stats.commit_failures);
     add_times(gauges, "loop.commit", stats.commit);

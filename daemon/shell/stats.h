@@ -29,6 +29,7 @@ class RecentTimes {
 
 struct LoopStats {
     std::uint64_t iterations = 0;
+    std::uint64_t halts = 0;  ///< of the shards' loops, for a step of the whole node
     std::uint64_t commits = 0;
     std::uint64_t commit_failures = 0;
     std::uint64_t requests = 0;         ///< from clients; each request of a batch counts

@@ -132,6 +132,7 @@ struct Transport::Parts {
     std::map<std::string, Peer> links;  // by address
     LinkCounters link_counters;
     std::set<NodeId> unreachable;
+    bool has_new_access = false;
     Poll poll;
     std::chrono::steady_clock::time_point next_guard{};
     std::chrono::steady_clock::time_point next_access{};
@@ -155,6 +156,7 @@ void Transport::Parts::look_at_access() {
     if (!keys || now < next_access) return;
     next_access = now + access_interval;
     const auto looked = keys->access.look();
+    has_new_access = has_new_access || looked.value_or(false);
     if (!looked)
         log.write_rarely("access", Severity::error,
                          looked.error().message + "; the keys before this change stay in force");
@@ -194,11 +196,12 @@ Result<std::unique_ptr<Transport>> Transport::open(const TransportOptions& optio
 const Address& Transport::client_address() const { return parts_->clients.address(); }
 const Address& Transport::peer_address() const { return parts_->peers.address(); }
 
-bool Transport::wait(Duration at_most, int descriptor) {
+bool Transport::wait(Duration at_most, int descriptor, int other) {
     Poll& poll = parts_->poll;
     poll.clear();
     poll.add(descriptor);
     poll.add(parts_->resolver.descriptor());
+    if (other >= 0) poll.add(other);
     parts_->clients.add_to(poll);
     parts_->peers.add_to(poll);
     if (parts_->gate) parts_->gate->add_to(poll);
@@ -304,6 +307,7 @@ Transport::Noticed Transport::take_noticed() {
     noticed.paces = parts_->clients.take_paces();
     noticed.unreachable.assign(parts_->unreachable.begin(), parts_->unreachable.end());
     parts_->unreachable.clear();
+    noticed.has_new_access = std::exchange(parts_->has_new_access, false);
     return noticed;
 }
 

@@ -105,7 +105,8 @@ class Transport {
 
     /// Returns when there is a message, a change of a connection, or input at `descriptor`, or when
     /// the time is over. Returns true if `descriptor` can be read.
-    bool wait(Duration at_most, int descriptor);
+    /// Input at `other` ends the wait too.
+    bool wait(Duration at_most, int descriptor, int other = -1);
 
     /// Takes up to this many of the messages and bytes that had arrived at the last wait(), or have
     /// since. Returns false if there may be more.
@@ -120,11 +121,16 @@ class Transport {
     /// already.
     bool send_peer(const std::string& address, const NodeId& node, wire::Frames frames);
 
-    /// Clients and peers that were lost since the last call.
+    /// What has changed since the last call.
     struct Noticed {
         std::vector<ClientHandle> gone;
         std::vector<Pace> paces;
         std::vector<NodeId> unreachable;
+        bool has_new_access = false;  ///< the file of --access was read again
+
+        [[nodiscard]] bool empty() const {
+            return gone.empty() && paces.empty() && unreachable.empty() && !has_new_access;
+        }
     };
     [[nodiscard]] Noticed take_noticed();
 

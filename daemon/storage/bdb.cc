@@ -354,6 +354,7 @@ Result<Usage> BdbStorage::usage() {
     const std::uint64_t pending = helper_->pending_bytes();
     return Usage{.stored_bytes = helper_->stored_bytes() + pending,
                  .free_bytes = *free - std::min(*free, pending),
+                 .pending_bytes = pending,
                  .checkpoints = helper_->checkpoints()};
 }
 

@@ -18,7 +18,7 @@ namespace dynamo {
 namespace {
 
 constexpr std::string_view format_name = "dynamo storage bdb ";
-constexpr unsigned newest_format = format_with_registers;
+constexpr unsigned newest_format = format_with_shards;
 
 constexpr std::string_view format_file = "format";
 constexpr std::string_view making_file = "being-made";

@@ -189,8 +189,13 @@ Result<void> BdbTables::read_row(BytesView name, BytesView value) {
 }
 
 Result<void> BdbTables::make_all() {
-    for (std::size_t index = 0; index < files_.size(); ++index)
-        if (auto made = open_handle(table_at(index), files_[index]); !made) return made;
+    for (std::size_t index = 0; index < files_.size(); ++index) {
+        const Table table = table_at(index);
+        if (table.kind == Table::Kind::objects &&
+            table.partition < environment_.options().first_partition)
+            continue;
+        if (auto made = open_handle(table, files_[index]); !made) return made;
+    }
     return {};
 }
 

@@ -25,8 +25,9 @@ struct StorageOptions {
     std::uint64_t buffer_bytes = 0;
     /// Most that a buffer's journals hold; less with little memory or on a small disk.
     std::uint64_t journal_bytes = 1u << 30;
-    std::uint16_t partitions = 256;   ///< whose files are created at once with a new directory
-    std::uint32_t page_bytes = 8192;  ///< of tables that are created from now on: 512 to 65536
+    std::uint16_t partitions = 256;     ///< whose files are created at once with a new directory
+    std::uint16_t first_partition = 0;  ///< those before it are left out
+    std::uint32_t page_bytes = 8192;    ///< of tables that are created from now on: 512 to 65536
     /// A checkpoint starts after this much log; it limits what a recovery has to replay.
     std::uint64_t checkpoint_bytes = 256u << 20;
     /// Disk space reserved for a recovery on a full disk, besides the size of a log file; 0: none.

@@ -62,15 +62,17 @@ inline constexpr std::size_t max_row_value_bytes = 64u << 20;
 [[nodiscard]] Result<void> check_row(BytesView key, BytesView value);
 
 /// Formats of a store that older releases do not read: records may have versions that end; notes
-/// may have registers.
+/// may have registers; other stores may hold a part of the partitions.
 inline constexpr unsigned format_with_ends = 3;
 inline constexpr unsigned format_with_registers = 4;
+inline constexpr unsigned format_with_shards = 5;
 
 struct Usage {
     /// Size of its tables, including what is still to be written to them.
     std::uint64_t stored_bytes = 0;
     /// Free space on their disk, once everything has been written to them.
     std::uint64_t free_bytes = 0;
+    std::uint64_t pending_bytes = 0;  ///< what is still to be written to them
     // Work besides requests, since the store was opened.
     std::uint64_t merged_rows = 0;  ///< written from a journal to their tables
     std::uint64_t checkpoints = 0;

@@ -33,7 +33,7 @@ Object object_of(std::uint64_t counter) {
 /// A node that is alone: from the frames of a request to those of its reply.
 class Alone {
   public:
-    Alone() : node_(options(), std::nullopt, storage_, Random(1), now_) {
+    Alone() : node_(options(), std::nullopt, {&storage_}, Random(1), now_) {
         pass();
         for (std::size_t i = 0; i < keys; ++i) ask(wire::PutRequest{key(i), Bytes(100, 'v')});
     }

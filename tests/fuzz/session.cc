@@ -74,7 +74,7 @@ Session::Session() {
     static const RingState first = first_ring();
     ring_ = first;
     options_.self = member(0);
-    node_.emplace(options_, ring_, storage_, Random(7), now_);
+    node_.emplace(options_, ring_, std::vector<Storage*>{&storage_}, Random(7), now_);
     settle(false);
 }
 
@@ -228,7 +228,7 @@ void Session::end() {
     expect(ring_->cluster == wire::sample_cluster(), "taken over by another cluster");
     const auto read = wire::decode_ring(wire::encode(*ring_));
     expect(read && *read == *ring_, "a ring is saved that cannot be read");
-    node_.emplace(options_, ring_, storage_, Random(8), now_);
+    node_.emplace(options_, ring_, std::vector<Storage*>{&storage_}, Random(8), now_);
     now_.instant += std::chrono::seconds(3);
     node_->tick(now_);
     settle(false);

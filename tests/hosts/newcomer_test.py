@@ -118,7 +118,7 @@ class Newcomer(unittest.TestCase):
 
     def test_7_host_with_two_nodes(self):
         self.begin_writing()
-        [start] = commands("A MACHINE WITH MANY CORES")
+        [start] = commands("Several nodes on one machine")
         join, zone = commands("Add the machine")
         for number in (1, 4, 5):
             self.type(zone.replace("h1", f"h{number}"))

@@ -24,6 +24,16 @@ DATA = pathlib.Path(__file__).resolve().parent / "data"
 PLAN = (DATA / "plan").read_text().strip()
 
 
+def unpack_files(scratch):
+    for file in DATA.iterdir():
+        if file.name.endswith(".tar.xz"):
+            continue
+        if file.suffix == ".xz":
+            (scratch / file.stem).write_bytes(lzma.decompress(file.read_bytes()))
+        else:
+            shutil.copy(file, scratch)
+
+
 class Released(unittest.TestCase):
     """The tests go on with the nodes as the one before has left them."""
 
@@ -33,13 +43,7 @@ class Released(unittest.TestCase):
         cls.addClassCleanup(cls.nodes.close)
         with tarfile.open(DATA / "directories.tar.xz") as archive:
             archive.extractall(cls.nodes.scratch)
-        for file in DATA.iterdir():
-            if file.name.endswith(".tar.xz"):
-                continue
-            if file.suffix == ".xz":
-                (cls.nodes.scratch / file.stem).write_bytes(lzma.decompress(file.read_bytes()))
-            else:
-                shutil.copy(file, cls.nodes.scratch)
+        unpack_files(cls.nodes.scratch)
         for number in (1, 2):
             cls.nodes.start(number)
 
@@ -93,6 +97,22 @@ class Released(unittest.TestCase):
 
     def test_7_a_plan_of_then_is_committed(self):
         self.nodes.ok("dyn-ring", "commit", "--plan", PLAN, "--wait")
+
+
+class Loops(unittest.TestCase):
+    def test_directories_hold_every_record_and_hint_with_any_number_of_loops(self):
+        nodes = Nodes(BIN)
+        self.addCleanup(nodes.close)
+        with tarfile.open(DATA / "directories.tar.xz") as archive:
+            archive.extractall(nodes.scratch)
+        unpack_files(nodes.scratch)
+        for loops in ("3", "1"):
+            for number in (1, 2):
+                nodes.start(number, "--loops", loops)
+            self.assertGreaterEqual(nodes.hints(1, 2), 37)
+            nodes.ok(PROGRAM, "check", nodes.scratch, address(1), address(2))
+            for number in (1, 2):
+                nodes.end(number)
 
 
 class Format3(unittest.TestCase):

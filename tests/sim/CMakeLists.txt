@@ -21,7 +21,7 @@ target_compile_options(dynamo_node_planted PRIVATE -Wno-misleading-indentation)
 target_precompile_headers(dynamo_node_planted REUSE_FROM dynamo_node)
 
 dynamo_layer(dynamo_sim
-    network.cc disk.cc ledger.cc setup.cc process.cc describe.cc cluster.cc workload.cc answers.cc
+    network.cc disk.cc ledger.cc setup.cc process.cc process_shards.cc describe.cc cluster.cc workload.cc answers.cc
     fault_atlas.cc ambush.cc contest.cc counting.cc nemesis.cc checkers.cc change_watch.cc job_watch.cc ring_changes.cc forger.cc simulation.cc shrink.cc runner.cc scenario.cc recording.cc
     LINKS dynamo_node_planted dynamo_watch Threads::Threads)
 target_precompile_headers(dynamo_sim REUSE_FROM dynamo_node)
@@ -35,9 +35,11 @@ dynamo_test(sim_parts_test disk_test.cc network_test.cc ledger_test.cc recording
 
 file(GLOB scenarios CONFIGURE_DEPENDS scenarios/*.txt)
 add_test(NAME sim_scenarios COMMAND dyn-sim --scenario ${scenarios})
+add_test(NAME sim_scenarios_with_shards COMMAND dyn-sim --loops 3 --scenario ${scenarios})
 add_test(NAME sim_seeds COMMAND dyn-sim --seeds 1..400 --jobs 2 --check-determinism --require-marks)
 add_test(NAME sim_planted COMMAND dyn-sim --planted --jobs 2 --scenario ${scenarios})
 # The core is free of I/O because nothing here could do it: no ZeroMQ, no Berkeley DB.
 add_test(NAME sim_links_no_transport_and_no_engine
          COMMAND sh -c "! ldd $<TARGET_FILE:dyn-sim> | grep -E 'zmq|libdb'")
-set_tests_properties(sim_scenarios sim_seeds sim_planted PROPERTIES TIMEOUT 900 LABELS sim)
+set_tests_properties(sim_scenarios sim_scenarios_with_shards sim_seeds sim_planted
+                     PROPERTIES TIMEOUT 900 LABELS sim)

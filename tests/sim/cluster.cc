@@ -306,7 +306,9 @@ void Cluster::announced(unsigned node, const std::vector<Disk::Change>& changes)
 }
 
 void Cluster::committed(unsigned node, const std::vector<Disk::Change>& changes) {
-    const bool gives_up = std::ranges::any_of(changes, is_giving_up);
+    // The note is committed last, by the first shard.
+    const bool gives_up = std::ranges::any_of(changes, is_giving_up) ||
+                          std::ranges::any_of(processes_[node]->disk().changes(), is_giving_up);
     if (gives_up) world_.marks.hit(Mark::gave_up);
     for (const Disk::Change& change : changes)
         if (holds_records(change.table) && (change.after || !gives_up)) committed_row(node, change);

@@ -4,6 +4,9 @@
 #include <ranges>
 #include <utility>
 
+#include "daemon/node/local/shard_set.h"
+#include "libdynamo/base/check.h"
+
 namespace dynamo::sim {
 
 namespace {
@@ -16,6 +19,77 @@ std::unexpected<Error> engine_broken() {
 }
 
 }  // namespace
+
+class Disk::Shard final : public Storage {
+  public:
+    Shard(Disk& disk, unsigned number) : disk_(disk), number_(number) {}
+
+    Result<std::optional<Bytes>> get(Table table, BytesView key) override {
+        DYN_CHECK(holds(table, key));
+        return disk_.get(table, key);
+    }
+    Result<void> put(Table table, BytesView key, BytesView value) override {
+        DYN_CHECK(holds(table, key));
+        return disk_.put(table, key, value);
+    }
+    Result<void> erase(Table table, BytesView key) override {
+        DYN_CHECK(holds(table, key));
+        return disk_.erase(table, key);
+    }
+    Result<void> scan(Table table, BytesView first, const Visit& visit) override {
+        return disk_.scan(table, first, [&](BytesView key, BytesView value) {
+            return !holds(table, key) || visit(key, value);
+        });
+    }
+    Result<void> drop(Table table) override {
+        for (const auto& [key, value] : Rows(disk_.image_[table]))
+            if (holds(table, key)) disk_.change(table, key, std::nullopt);
+        return {};
+    }
+    Result<void> commit(Durability durability) override {
+        return disk_.commit(number_, durability);
+    }
+    [[nodiscard]] bool has_changes() const override {
+        return std::ranges::find(disk_.present_, number_, &Change::shard) != disk_.present_.end();
+    }
+    void rollback() override { undo(disk_.image_, disk_.take_present(number_)); }
+    Result<Usage> usage() override { return disk_.usage(); }
+
+  private:
+    [[nodiscard]] bool holds(Table table, BytesView key) const {
+        return disk_.shard_of(table, key) == number_;
+    }
+
+    Disk& disk_;
+    unsigned number_;
+};
+
+std::vector<Storage*> Disk::divide(unsigned shards, std::uint16_t partitions) {
+    shards_.clear();
+    partitions_ = partitions;
+    if (shards == 1) return {this};
+    std::vector<Storage*> storages;
+    storages.reserve(shards);
+    for (unsigned shard = 0; shard < shards; ++shard)
+        storages.push_back(shards_.emplace_back(std::make_unique<Shard>(*this, shard)).get());
+    return storages;
+}
+
+unsigned Disk::shard_of(Table table, BytesView key) const {
+    if (shards_.empty()) return 0;
+    return home_of(table, key, partitions_, static_cast<unsigned>(shards_.size()));
+}
+
+Result<void> Disk::unharmed(const std::function<Result<void>()>& work) {
+    const double failing_reads = std::exchange(failing_reads_, 0);
+    const Full full = std::exchange(full_, Full::no);
+    const bool sync_fails = std::exchange(sync_fails_, false);
+    auto done = work();
+    failing_reads_ = failing_reads;
+    full_ = full;
+    sync_fails_ = sync_fails;
+    return done;
+}
 
 Result<void> Disk::check_read() {
     if (broken_) return engine_broken();
@@ -42,15 +116,15 @@ const Bytes* Disk::peek_synced(Table table, BytesView key) const {
         return change.table == table && change.key == key;
     };
     if (std::ranges::any_of(present_, touches)) return nullptr;
-    for (std::size_t i = 0; i < unsynced_; ++i)
-        if (std::ranges::any_of(log_[log_.size() - 1 - i], touches)) return nullptr;
+    for (const Commit& commit : log_)
+        if (!commit.is_synced && std::ranges::any_of(commit.changes, touches)) return nullptr;
     return peek(table, key);
 }
 
 void Disk::change(Table table, BytesView key, std::optional<Bytes> after) {
     Rows& rows = image_[table];
     const auto row = rows.find(key);
-    Change change{table, Bytes(key), {}, after};
+    Change change{table, Bytes(key), {}, after, shard_of(table, key)};
     if (row != rows.end()) change.before = row->second;
     if (after)
         rows.insert_or_assign(change.key, std::move(*after));
@@ -99,27 +173,48 @@ Result<void> Disk::drop(Table table) {
     return {};
 }
 
-Result<void> Disk::commit(Durability durability) {
-    if (present_.empty()) return {};
-    if (full_ == Full::at_commit) {
-        rollback();
-        return fail(Code::storage_full, "the simulated disk is full");
+std::vector<Disk::Change> Disk::take_present(unsigned shard) {
+    const auto own = std::ranges::stable_partition(
+        present_, [&](const Change& change) { return change.shard != shard; });
+    std::vector<Change> taken(std::move_iterator(own.begin()), std::move_iterator(own.end()));
+    present_.erase(own.begin(), own.end());
+    return taken;
+}
+
+Result<void> Disk::commit(Durability durability) { return commit(0, durability); }
+
+Result<void> Disk::commit(unsigned shard, Durability durability) {
+    std::vector<Change> changes = take_present(shard);
+    if (changes.empty()) return {};
+    // The last of several shards still has room in its log.
+    const bool has_room = full_ != Full::at_commit || (shard > 0 && shard + 1 == shards_.size());
+    if (!has_room || broken_ || commits_left_ == 0) {
+        undo(image_, changes);
+        return has_room ? engine_broken() : fail(Code::storage_full, "the simulated disk is full");
     }
-    if (broken_) {
-        rollback();
-        return engine_broken();
-    }
+    --commits_left_;
     const bool fails_now = std::exchange(sync_fails_, false);
     sync_failed_ = sync_failed_ || fails_now;
-    if (watcher_ && !fails_now) watcher_(present_);
-    log_.push_back(std::exchange(present_, {}));
-    unsynced_ = durability == Durability::sync && !sync_failed_ ? 0 : unsynced_ + 1;
-    while (log_.size() > log_kept && log_.size() > unsynced_) log_.pop_front();
+    if (watcher_ && !fails_now) watcher_(changes);
+    log_.push_back({std::move(changes)});
+    if (durability == Durability::sync && !sync_failed_)
+        for (Commit& commit : log_) commit.is_synced |= commit.changes.front().shard == shard;
+    while (log_.size() > log_kept && log_.front().is_synced) log_.pop_front();
     if (fails_now) return fail(Code::storage, "the simulated disk cannot sync");
     return {};
 }
 
+std::size_t Disk::unsynced() const {
+    return static_cast<std::size_t>(std::ranges::count(log_, false, &Commit::is_synced));
+}
+
+void Disk::flush() {
+    if (sync_failed_) return;
+    for (Commit& commit : log_) commit.is_synced = true;
+}
+
 void Disk::kill() {
+    commits_left_ = SIZE_MAX;
     if (sync_failed_)
         lose_power(0);
     else
@@ -141,16 +236,28 @@ Result<Usage> Disk::usage() {
     return usage;
 }
 
+/// One shard loses all that it can before the next loses anything.
 void Disk::lose_power(std::size_t kept) {
-    shorten_log(unsynced_ - std::min(kept, unsynced_));
-    unsynced_ = 0;
+    rollback();
+    std::size_t lost = unsynced() - std::min(kept, unsynced());
+    const std::size_t shards = std::max<std::size_t>(shards_.size(), 1);
+    for (std::size_t turn = 0; turn < shards; ++turn) {
+        for (std::size_t at = log_.size(); at-- > 0 && lost > 0;) {
+            const Commit& commit = log_[at];
+            if (commit.is_synced || commit.changes.front().shard != (kept + turn) % shards)
+                continue;
+            undo(image_, commit.changes);
+            log_.erase(log_.begin() + static_cast<std::ptrdiff_t>(at));
+            --lost;
+        }
+    }
     sync_failed_ = false;
+    flush();
 }
 
 void Disk::shorten_log(std::size_t lost) {
     rollback();
-    for (; lost > 0 && !log_.empty(); --lost, log_.pop_back()) undo(image_, log_.back());
-    unsynced_ = std::min(unsynced_, log_.size());
+    for (; lost > 0 && !log_.empty(); --lost, log_.pop_back()) undo(image_, log_.back().changes);
 }
 
 std::optional<std::pair<Table, Bytes>> Disk::choose(Random& chosen) const {
@@ -191,7 +298,6 @@ void Disk::wipe() { restore({}); }
 void Disk::restore(Image image) {
     present_.clear();
     log_.clear();
-    unsynced_ = 0;
     broken_ = sync_fails_ = sync_failed_ = false;
     image_ = std::move(image);
 }

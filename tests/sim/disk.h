@@ -6,6 +6,9 @@
 // Kept as one image and undo lists, newest last. A commit with Durability::sync leaves nothing to
 // undo; one with `os` stays undoable by power loss until flush().
 //
+// A disk may be divided into shards. They share the image, but each has its own transaction and
+// syncs only its own commits, so power loss keeps a prefix of each.
+//
 // Its faults are those that Berkeley DB was seen to have: a record with flipped bits; a damaged
 // page, after which every call fails; a log that ends early, which recovery does not notice; an
 // fsync that fails, after which the library says that all is well.
@@ -17,6 +20,7 @@
 #include <deque>
 #include <functional>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -37,10 +41,18 @@ class Disk final : public Storage {
         Bytes key;
         std::optional<Bytes> before;
         std::optional<Bytes> after;
+        unsigned shard = 0;
     };
     /// Told of each transaction when it has been committed.
     using Watcher = std::function<void(const std::vector<Change>&)>;
     void watch(Watcher watcher) { watcher_ = std::move(watcher); }
+
+    /// Returns the storages of so many shards. Each may touch only the rows that belong to it.
+    [[nodiscard]] std::vector<Storage*> divide(unsigned shards, std::uint16_t partitions);
+    /// Only so many more commits with changes are made: the process dies at the next.
+    void allow_commits(std::size_t count) { commits_left_ = count; }
+    /// Does something while reads work and there is room.
+    [[nodiscard]] Result<void> unharmed(const std::function<Result<void>()>& work);
 
     [[nodiscard]] Result<std::optional<Bytes>> get(Table table, BytesView key) override;
     [[nodiscard]] Result<void> put(Table table, BytesView key, BytesView value) override;
@@ -56,11 +68,11 @@ class Disk final : public Storage {
     void kill();
     /// The machine died: of the commits that are not synced, the oldest `kept` stay.
     void lose_power(std::size_t kept);
-    [[nodiscard]] std::size_t unsynced() const { return unsynced_; }
+    [[nodiscard]] std::size_t unsynced() const;
     /// Writes of the present transaction.
     [[nodiscard]] const std::vector<Change>& changes() const { return present_; }
     /// The operating system has written everything back.
-    void flush() { unsynced_ = sync_failed_ ? unsynced_ : 0; }
+    void flush();
     /// The shard directory is lost; identity and ring are kept elsewhere.
     void wipe();
     /// An old image of the shard directory is put back.
@@ -99,6 +111,15 @@ class Disk final : public Storage {
     void heal();
 
   private:
+    class Shard;
+    struct Commit {
+        std::vector<Change> changes;
+        bool is_synced = false;
+    };
+
+    [[nodiscard]] unsigned shard_of(Table table, BytesView key) const;
+    [[nodiscard]] std::vector<Change> take_present(unsigned shard);
+    [[nodiscard]] Result<void> commit(unsigned shard, Durability durability);
     [[nodiscard]] Result<void> check_read();
     void change(Table table, BytesView key, std::optional<Bytes> after);
     static void flip(Bytes& record, Random& chosen);
@@ -107,8 +128,10 @@ class Disk final : public Storage {
 
     Image image_;
     std::vector<Change> present_;
-    std::deque<std::vector<Change>> log_;  ///< the last transactions, to be undone
-    std::size_t unsynced_ = 0;             ///< the newest of them that no sync has covered
+    std::deque<Commit> log_;                        ///< the last transactions, to be undone
+    std::vector<std::unique_ptr<Storage>> shards_;  ///< none if it is not divided
+    std::uint16_t partitions_ = 0;
+    std::size_t commits_left_ = SIZE_MAX;
     Watcher watcher_;
     double failing_reads_ = 0;
     Random random_{0};

@@ -9,6 +9,7 @@
 #include <string>
 #include <thread>
 
+#include "daemon/node/options.h"
 #include "tests/sim/nemesis.h"
 #include "tests/sim/recording.h"
 #include "tests/sim/runner.h"
@@ -26,6 +27,7 @@ struct Arguments {
     std::string output;
     std::string seeds;
     unsigned jobs = std::max(1u, std::thread::hardware_concurrency());
+    unsigned loops = 1;
     bool trace = false;
     bool keep_going = false;
     bool check_determinism = false;
@@ -139,15 +141,16 @@ bool is_recording(std::istream& in) {
 }
 
 /// True when everything goes as it tells.
-bool run_scenario_file(const std::string& file, Bug bug, bool trace) {
+bool run_scenario_file(const std::string& file, Bug bug, const Arguments& arguments) {
     std::ifstream in(file);
-    return is_recording(in) ? run_recording(file, in, bug, trace) : run_scenario(file, bug, trace);
+    return is_recording(in) ? run_recording(file, in, bug, arguments.trace)
+                            : run_scenario(file, bug, arguments.loops, arguments.trace);
 }
 
 int run_scenarios(const Arguments& arguments, Bug bug) {
     int failed = 0;
     for (const std::string& file : arguments.scenarios) {
-        if (run_scenario_file(file, bug, arguments.trace))
+        if (run_scenario_file(file, bug, arguments))
             std::printf("%s: as told\n", file.c_str());
         else
             ++failed;
@@ -211,7 +214,7 @@ bool find_planted(const PlantedBug& bug, const Arguments& arguments) {
     const bool found = find_by_seeds(bug, arguments, {1, few_seeds}) ||
                        std::ranges::any_of(arguments.scenarios,
                                            [&](const auto& file) {
-                                               return !run_scenario_file(file, bug.bug, false);
+                                               return !run_scenario_file(file, bug.bug, arguments);
                                            }) ||
                        find_by_seeds(bug, arguments, {few_seeds + 1, bug_seeds});
     if (!found) std::printf("%-30s NOT FOUND\n", std::string(bug.name).c_str());
@@ -305,6 +308,8 @@ int main(int argc, char** argv) {
     auto* scenario = app.add_option("--scenario", arguments.scenarios, "run scenario files")
                          ->check(CLI::ExistingFile);
     app.add_flag("--trace", arguments.trace, "with --scenario: print all that happens");
+    app.add_option("--loops", arguments.loops, "with --scenario: shards of most nodes")
+        ->check(CLI::Range(1u, most_shards));
     auto* planted = app.add_flag("--planted", arguments.planted,
                                  "find every planted bug, by seeds or by --scenario");
     auto* list = app.add_flag("--list-planted", arguments.list_planted, "list the planted bugs");

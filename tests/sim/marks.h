@@ -58,6 +58,7 @@ enum class Mark : std::uint8_t {
     changes_in_doubt,
     contest_won,
     contest_lost,
+    shard_stepped,
     count_,
 };
 
@@ -110,6 +111,7 @@ inline constexpr std::array<std::string_view, static_cast<std::size_t>(Mark::cou
     "a watcher may have missed a change",
     "a key with one winner was changed",
     "a change came too late to win",
+    "a shard took a step by itself",
 };
 
 class Marks {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "daemon/node/shard_parts.h"
 #include "libdynamo/wire/state_codec.h"
 #include "tests/sim/describe.h"
 
@@ -19,7 +20,8 @@ Process::Process(World& world, Surroundings& around, unsigned index, NodeOptions
       around_(around),
       index_(index),
       options_(std::move(options)),
-      member_(options_.self.id) {
+      member_(options_.self.id),
+      loops_(index % 3 == 2 ? 1 : world.setup.loops) {
     disk_.watch([this](const std::vector<Disk::Change>& changes) {
         world_.trace.fold(folded::commit, index_, changes.size());
         around_.committed(index_, changes);
@@ -76,7 +78,8 @@ void Process::start() {
         ring = std::move(*decoded);
     }
     Random random(world_.chance.at(Stream::node, index_, runs_).bits());
-    node_ = std::make_unique<Node>(options_, std::move(ring), disk_, random, now());
+    if (!open_shards()) return;
+    node_ = std::make_unique<Node>(options_, std::move(ring), shards_->shards(), random, now());
     node_->recall(vote_);
     node_->on_load(load());
     settle();
@@ -88,7 +91,10 @@ void Process::stop() {
     node_.reset();
     inbox_.clear();
     turn_due_ = Instant::max();
-    sending_ = paused_ = false;
+    shard_failure_.reset();
+    routed_.clear();
+    sending_ = 0;
+    paused_ = false;
     armed_ = Boundary::none;
 }
 
@@ -129,6 +135,7 @@ void Process::move_to(const std::string& host) {
 void Process::start_as_copy_of(const Process& other) {
     kill();
     disk_.restore(other.disk_.committed_image());
+    loops_ = other.loops_;
     ring_ = other.ring_;
     vote_ = other.vote_;
     options_.self.id = other.options_.self.id;
@@ -147,7 +154,9 @@ void Process::crash(Boundary at) {
 }
 
 void Process::arm(Boundary boundary, Duration down) {
-    armed_ = boundary;
+    // Few steps commit several shards, so a crash has to wait for one.
+    const bool waits = loops_ > 1 && boundary == Boundary::before_ring && turns_ % 2 == 0;
+    armed_ = waits ? Boundary::between_shards : boundary;
     armed_down_ = down;
 }
 
@@ -177,7 +186,7 @@ void Process::unreachable(const NodeId& node) {
 
 void Process::wake(Instant when) {
     when = std::max(when, world_.timeline.now());
-    if (!node_ || sending_ || paused_ || when >= turn_due_ ||
+    if (!node_ || sending_ > 0 || paused_ || when >= turn_due_ ||
         when > world_.timeline.now() + std::chrono::hours(1))
         return;
     turn_due_ = when;
@@ -188,13 +197,14 @@ void Process::wake(Instant when) {
 
 void Process::turn() {
     turn_due_ = Instant::max();
-    if (!node_ || sending_ || paused_) return;
+    if (!node_ || sending_ > 0 || paused_) return;
     for (std::size_t taken = 0; taken < inputs_per_turn && !inbox_.empty(); ++taken) {
         const Input input = std::move(inbox_.front());
         inbox_.pop_front();
         take(input);
         if (world_.verdict.failed()) return;
     }
+    if (loops_ > 1 && !step_shards()) return;
     if (node_->wake_at() <= now().instant) node_->tick(now());
     // As in the loop, one more step may share the commit, and for that one time has gone on.
     if (node_->wake_at() <= now().instant + Duration(1) &&
@@ -211,7 +221,7 @@ void Process::take(const Input& input) {
             return input.packet.from >= first_client ? take_client(input.packet)
                                                      : take_peer(input.packet);
         case Input::Kind::unreachable:
-            return node_->on_unreachable(input.node, now());
+            return route({}, [this, node = input.node] { node_->on_unreachable(node, now()); });
     }
 }
 
@@ -229,7 +239,14 @@ void Process::take_client(const Packet& packet) {
         if (world_.trace.wordy())
             world_.say(options_.self.name + " <- client " + std::to_string(packet.from) + "  " +
                        describe(std::get<wire::Request>(request)));
-        node_->on_client(packet.from, std::get<wire::Request>(std::move(request)), now());
+        auto& asked = std::get<wire::Request>(request);
+        const Part part = loops_ > 1 ? node_->shard_for(asked) : Part{};
+        route(part, [this, part, client = packet.from, asked = std::move(asked)]() mutable {
+            if (part)
+                node_->shard(*part).on_client(client, std::move(asked), now());
+            else
+                node_->on_client(client, std::move(asked), now());
+        });
     }
 }
 
@@ -242,47 +259,65 @@ void Process::take_peer(const Packet& packet) {
         if (world_.trace.wordy())
             world_.say(options_.self.name + " <- n" + std::to_string(packet.from + 1) + "  " +
                        describe(message));
-        const auto* write = std::get_if<wire::WriteRequest>(&message);
-        const bool repairs = write && write->id == 0 && write->hint_for.empty();
         if (std::holds_alternative<wire::ForwardRequest>(message))
             world_.marks.hit(Mark::forwarded);
         if (const auto* reply = std::get_if<wire::TreeReply>(&message))
             if (reply->status == wire::PeerStatusCode::ok)
                 world_.marks.hit(reply->nodes.empty() ? Mark::trees_compared
                                                       : Mark::trees_told_apart);
-        const std::size_t changes_before = disk_.changes().size();
-        const bool passes_on = std::holds_alternative<wire::ForwardReply>(message);
-        const std::size_t answers_before = node_->outbox().clients.size();
-        node_->on_peer(frame->envelope, std::move(message), now());
-        if (passes_on)
-            for (std::size_t i = answers_before; i < node_->outbox().clients.size(); ++i)
-                passed_on_.insert(node_->outbox().clients[i].reply.id);
-        if (repairs && disk_.changes().size() > changes_before) world_.marks.hit(Mark::read_repair);
+        const Part part =
+            loops_ > 1 ? node_->shard_for(frame->envelope, message, now().instant) : Part{};
+        route(part,
+              [this, part, envelope = frame->envelope, message = std::move(message)]() mutable {
+                  serve(part, envelope, std::move(message));
+              });
     }
 }
 
-bool Process::store(Outbox& outbox, Boundary crash_at) {
+void Process::serve(Part part, const wire::PeerEnvelope& envelope, wire::PeerMessage message) {
+    const auto* write = std::get_if<wire::WriteRequest>(&message);
+    const bool repairs = write && write->id == 0 && write->hint_for.empty();
+    const std::size_t changes_before = disk_.changes().size();
+    const bool passes_on = std::holds_alternative<wire::ForwardReply>(message);
+    const std::size_t answers_before = outbox_of(part).clients.size();
+    if (part)
+        node_->shard(*part).on_peer(Sender(envelope), message, now());
+    else
+        node_->on_peer(envelope, std::move(message), now());
+    if (passes_on)
+        for (std::size_t i = answers_before; i < outbox_of(part).clients.size(); ++i)
+            passed_on_.insert(outbox_of(part).clients[i].reply.id);
+    if (repairs && disk_.changes().size() > changes_before) world_.marks.hit(Mark::read_repair);
+}
+
+bool Process::store(Part part, Outbox& outbox, Boundary crash_at) {
     if (crash_at == Boundary::before_commit) {
         crash(crash_at);
         return false;
     }
-    if (const auto committed =
-            disk_.commit(node_->outbox().sync ? Durability::sync : world_.setup.durability);
-        !committed) {
+    if (crash_at == Boundary::between_shards) {
+        crash_between_shards();
+        return false;
+    }
+    if (const auto committed = commit(part); !committed) {
         const bool synced = committed.error().code != Code::storage;
         if (!synced && !has_bug(Bug::failed_sync_forgotten)) {
             world_.marks.hit(Mark::sync_failed);
             die_of("a sync failed");
             return false;
         }
-        if (synced) node_->commit_failed(committed.error());
         if (world_.trace.wordy())
             world_.say(options_.self.name + " cannot commit: " + committed.error().message);
+        if (synced && part) {
+            shard_failure_ = committed.error();
+            return false;
+        }
+        if (synced) node_->commit_failed(committed.error());
     }
     Random random = world_.chance.at(Stream::disk, index_, turns_);
     if (random.chance(0.05)) disk_.flush();
-    outbox = std::move(node_->outbox());
-    node_->outbox().clear();
+    outbox = std::move(outbox_of(part));
+    outbox_of(part).clear();
     if (crash_at == Boundary::before_ring) {
         crash(crash_at);
         return false;
@@ -316,13 +351,10 @@ void Process::keep_exactly_w(std::vector<Outbox::ToPeer>& peers) {
     });
 }
 
-void Process::settle() {
+void Process::settle(Part part) {
     ++turns_;
-    const Outbox& said = node_->outbox();
-    const bool wrote = disk_.has_changes();
-    const bool speaks = !said.clients.empty() || !said.peers.empty();
-    const Boundary crash_at =
-        wrote || (speaks && armed_ > Boundary::before_ring) ? armed_ : Boundary::none;
+    const bool wrote = has_changes(part);
+    const Boundary crash_at = crash_in(part);
     wire::PeerEnvelope envelope = node_->envelope();
     Outbox outbox;
     if (disk_.is_broken()) {
@@ -331,46 +363,46 @@ void Process::settle() {
     }
     if (has_bug(Bug::acknowledged_before_commit)) {
         // The planted bug: everything is said first, and the commit comes when the turn is over.
-        Outbox early = node_->outbox();
+        Outbox early = outbox_of(part);
         early.ring.reset();
-        send(early, envelope, Boundary::none);
+        send(part, early, envelope, Boundary::none);
         if (!node_) return;
-        node_->outbox().clients.clear();
-        node_->outbox().peers.clear();
+        outbox_of(part).clients.clear();
+        outbox_of(part).peers.clear();
     }
     if (wrote) {
         // As the loop does: questions to peers leave before the commit.
         around_.announced(index_, disk_.changes());
         Outbox early;
-        early.peers = node_->outbox().take_early();
+        early.peers = outbox_of(part).take_early();
         if (has_bug(Bug::acknowledged_early))
-            std::erase_if(node_->outbox().peers, [&](const Outbox::ToPeer& to) {
+            std::erase_if(outbox_of(part).peers, [&](const Outbox::ToPeer& to) {
                 const bool acknowledges = std::holds_alternative<wire::WriteReply>(to.message);
                 if (acknowledges) early.peers.push_back(to);
                 return acknowledges;
             });
         if (world_.setup.sends_exactly_w) keep_exactly_w(early.peers);
-        send(early, envelope, Boundary::none);
+        send(part, early, envelope, Boundary::none);
     }
-    if (!store(outbox, crash_at)) return;
+    if (!store(part, outbox, crash_at)) return;
     envelope = node_->envelope();  // it says nothing of what was undone
     for (const Outbox::LogLine& line : outbox.log)
         if (world_.trace.wordy()) world_.say(options_.self.name + " logs: " + line.text);
     if (crash_at == Boundary::before_send) return crash(crash_at);
     if (!wrote) {
-        send(outbox, envelope, crash_at);
+        send(part, outbox, envelope, crash_at);
     } else {
         Random random = world_.chance.at(Stream::turn, index_, turns_);
         const bool slow = world_.timeline.now() < slow_until_;
         const auto most =
             slow ? 2'000'000u : static_cast<std::uint64_t>(world_.setup.commit_most.count());
-        sending_ = true;
+        ++sending_;
         world_.timeline.after(
             Duration(static_cast<std::int64_t>(20 + random.below(most))),
-            [this, outbox = std::move(outbox), envelope, crash_at, run = runs_] {
+            [this, part, outbox = std::move(outbox), envelope, crash_at, run = runs_] {
                 if (run != runs_ || !node_) return;
-                sending_ = false;
-                send(outbox, envelope, crash_at);
+                --sending_;
+                send(part, outbox, envelope, crash_at);
                 if (node_) wake(inbox_.empty() ? node_->wake_at() : world_.timeline.now());
             });
     }
@@ -386,7 +418,8 @@ bool Process::is_unheard(const Outbox::ToPeer& to) const {
     return world_.chance.at(Stream::ring, receiver ^ turns_, index_).chance(0.93);
 }
 
-void Process::send(const Outbox& outbox, const wire::PeerEnvelope& envelope, Boundary crash_at) {
+void Process::send(Part part, const Outbox& outbox, const wire::PeerEnvelope& envelope,
+                   Boundary crash_at) {
     // One frame for each destination, in the order of first mention, as the transport does.
     std::vector<std::pair<std::string, wire::PeerFrame>> frames;
     for (const Outbox::ToPeer& peer : outbox.peers) {
@@ -411,7 +444,10 @@ void Process::send(const Outbox& outbox, const wire::PeerEnvelope& envelope, Bou
         around_.replied(index_, client.client, client.reply, passed_on);
         around_.send_client(index_, client.client, wire::encode_replies({client.reply}, false));
     }
-    node_->on_sent(outbox, now().instant);
+    if (part)
+        node_->shard(*part).on_sent(outbox, now().instant);
+    else
+        node_->on_sent(outbox, now().instant);
     if (crash_at == Boundary::after_send) crash(crash_at);
 }
 

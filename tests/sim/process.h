@@ -7,6 +7,9 @@
 // The same order as daemon/shell/loop; time passes between the commit and the sending, so that
 // packets queue up and are taken as a batch.
 //
+// With several shards, each takes its own step for the messages that are routed to it. The turn
+// of the whole node follows if anything is left for it.
+//
 // What the daemon does about its storage is done here too: an engine that is broken or a sync that
 // failed ends the process; a log that ends before the high-water mark, or an engine that was broken
 // in the last run, has the files set aside, and the node starts with none.
@@ -15,12 +18,15 @@
 #pragma once
 
 #include <deque>
+#include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
 
+#include "daemon/node/local/shard_set.h"
 #include "daemon/node/node.h"
 #include "tests/sim/disk.h"
 #include "tests/sim/network.h"
@@ -35,6 +41,7 @@ enum class Boundary : std::uint8_t {
     before_send,
     mid_send,
     after_send,
+    between_shards,  ///< in a commit with notes of the node: some shards have committed
 };
 
 /// What the processes need of what is around them.
@@ -122,20 +129,35 @@ class Process {
         Packet packet;
         NodeId node;
     };
+    /// A shard that takes a step by itself; none: the whole node.
+    using Part = std::optional<unsigned>;
+
     [[nodiscard]] Now now() const;
     void wake(Instant when);
     void turn();
     void take(const Input& input);
     void take_client(const Packet& packet);
     void take_peer(const Packet& packet);
+    void serve(Part part, const wire::PeerEnvelope& envelope, wire::PeerMessage message);
+    /// Handles a message now if there is one shard, and otherwise in the step of its part.
+    void route(Part part, std::function<void()> handle);
+    [[nodiscard]] bool open_shards();
+    /// Returns whether the whole node takes a step too, whatever is due.
+    [[nodiscard]] bool step_shards();
+    [[nodiscard]] Outbox& outbox_of(Part part);
+    [[nodiscard]] bool has_changes(Part part);
+    [[nodiscard]] bool seals();
+    [[nodiscard]] Result<void> commit(Part part);
+    [[nodiscard]] Boundary crash_in(Part part);
+    void crash_between_shards();
     /// Of the requests of one put, those to more than W - 1 others are lost: only anti-entropy
     /// finds the rest.
     void keep_exactly_w(std::vector<Outbox::ToPeer>& peers);
     /// The second half of a turn: commit, save the ring, send.
-    void settle();
-    [[nodiscard]] bool store(Outbox& outbox, Boundary crash);
+    void settle(Part part = {});
+    [[nodiscard]] bool store(Part part, Outbox& outbox, Boundary crash);
     [[nodiscard]] bool is_unheard(const Outbox::ToPeer& to) const;
-    void send(const Outbox& outbox, const wire::PeerEnvelope& envelope, Boundary crash);
+    void send(Part part, const Outbox& outbox, const wire::PeerEnvelope& envelope, Boundary crash);
     void crash(Boundary at);
     void stop();
     /// The storage is of no use any more: ends, and starts again a little later.
@@ -149,6 +171,10 @@ class Process {
     NodeOptions options_;
     NodeId member_;
     Disk disk_;
+    unsigned loops_;
+    std::optional<ShardSet> shards_;
+    std::map<Part, std::vector<std::function<void()>>> routed_;
+    std::optional<Error> shard_failure_;
     Bytes ring_;  ///< encoded; empty: none saved
     wire::Ballots vote_;
     std::unique_ptr<Node> node_;
@@ -156,7 +182,7 @@ class Process {
     std::uint64_t runs_ = 0;
     std::uint64_t turns_ = 0;
     Instant turn_due_ = Instant::max();
-    bool sending_ = false;
+    unsigned sending_ = 0;  ///< steps whose messages have not left
     bool paused_ = false;
     bool refuses_ = true;
     bool retired_ = false;

@@ -24,8 +24,10 @@ constexpr std::int64_t hour_ms = 3'600'000;
 
 class Story {
   public:
-    Story(Bug bug, bool trace) : mode_(trace ? Trace::Mode::print : Trace::Mode::hash) {
+    Story(Bug bug, unsigned loops, bool trace)
+        : mode_(trace ? Trace::Mode::print : Trace::Mode::hash) {
         setup_.bug = bug;
+        setup_.loops = loops;
         setup_.nodes = 5;
         setup_.network.most = Duration(500);
         setup_.network.held_when_cut = 0;
@@ -101,6 +103,8 @@ std::string Story::cluster(const Words& words) {
             setup_.first_members = number_in(*m);
         else if (const auto s = setting(word, "seed"))
             setup_.seed = number_in(*s);
+        else if (const auto loops = setting(word, "loops"))
+            setup_.loops = number_in(*loops);
         else if (word == "hurried")
             setup_.hurried = true;
         else if (word == "last-write-wins")
@@ -254,6 +258,7 @@ std::string Story::fault(const Words& words) {
         {"before-send", Boundary::before_send},
         {"mid-send", Boundary::mid_send},
         {"after-send", Boundary::after_send},
+        {"between-shards", Boundary::between_shards},
     };
     const auto at = words.size() == 4 ? boundaries.find(words[3]) : boundaries.end();
     if (at == boundaries.end()) return "crash where?";
@@ -480,13 +485,13 @@ std::string Story::line(const Words& words) {
 
 }  // namespace
 
-bool run_scenario(const std::string& file, Bug bug, bool trace) {
+bool run_scenario(const std::string& file, Bug bug, unsigned loops, bool trace) {
     std::ifstream in(file);
     if (!in) {
         std::printf("%s: cannot be read\n", file.c_str());
         return false;
     }
-    Story story(bug, trace);
+    Story story(bug, loops, trace);
     std::string text;
     std::string wrong;
     unsigned number = 0;

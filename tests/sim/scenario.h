@@ -3,6 +3,7 @@
 //     cluster nodes=5 n=3 r=2 w=2 q=8 durability=sync seed=1     first line; any may be left out
 //     cluster nodes=5 members=3               two nodes wait to be joined
 //     cluster hurried                         short timeouts, and one row in each offer
+//     cluster loops=2                         two nodes in three have so many shards
 //     key cart                                what the story is about: o1 o2 o3 are its owners in
 //                                             order of preference, s1 s2 ... those who stand in
 //                                             n1 n2 ... all nodes
@@ -22,6 +23,7 @@
 //     flush o1                                what it has committed is on its disk
 //     crash o1 at before-send                 at its next turn with something to store or to say
 //                                             (before-commit, before-send, mid-send, after-send)
+//     crash o1 at between-shards              at its next commit with notes of the node
 //     cut o1 o2 | cut o1 > o2 | isolate o1 | heal
 //     join n4 | leave n2 | lost n2 | discard | cancel | commit      what an operator does; "via n1"
 //                                             else through the first that is up; "-> refused"
@@ -46,7 +48,7 @@
 
 namespace dynamo::sim {
 
-/// True when every expectation is met and no invariant violated.
-[[nodiscard]] bool run_scenario(const std::string& file, Bug bug, bool trace);
+/// True when every expectation is met and no invariant violated. `loops`: unless it says.
+[[nodiscard]] bool run_scenario(const std::string& file, Bug bug, unsigned loops, bool trace);
 
 }  // namespace dynamo::sim

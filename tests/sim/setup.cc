@@ -233,6 +233,8 @@ Setup draw_setup(std::uint64_t seed) {
     setup.watches = Chance(seed).at(Stream::setup, 11).chance(0.3);
     Random contests = Chance(seed).at(Stream::setup, 12);
     if (contests.chance(0.6)) setup.contests = 20 + static_cast<unsigned>(contests.below(80));
+    Random loops = Chance(seed).at(Stream::setup, 13);
+    if (loops.chance(0.3)) setup.loops = 2 + static_cast<unsigned>(loops.below(3));
     return setup;
 }
 
@@ -243,6 +245,7 @@ std::string describe(const Setup& setup) {
         (setup.vary_quorums ? "(varied)" : "") + " Q=" + std::to_string(setup.partitions) +
         (setup.durability == Durability::os ? " os" : " sync") + (setup.zones ? " zones" : "") +
         (setup.last_write_wins ? " last-write-wins" : "") +
+        (setup.loops > 1 ? " loops=" + std::to_string(setup.loops) : "") +
         (setup.one_compares ? " one-compares" : "") +
         (setup.sends_exactly_w ? " sends-exactly-w" : "") + (setup.hurried ? " hurried" : "") +
         (setup.exchange_every > std::chrono::seconds(1) ? " seldom-exchanges" : "") +

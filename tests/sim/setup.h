@@ -70,6 +70,7 @@ struct Setup {
     unsigned nodes = 3;
     unsigned copies = 3;  ///< N
     unsigned partitions = 8;
+    unsigned loops = 1;  ///< of two nodes in three; the third has one
     unsigned r = 2;
     unsigned w = 2;
     unsigned ring_changes = 0;   ///< that an operator begins while clients work

@@ -48,7 +48,8 @@ LAYERS = [
     ("coordination", ["daemon/node/coordination/*"], ["registers", "failure detector"]),
     ("membership", ["daemon/node/membership/*"], ["local", "failure detector"]),
     ("repair", ["daemon/node/repair/*"], ["local", "failure detector"]),
-    ("answers", ["daemon/node/answers/*"], ["coordination", "membership", "repair"]),
+    ("shards", ["daemon/node/shard_parts.*", "daemon/node/all_shards.*"], ["coordination", "repair"]),
+    ("answers", ["daemon/node/answers/*"], ["shards", "membership"]),
     ("node", ["daemon/node/node.*", "daemon/node/node_*"], ["answers"]),
     ("shell", ["daemon/shell/*"], ["node", "storage files"]),
     ("daemon", ["daemon/main.cc", "daemon/config*"], ["shell", "storage open"]),
@@ -78,7 +79,7 @@ LIBRARIES = {
 
 # Standard headers that reach the outside world: nothing beneath the shell may know them.
 PURE = {"include", "base", "version", "ring", "wire", "watch", "runtime", "local", "failure detector",
-        "coordination", "membership", "repair", "node"}
+        "coordination", "membership", "repair", "shards", "node"}
 IMPURE = {"atomic", "barrier", "condition_variable", "ctime", "filesystem", "fstream", "future",
           "iostream", "latch", "mutex", "random", "semaphore", "shared_mutex", "stop_token",
           "thread", "cstdio"}

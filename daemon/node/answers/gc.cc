@@ -4,7 +4,7 @@
 #include <string_view>
 #include <utility>
 
-#include "daemon/node/local/local_store.h"
+#include "daemon/node/local/local_stores.h"
 #include "daemon/node/local/partition_key.h"
 #include "daemon/node/membership/failure_detector.h"
 #include "daemon/node/repair/tombstone_collector.h"
@@ -32,11 +32,11 @@ struct Place {
 
 Result<void> count_page(const NodeView& node, Place place, std::uint64_t number,
                         wire::GcReply& reply) {
-    const LocalStore& store = node.store;
+    const LocalStores& stores = node.stores;
     const TombstoneCollector& tombstones = node.tombstones;
     const WallMs now = node.runtime.time();
     while (reply.next.empty()) {
-        const auto partition = store.reducible().next(place.partition);
+        const auto partition = stores.next_reducible(place.partition);
         if (!partition) return std::unexpected(partition.error());
         if (!*partition) return {};
         if (**partition != place.partition) place = {**partition, {}};
@@ -52,8 +52,8 @@ Result<void> count_page(const NodeView& node, Place place, std::uint64_t number,
             reply.needed = std::max(reply.needed, needed);
             return true;
         };
-        if (auto scanned = store.reducible().scan(**partition, place.row, visit); !scanned)
-            return scanned;
+        const Reducible& reducible = stores.of(**partition).reducible();
+        if (auto scanned = reducible.scan(**partition, place.row, visit); !scanned) return scanned;
         place = {place.partition + 1, {}};
     }
     return {};
@@ -62,10 +62,10 @@ Result<void> count_page(const NodeView& node, Place place, std::uint64_t number,
 /// Collects the reasons, each with its node and number.
 class Reasons {
   public:
-    Reasons(const NodeRuntime& runtime, const LocalStore& store,
+    Reasons(const NodeRuntime& runtime, const LocalStores& stores,
             const FailureDetector& failure_detector, const TombstoneCollector& tombstones)
         : runtime_(runtime),
-          store_(store),
+          stores_(stores),
           failure_detector_(failure_detector),
           tombstones_(tombstones) {}
 
@@ -76,10 +76,10 @@ class Reasons {
             add("out_of_date");
         else if (!tombstones_.settled())
             add("starting");
-        if (!store_.rebuilding().empty()) add("rebuilding", {}, store_.rebuilding().size());
-        if (!store_.hints_counted()) add("uncounted");
-        for (const NodeId& owner : store_.hint_owners())
-            add("hints", owner, store_.hints_held_for(owner));
+        if (!runtime_.rebuilding.empty()) add("rebuilding", {}, runtime_.rebuilding.size());
+        if (!stores_.hints_counted()) add("uncounted");
+        for (const NodeId& owner : stores_.hint_owners())
+            add("hints", owner, stores_.hints_held_for(owner));
         const auto strays = tombstones_.strays();
         if (!strays) return std::unexpected(strays.error());
         if (*strays > 0) add("strays", {}, *strays);
@@ -128,7 +128,7 @@ class Reasons {
     }
 
     const NodeRuntime& runtime_;
-    const LocalStore& store_;
+    const LocalStores& stores_;
     const FailureDetector& failure_detector_;
     const TombstoneCollector& tombstones_;
     std::vector<wire::GcWait> waits_;
@@ -151,7 +151,7 @@ Result<wire::GcReply> answer(const NodeView& node, const wire::GcRequest& reques
     if (auto counted = count_page(node, std::move(*place), number, reply); !counted)
         return std::unexpected(counted.error());
     if (!request.first.empty()) return reply;
-    Reasons reasons(runtime, node.store, node.failure_detector, tombstones);
+    Reasons reasons(runtime, node.stores, node.failure_detector, tombstones);
     if (const auto told = reasons.own(); !told) return std::unexpected(told.error());
     if (reply.records > 0) reasons.of_records();
     reply.waits = reasons.take();

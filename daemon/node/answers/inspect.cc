@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "daemon/node/local/local_store.h"
+#include "daemon/node/local/local_stores.h"
 #include "daemon/node/local/shown.h"
 #include "libdynamo/wire/state_codec.h"
 
@@ -23,7 +23,7 @@ Result<void> holds(const NodeView& node, std::uint16_t partition) {
     if (!runtime.routes.serves(runtime.self(), partition))
         return fail(Code::bad_request,
                     "this node does not own partition " + std::to_string(partition));
-    if (node.store.rebuilding(partition))
+    if (node.stores.of(partition).rebuilding(partition))
         return fail(Code::busy, "this node's copy of partition " + std::to_string(partition) +
                                     " is being rebuilt");
     return {};
@@ -56,13 +56,13 @@ Result<wire::PeekReply> answer(const NodeView& node, const wire::PeekRequest& re
     const RecordLocation own = RecordLocation::of(node.runtime.routes, key);
     wire::PeekReply reply;
     reply.owner = node.runtime.routes.serves(node.runtime.self(), own.partition);
-    reply.rebuilding = node.store.rebuilding(own.partition);
+    reply.rebuilding = node.stores.of(own.partition).rebuilding(own.partition);
 
     std::vector<NodeId> accounts = {NodeId{}};
     for (const NodeId& owner : node.runtime.routes.serving(own.partition))
-        if (node.store.hints_held_for(owner) > 0) accounts.push_back(owner);
+        if (node.stores.hints_held_for(owner) > 0) accounts.push_back(owner);
     for (const NodeId& account : accounts) {
-        const auto stored = node.store.read({own.partition, account, own.row});
+        const auto stored = node.stores.of(own.partition).read({own.partition, account, own.row});
         if (!stored && stored.error().code != Code::corrupt) return std::unexpected(stored.error());
         const Record* const record = stored.value_or(nullptr);
         if (record && record->object.empty()) continue;
@@ -85,10 +85,10 @@ Result<wire::PeekReply> answer(const NodeView& node, const wire::PeekRequest& re
 Result<wire::KeysReply> answer(const NodeView& node, const wire::KeysRequest& request) {
     if (const auto held = holds(node, request.partition); !held)
         return std::unexpected(held.error());
-    if (!may_have(node.store, request.level, request.node))
+    if (!may_have(node.stores.of(request.partition), request.level, request.node))
         return fail(Code::bad_request, "no tree has such a node");
-    const RowRange range = rows_under(node.store.trees().partition_bits(), request.partition,
-                                      request.level, request.node);
+    const RowRange range = rows_under(node.stores.of(request.partition).trees().partition_bits(),
+                                      request.partition, request.level, request.node);
     const std::size_t limit =
         request.limit == 0 ? rows_returned : std::min<std::size_t>(request.limit, rows_returned);
     wire::KeysReply reply;
@@ -107,7 +107,8 @@ Result<wire::KeysReply> answer(const NodeView& node, const wire::KeysRequest& re
         return true;
     };
     if (const auto scanned =
-            node.store.scan_objects(request.partition, std::max(request.first, range.first), visit);
+            node.stores.of(request.partition)
+                .scan_objects(request.partition, std::max(request.first, range.first), visit);
         !scanned)
         return std::unexpected(scanned.error());
     return reply;
@@ -119,10 +120,10 @@ Result<wire::TreeNodesReply> answer(const NodeView& node, const wire::TreeReques
     const bool sound = request.down <= most_levels_down &&
                        request.nodes.size() <= most_nodes_asked &&
                        std::ranges::all_of(request.nodes, [&](std::uint32_t at) {
-                           return may_have(node.store, request.level, at);
+                           return may_have(node.stores.of(request.partition), request.level, at);
                        });
     if (!sound) return fail(Code::bad_request, "no tree has such nodes");
-    Trees& trees = node.store.trees();
+    Trees& trees = node.stores.of(request.partition).trees();
     if (request.anew) trees.distrust(request.partition);
     wire::TreeNodesReply reply;
     const Tree* tree = trees.want(request.partition);
@@ -143,7 +144,8 @@ Result<wire::RootsReply> answer(const NodeView& node, const wire::RootsRequest& 
         return fail(Code::bad_request, "too many partitions at once");
     wire::RootsReply reply;
     for (const std::uint16_t partition : request.partitions) {
-        const Tree* tree = holds(node, partition) ? node.store.trees().want(partition) : nullptr;
+        const Tree* tree =
+            holds(node, partition) ? node.stores.of(partition).trees().want(partition) : nullptr;
         if (tree)
             append_sum(reply.sums, tree->node(0, 0));
         else

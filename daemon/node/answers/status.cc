@@ -2,15 +2,13 @@
 
 #include <algorithm>
 
-#include "daemon/node/coordination/coordinator.h"
-#include "daemon/node/local/local_store.h"
+#include "daemon/node/all_shards.h"
+#include "daemon/node/local/local_stores.h"
 #include "daemon/node/membership/announcer.h"
 #include "daemon/node/membership/membership.h"
 #include "daemon/node/membership/vote.h"
 #include "daemon/node/repair/anti_entropy.h"
-#include "daemon/node/repair/hinted_handoff.h"
 #include "daemon/node/repair/jobs.h"
-#include "daemon/node/repair/record_repair.h"
 #include "daemon/node/repair/transfer.h"
 #include "libdynamo/wire/state_codec.h"
 
@@ -48,14 +46,20 @@ Result<wire::StatsReply> answer(const NodeView& node, const wire::StatsRequest&)
     const auto add = [&](std::string name, std::uint64_t value) {
         stats.push_back({std::move(name), static_cast<double>(value)});
     };
-    add("hints.held", node.store.hints_held());
-    add("requests.in_progress", node.coordinator.in_progress());
+    add("hints.held", node.stores.hints_held());
+    add("requests.in_progress", node.shards.in_progress());
     add("exchange.passes", node.anti_entropy.passes());
-    add("trees.complete", node.store.trees().complete());
-    add("trees.records", node.store.trees().records());
-    add("repairs.in_progress", node.record_repair.in_progress());
+    std::size_t trees = 0;
+    std::size_t records = 0;
+    for (const LocalStore* store : node.stores.all()) {
+        trees += store->trees().complete();
+        records += store->trees().records();
+    }
+    add("trees.complete", trees);
+    add("trees.records", records);
+    add("repairs.in_progress", node.shards.repairs_in_progress());
     add("partitions.owned", node.runtime.routes.owned_by(node.runtime.self()).size());
-    add("partitions.rebuilding", node.store.rebuilding().size());
+    add("partitions.rebuilding", node.runtime.rebuilding.size());
     add("partitions.gaining", node.transfer.gaining());
     add("partitions.leaving", node.transfer.leaving());
     add("purge.fence", node.runtime.fence.number());
@@ -77,7 +81,7 @@ Result<wire::StatusReply> answer(const NodeView& node, const wire::StatusRequest
     reply.ring = node.runtime.routes.number();
     reply.stored_bytes = node.runtime.load.stored_bytes;
     reply.free_bytes = node.runtime.load.free_bytes;
-    reply.hints_held = node.store.hints_held();
+    reply.hints_held = node.stores.hints_held();
     reply.uptime_ms = (node.runtime.now.instant - node.started).count() / 1000;
     reply.durability = node.runtime.options.durability;
     reply.writes_refused = node.runtime.load.refuse_writes;
@@ -87,7 +91,7 @@ Result<wire::StatusReply> answer(const NodeView& node, const wire::StatusRequest
         const auto moved = node.runtime.moved.find(member.id);
         reply.peers.push_back(
             {Bytes(member.id.bytes()), !node.failure_detector.healthy(member.id),
-             silence < 0 ? -1 : silence / 1000, node.store.hints_held_for(member.id),
+             silence < 0 ? -1 : silence / 1000, node.stores.hints_held_for(member.id),
              moved == node.runtime.moved.end() ? "" : moved->second.client_address});
     }
     reply.drained = node.runtime.drained;
@@ -97,7 +101,7 @@ Result<wire::StatusReply> answer(const NodeView& node, const wire::StatusRequest
     // It may have been down while the others were upgraded and took such writes.
     for (const Member& member : node.runtime.routes.peers())
         if (node.runtime.lacks(member.id, wire::Stores::ends) &&
-            node.failure_detector.healthy(member.id) && node.store.hints_held_for(member.id) > 0)
+            node.failure_detector.healthy(member.id) && node.stores.hints_held_for(member.id) > 0)
             reply.warnings.push_back({node.runtime.name_of(member.id) +
                                           " runs an older release, which cannot store counters and "
                                           "values with a time to live",
@@ -113,18 +117,18 @@ Result<wire::RingReply> answer(const NodeView& node, const wire::RingRequest& re
 }
 
 Result<wire::FlushReply> answer(const NodeView& node, const wire::FlushRequest&) {
-    node.handoff.flush();
-    return wire::FlushReply{node.store.hints_held()};
+    node.shards.flush_hints();
+    return wire::FlushReply{node.stores.hints_held()};
 }
 
 Result<wire::DrainReply> answer(const NodeView& node, const wire::DrainRequest& request) {
     if (request.step != wire::DrainStep::tell) {
         node.runtime.drain(request.step == wire::DrainStep::begin);
-        if (node.runtime.drained) node.handoff.flush();
+        if (node.runtime.drained) node.shards.flush_hints();
     }
-    return wire::DrainReply{node.runtime.drained, node.coordinator.in_progress(),
-                            static_cast<std::uint64_t>(node.coordinator.idle().count()) / 1000,
-                            node.store.hints_held()};
+    return wire::DrainReply{node.runtime.drained, node.shards.in_progress(),
+                            static_cast<std::uint64_t>(node.shards.idle().count()) / 1000,
+                            node.stores.hints_held()};
 }
 
 Result<wire::JobsReply> answer(const NodeView& node, const wire::JobsRequest&) {

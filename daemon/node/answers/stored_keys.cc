@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "daemon/node/answers/inspect.h"
-#include "daemon/node/local/local_store.h"
+#include "daemon/node/local/local_stores.h"
 #include "daemon/node/local/partition_key.h"
 #include "daemon/node/local/shown.h"
 #include "libdynamo/wire/state_codec.h"
@@ -52,10 +52,10 @@ class Page {
 
 Result<void> list_hints(const NodeView& node, BytesView place, Page& page) {
     const BytesView first = place.substr(0, id_bytes);
-    for (const NodeId& owner : node.store.hint_owners()) {
+    for (const NodeId& owner : node.stores.hint_owners()) {
         if (owner.bytes() < first) continue;
         const BytesView row = owner.bytes() == first ? place.substr(id_bytes) : BytesView{};
-        const auto read = node.store.scan_hints(owner, row, [&](BytesView at, BytesView record) {
+        const auto read = node.stores.scan_hints(owner, row, [&](BytesView at, BytesView record) {
             return page.take(owner.bytes(), at, record);
         });
         if (!read || page.is_full()) return read;
@@ -69,8 +69,9 @@ Result<void> list_records(const NodeView& node, BytesView place, Page& page) {
         const BytesView row =
             at == first && !place.empty() ? place.substr(partition_bytes) : BytesView{};
         const Bytes table = partition_key(at);
-        const auto read = node.store.scan_objects(
-            static_cast<std::uint16_t>(at), row,
+        const auto partition = static_cast<std::uint16_t>(at);
+        const auto read = node.stores.of(partition).scan_objects(
+            partition, row,
             [&](BytesView found, BytesView record) { return page.take(table, found, record); });
         if (!read || page.is_full()) return read;
     }

@@ -2,10 +2,10 @@
 
 #include <algorithm>
 
-#include "daemon/node/local/local_store.h"
+#include "daemon/node/all_shards.h"
+#include "daemon/node/local/local_stores.h"
 #include "daemon/node/repair/anti_entropy.h"
 #include "daemon/node/repair/progress.h"
-#include "daemon/node/repair/record_repair.h"
 #include "libdynamo/wire/state_codec.h"
 
 namespace dynamo {
@@ -109,10 +109,10 @@ Result<wire::RepairReply> answer(const NodeView& node, const wire::RepairRequest
     reply.damaged = node.runtime.counters.of("storage.damaged_records");
     reply.mended = node.runtime.counters.of("repairs.of_damage");
     reply.hints_delivered = node.runtime.counters.of("hints.delivered");
-    reply.mending = node.record_repair.in_progress();
-    reply.rebuilding = node.store.rebuilding().size();
-    for (const NodeId& owner : node.store.hint_owners())
-        reply.hints.push_back({Bytes(owner.bytes()), node.store.hints_held_for(owner)});
+    reply.mending = node.shards.repairs_in_progress();
+    reply.rebuilding = node.runtime.rebuilding.size();
+    for (const NodeId& owner : node.stores.hint_owners())
+        reply.hints.push_back({Bytes(owner.bytes()), node.stores.hints_held_for(owner)});
     reply.pace = node.runtime.throttle.pace(now);
     if (request.pairs) list_pairs(node.progress.entries(), now, request.partition, reply);
     return reply;
@@ -134,18 +134,19 @@ Result<wire::ThrottleReply> answer(const NodeView& node, const wire::ThrottleReq
 }
 
 Result<wire::ScrubReply> answer(const NodeView& node, const wire::ScrubRequest& request) {
-    Slice slice(node.runtime, node.store, request);
+    Slice slice(node.runtime, node.stores.of(request.partition), request);
     const auto visit = [&](BytesView row, BytesView record) { return slice.take(row, record); };
     if (request.hint_for.empty()) {
         if (const auto owned = owns(node.runtime, request.partition); !owned)
             return std::unexpected(owned.error());
-        if (const auto read = node.store.scan_objects(request.partition, request.first, visit);
+        if (const auto read = node.stores.of(request.partition)
+                                  .scan_objects(request.partition, request.first, visit);
             !read)
             return std::unexpected(read.error());
     } else {
         const NodeId owner = NodeId::from(request.hint_for);
         if (owner.is_none()) return fail(Code::bad_request, "hint_for is not a node id");
-        if (const auto read = node.store.scan_hints(owner, request.first, visit); !read)
+        if (const auto read = node.stores.scan_hints(owner, request.first, visit); !read)
             return std::unexpected(read.error());
     }
     return slice.finish();
@@ -154,7 +155,7 @@ Result<wire::ScrubReply> answer(const NodeView& node, const wire::ScrubRequest& 
 Result<wire::CheckReply> answer(const NodeView& node, const wire::CheckRequest& request) {
     if (const auto owned = owns(node.runtime, request.partition); !owned)
         return std::unexpected(owned.error());
-    const auto checked = node.store.trees().check(request.partition);
+    const auto checked = node.stores.of(request.partition).trees().check(request.partition);
     if (!checked) return wire::CheckReply{};
     return wire::CheckReply{true, checked->right, checked->records};
 }

@@ -14,16 +14,14 @@
 
 namespace dynamo {
 
+class AllShards;
 class Announcer;
 class AntiEntropy;
-class Coordinator;
 class FailureDetector;
-class HintedHandoff;
 class Jobs;
-class LocalStore;
+class LocalStores;
 class Membership;
 class Progress;
-class RecordRepair;
 class TombstoneCollector;
 class Transfer;
 class Vote;
@@ -31,18 +29,16 @@ class Vote;
 struct NodeView {
     NodeRuntime& runtime;
     Instant started;
-    LocalStore& store;
+    const AllShards& shards;
+    const LocalStores& stores;
     const FailureDetector& failure_detector;
     Membership& membership;
     const Vote& vote;
     const Announcer& announcer;
-    const Coordinator& coordinator;
-    HintedHandoff& handoff;
     const Progress& progress;
     const AntiEntropy& anti_entropy;
     const Transfer& transfer;
     Jobs& jobs;
-    const RecordRepair& record_repair;
     TombstoneCollector& tombstones;
 };
 

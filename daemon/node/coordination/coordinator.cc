@@ -247,8 +247,8 @@ void Coordinator::on(const NodeId& from, const wire::RegisterReply& reply) {
     settle(reply.id, *running);
 }
 
-void Coordinator::on(const wire::PeerEnvelope& envelope, const wire::ForwardRequest& request) {
-    const NodeId from = NodeId::from(envelope.from);
+void Coordinator::on(const NodeId& from, std::uint64_t its_run,
+                     const wire::ForwardRequest& request) {
     const Origin origin{0, request.id, from};
     if (request.run == 0)
         return services_.answer(
@@ -259,7 +259,7 @@ void Coordinator::on(const wire::PeerEnvelope& envelope, const wire::ForwardRequ
                           "the coordinator has restarted since; the write may be applied",
                           {},
                           Applied::maybe});
-    if (!seen_.first_time(from, envelope.run, request.id)) {
+    if (!seen_.first_time(from, its_run, request.id)) {
         services_.runtime.counters.add("put.repeated_forwards");
         return;
     }

@@ -38,7 +38,7 @@ class Coordinator {
     void on(const Origin& origin, wire::StateRequest request, Duration timeout);
     void on(const Origin& origin, wire::MergeRequest request, Duration timeout);
 
-    void on(const wire::PeerEnvelope& envelope, const wire::ForwardRequest& request);
+    void on(const NodeId& from, std::uint64_t its_run, const wire::ForwardRequest& request);
     void on(const NodeId& from, const wire::ForwardReply& reply);
     /// Returns true if the reply belongs to a request in progress here.
     bool on(const NodeId& from, const wire::ReadReply& reply);

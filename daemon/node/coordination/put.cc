@@ -167,7 +167,7 @@ void Put::write(const Clock& context) {
         intent_.kind == WriteIntent::Kind::merge ? merge(slot) : mint(slot, context);
     if (!stored) return give_up(stored.error());
     if (intent_.kind != WriteIntent::Kind::merge || changed_)
-        services_.objects.changes().note(intent_.key, runtime.now.instant);
+        services_.objects.note_change(intent_.key);
 
     for (ActivePreferenceList::Place& place : preference_list_.places()) {
         if (place.asked == runtime.self()) {

@@ -313,8 +313,7 @@ void RegisterOperation::publish() {
         }
         const auto slot = RecordLocation::of(runtime.routes, request_.position(), request_.key());
         const auto merged = services_.objects.merge_in(slot, *object, value_.object, fence);
-        if (merged && *merged)
-            services_.objects.changes().note(request_.key(), runtime.now.instant);
+        if (merged && *merged) services_.objects.note_change(request_.key());
     }
 }
 

@@ -137,7 +137,7 @@ PeerStatusCode Replica::store(const wire::WriteRequest& request, std::uint64_t r
         return PeerStatusCode::not_owner;
     const auto merged = services_.objects.merge_in(slot, *object, request.object, request.fence);
     // Also if it had come by a repair already, which was not noted: this node counts towards W.
-    if (merged && !request.late) services_.objects.changes().note(request.key, runtime.now.instant);
+    if (merged && !request.late) services_.objects.note_change(request.key);
     if (merged) return PeerStatusCode::ok;
     if (merged.error().code == Code::busy) return PeerStatusCode::too_old;
     return merged.error().code == Code::storage_full ? PeerStatusCode::full

@@ -17,8 +17,8 @@ std::size_t bytes_of(const wire::WatchRequest& request) {
 
 void Watches::on(const Origin& origin, wire::WatchRequest request, Duration timeout) {
     NodeRuntime& runtime = services_.runtime;
-    services_.objects.changes().asked(runtime.now.instant,
-                                      1 + runtime.next_id() % wire::max_client_number);
+    feed_.asked(runtime.now.instant, 1 + runtime.next_id() % wire::max_client_number);
+    runtime.watch(true);
     Duration wait = std::chrono::milliseconds(request.wait_ms);
     if (timeout > Duration::zero()) wait = std::min(wait, timeout);
     Waiting waiting{origin, std::move(request), runtime.now.instant + wait};
@@ -33,10 +33,20 @@ void Watches::on(const Origin& origin, wire::WatchRequest request, Duration time
     waiting_.push_back(std::move(waiting));
 }
 
+void Watches::on(const std::vector<KeyChange>& changes) {
+    for (const KeyChange& change : changes) {
+        if (change.catches_up)
+            feed_.note_again(change.key);
+        else
+            feed_.note(change.key, services_.runtime.now.instant);
+    }
+    services_.runtime.watch(feed_.is_running());
+}
+
 bool Watches::answered(Waiting& waiting) {
-    wire::WatchReply reply = services_.objects.changes().page(waiting.request);
+    wire::WatchReply reply = feed_.page(waiting.request);
     const bool begins = waiting.request.feed != reply.feed;
-    const bool is_whole = reply.last == services_.objects.changes().last();
+    const bool is_whole = reply.last == feed_.last();
     if (!begins && !reply.lost && is_whole && reply.changes.empty() &&
         services_.runtime.now.instant < waiting.until && !is_new_ring()) {
         waiting.request.after = reply.last;
@@ -57,7 +67,7 @@ void Watches::on_gone(ClientHandle client) {
 void Watches::tick() {
     if (services_.runtime.now.instant < wake_at()) return;
     looked_at_ = services_.runtime.now.instant;
-    looked_to_ = services_.objects.changes().last();
+    looked_to_ = feed_.last();
     for (Waiting& waiting : waiting_) waiting.is_answered = answered(waiting);
     ring_ = services_.runtime.routes.number();
     std::erase_if(waiting_, [](const Waiting& waiting) { return waiting.is_answered; });
@@ -72,7 +82,7 @@ void Watches::tick() {
 Instant Watches::wake_at() const {
     if (waiting_.empty()) return Instant::max();
     if (is_new_ring()) return looked_at_;
-    const bool is_news = services_.objects.changes().last() != looked_to_;
+    const bool is_news = feed_.last() != looked_to_;
     return is_news ? std::min(first_end_, looked_at_ + pause) : first_end_;
 }
 

@@ -25,6 +25,8 @@ class Watches {
     void on(const Origin& origin, wire::WatchRequest request, Duration timeout);
     /// The client has disconnected: its requests wait no longer.
     void on_gone(ClientHandle client);
+    /// Adds changes to the feed.
+    void on(const std::vector<KeyChange>& changes);
     void tick();
     [[nodiscard]] Instant wake_at() const;
 
@@ -45,6 +47,7 @@ class Watches {
     [[nodiscard]] bool is_new_ring() const { return services_.runtime.routes.number() != ring_; }
 
     OperationServices& services_;
+    ChangeFeed feed_;
     std::vector<Waiting> waiting_;
     std::size_t bytes_ = 0;               ///< of the keys and prefixes in `waiting_`
     Instant first_end_ = Instant::max();  ///< when the first of them has waited long enough

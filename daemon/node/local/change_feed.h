@@ -27,6 +27,11 @@
 
 namespace dynamo {
 
+struct KeyChange {
+    Bytes key;
+    bool catches_up = false;  ///< only this node's copy has changed
+};
+
 class ChangeFeed {
   public:
     static constexpr std::size_t most_bytes = 16u << 20;
@@ -48,6 +53,7 @@ class ChangeFeed {
     /// are many. Requires asked().
     [[nodiscard]] wire::WatchReply page(const wire::WatchRequest& request) const;
 
+    [[nodiscard]] bool is_running() const { return id_ != 0; }
     /// Returns the number of the last change.
     [[nodiscard]] std::uint64_t last() const { return last_; }
 

@@ -227,7 +227,7 @@ void LocalStore::give_up_actor(Record& record) {
     // because a new run adds an entry to the clock of every key.
     if (runtime_.now.instant < next_doubt_) return;
     next_doubt_ = runtime_.now.instant + std::chrono::hours(1);
-    runtime_.begin_run();
+    runtime_.doubt_run();
     runtime_.log(
         Severity::warning,
         "a client or a peer claims to have seen writes that this node has never made; this node "
@@ -286,7 +286,7 @@ Result<bool> LocalStore::merge_in(const RecordLocation& slot, const Object& obje
     if (!is_newer) encoded = joined = wire::encode(record.object);
     const auto put = store(slot, *changing, encoded);
     if (!put) return std::unexpected(put.error());
-    changes_.note_again(slot.key());
+    if (runtime_.is_watched) changes_.push_back({Bytes(slot.key()), true});
     return true;
 }
 

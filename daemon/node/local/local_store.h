@@ -1,4 +1,4 @@
-// The local store holds the objects of this node's partitions, and the hints that it keeps for
+// The local store holds the objects of a shard's partitions, and the hints that it keeps for
 // other nodes. Both are merged and written in the same way (paper sections 4.4, 4.6).
 //
 //     table objects/P   row = 8 bytes of position + key
@@ -153,8 +153,13 @@ class LocalStore {
     [[nodiscard]] Result<void> count_hints();
     [[nodiscard]] bool hints_counted() const { return hints_counted_; }
 
-    /// The keys that clients changed lately. Coordinator and replicas note them.
-    [[nodiscard]] ChangeFeed& changes() { return changes_; }
+    /// A client has changed the key. Costs nothing while no client watches.
+    void note_change(BytesView key) {
+        if (runtime_.is_watched) changes_.push_back({Bytes(key), false});
+    }
+    /// Returns what is to be added to the feed of changes.
+    [[nodiscard]] std::vector<KeyChange> take_changes() { return std::exchange(changes_, {}); }
+    [[nodiscard]] bool has_key_changes() const { return !changes_.empty(); }
 
     /// The Merkle trees of the main tables. They are updated with every change of a record.
     [[nodiscard]] Trees& trees() { return trees_; }
@@ -164,11 +169,10 @@ class LocalStore {
     /// accepts writes and answers no reads. AntiEntropy decides which partitions these are; on a
     /// node that is out of date, it is all of them.
     [[nodiscard]] bool rebuilding(std::uint16_t partition) const {
-        return rebuilding_.contains(partition) || runtime_.fence.out_of_date();
+        return runtime_.rebuilding.contains(partition) || runtime_.fence.out_of_date();
     }
-    [[nodiscard]] std::set<std::uint16_t>& rebuilding() { return rebuilding_; }
-    [[nodiscard]] const std::set<std::uint16_t>& rebuilding() const { return rebuilding_; }
     [[nodiscard]] LostRegisters& lost_registers() { return lost_registers_; }
+    [[nodiscard]] Storage& storage() const { return runtime_.storage; }
 
   private:
     struct Changing {
@@ -208,14 +212,13 @@ class LocalStore {
     Seen seen_;
     std::map<NodeId, std::uint64_t> hints_;  ///< held, by owner
     bool hints_counted_ = false;
-    std::set<std::uint16_t> rebuilding_;
     LostRegisters lost_registers_;
     std::map<Bytes, RecordLocation> damaged_;  ///< by row
     Instant next_doubt_;  ///< when the run may be replaced again because of what others claim
     Trees trees_;
     Reducible reducible_;
     StateDigests digests_;
-    ChangeFeed changes_;
+    std::vector<KeyChange> changes_;
 };
 
 }  // namespace dynamo

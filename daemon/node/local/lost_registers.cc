@@ -3,11 +3,13 @@
 #include <utility>
 #include <vector>
 
+#include "daemon/node/local/partition_key.h"
 #include "libdynamo/base/numbers.h"
 
 namespace dynamo {
 namespace {
 
+constexpr std::string_view register_prefix = "register/";
 constexpr std::string_view lost_prefix = "register-lost/";
 
 Bytes partition_note(std::string_view prefix, std::uint16_t partition) {
@@ -30,7 +32,14 @@ Result<std::vector<Bytes>> notes_with(Storage& storage, BytesView prefix) {
 }  // namespace
 
 Bytes register_key(std::uint16_t partition, BytesView row) {
-    return partition_note("register/", partition).append(row);
+    return partition_note(register_prefix, partition).append(row);
+}
+
+std::optional<std::uint16_t> partition_of_note(BytesView key) {
+    for (const BytesView prefix : {register_prefix, lost_prefix})
+        if (key.starts_with(prefix) && key.size() >= prefix.size() + partition_bytes)
+            return partition_in(key.substr(prefix.size()));
+    return std::nullopt;
 }
 
 Result<void> drop_registers(Storage& storage, std::uint16_t partition) {

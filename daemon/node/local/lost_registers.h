@@ -12,6 +12,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <set>
 
 #include "daemon/storage/storage.h"
@@ -20,6 +21,8 @@ namespace dynamo {
 
 /// Returns the key of a register in the notes; without `row`, that of the partition's floor.
 [[nodiscard]] Bytes register_key(std::uint16_t partition, BytesView row = {});
+/// Returns the partition that a row of the notes is about; none if it is not about registers.
+[[nodiscard]] std::optional<std::uint16_t> partition_of_note(BytesView key);
 [[nodiscard]] Result<void> drop_registers(Storage& storage, std::uint16_t partition);
 
 class LostRegisters {

@@ -18,6 +18,16 @@ bool FailureDetector::heard(const NodeId& node) {
     return true;
 }
 
+bool FailureDetector::heard_as_before(const wire::PeerEnvelope& from, Instant now) {
+    const NodeId node = NodeId::from(from.from);
+    const auto at = peers_.find(node);
+    if (at == peers_.end() || !at->second.ever_heard || at->second.run != from.run ||
+        at->second.drained != from.drained || suspects_.contains(node))
+        return false;
+    at->second.last_heard = now;
+    return true;
+}
+
 bool FailureDetector::silent_since(const NodeId& node, Instant asked) {
     Peer* const known = peer(node);
     if (!known) return false;

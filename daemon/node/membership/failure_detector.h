@@ -26,6 +26,9 @@ class FailureDetector {
     [[nodiscard]] bool healthy(const NodeId& node) const;
     /// Something arrived from the node. Returns true if it was suspected until now.
     bool heard(const NodeId& node);
+    /// The same for a healthy node whose run and state are as they were; otherwise it returns false
+    /// and changes nothing. Shards may take steps meanwhile.
+    [[nodiscard]] bool heard_as_before(const wire::PeerEnvelope& from, Instant now);
     /// A request sent at `asked` is unanswered: the node is suspected, unless it was heard since.
     /// Returns whether it is suspected after the call.
     bool silent_since(const NodeId& node, Instant asked);

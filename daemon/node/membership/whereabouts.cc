@@ -37,7 +37,7 @@ bool Whereabouts::is_from_member(const wire::PeerEnvelope& from) {
     const Member* const member = runtime_.routes.find(node);
     if (!member || from.peer_address == runtime_.address_of(*member)) return true;
     if (from.peer_address == member->peer_address) {
-        runtime_.moved_.erase(node);
+        runtime_.common_->moved.erase(node);
         return true;
     }
     Claim& claim = claims_[node];
@@ -60,8 +60,8 @@ void Whereabouts::ask(const NodeId& node, Claim& claim) {
 void Whereabouts::heard_again(const wire::PeerEnvelope& from) {
     const NodeId node = NodeId::from(from.from);
     const Member* const member = runtime_.routes.find(node);
-    const auto moved = runtime_.moved_.find(node);
-    if (!member || moved == runtime_.moved_.end() ||
+    const auto moved = runtime_.common_->moved.find(node);
+    if (!member || moved == runtime_.common_->moved.end() ||
         moved->second.since + between_doubts > runtime_.now.instant)
         return;
     moved->second.since = runtime_.now.instant;
@@ -72,7 +72,7 @@ void Whereabouts::heard_again(const wire::PeerEnvelope& from) {
 bool Whereabouts::on(const wire::PeerEnvelope& from, const wire::Pong& pong) {
     const NodeId node = NodeId::from(from.from);
     if (const auto doubt = doubts_.find(node); doubt != doubts_.end() && doubt->second == pong.id) {
-        runtime_.moved_.erase(node);
+        runtime_.common_->moved.erase(node);
         doubts_.erase(doubt);
         return true;
     }
@@ -109,7 +109,7 @@ void Whereabouts::accept(const NodeId& node) {
     if (found == claims_.end() || !member) return;
     const std::string address = std::move(found->second.address);
     claims_.erase(found);
-    runtime_.moved_[node] = {address, {}, runtime_.now.instant};
+    runtime_.common_->moved[node] = {address, {}, runtime_.now.instant};
     runtime_.log(Severity::warning, member->name + " is at " + address +
                                         " now, and the ring names " + member->peer_address +
                                         "; dyn-ring check names the command "
@@ -144,8 +144,8 @@ void Whereabouts::on(const wire::Places& message) {
         const Member* const member = runtime_.routes.find(node);
         if (!member || node == runtime_.self()) continue;
         if (runtime_.address_of(*member) == place.peer_address) {
-            if (const auto moved = runtime_.moved_.find(node);
-                moved != runtime_.moved_.end() && !place.client_address.empty())
+            if (const auto moved = runtime_.common_->moved.find(node);
+                moved != runtime_.common_->moved.end() && !place.client_address.empty())
                 moved->second.client_address = place.client_address;
             continue;
         }
@@ -159,7 +159,7 @@ void Whereabouts::on(const wire::Places& message) {
 
 wire::Places Whereabouts::places() const {
     wire::Places out;
-    for (const auto& [node, found] : runtime_.moved_)
+    for (const auto& [node, found] : runtime_.common_->moved)
         out.places.push_back({Bytes(node.bytes()), found.peer_address, found.client_address});
     const Member& self = runtime_.options.self;
     const Member* const named = runtime_.routes.find(self.id);
@@ -197,7 +197,7 @@ Instant Whereabouts::wake_at() const {
 
 std::vector<wire::Warning> Whereabouts::warnings() const {
     std::vector<wire::Warning> out;
-    for (const auto& [node, found] : runtime_.moved_) {
+    for (const auto& [node, found] : runtime_.common_->moved) {
         const Member* const member = runtime_.routes.find(node);
         // The node sends its client address with its next gossip.
         if (member && !found.client_address.empty())

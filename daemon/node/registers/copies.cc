@@ -24,7 +24,8 @@ void RegisterCopies::rolled_back() {
 void RegisterCopies::on_ring() {
     const auto& serves = runtime_.routes.served_by(runtime_.self());
     for (const std::uint16_t partition : served_)
-        if (!std::ranges::binary_search(serves, partition))
+        if (runtime_.shard_of(partition) == runtime_.shard &&
+            !std::ranges::binary_search(serves, partition))
             (void)drop_registers(runtime_.storage, partition);
     served_ = serves;
     follow();
@@ -45,6 +46,7 @@ std::map<std::uint16_t, RegisterCopies::Job> RegisterCopies::wanted() const {
     for (const std::uint16_t partition : followed_)
         if (routes.serves(runtime_.self(), partition)) add(partition, true);
     for (const std::uint16_t partition : routes.moving()) {
+        if (runtime_.shard_of(partition) != runtime_.shard) continue;
         const auto done = finished_.find(partition);
         if (routes.is_owner(runtime_.self(), partition) &&
             !routes.is_synced(runtime_.self(), partition) &&

@@ -23,15 +23,16 @@ std::size_t bytes_of(const std::vector<wire::ExchangeState>& states) {
 
 }  // namespace
 
-AntiEntropy::AntiEntropy(NodeRuntime& runtime, LocalStore& store, FailureDetector& failure_detector,
-                         Progress& progress, Jobs& jobs, Transfer& transfer)
+AntiEntropy::AntiEntropy(NodeRuntime& runtime, LocalStores& stores,
+                         FailureDetector& failure_detector, Progress& progress, Jobs& jobs,
+                         Transfer& transfer)
     : runtime_(runtime),
-      store_(store),
+      stores_(stores),
       failure_detector_(failure_detector),
       jobs_(jobs),
       transfer_(transfer),
       progress_(progress),
-      rebuilds_(runtime, store, failure_detector, progress, transfer),
+      rebuilds_(runtime, stores, failure_detector, progress, transfer),
       next_turn_(runtime.now.instant) {}
 
 // ----------------------------------------------------------- a comparison, as the node that offers
@@ -52,7 +53,7 @@ void AntiEntropy::start(const Turn& turn) {
         pass_->ranges = keys->rows_in(turn.partition);
         if (!pass_->ranges.empty()) return next_range() ? offer() : finish_pass();
     }
-    const Tree* tree = store_.trees().want(turn.partition);
+    const Tree* tree = stores_.of(turn.partition).trees().want(turn.partition);
     if (tree && !is_scrub(turn)) begin_with(*tree);
     offer();
 }
@@ -80,7 +81,9 @@ void AntiEntropy::go_on(Duration partner_asks) {
 }
 
 void AntiEntropy::offer() {
-    const Tree* tree = pass_->nodes.empty() ? nullptr : store_.trees().want(pass_->partition);
+    const Tree* tree = pass_->nodes.empty()
+                           ? nullptr
+                           : stores_.of(pass_->partition).trees().want(pass_->partition);
     if (tree && pass_->level <= tree->depth()) return offer_nodes(*tree);
     pass_->nodes.clear();
     offer_stretch();
@@ -119,10 +122,11 @@ Result<wire::ExchangeOffer> AntiEntropy::make_offer() {
         }
         offer.items.push_back({Bytes(row), exchange_digest(row, record)});
         if (offer.items.back().digest.empty() || is_partial(record))
-            store_.note_damage({offer.partition, {}, Bytes(row)});
+            stores_.of(offer.partition).note_damage({offer.partition, {}, Bytes(row)});
         return true;
     };
-    const auto scanned = store_.scan_objects(offer.partition, offer.first, visit);
+    const auto scanned =
+        stores_.of(offer.partition).scan_objects(offer.partition, offer.first, visit);
     runtime_.throttle.spend(BackgroundThrottle::Kind::exchange, offer.items.size(), bytes,
                             runtime_.now.instant);
     if (!scanned) return std::unexpected(scanned.error());
@@ -191,7 +195,10 @@ void AntiEntropy::take(KeyScope& keys, wire::ExchangeReply& reply) {
     if (!keys.dry_run()) return;
     std::size_t bytes = bytes_of(reply.states);
     for (const Bytes& row : reply.want)
-        bytes += store_.read_bytes({pass_->partition, {}, row}).value_or(Bytes{}).size();
+        bytes += stores_.of(pass_->partition)
+                     .read_bytes({pass_->partition, {}, row})
+                     .value_or(Bytes{})
+                     .size();
     jobs_.moved(pass_->job, reply.states.size() + reply.want.size(), bytes);
     reply.states.clear();
     reply.want.clear();
@@ -237,8 +244,9 @@ Result<bool> AntiEntropy::merge(const std::vector<wire::ExchangeState>& states,
     runtime_.throttle.spend(BackgroundThrottle::Kind::exchange, states.size(), bytes_of(states),
                             runtime_.now.instant);
     for (std::size_t i = 0; i < states.size(); ++i) {
-        const auto merged = store_.merge_in(RecordLocation::of(runtime_.routes, states[i].key),
-                                            objects[i], states[i].object, stamp);
+        const auto merged = stores_.of(pass_->partition)
+                                .merge_in(RecordLocation::of(runtime_.routes, states[i].key),
+                                          objects[i], states[i].object, stamp);
         if (!merged) return std::unexpected(merged.error());
         if (*merged) runtime_.counters.add("exchange.states_taken");
     }
@@ -249,8 +257,8 @@ Result<bool> AntiEntropy::merge(const std::vector<wire::ExchangeState>& states,
 /// node that hands the partition over may have the only copy. It sends what is left of a damaged
 /// record, and fails if the record may become readable later.
 Result<Bytes> AntiEntropy::to_be_given(const RecordLocation& slot) {
-    if (!hands_over()) return store_.read_bytes(slot).value_or(Bytes{});
-    const auto record = store_.read(slot);
+    if (!hands_over()) return stores_.of(slot.partition).read_bytes(slot).value_or(Bytes{});
+    const auto record = stores_.of(slot.partition).read(slot);
     if (!record && record.error().code == Code::corrupt) return Bytes{};
     if (!record) return std::unexpected(record.error());
     return (*record)->object.empty() ? Bytes{} : wire::encode((*record)->object);
@@ -373,7 +381,8 @@ void AntiEntropy::on(const NodeId& from, std::uint64_t ring, const wire::Exchang
         // This holds while a copy is being rebuilt here too: nothing is stored, so the sender must
         // not drop anything.
         reply.status = wire::PeerStatusCode::full;
-    } else if (const auto compared = compare(runtime_, store_, offer, reply); !compared) {
+    } else if (const auto compared = compare(runtime_, stores_.of(offer.partition), offer, reply);
+               !compared) {
         runtime_.log(Severity::error, "partition " + std::to_string(offer.partition) +
                                           " cannot be read: " + compared.error().message);
         reply = {offer.id, wire::PeerStatusCode::storage, {}, {}, {}, 0, 0};

@@ -34,7 +34,7 @@
 #include <set>
 #include <vector>
 
-#include "daemon/node/local/local_store.h"
+#include "daemon/node/local/local_stores.h"
 #include "daemon/node/membership/failure_detector.h"
 #include "daemon/node/repair/jobs.h"
 #include "daemon/node/repair/progress.h"
@@ -46,7 +46,7 @@ namespace dynamo {
 
 class AntiEntropy {
   public:
-    AntiEntropy(NodeRuntime& runtime, LocalStore& store, FailureDetector& failure_detector,
+    AntiEntropy(NodeRuntime& runtime, LocalStores& stores, FailureDetector& failure_detector,
                 Progress& progress, Jobs& jobs, Transfer& transfer);
 
     /// Follows the ring of `runtime.routes`. Call it at start, and in the step in which a ring is
@@ -66,6 +66,10 @@ class AntiEntropy {
     void on(const NodeId& from, wire::ExchangeReply reply);
     void on(const NodeId& from, std::uint64_t ring, const wire::TreeOffer& offer);
     void on(const NodeId& from, const wire::TreeReply& reply);
+    /// Returns whether a WriteReply with this id belongs to a hand-over.
+    [[nodiscard]] bool awaits(std::uint64_t id) const {
+        return pass_ && pass_->unconfirmed.contains(id);
+    }
     /// Another owner stored a state that was handed over, or refused it.
     void on(const NodeId& from, const wire::WriteReply& reply);
     void tick();
@@ -144,7 +148,7 @@ class AntiEntropy {
     void put_off_pass();
 
     NodeRuntime& runtime_;
-    LocalStore& store_;
+    LocalStores& stores_;
     FailureDetector& failure_detector_;
     Jobs& jobs_;
     Transfer& transfer_;

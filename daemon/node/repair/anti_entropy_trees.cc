@@ -47,7 +47,7 @@ void AntiEntropy::on(const NodeId& from, const wire::TreeReply& reply) {
         return;
     }
     pass_->resent = false;
-    const Tree* tree = store_.trees().want(pass_->partition);
+    const Tree* tree = stores_.of(pass_->partition).trees().want(pass_->partition);
     if (!tree || reply.status != wire::PeerStatusCode::ok) return compare_all_rows();
     if (reply.nodes.empty()) return finish_pass();
     descend(*tree, reply);
@@ -71,7 +71,7 @@ void AntiEntropy::descend(const Tree& tree, const wire::TreeReply& reply) {
 
 void AntiEntropy::compare_rows_under(const Tree& tree, const std::vector<std::uint32_t>& nodes) {
     runtime_.counters.add("exchange.nodes_different", nodes.size());
-    const unsigned bits = store_.trees().partition_bits();
+    const unsigned bits = stores_.of(pass_->partition).trees().partition_bits();
     // The tree may have been replaced since the offer, and be less deep.
     const unsigned below = std::max(tree.depth(), pass_->level) - pass_->level;
     const std::uint32_t nodes_read_over = leaves_read_over >> below;
@@ -107,7 +107,7 @@ void AntiEntropy::on(const NodeId& from, std::uint64_t ring, const wire::TreeOff
     // and the reply to those carries the fence number.
     if (reply.status == wire::PeerStatusCode::ok && !rebuilds_.contains(offer.partition) &&
         !runtime_.fence.out_of_date())
-        tree = store_.trees().want(offer.partition);
+        tree = stores_.of(offer.partition).trees().want(offer.partition);
     if (tree && offer.level <= tree->depth()) {
         reply.depth = static_cast<std::uint8_t>(tree->depth());
         reply.nodes = different_nodes(*tree, offer);

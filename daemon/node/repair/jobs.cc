@@ -114,8 +114,8 @@ Result<void> Jobs::read_notes() {
 Result<void> Jobs::note(Job& job) {
     Note note{job.share, set_of_keys(job.left, runtime_.routes.partitions())};
     note.share.waits = JobWaits::no;
-    auto put = runtime_.storage.put(Table::notes(), row_of(job.share.id),
-                                    wire::encode_message(note, wire::Style::array));
+    auto put = runtime_.node_notes().put(Table::notes(), row_of(job.share.id),
+                                         wire::encode_message(note, wire::Style::array));
     job.noted = put.has_value();
     return put;
 }
@@ -336,7 +336,7 @@ void Jobs::forget_oldest() {
         if (!is_open(job.share) && !job.keys) ended.emplace_back(job.share.began_ms, id);
     std::ranges::sort(ended);
     for (std::size_t at = 0; at + most_ended < ended.size(); ++at) {
-        if (!runtime_.storage.erase(Table::notes(), row_of(ended[at].second))) return;
+        if (!runtime_.node_notes().erase(Table::notes(), row_of(ended[at].second))) return;
         jobs_.erase(ended[at].second);
     }
 }

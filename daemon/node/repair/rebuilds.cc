@@ -17,7 +17,7 @@ constexpr Duration notes_again = std::chrono::seconds(1);
 Result<void> Rebuilds::on_ring(RingAdoption came) {
     if (!runtime_.routes.find(runtime_.self())) {
         rebuilds_.clear();
-        store_.rebuilding().clear();
+        runtime_.rebuilding.clear();
         notes_unread_ = notes_due_ = false;
         return {};
     }
@@ -26,8 +26,7 @@ Result<void> Rebuilds::on_ring(RingAdoption came) {
         read = read_notes();
     else
         notes_due_ = true;
-    if (read && !store_.lost_registers().is_known())
-        read = store_.lost_registers().read(runtime_.storage);
+    if (read && !stores_.knows_lost_registers()) read = stores_.read_lost_registers();
     if (!read) {
         wait_for_notes();
         return read;
@@ -50,11 +49,11 @@ void Rebuilds::on_lists() {
 /// It is unknown whether the stored copies are complete, so none of them answers a read.
 void Rebuilds::wait_for_notes() {
     notes_unread_ = true;
-    store_.lost_registers().doubt();
+    for (LocalStore* store : stores_.all()) store->lost_registers().doubt();
     notes_at_ =
         runtime_.now.instant + std::min<Duration>(runtime_.options.exchange_interval, notes_again);
     for (const std::uint16_t partition : runtime_.routes.served_by(runtime_.self()))
-        store_.rebuilding().insert(partition);
+        runtime_.rebuilding.insert(partition);
 }
 
 Result<void> Rebuilds::read_notes() {
@@ -82,17 +81,17 @@ Result<void> Rebuilds::read_notes() {
 
 void Rebuilds::lose_registers() {
     for (const std::uint16_t partition : runtime_.routes.served_by(runtime_.self()))
-        store_.lost_registers().add(partition);
+        stores_.of(partition).lost_registers().add(partition);
 }
 
 Result<void> Rebuilds::write_notes() {
-    auto noted = rebuilds_.empty()
-                     ? runtime_.storage.erase(Table::notes(), rebuilding_row)
-                     : runtime_.storage.put(Table::notes(), rebuilding_row,
-                                            set_of_keys(rebuilds_, runtime_.routes.partitions()));
-    if (noted) noted = store_.lost_registers().note(runtime_.storage);
+    auto noted = rebuilds_.empty() ? runtime_.node_notes().erase(Table::notes(), rebuilding_row)
+                                   : runtime_.node_notes().put(
+                                         Table::notes(), rebuilding_row,
+                                         set_of_keys(rebuilds_, runtime_.routes.partitions()));
+    if (noted) noted = stores_.note_lost_registers();
     // Last, because the next start takes it to mean that all losses are noted.
-    if (noted) noted = runtime_.storage.put(Table::notes(), formed_row, "1");
+    if (noted) noted = runtime_.node_notes().put(Table::notes(), formed_row, "1");
     notes_due_ = !noted;
     return noted;
 }
@@ -154,7 +153,7 @@ void Rebuilds::rolled_back() {
     for (auto& [partition, rebuild] : rebuilds_) start_over(rebuild);
     const auto formed = runtime_.storage.get(Table::notes(), formed_row);
     const auto noted = runtime_.storage.get(Table::notes(), rebuilding_row);
-    if (!formed || !noted || !store_.lost_registers().read(runtime_.storage)) {
+    if (!formed || !noted || !stores_.read_lost_registers()) {
         notes_due_ = true;
         return wait_for_notes();
     }
@@ -200,15 +199,15 @@ void Rebuilds::compared(std::uint16_t partition) {
     const auto at = rebuilds_.find(partition);
     if (at == rebuilds_.end() || notes_unread_ || !is_rebuilt(partition, at->second)) return;
     rebuilds_.erase(at);
-    store_.rebuilding().erase(partition);
+    runtime_.rebuilding.erase(partition);
     transfer_.on_rebuilt();
     notes_due_ = true;
     if (rebuilds_.empty()) runtime_.log(Severity::info, "all partitions are rebuilt");
 }
 
 void Rebuilds::close_to_reads() {
-    store_.rebuilding().clear();
-    for (const auto& [partition, rebuild] : rebuilds_) store_.rebuilding().insert(partition);
+    runtime_.rebuilding.clear();
+    for (const auto& [partition, rebuild] : rebuilds_) runtime_.rebuilding.insert(partition);
     transfer_.on_rebuilt();
 }
 

@@ -14,7 +14,7 @@
 #include <optional>
 #include <set>
 
-#include "daemon/node/local/local_store.h"
+#include "daemon/node/local/local_stores.h"
 #include "daemon/node/membership/failure_detector.h"
 #include "daemon/node/repair/learn.h"
 #include "daemon/node/repair/progress.h"
@@ -28,10 +28,10 @@ enum class RingAdoption : std::uint8_t { at_start, just_now };
 
 class Rebuilds {
   public:
-    Rebuilds(NodeRuntime& runtime, LocalStore& store, FailureDetector& failure_detector,
+    Rebuilds(NodeRuntime& runtime, LocalStores& stores, FailureDetector& failure_detector,
              Progress& progress, Transfer& transfer)
         : runtime_(runtime),
-          store_(store),
+          stores_(stores),
           failure_detector_(failure_detector),
           progress_(progress),
           transfer_(transfer) {}
@@ -68,7 +68,7 @@ class Rebuilds {
     /// Tries again to read or write the notes; returns true if they have just been read.
     [[nodiscard]] bool tick();
     [[nodiscard]] Instant wake_at() const {
-        const bool is_due = notes_due_ || store_.lost_registers().has_unnoted();
+        const bool is_due = notes_due_ || stores_.has_unnoted_registers();
         return is_due || notes_unread_ ? notes_at_ : Instant::max();
     }
 
@@ -92,7 +92,7 @@ class Rebuilds {
     void tell() const;
 
     NodeRuntime& runtime_;
-    LocalStore& store_;
+    LocalStores& stores_;
     FailureDetector& failure_detector_;
     Progress& progress_;
     Transfer& transfer_;

@@ -32,9 +32,9 @@ Digest digest_from(BytesView bytes) {
 
 }  // namespace
 
-TombstoneCollector::TombstoneCollector(NodeRuntime& runtime, LocalStore& objects)
+TombstoneCollector::TombstoneCollector(NodeRuntime& runtime, LocalStores& stores)
     : runtime_(runtime),
-      store_(objects),
+      stores_(stores),
       next_step_(runtime.now.instant),
       next_round_(next_step_ + runtime.options.purge_interval) {}
 
@@ -145,7 +145,7 @@ void TombstoneCollector::be_sure(std::uint64_t told) {
     if (!runtime_.fence.unsure() || !runtime_.fence.is_known()) return;
     if (!runtime_.fence.is_noted()) {
         // If nothing is stored here, nothing can be too old.
-        const auto holds = store_.holds_data();
+        const auto holds = stores_.holds_data();
         if (!holds || !take_over(*holds ? 0 : told)) return;
         if (!*holds) runtime_.fence.out_of_date(false);
     }
@@ -160,7 +160,7 @@ void TombstoneCollector::decide_if_out_of_date() {
         if (number >= runtime_.fence.number() + 2) numbers.push_back(number);
     std::ranges::sort(numbers, std::greater());
     // A node that holds nothing has nothing to drop, so one answer is enough.
-    const auto holds = store_.holds_data();
+    const auto holds = stores_.holds_data();
     const std::size_t half = holds && !*holds ? 1 : (others + 1) / 2;
     if (numbers.size() >= half) return give_up_all(numbers[half - 1]);
     if (numbers_.size() < others) return;
@@ -174,7 +174,7 @@ void TombstoneCollector::give_up_all(std::uint64_t number) {
                  "tombstones since: it is dropped, and copied from them again");
     runtime_.counters.add("purge.given_up");
     auto done = take_over(number);
-    if (done) done = store_.drop_all();
+    if (done) done = stores_.drop_all();
     if (!done) {
         runtime_.log(Severity::error, "storage: " + done.error().message);
         return;
@@ -186,7 +186,7 @@ void TombstoneCollector::give_up_all(std::uint64_t number) {
 
 Result<void> TombstoneCollector::take_over(std::uint64_t number) {
     ring_came_at_ = number;
-    return runtime_.fence.set(runtime_.storage, number);
+    return runtime_.fence.set(runtime_.node_notes(), number);
 }
 
 bool TombstoneCollector::all_answered() const {
@@ -199,7 +199,7 @@ bool TombstoneCollector::all_answered() const {
 }
 
 Result<bool> TombstoneCollector::may_raise() {
-    if (!store_.hints_counted() || store_.hints_held() > 0) return false;
+    if (!stores_.hints_counted() || stores_.hints_held() > 0) return false;
     if (raisable_ring_ == runtime_.routes.number()) return true;
     const auto held = strays();
     if (!held) return std::unexpected(held.error());
@@ -215,8 +215,8 @@ Result<std::uint64_t> TombstoneCollector::strays() const {
         const auto at = static_cast<std::uint16_t>(partition);
         if (runtime_.routes.is_owner(runtime_.self(), at)) continue;
         bool found = false;
-        const auto scanned =
-            store_.scan_objects(at, {}, [&](BytesView, BytesView) { return !(found = true); });
+        const auto scanned = stores_.of(at).scan_objects(
+            at, {}, [&](BytesView, BytesView) { return !(found = true); });
         if (!scanned) return std::unexpected(scanned.error());
         held += found ? 1 : 0;
     }
@@ -229,7 +229,7 @@ void TombstoneCollector::raise(std::uint64_t number) {
     if (raised_in_ == runtime_.outbox.commits) return;
     const auto may = may_raise();
     if (!may || !*may) return;
-    if (const auto set = runtime_.fence.set(runtime_.storage, number); !set) {
+    if (const auto set = runtime_.fence.set(runtime_.node_notes(), number); !set) {
         runtime_.log(Severity::error, "the fence number cannot be stored: " + set.error().message);
         return;
     }
@@ -273,7 +273,7 @@ Instant TombstoneCollector::wake_at() const {
 }
 
 Result<bool> TombstoneCollector::has_work() const {
-    const auto first = store_.reducible().next(0);
+    const auto first = stores_.next_reducible(0);
     if (!first) return std::unexpected(first.error());
     return first->has_value();
 }
@@ -321,7 +321,7 @@ std::uint64_t TombstoneCollector::needed(std::uint64_t since) const {
 
 std::optional<TombstoneCollector::Batch> TombstoneCollector::next_batch() {
     while (looked_ < max_looked) {
-        const auto found = store_.reducible().next(next_partition_);
+        const auto found = stores_.next_reducible(next_partition_);
         if (!found) return std::nullopt;
         if (!*found) {
             next_partition_ = 0;
@@ -335,7 +335,7 @@ std::optional<TombstoneCollector::Batch> TombstoneCollector::next_batch() {
         const std::uint16_t at = **found;
         const auto owners = runtime_.routes.owners(at);
         if (!owners.empty() && owners.front() == runtime_.self() && runtime_.routes.stable(at) &&
-            !store_.rebuilding(at)) {
+            !stores_.of(at).rebuilding(at)) {
             Batch batch;
             batch.partition = **found;
             if (!collect(batch)) return std::nullopt;
@@ -357,7 +357,9 @@ Result<void> TombstoneCollector::collect(Batch& batch) {
             rows.emplace_back(row);
         return ++looked_ < max_looked && rows.size() < max_rows_sent;
     };
-    if (auto scanned = store_.reducible().scan(batch.partition, Bytes(next_row_), visit); !scanned)
+    if (auto scanned =
+            stores_.of(batch.partition).reducible().scan(batch.partition, Bytes(next_row_), visit);
+        !scanned)
         return scanned;
     std::size_t bytes = 0;
     for (Bytes& row : rows) {
@@ -365,7 +367,7 @@ Result<void> TombstoneCollector::collect(Batch& batch) {
             next_row_ = std::move(row);
             break;
         }
-        const auto object = store_.read_bytes({batch.partition, {}, row});
+        const auto object = stores_.of(batch.partition).read_bytes({batch.partition, {}, row});
         if (!object) ++unreadable_;
         if (!object || object->empty()) continue;
         bytes += object->size();
@@ -396,15 +398,18 @@ void TombstoneCollector::on(const NodeId& from, const wire::PurgeOffer& offer) {
         !runtime_.routes.is_owner(from, offer.partition)) {
         reply.status = wire::PeerStatusCode::not_owner;
     } else if (!settled() || !runtime_.routes.stable(offer.partition) ||
-               runtime_.fence.number() < offer.fence || store_.rebuilding(offer.partition) ||
+               runtime_.fence.number() < offer.fence ||
+               stores_.of(offer.partition).rebuilding(offer.partition) ||
                offer.ended_by > runtime_.time() + ClusterTime::tolerance_ms) {
         reply.status = wire::PeerStatusCode::not_ready;
     } else {
         for (std::size_t i = 0; i < offer.items.size(); ++i) {
             const wire::ExchangeItem& item = offer.items[i];
-            const auto entry = store_.reducible().find(offer.partition, item.row);
+            const auto entry =
+                stores_.of(offer.partition).reducible().find(offer.partition, item.row);
             if (!entry || !*entry || needed((*entry)->since) > offer.fence) continue;
-            const auto object = store_.read_bytes({offer.partition, {}, item.row});
+            const auto object =
+                stores_.of(offer.partition).read_bytes({offer.partition, {}, item.row});
             if (object && item.digest.size() == sizeof(Digest) &&
                 digest(*object) == digest_from(item.digest))
                 reply.agreed.push_back(static_cast<std::uint32_t>(i));
@@ -459,8 +464,9 @@ void TombstoneCollector::on(const NodeId& from, const wire::PurgeOrder& order) {
 void TombstoneCollector::reduce(const wire::PurgeOrder& order) {
     for (const wire::ExchangeItem& item : order.items) {
         if (item.digest.size() != sizeof(Digest) || item.row.size() <= 8) continue;
-        const auto done = store_.reduce({order.partition, {}, item.row}, digest_from(item.digest),
-                                        order.ended_by);
+        const auto done =
+            stores_.of(order.partition)
+                .reduce({order.partition, {}, item.row}, digest_from(item.digest), order.ended_by);
         if (!done) {
             runtime_.log(Severity::error, "a record cannot be reduced: " + done.error().message);
             return;

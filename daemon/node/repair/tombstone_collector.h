@@ -43,14 +43,14 @@
 #include <set>
 #include <vector>
 
-#include "daemon/node/local/local_store.h"
+#include "daemon/node/local/local_stores.h"
 #include "daemon/node/runtime.h"
 
 namespace dynamo {
 
 class TombstoneCollector {
   public:
-    TombstoneCollector(NodeRuntime& runtime, LocalStore& objects);
+    TombstoneCollector(NodeRuntime& runtime, LocalStores& stores);
 
     /// Reads the fence number. A member that is alone has no other node to ask about it.
     [[nodiscard]] Result<void> start();
@@ -145,7 +145,7 @@ class TombstoneCollector {
     [[nodiscard]] Result<void> take_over(std::uint64_t number);
 
     NodeRuntime& runtime_;
-    LocalStore& store_;
+    LocalStores& stores_;
     std::map<NodeId, std::uint64_t>
         asked_;               ///< members whose answer is missing, with its request id
     std::set<NodeId> heard_;  ///< members that answered since this run began

@@ -111,7 +111,8 @@ void Transfer::follow_leaves() {
     for (const std::uint16_t partition : routes.served_by(runtime_.self())) {
         served_.insert(partition);
         // It will soon be compared with all owners, which costs least with a tree.
-        if (!routes.is_owner(runtime_.self(), partition)) (void)store_.trees().want(partition);
+        if (!routes.is_owner(runtime_.self(), partition))
+            (void)stores_.of(partition).trees().want(partition);
     }
     if (std::exchange(looks_again_, false))
         for (std::uint32_t partition = 0; partition < routes.partitions(); ++partition)
@@ -130,8 +131,8 @@ void Transfer::follow_leaves() {
 
 bool Transfer::has_records(std::uint16_t partition) {
     bool found = false;
-    const auto scanned =
-        store_.scan_objects(partition, {}, [&](BytesView, BytesView) { return !(found = true); });
+    const auto scanned = stores_.of(partition).scan_objects(
+        partition, {}, [&](BytesView, BytesView) { return !(found = true); });
     if (!scanned) looks_again_ = true;
     return found;
 }
@@ -155,7 +156,7 @@ void Transfer::rolled_back() {
 /// from all of its owners that are not lost.
 bool Transfer::is_enough(std::uint16_t partition, const Gain& gain) const {
     const auto& lists = runtime_.routes.lists(partition);
-    const bool own = !store_.rebuilding(partition);
+    const bool own = !stores_.of(partition).rebuilding(partition);
     for (std::size_t i = 0; i + 1 < lists.size(); ++i) {
         const std::vector<NodeId>& owners = lists[i].owners;
         std::size_t learnt = 0;
@@ -301,7 +302,7 @@ void Transfer::drop_confirmed() {
             ++at;
             continue;
         }
-        if (const auto dropped = store_.drop_partition(partition); !dropped) {
+        if (const auto dropped = stores_.of(partition).drop_partition(partition); !dropped) {
             runtime_.log(Severity::error,
                          "partition " + std::to_string(partition) +
                              " was handed over and cannot be dropped: " + dropped.error().message);
@@ -321,7 +322,7 @@ void Transfer::drop_confirmed() {
 bool Transfer::put_down() {
     Bytes number;
     append_number(number, runtime_.routes.number());
-    if (!runtime_.storage.put(Table::notes(), sealed_row, number)) return false;
+    if (!runtime_.node_notes().put(Table::notes(), sealed_row, number)) return false;
     runtime_.outbox.sync = true;
     return true;
 }

@@ -24,7 +24,7 @@
 #include <utility>
 #include <vector>
 
-#include "daemon/node/local/local_store.h"
+#include "daemon/node/local/local_stores.h"
 #include "daemon/node/membership/failure_detector.h"
 #include "daemon/node/repair/progress.h"
 #include "daemon/node/runtime.h"
@@ -33,10 +33,10 @@ namespace dynamo {
 
 class Transfer {
   public:
-    Transfer(NodeRuntime& runtime, LocalStore& store, FailureDetector& failure_detector,
+    Transfer(NodeRuntime& runtime, LocalStores& stores, FailureDetector& failure_detector,
              Progress& progress)
         : runtime_(runtime),
-          store_(store),
+          stores_(stores),
           failure_detector_(failure_detector),
           progress_(progress) {}
 
@@ -128,7 +128,7 @@ class Transfer {
     }
 
     NodeRuntime& runtime_;
-    LocalStore& store_;
+    LocalStores& stores_;
     FailureDetector& failure_detector_;
     Progress& progress_;
     std::map<std::uint16_t, Gain> gains_;

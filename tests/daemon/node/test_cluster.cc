@@ -110,7 +110,8 @@ void TestCluster::commit_staged() {
 
 void TestCluster::start(std::size_t index) {
     Machine& machine = *machines_[index];
-    machine.node = std::make_unique<Node>(machine.options, machine.ring, *machine.storage,
+    machine.node = std::make_unique<Node>(machine.options, machine.ring,
+                                          std::vector<Storage*>{machine.storage.get()},
                                           Random(seed_++ * 7919), now_of(index));
     flush(index);
 }

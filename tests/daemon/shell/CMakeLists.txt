@@ -9,7 +9,7 @@ dynamo_test(shell_long_step_test long_step_test.cc LINKS dynamo_shell)
 if(NOT DYNAMO_SANITIZE)
     dynamo_test(shell_memory_test memory_test.cc LINKS dynamo_shell PkgConfig::JEMALLOC)
 endif()
-dynamo_test(shell_shard_test shard_test.cc LINKS dynamo_shell)
+dynamo_test(shell_shard_directories_test shard_directories_test.cc LINKS dynamo_shell)
 dynamo_test(shell_loop_test loop_test.cc LINKS dynamo_shell)
 dynamo_test(shell_transport_test transport_test.cc LINKS dynamo_shell)
 dynamo_test(shell_transport_trouble_test transport_trouble_test.cc LINKS dynamo_shell)
@@ -28,8 +28,11 @@ add_test(NAME dynamod_damage_test
 add_test(NAME dynamod_limits_test
          COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/limits_test.py
                  $<TARGET_FILE:dynamod>)
+add_test(NAME dynamod_loops_test
+         COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/loops_test.py
+                 $<TARGET_FILE:dynamod>)
 add_test(NAME dynamod_documented_test
          COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/options_documented_test.py
                  $<TARGET_FILE:dynamod> ${PROJECT_SOURCE_DIR}/man)
-set_tests_properties(dynamod_test dynamod_damage_test dynamod_limits_test dynamod_documented_test
-                     PROPERTIES TIMEOUT 600)
+set_tests_properties(dynamod_test dynamod_damage_test dynamod_limits_test dynamod_loops_test
+                     dynamod_documented_test PROPERTIES TIMEOUT 600)

@@ -536,10 +536,15 @@ class Cluster(DaemonTest):
             wait_until(lambda: once_quorum(lambda: client.value(b"k")) == [b"v"], "the value")
 
 
-if __name__ == "__main__":
+def main():
+    global DYNAMOD, FEW_PARTITIONS
     DYNAMOD = os.path.abspath(sys.argv.pop(1))
     with tempfile.NamedTemporaryFile("w", suffix=".conf") as few:
         few.write("partitions = 8\n")
         few.flush()
         FEW_PARTITIONS = few.name
         unittest.main(verbosity=2)
+
+
+if __name__ == "__main__":
+    main()

@@ -85,15 +85,18 @@ TEST(keyed_tags, stay_valid_while_the_cluster_gets_another_key) {
     const KeyPair old_key = *make_key_pair();
     const KeyPair new_key = *make_key_pair();
     Peers peers({old_key});
-    const KeyedTags waiting(old_key, peers.access());
-    const KeyedTags restarted(new_key, peers.access());
+    KeyedTags waiting(old_key, peers.access());
+    KeyedTags restarted(new_key, peers.access());
     EXPECT_EQ(waiting.check(made_by(waiting)), Finding::valid);
     peers.become({old_key, new_key});
+    waiting.follow(peers.access());
+    restarted.follow(peers.access());
     EXPECT_EQ(waiting.check(made_by(restarted)), Finding::valid);
     EXPECT_EQ(restarted.check(made_by(waiting)), Finding::valid);
     EXPECT_EQ(restarted.check(made_by(restarted)), Finding::valid);
     const Context before = made_by(waiting);
     peers.become({new_key});
+    restarted.follow(peers.access());
     EXPECT_EQ(restarted.check(made_by(restarted)), Finding::valid);
     EXPECT_EQ(restarted.check(before), Finding::unknown);
 }

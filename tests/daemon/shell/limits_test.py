@@ -6,9 +6,6 @@ Usage: limits_test.py DYNAMOD [unittest options]
 
 import os
 import socket
-import sys
-import tempfile
-import unittest
 
 import dynamod_test
 from dynamod_test import Daemon, DaemonTest, wait_until
@@ -59,9 +56,4 @@ class Limits(DaemonTest):
 
 
 if __name__ == "__main__":
-    dynamod_test.DYNAMOD = os.path.abspath(sys.argv.pop(1))
-    with tempfile.NamedTemporaryFile("w", suffix=".conf") as few:
-        few.write("partitions = 8\n")
-        few.flush()
-        dynamod_test.FEW_PARTITIONS = few.name
-        unittest.main(verbosity=2)
+    dynamod_test.main()

@@ -15,6 +15,7 @@
 
 #include "daemon/shell/process.h"
 #include "daemon/storage/memory.h"
+#include "libdynamo/base/check.h"
 #include "tests/daemon/shell/raw_client.h"
 #include "tests/daemon/shell/temporary_directory.h"
 
@@ -90,16 +91,30 @@ NodeOptions options_of(const NodeId& id) {
     return options;
 }
 
+std::vector<Storage*> pointers_to(std::vector<FailingStorage>& storages) {
+    std::vector<Storage*> pointers;
+    pointers.reserve(storages.size());
+    for (FailingStorage& storage : storages) pointers.push_back(&storage);
+    return pointers;
+}
+
+/// The parameter is the number of shards.
+class loop : public testing::TestWithParam<unsigned> {};
+INSTANTIATE_TEST_SUITE_P(shards, loop, testing::Values(1u, 3u));
+
 /// A node in its loop, in a thread, and a client beside it.
 class TestCluster {
   public:
     explicit TestCluster(LoopOptions options = {})
         : log_(Severity::error, discard_[1], Log::Form::journald),
           data_(std::move(*DataDirectory::open(directory_ / "d"))),
+          storages_(loop::GetParam()),
+          shards_(pointers_to(storages_)),
           transport_(
               std::move(*Transport::open({.listen = any_port, .listen_peer = any_port}, log_))),
-          node_(options_of(data_.node()), std::nullopt, storage_, Random(1), now_of_system()),
-          loop_(node_, storage_, data_, *transport_, log_, std::move(options)),
+          node_(options_of(data_.node()), std::nullopt, shards_.shards(), Random(1),
+                now_of_system()),
+          loop_(node_, shards_, data_, *transport_, log_, std::move(options)),
           socket_(context_, zmq::socket_type::dealer) {
         socket_.set(zmq::sockopt::linger, 0);
         socket_.set(zmq::sockopt::rcvtimeo, 60'000);
@@ -132,26 +147,30 @@ class TestCluster {
         return ended_;
     }
 
-    wire::ClientReply ask(wire::ClientRequest body) {
-        wire::Request request;
-        request.id = ++next_id_;
-        request.body = std::move(body);
-        const auto op = wire::op_of(request.body);
-        const auto frames = wire::encode_requests({request});
+    /// Sends all in one batch, and returns the replies in the same order.
+    std::vector<wire::ClientReply> ask_all(std::vector<wire::ClientRequest> bodies) {
+        std::vector<wire::Request> requests;
+        requests.reserve(bodies.size());
+        for (auto& body : bodies)
+            requests.push_back({.id = requests.size() + 1, .body = std::move(body)});
+        const auto frames = wire::encode_requests(requests);
         socket_.send(zmq::buffer(wire::magic), zmq::send_flags::sndmore);
         socket_.send(zmq::buffer(frames.header), zmq::send_flags::sndmore);
         socket_.send(zmq::buffer(frames.body), zmq::send_flags::none);
-        zmq::message_t magic;
-        zmq::message_t header;
-        zmq::message_t answer;
-        EXPECT_TRUE(socket_.recv(magic));
-        EXPECT_TRUE(socket_.recv(header));
-        EXPECT_TRUE(socket_.recv(answer));
-        auto replies = wire::decode_replies(header.to_string(), answer.to_string(),
-                                            [&](std::uint64_t) { return op; });
-        EXPECT_TRUE(replies.has_value());
-        return replies->at(0).body;
+        std::vector<wire::ClientReply> answers(requests.size());
+        for (std::size_t left = requests.size(); left > 0;) {
+            std::array<zmq::message_t, 3> parts;
+            for (zmq::message_t& part : parts) DYN_CHECK(socket_.recv(part).has_value());
+            auto replies = wire::decode_replies(
+                parts[1].to_string(), parts[2].to_string(),
+                [&](std::uint64_t id) { return wire::op_of(requests.at(id - 1).body); });
+            DYN_CHECK(replies.has_value());
+            for (wire::Reply& reply : *replies) answers.at(reply.id - 1) = std::move(reply.body);
+            left -= replies->size();
+        }
+        return answers;
     }
+    wire::ClientReply ask(wire::ClientRequest body) { return ask_all({std::move(body)}).front(); }
     /// The code of the answer to a put.
     Code put(const std::string& key, const std::string& value) {
         wire::PutRequest request;
@@ -192,7 +211,13 @@ class TestCluster {
 
     /// Requires stop().
     [[nodiscard]] std::uint64_t requests() const { return loop_.stats().requests; }
-    FailingStorage& storage() { return storage_; }
+    /// That of the key "k".
+    FailingStorage& storage() {
+        return storages_[shard_of(partition_of(position_of("k"), 8), 8, loop::GetParam())];
+    }
+    void set_free_bytes(std::uint64_t bytes) {
+        for (FailingStorage& storage : storages_) storage.set_free_bytes(bytes);
+    }
     [[nodiscard]] std::filesystem::path data() const { return directory_ / "d"; }
 
   private:
@@ -207,25 +232,25 @@ class TestCluster {
     std::array<int, 2> discard_ = make_pipe();
     Log log_;
     DataDirectory data_;
-    FailingStorage storage_;
+    std::vector<FailingStorage> storages_;
+    ShardSet shards_;
     std::unique_ptr<Transport> transport_;
     Node node_;
     Loop loop_;
     zmq::context_t context_;
     zmq::socket_t socket_;
-    std::uint64_t next_id_ = 0;
     std::thread thread_;
     Result<void> ended_;
 };
 
-TEST(loop, saves_the_ring_before_anything_is_said) {
+TEST_P(loop, saves_the_ring_before_anything_is_said) {
     TestCluster rig;
     EXPECT_FALSE(std::filesystem::exists(rig.data() / "ring"));
     ASSERT_TRUE(rig.begin().has_value());
     EXPECT_TRUE(std::filesystem::exists(rig.data() / "ring"));
 }
 
-TEST(loop, does_not_begin_when_the_ring_cannot_be_saved) {
+TEST_P(loop, does_not_begin_when_the_ring_cannot_be_saved) {
     TestCluster rig;
     std::filesystem::create_directory(rig.data() / "ring.new");
     const auto begun = rig.begin();
@@ -234,7 +259,7 @@ TEST(loop, does_not_begin_when_the_ring_cannot_be_saved) {
     EXPECT_EQ(exit_code_of(begun.error().code), 8);
 }
 
-TEST(loop, stores_the_write_of_a_client_that_has_gone_and_drops_its_read) {
+TEST_P(loop, stores_the_write_of_a_client_that_has_gone_and_drops_its_read) {
     TestCluster rig;
     rig.send_and_go({{.id = 1, .body = wire::PutRequest{.key = "k", .value = "v"}},
                      {.id = 2, .body = wire::GetRequest{"k"}}});
@@ -245,14 +270,42 @@ TEST(loop, stores_the_write_of_a_client_that_has_gone_and_drops_its_read) {
     EXPECT_EQ(rig.requests(), 3u);
 }
 
-TEST(loop, ends_well_when_it_is_asked_to) {
+TEST_P(loop, handles_the_requests_of_a_client_in_their_order) {
+    TestCluster rig;
+    rig.start();
+    std::vector<wire::ClientRequest> requests;
+    for (const std::string value : {"1", "2", "3"}) {
+        requests.emplace_back(wire::PutRequest{.key = "k", .value = value});
+        requests.emplace_back(wire::PeekRequest{"k"});  // needs the whole node
+    }
+    const auto replies = rig.ask_all(std::move(requests));
+    for (std::size_t round = 0; round < 3; ++round)
+        EXPECT_EQ(
+            std::get<wire::PeekReply>(replies[2 * round + 1]).copies.at(0).versions.at(0).value,
+            std::to_string(round + 1));
+}
+
+TEST_P(loop, counts_the_requests_of_all_shards) {
+    TestCluster rig;
+    rig.start();
+    std::vector<wire::ClientRequest> puts;
+    puts.reserve(500);
+    for (int i = 0; i < 500; ++i)
+        puts.emplace_back(wire::PutRequest{.key = std::to_string(i), .value = "v"});
+    (void)rig.ask_all(std::move(puts));
+    const auto stats = std::get<wire::StatsReply>(rig.ask(wire::StatsRequest{})).stats;
+    for (const std::string name : {"put.count", "put.latency.count"})
+        EXPECT_EQ(std::ranges::find(stats, name, &wire::Stat::name)->value, 500) << name;
+}
+
+TEST_P(loop, ends_well_when_it_is_asked_to) {
     TestCluster rig;
     rig.start();
     EXPECT_EQ(rig.put("k", "v"), Code::ok);
     EXPECT_TRUE(rig.stop().has_value());
 }
 
-TEST(loop, goes_on_after_one_failed_commit_and_does_not_claim_it) {
+TEST_P(loop, goes_on_after_one_failed_commit_and_does_not_claim_it) {
     TestCluster rig;
     rig.start();
     EXPECT_EQ(rig.put("k", "before"), Code::ok);
@@ -265,7 +318,7 @@ TEST(loop, goes_on_after_one_failed_commit_and_does_not_claim_it) {
     EXPECT_TRUE(rig.stop().has_value());
 }
 
-TEST(loop, ends_on_damage_and_answers_first) {
+TEST_P(loop, ends_on_damage_and_answers_first) {
     TestCluster rig;
     rig.start();
     rig.storage().fail_commits(Code::corrupt, 1);
@@ -276,7 +329,7 @@ TEST(loop, ends_on_damage_and_answers_first) {
     EXPECT_EQ(exit_code_of(ended.error().code), 8);
 }
 
-TEST(loop, ends_when_a_read_breaks_the_engine_and_answers_first) {
+TEST_P(loop, ends_when_a_read_breaks_the_engine_and_answers_first) {
     TestCluster rig;
     rig.start();
     rig.storage().break_at_a_read();
@@ -287,7 +340,7 @@ TEST(loop, ends_when_a_read_breaks_the_engine_and_answers_first) {
     EXPECT_EQ(ended.error().message, "a page is damaged");
 }
 
-TEST(loop, ends_on_a_second_failure_even_with_reads_in_between) {
+TEST_P(loop, ends_on_a_second_failure_even_with_reads_in_between) {
     TestCluster rig;
     rig.start();
     rig.storage().fail_commits(Code::storage, 2);
@@ -297,7 +350,7 @@ TEST(loop, ends_on_a_second_failure_even_with_reads_in_between) {
     EXPECT_FALSE(rig.wait_for_end().has_value());
 }
 
-TEST(loop, stays_when_the_disk_is_full_and_says_so) {
+TEST_P(loop, stays_when_the_disk_is_full_and_says_so) {
     TestCluster rig;
     rig.start();
     rig.storage().fail_commits(Code::storage_full, 1);
@@ -309,13 +362,13 @@ TEST(loop, stays_when_the_disk_is_full_and_says_so) {
     EXPECT_TRUE(rig.stop().has_value());
 }
 
-TEST(loop, refuses_writes_below_the_mark_and_takes_them_well_above_it) {
+TEST_P(loop, refuses_writes_below_the_mark_and_takes_them_well_above_it) {
     TestCluster rig({.min_free_bytes = 8000});
-    rig.storage().set_free_bytes(7999);
+    rig.set_free_bytes(7999);
     rig.start();
     EXPECT_EQ(rig.put("k", "v"), Code::storage_full);
     EXPECT_THAT(rig.get("k"), testing::IsEmpty());
-    rig.storage().set_free_bytes(9000);
+    rig.set_free_bytes(9000);
     while (rig.put("k", "v") == Code::storage_full) {
     }
     EXPECT_THAT(rig.get("k"), testing::ElementsAre("v"));

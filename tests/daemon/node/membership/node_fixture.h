@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "daemon/node/local/local_store.h"
+#include "daemon/node/local/local_stores.h"
 #include "daemon/node/membership/failure_detector.h"
 #include "daemon/storage/memory.h"
 #include "libdynamo/base/check.h"
@@ -112,6 +112,7 @@ class NodeFixture {
     MemoryStorage storage;
     NodeRuntime runtime;
     LocalStore objects;
+    LocalStores stores{runtime, {&objects}};
     FailureDetector failure_detector;
 };
 

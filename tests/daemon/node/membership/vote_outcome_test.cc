@@ -293,7 +293,7 @@ TEST(node, ends_a_vote_of_its_last_run) {
     const RingState ring = about_to_change(3);
     const Now start{Instant(1000s), 1'700'000'000'000};
     MemoryStorage storage;
-    Node node(options_of(1), ring, storage, Random(3), start);
+    Node node(options_of(1), ring, {&storage}, Random(3), start);
     EXPECT_FALSE(node.vote_open());
     const Bytes accepted = plan_of(ring, 0);
     node.recall({3, {4, node_id(0)}, {4, node_id(0)}, accepted});

@@ -113,7 +113,7 @@ TEST(leave, goes_on_after_a_restart) {
     Mover mover(4, at_rest());
     mover.keep(mover.key_in(0), object("milk"));
     EXPECT_EQ(mover.transfer.leaving(), 0u);
-    Transfer restarted(mover.runtime, mover.objects, mover.failure_detector, mover.progress);
+    Transfer restarted(mover.runtime, mover.stores, mover.failure_detector, mover.progress);
     EXPECT_FALSE(restarted.has_left()) << "it has not looked yet";
     restarted.on_ring();
     EXPECT_TRUE(restarted.leaves(0));

@@ -70,7 +70,7 @@ struct Mover : NodeFixture {
     Mover(unsigned index, const RingState& ring)
         : NodeFixture(index, ring),
           progress(runtime),
-          transfer(runtime, objects, failure_detector, progress) {
+          transfer(runtime, stores, failure_detector, progress) {
         progress.on_ring();
         transfer.on_ring();
         // There are no registers.

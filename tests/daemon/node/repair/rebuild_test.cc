@@ -14,10 +14,10 @@ using wire::PeerStatusCode;
 
 TEST(exchange, does_not_take_a_new_ring_for_a_loss) {
     Replica fresh(1, ring_of(3), RingAdoption::just_now);
-    EXPECT_EQ(fresh.objects.rebuilding().size(), 0u);
+    EXPECT_EQ(fresh.runtime.rebuilding.size(), 0u);
     // The notes last: the same storage under the same ring at the next start.
     EXPECT_TRUE(fresh.exchange.on_ring(RingAdoption::at_start).has_value());
-    EXPECT_EQ(fresh.objects.rebuilding().size(), 0u);
+    EXPECT_EQ(fresh.runtime.rebuilding.size(), 0u);
     EXPECT_EQ(fresh.runtime.counters.of("storage.losses"), 0u);
 }
 
@@ -28,20 +28,20 @@ TEST(exchange, rebuilds_a_lost_copy_before_it_may_be_read) {
             if (node != i % 3) group.at(node).keep(key(i), object(key(i)));
     group.lose(2);
     Replica& lost = group.at(2);
-    EXPECT_EQ(lost.objects.rebuilding().size(), 4u);
+    EXPECT_EQ(lost.runtime.rebuilding.size(), 4u);
     for (std::uint16_t partition = 0; partition < 4; ++partition)
         EXPECT_TRUE(lost.objects.rebuilding(partition));
     EXPECT_EQ(lost.runtime.counters.of("storage.losses"), 1u);
     EXPECT_EQ(lost.exchange.wake_at(), lost.runtime.now.instant) << "it does not wait for its turn";
     lost.exchange.tick();
     group.settle();
-    EXPECT_EQ(lost.objects.rebuilding().size(), 0u);
-    EXPECT_EQ(lost.objects.rebuilding().size(), 0u);
+    EXPECT_EQ(lost.runtime.rebuilding.size(), 0u);
+    EXPECT_EQ(lost.runtime.rebuilding.size(), 0u);
     EXPECT_EQ(lost.everything().size(), 100u);
     EXPECT_EQ(lost.exchange.passes(), 8u);
     lost.exchange.tick();
     EXPECT_TRUE(lost.exchange.on_ring(RingAdoption::at_start).has_value());
-    EXPECT_EQ(lost.objects.rebuilding().size(), 0u);
+    EXPECT_EQ(lost.runtime.rebuilding.size(), 0u);
 }
 
 TEST(exchange, rebuilds_a_copy_that_it_owns_and_never_had) {
@@ -50,11 +50,11 @@ TEST(exchange, rebuilds_a_copy_that_it_owns_and_never_had) {
         for (const unsigned node : {0u, 1u}) group.at(node).keep(key(i), object(key(i)));
     Replica& late = group.at(2);
     EXPECT_TRUE(late.exchange.rebuild({1, 2}).has_value());
-    EXPECT_EQ(late.objects.rebuilding(), (std::set<std::uint16_t>{1, 2}));
+    EXPECT_EQ(late.runtime.rebuilding, (std::set<std::uint16_t>{1, 2}));
     EXPECT_TRUE(late.exchange.on_ring(RingAdoption::at_start).has_value());
-    EXPECT_EQ(late.objects.rebuilding().size(), 2u) << "a restart goes on with it";
+    EXPECT_EQ(late.runtime.rebuilding.size(), 2u) << "a restart goes on with it";
     group.pass(10ms);
-    EXPECT_EQ(late.objects.rebuilding().size(), 0u);
+    EXPECT_EQ(late.runtime.rebuilding.size(), 0u);
     std::size_t here = 0;
     for (unsigned i = 0; i < 100; ++i) here += late.kept(key(i)).empty() ? 0 : 1;
     EXPECT_GT(here, 0u);
@@ -69,7 +69,7 @@ TEST(exchange, needs_one_owner_for_a_copy_that_it_never_had) {
     EXPECT_TRUE(late.exchange.rebuild({0, 1, 2, 3}).has_value());
     EXPECT_EQ(late.logged("4 partitions are being rebuilt"), 1u);
     group.pass(10ms);
-    EXPECT_EQ(late.objects.rebuilding().size(), 0u) << "what it has acknowledged itself it has";
+    EXPECT_EQ(late.runtime.rebuilding.size(), 0u) << "what it has acknowledged itself it has";
     EXPECT_EQ(late.everything().size(), 50u);
 }
 
@@ -78,7 +78,7 @@ TEST(exchange, needs_fewer_sources_the_more_nodes_a_write_reaches) {
     group.lose(2);
     group.at(2).exchange.tick();
     group.settle();
-    EXPECT_EQ(group.at(2).objects.rebuilding().size(), 0u);
+    EXPECT_EQ(group.at(2).runtime.rebuilding.size(), 0u);
     EXPECT_EQ(group.at(2).exchange.passes(), 4u);
 }
 
@@ -89,14 +89,14 @@ TEST(exchange, goes_on_rebuilding_after_a_restart_and_waits_for_who_is_down) {
     Replica& lost = group.at(2);
     lost.failure_detector.unreachable(node_id(1));
     group.pass(10ms);
-    EXPECT_EQ(lost.objects.rebuilding().size(), 4u) << "one of two sources is not enough";
+    EXPECT_EQ(lost.runtime.rebuilding.size(), 4u) << "one of two sources is not enough";
     EXPECT_EQ(lost.everything().size(), 50u);
     EXPECT_GT(lost.exchange.wake_at(), lost.runtime.now.instant);
     EXPECT_TRUE(lost.exchange.on_ring(RingAdoption::at_start).has_value());
-    EXPECT_EQ(lost.objects.rebuilding().size(), 4u);
+    EXPECT_EQ(lost.runtime.rebuilding.size(), 4u);
     lost.failure_detector.heard(node_id(1));
     group.pass(1s);
-    EXPECT_EQ(lost.objects.rebuilding().size(), 0u);
+    EXPECT_EQ(lost.runtime.rebuilding.size(), 0u);
 }
 
 TEST(exchange, does_not_count_who_is_rebuilding_as_a_source) {
@@ -110,10 +110,10 @@ TEST(exchange, does_not_count_who_is_rebuilding_as_a_source) {
     lost.exchange.tick();
     group.settle();
     EXPECT_EQ(lost.exchange.passes(), 4u);
-    EXPECT_EQ(lost.objects.rebuilding().size(), 4u);
+    EXPECT_EQ(lost.runtime.rebuilding.size(), 4u);
     lost.failure_detector.heard(node_id(0));
     group.pass(1s);
-    EXPECT_EQ(lost.objects.rebuilding().size(), 0u);
+    EXPECT_EQ(lost.runtime.rebuilding.size(), 0u);
     EXPECT_EQ(lost.everything().size(), 50u);
 }
 
@@ -122,7 +122,7 @@ TEST(exchange, ends_rebuilding_when_nobody_is_left_to_learn_from) {
     for (unsigned i = 0; i < 50; ++i) group.at(i % 3).keep(key(i), object(key(i)));
     for (unsigned i = 0; i < 3; ++i) group.lose(i);
     for (int second = 0; second < 3; ++second) group.pass(1s);
-    for (unsigned i = 0; i < 3; ++i) EXPECT_EQ(group.at(i).objects.rebuilding().size(), 0u);
+    for (unsigned i = 0; i < 3; ++i) EXPECT_EQ(group.at(i).runtime.rebuilding.size(), 0u);
 }
 
 TEST(exchange, resumes_an_abandoned_rebuild_where_it_had_come_to) {
@@ -146,7 +146,7 @@ TEST(exchange, resumes_an_abandoned_rebuild_where_it_had_come_to) {
     group.at(1).pass(1s);
     group.at(1).exchange.tick();
     group.settle();
-    EXPECT_EQ(group.at(1).objects.rebuilding().size(), 0u);
+    EXPECT_EQ(group.at(1).runtime.rebuilding.size(), 0u);
     EXPECT_EQ(group.at(1).everything().size(), 1000u);
     EXPECT_EQ(group.offers, (1000 - 3 * states_an_answer - 1) / states_an_answer + 1);
 }
@@ -160,14 +160,14 @@ TEST(exchange, goes_back_to_what_is_noted_when_a_commit_fails) {
     lost.exchange.tick();
     group.settle();
     lost.exchange.tick();
-    EXPECT_EQ(lost.objects.rebuilding().size(), 0u);
+    EXPECT_EQ(lost.runtime.rebuilding.size(), 0u);
     lost.storage.rollback();
     lost.exchange.rolled_back();
     EXPECT_EQ(lost.everything().size(), 0u);
-    EXPECT_EQ(lost.objects.rebuilding().size(), 1u);
+    EXPECT_EQ(lost.runtime.rebuilding.size(), 1u);
     EXPECT_TRUE(lost.objects.rebuilding(0));
     group.pass(1s);
-    EXPECT_EQ(lost.objects.rebuilding().size(), 0u);
+    EXPECT_EQ(lost.runtime.rebuilding.size(), 0u);
     EXPECT_EQ(lost.everything().size(), 1u);
 }
 
@@ -179,12 +179,12 @@ TEST(exchange, notes_a_new_ring_again_when_its_commit_fails) {
               fresh.runtime.now.instant + fresh.runtime.options.exchange_interval);
     fresh.exchange.tick();
     EXPECT_TRUE(fresh.exchange.on_ring(RingAdoption::at_start).has_value());
-    EXPECT_EQ(fresh.objects.rebuilding().size(), 0u);
+    EXPECT_EQ(fresh.runtime.rebuilding.size(), 0u);
 }
 
 TEST(exchange, has_nothing_to_rebuild_from_when_it_is_alone) {
     Replica alone(0, ring_of(1), RingAdoption::at_start);
-    EXPECT_EQ(alone.objects.rebuilding().size(), 0u);
+    EXPECT_EQ(alone.runtime.rebuilding.size(), 0u);
     EXPECT_EQ(alone.logged("no other member to rebuild it from"), 1u);
     EXPECT_EQ(alone.exchange.wake_at(), Instant::max());
     EXPECT_TRUE(alone.exchange.on_ring(RingAdoption::at_start).has_value());
@@ -195,7 +195,7 @@ TEST(exchange, rebuilds_everything_when_its_notes_cannot_be_what_it_wrote) {
     Replica replica(1, ring_of(3), RingAdoption::just_now);
     ASSERT_TRUE(replica.storage.put(Table::notes(), "rebuilding", "four").has_value());
     EXPECT_TRUE(replica.exchange.on_ring(RingAdoption::at_start).has_value());
-    EXPECT_EQ(replica.objects.rebuilding().size(), 8u);
+    EXPECT_EQ(replica.runtime.rebuilding.size(), 8u);
 }
 
 }  // namespace

@@ -18,8 +18,8 @@ struct Replica : NodeFixture {
         : NodeFixture(index, ring),
           progress(runtime),
           jobs(runtime, failure_detector, progress),
-          transfer(runtime, objects, failure_detector, progress),
-          exchange(runtime, objects, failure_detector, progress, jobs, transfer) {
+          transfer(runtime, stores, failure_detector, progress),
+          exchange(runtime, stores, failure_detector, progress, jobs, transfer) {
         EXPECT_TRUE(exchange.on_ring(came).has_value());
     }
     void on(const NodeId& from, const wire::PeerMessage& message) {

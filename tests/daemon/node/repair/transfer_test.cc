@@ -49,7 +49,7 @@ TEST(gain, counts_what_the_node_itself_holds_as_an_owner_of_before) {
 
 TEST(gain, does_not_count_itself_while_it_rebuilds_its_copy) {
     Mover mover(0, completed_by(with_one_moved(), {3}));
-    mover.objects.rebuilding().insert(0);
+    mover.runtime.rebuilding.insert(0);
     mover.learn_from(2);
     EXPECT_TRUE(mover.complete().empty());
     mover.learn_from(1);
@@ -58,10 +58,10 @@ TEST(gain, does_not_count_itself_while_it_rebuilds_its_copy) {
 
 TEST(gain, counts_itself_from_when_its_copy_is_rebuilt) {
     Mover mover(0, completed_by(with_one_moved(), {3}));
-    mover.objects.rebuilding().insert(0);
+    mover.runtime.rebuilding.insert(0);
     mover.follow(completed_by(with_one_moved(), {3}));
     mover.learn_from(2);
-    mover.objects.rebuilding().erase(0);
+    mover.runtime.rebuilding.erase(0);
     mover.transfer.on_rebuilt();
     EXPECT_EQ(mover.complete(), Partitions{0}) << "there is nobody left to ask";
 }

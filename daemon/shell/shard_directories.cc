@@ -1,4 +1,4 @@
-#include "daemon/shell/shard.h"
+#include "daemon/shell/shard_directories.h"
 
 #include <fcntl.h>
 #include <fmt/format.h>
@@ -13,6 +13,7 @@
 #include <system_error>
 #include <vector>
 
+#include "daemon/node/options.h"
 #include "daemon/storage/files.h"
 
 namespace dynamo {
@@ -46,6 +47,11 @@ Result<std::vector<std::string>> stamps_aside(const std::filesystem::path& direc
     return stamps;
 }
 
+bool is_there(const std::filesystem::path& path) {
+    std::error_code unknown;
+    return std::filesystem::exists(std::filesystem::symlink_status(path, unknown));
+}
+
 /// Returns whether other members have the data of this node.
 bool are_elsewhere(const Replicas& replicas) { return replicas.members > 1 && replicas.copies > 1; }
 
@@ -59,17 +65,116 @@ Replicas replicas_of(const std::optional<RingState>& ring, const NodeId& self) {
     return {head.members.size(), head.copies};
 }
 
-Shard::Shard(std::filesystem::path directory, const StorageDoor& door, Log& log)
+ShardDirectories::ShardDirectories(std::filesystem::path directory, unsigned count,
+                                   const StorageDoor& door, Log& log)
     : directory_(std::move(directory)),
-      path_(directory_ / "shard-000"),
+      count_(count),
       suspect_note_(directory_ / "shard-suspect"),
       watch_note_(directory_ / "shard-watched"),
       door_(door),
       log_(log) {}
 
-Result<std::unique_ptr<Storage>> Shard::open(const StorageOptions& options,
-                                             const Replicas& replicas, std::uint64_t limit,
-                                             WallMs now) {
+// ------------------------------------------------------------------------------------- how many
+
+std::filesystem::path ShardDirectories::path(unsigned shard) const {
+    return directory_ / fmt::format("shard-{:03}", shard);
+}
+
+unsigned ShardDirectories::present() const {
+    unsigned count = most_shards;
+    while (count > count_ && !is_there(path(count - 1))) --count;
+    return count;
+}
+
+std::string ShardDirectories::paths() const {
+    const unsigned count = present();
+    return path(0).string() + (count == 1 ? "" : " to " + path(count - 1).filename().string());
+}
+
+/// The shards together need no more memory than one, and recover no longer.
+StorageOptions ShardDirectories::options_of(unsigned shard, StorageOptions all) const {
+    constexpr std::uint64_t least_between_checkpoints = 64u << 20;
+    const unsigned count = present();
+    all.directory = path(shard);
+    if (count == 1) return all;
+    all.cache_bytes = std::max(all.cache_bytes / count, least_cache_bytes);
+    all.buffer_bytes /= count;
+    all.journal_bytes /= count;
+    all.checkpoint_bytes = std::max(all.checkpoint_bytes / count, least_between_checkpoints);
+    const auto first_of = [&](unsigned one) {
+        return static_cast<std::uint16_t>((one * all.partitions + count - 1) / count);
+    };
+    all.first_partition = first_of(shard);
+    all.partitions = first_of(shard + 1);
+    return all;
+}
+
+Result<void> ShardDirectories::check_all(const StorageOptions& options) const {
+    for (unsigned shard = 0, count = present(); shard < count; ++shard)
+        if (auto whole = door_.check(options_of(shard, options)); !whole) return whole;
+    return {};
+}
+
+Result<OpenShards> ShardDirectories::open_all(const StorageOptions& options) const {
+    std::vector<std::unique_ptr<Storage>> storages;
+    std::vector<Storage*> shards;
+    for (unsigned shard = 0, count = present(); shard < count; ++shard) {
+        auto opened = door_.open(options_of(shard, options));
+        if (!opened) return std::unexpected(opened.error());
+        shards.push_back(storages.emplace_back(std::move(*opened)).get());
+    }
+    ShardSet set(std::move(shards));
+    if (auto fit = set.open(options.partitions); !fit) return std::unexpected(fit.error());
+    return OpenShards{std::move(storages), std::move(set)};
+}
+
+Result<OpenShards> ShardDirectories::open(const StorageOptions& options, const Replicas& replicas,
+                                          std::uint64_t limit, WallMs now) {
+    auto shards = open_undamaged(options, replicas, limit, now);
+    if (!shards) return shards;
+    auto divided = divide(std::move(*shards), options);
+    if (!divided && divided.error().code == Code::corrupt)
+        return std::unexpected(suspect(divided.error(), now));
+    return divided;
+}
+
+Result<OpenShards> ShardDirectories::divide(OpenShards shards, const StorageOptions& options) {
+    if (!shards.set.is_divided_into(count_)) {
+        log_.write(Severity::info,
+                   fmt::format("divides the data into {} for --loops; if this is interrupted, the "
+                               "next start goes on with it",
+                               count_ == 1 ? "1 shard" : fmt::format("{} shards", count_)));
+        if (auto done = shards.set.divide_into(count_, options.partitions); !done) {
+            done.error().message = "cannot move the data for --loops: " + done.error().message +
+                                   "; nothing is lost, and the next start goes on with it";
+            return std::unexpected(done.error());
+        }
+    }
+    const auto opened = static_cast<unsigned>(shards.storages.size());
+    if (opened == count_) return shards;
+    shards.storages.clear();
+    for (unsigned shard = opened; shard-- > count_;)
+        if (auto removed = remove_empty(shard); !removed) return std::unexpected(removed.error());
+    return open_all(options);
+}
+
+/// It gets another name first: a shard without some of its files would count as damaged.
+Result<void> ShardDirectories::remove_empty(unsigned shard) const {
+    const auto unused = directory_ / "shard-unused";
+    std::error_code error;
+    std::filesystem::remove_all(unused, error);
+    if (std::rename(path(shard).c_str(), unused.c_str()) != 0 && errno != ENOENT)
+        return std::unexpected(system_error("remove", path(shard), errno));
+    if (auto synced = sync_directory(directory_); !synced) return synced;
+    std::filesystem::remove_all(unused, error);
+    return {};
+}
+
+// --------------------------------------------------------------------------------------- damage
+
+Result<OpenShards> ShardDirectories::open_undamaged(const StorageOptions& options,
+                                                    const Replicas& replicas, std::uint64_t limit,
+                                                    WallMs now) {
     const auto trust = look_at_notes();
     if (!trust) return std::unexpected(trust.error());
     auto opened = open_checked(options, *trust);
@@ -91,10 +196,10 @@ Result<std::unique_ptr<Storage>> Shard::open(const StorageOptions& options,
                     "when they are in good order",
                     damage.message, aside->string()));
     if (const auto forgotten = forget(); !forgotten) return std::unexpected(forgotten.error());
-    return door_.open(options);
+    return open_all(options);
 }
 
-Result<std::unique_ptr<Storage>> Shard::open_checked(const StorageOptions& options, Trust trust) {
+Result<OpenShards> ShardDirectories::open_checked(const StorageOptions& options, Trust trust) {
     if (trust == Trust::lost)
         return fail(Code::corrupt,
                     fmt::format("it broke again after a complete check had found no damage "
@@ -103,9 +208,9 @@ Result<std::unique_ptr<Storage>> Shard::open_checked(const StorageOptions& optio
     if (trust == Trust::suspected) {
         log_.write(Severity::warning,
                    "recovers the shard, and reads all of it before it continues");
-        if (const auto whole = door_.check(options); !whole) return std::unexpected(whole.error());
+        if (const auto whole = check_all(options); !whole) return std::unexpected(whole.error());
     }
-    auto opened = door_.open(options);
+    auto opened = open_all(options);
     if (!opened || trust != Trust::suspected) return opened;
     if (const auto watched = watch(); !watched) return std::unexpected(watched.error());
     log_.write(Severity::warning,
@@ -114,32 +219,33 @@ Result<std::unique_ptr<Storage>> Shard::open_checked(const StorageOptions& optio
     return opened;
 }
 
-Result<std::unique_ptr<Storage>> Shard::open_only_copy(const StorageOptions& options,
-                                                       const Error& damage) {
+Result<OpenShards> ShardDirectories::open_only_copy(const StorageOptions& options,
+                                                    const Error& damage) {
     log_.write(
         Severity::warning,
         fmt::format("{}; no other member has the data, so what the disk has is recovered and "
                     "checked",
                     damage.message));
-    if (const auto whole = door_.check(options); !whole) return std::unexpected(whole.error());
-    auto opened = door_.open(options);
+    if (const auto whole = check_all(options); !whole) return std::unexpected(whole.error());
+    auto opened = open_all(options);
     if (opened)
         log_.write(Severity::warning,
                    "the shard was read completely and has no damage, so it stays in use");
     return opened;
 }
 
-std::string Shard::reason_to_keep(const Replicas& replicas, std::uint64_t limit, WallMs now) const {
+std::string ShardDirectories::reason_to_keep(const Replicas& replicas, std::uint64_t limit,
+                                             WallMs now) const {
     const auto advice = fmt::format(
         "restore {} from a copy, or move it aside and start without it: the other "
         "replicas send the data again",
-        path_.string());
+        paths());
     // If no other node has the data, an operator must know what is lost before it is.
     const auto alone = [&](std::string_view why) {
         return fmt::format(
             "{}, so the shard is kept as it is; restore {} from a copy, or move it "
             "aside to start without its data",
-            why, path_.string());
+            why, paths());
     };
     if (replicas.members == 0) return alone("this node is no member of a ring");
     if (replicas.members == 1) return alone("no other member has the data");
@@ -156,21 +262,23 @@ std::string Shard::reason_to_keep(const Replicas& replicas, std::uint64_t limit,
     return {};
 }
 
-Result<std::filesystem::path> Shard::move_aside(WallMs now) const {
-    const auto first = directory_ / (std::string(damaged_prefix) + stamp_of(now));
-    auto aside = first;
-    std::error_code error;
-    for (int number = 2; std::filesystem::exists(std::filesystem::symlink_status(aside, error));
-         ++number)
-        aside = first.string() + fmt::format("-{}", number);
-    if (std::rename(path_.c_str(), aside.c_str()) != 0)
-        return std::unexpected(system_error("set aside", path_, errno));
+Result<std::filesystem::path> ShardDirectories::move_aside(WallMs now) const {
+    const auto first = ".damaged-" + stamp_of(now);
+    auto suffix = first;
+    for (int number = 2; is_there(path(0) += suffix); ++number)
+        suffix = first + fmt::format("-{}", number);
+    // If only some are moved, the next start finds the others damaged.
+    for (unsigned shard = 0, count = present(); shard < count; ++shard)
+        if (std::rename(path(shard).c_str(), (path(shard) += suffix).c_str()) != 0 &&
+            errno != ENOENT)
+            return std::unexpected(system_error("set aside", path(shard), errno));
+    const auto aside = path(0) += suffix;
     if (const auto synced = sync_directory(directory_); !synced)
         return std::unexpected(synced.error());
     return aside;
 }
 
-Result<std::size_t> Shard::set_aside_since(WallMs first) const {
+Result<std::size_t> ShardDirectories::set_aside_since(WallMs first) const {
     const auto stamps = stamps_aside(directory_);
     if (!stamps) return std::unexpected(stamps.error());
     const auto since = stamp_of(first);
@@ -178,12 +286,12 @@ Result<std::size_t> Shard::set_aside_since(WallMs first) const {
         std::ranges::count_if(*stamps, [&](const auto& stamp) { return stamp >= since; }));
 }
 
-std::size_t Shard::set_aside() const {
+std::size_t ShardDirectories::set_aside() const {
     const auto stamps = stamps_aside(directory_);
     return stamps ? stamps->size() : 0;
 }
 
-Error Shard::suspect(Error error, WallMs now) {
+Error ShardDirectories::suspect(Error error, WallMs now) {
     const auto text = fmt::format("{} {}\n", stamp_of(now), error.message);
     auto noted = replace_file(suspect_note_, text);
     if (!noted) {
@@ -200,7 +308,7 @@ Error Shard::suspect(Error error, WallMs now) {
     return error;
 }
 
-Result<Shard::Trust> Shard::look_at_notes() {
+Result<ShardDirectories::Trust> ShardDirectories::look_at_notes() {
     const auto watch_note = read_small_file(watch_note_);
     if (!watch_note) return std::unexpected(watch_note.error());
     const auto note = read_small_file(suspect_note_);
@@ -211,8 +319,7 @@ Result<Shard::Trust> Shard::look_at_notes() {
     log_.write(Severity::warning,
                fmt::format("the last process ended because its storage engine broke ({})",
                            text.empty() ? "the disk was too full to say more" : text));
-    std::error_code error;
-    if (!is_watched_ || std::filesystem::exists(path_, error)) {
+    if (!is_watched_ || is_there(path(0))) {
         return is_watched_ ? Trust::lost : Trust::suspected;
     }
     // The shard was moved away since, by hand or by a process that was killed before it removed the
@@ -221,14 +328,14 @@ Result<Shard::Trust> Shard::look_at_notes() {
     return Trust::full;
 }
 
-Result<void> Shard::watch() {
+Result<void> ShardDirectories::watch() {
     if (std::rename(suspect_note_.c_str(), watch_note_.c_str()) != 0)
         return std::unexpected(system_error("rename", suspect_note_, errno));
     is_watched_ = true;
     return sync_directory(directory_);
 }
 
-Result<void> Shard::forget() {
+Result<void> ShardDirectories::forget() {
     for (const auto& note : {watch_note_, suspect_note_})
         if (::unlink(note.c_str()) != 0 && errno != ENOENT)
             return std::unexpected(system_error("remove", note, errno));
@@ -236,7 +343,7 @@ Result<void> Shard::forget() {
     return sync_directory(directory_);
 }
 
-void Shard::still_runs(Instant now) {
+void ShardDirectories::still_runs(Instant now) {
     if (!runs_since_) runs_since_ = now;
     if (!is_watched_ || now - *runs_since_ < watch_time) return;
     if (const auto forgotten = forget(); !forgotten) {

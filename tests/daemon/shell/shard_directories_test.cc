@@ -1,4 +1,4 @@
-#include "daemon/shell/shard.h"
+#include "daemon/shell/shard_directories.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -27,7 +27,6 @@ constexpr StorageDoor doors{open_storage, check_storage};
 class shard : public testing::Test {
   protected:
     shard() {
-        options_.directory = shard_->path();
         options_.partitions = 2;
         options_.cache_bytes = 1u << 20;
         options_.ballast_bytes = 0;
@@ -38,7 +37,21 @@ class shard : public testing::Test {
 
     Result<std::unique_ptr<Storage>> open(WallMs now = noon, const Replicas& replicas = enough,
                                           std::uint64_t limit = 2) {
-        return shard_->open(options_, replicas, limit, now);
+        auto opened = shard_->open(options_, replicas, limit, now);
+        if (!opened) return std::unexpected(opened.error());
+        return std::move(opened->storages.front());
+    }
+    Result<OpenShards> open_several(unsigned count, const Replicas& replicas = enough) {
+        shard_.emplace(directory_ / "", count, doors, log_);
+        return shard_->open(options_, replicas, 2, noon);
+    }
+    // Two shards, each with the row "k" in its partition.
+    void fill_two() {
+        auto shards = open_several(2);
+        ASSERT_TRUE(shards) << shards.error().message;
+        for (std::uint16_t at = 0; at < 2; ++at)
+            ASSERT_TRUE(shards->storages[at]->put(Table::objects(at), "k", "v"));
+        ASSERT_TRUE(shards->set.commit(Durability::os, false));
     }
     // Fills the shard and damages it in such a way that no open gets past it.
     void fill_and_damage() {
@@ -48,7 +61,7 @@ class shard : public testing::Test {
             ASSERT_TRUE((*storage)->put(Table::objects(0), "k", "v"));
             ASSERT_TRUE((*storage)->commit(Durability::os));
         }
-        std::ofstream(shard_->path() / "catalog.db", std::ios::trunc) << "nothing";
+        std::ofstream(shard_->path(0) / "catalog.db", std::ios::trunc) << "nothing";
     }
     static bool is_empty(Storage& storage) {
         const auto found = storage.get(Table::objects(0), "k");
@@ -72,7 +85,7 @@ class shard : public testing::Test {
     [[nodiscard]] bool is_watched() const {
         return std::filesystem::exists(directory_ / "shard-watched");
     }
-    void restart() { shard_.emplace(directory_ / "", doors, log_); }
+    void restart() { shard_.emplace(directory_ / "", 1u, doors, log_); }
     // A process whose engine breaks, and the next one's start.
     Result<std::unique_ptr<Storage>> break_and_open(const Replicas& replicas = enough) {
         (void)shard_->suspect({Code::corrupt, "a write met damage"}, noon);
@@ -92,7 +105,7 @@ class shard : public testing::Test {
     TemporaryDirectory directory_;
     std::array<int, 2> log_ends_ = make_pipe();
     Log log_{Severity::debug, log_ends_[1], Log::Form::journald};
-    std::optional<Shard> shard_{std::in_place, directory_ / "", doors, log_};
+    std::optional<ShardDirectories> shard_{std::in_place, directory_ / "", 1u, doors, log_};
     StorageOptions options_;
 };
 
@@ -150,7 +163,7 @@ TEST_F(shard, that_lost_what_memory_held_goes_on_with_what_the_disk_has_where_it
                                   check_storage};
     for (const Replicas& replicas : {Replicas{.members = 1, .copies = 3}, enough}) {
         is_told = false;
-        shard_.emplace(directory_ / "", telling, log_);
+        shard_.emplace(directory_ / "", 1u, telling, log_);
         const auto storage = open(noon, replicas);
         ASSERT_TRUE(storage) << storage.error().message;
         const bool is_alone = replicas.members == 1;
@@ -248,7 +261,7 @@ TEST_F(shard, that_breaks_again_where_it_must_stay_is_not_started_again_and_agai
     std::filesystem::remove(directory_ / "shard-watched");
     EXPECT_TRUE(open(noon, alone)) << "the way out that the message names";
     EXPECT_FALSE(break_and_open(alone));
-    std::filesystem::rename(shard_->path(), directory_ / "moved");
+    std::filesystem::rename(shard_->path(0), directory_ / "moved");
     EXPECT_TRUE(open(noon, alone)) << "the other one";
     EXPECT_FALSE(is_noted() || is_watched());
 }
@@ -261,7 +274,7 @@ TEST_F(shard, under_suspicion_is_set_aside_when_only_reading_finds_the_damage) {
         ASSERT_TRUE((*storage)->commit(Durability::os));
     }
     {
-        std::fstream table(shard_->path() / "objects-0000.db",
+        std::fstream table(shard_->path(0) / "objects-0000.db",
                            std::ios::in | std::ios::out | std::ios::binary);
         table.seekp(5 * 8192 + 4000);
         table << "damage";
@@ -300,6 +313,45 @@ TEST(replicas, are_those_of_a_ring_that_the_node_is_in) {
     EXPECT_EQ(replicas_of(ring, self.id).copies, 3u);
     EXPECT_EQ(replicas_of(ring, NodeId::random(random)).members, 0u);
     EXPECT_EQ(replicas_of(std::nullopt, self.id).members, 0u);
+}
+
+TEST_F(shard, fewer_loops_keep_all_rows_and_remove_the_empty_directory) {
+    fill_two();
+    const auto shards = open_several(1);
+    ASSERT_TRUE(shards) << shards.error().message;
+    ASSERT_EQ(shards->storages.size(), 1u);
+    for (std::uint16_t at = 0; at < 2; ++at)
+        EXPECT_EQ(*shards->storages[0]->get(Table::objects(at), "k"), "v");
+    EXPECT_FALSE(std::filesystem::exists(shard_->path(1)));
+    EXPECT_FALSE(std::filesystem::exists(directory_ / "shard-unused"));
+}
+
+TEST_F(shard, damage_in_one_sets_all_aside) {
+    fill_two();
+    std::ofstream(shard_->path(1) / "catalog.db", std::ios::trunc) << "nothing";
+    const auto shards = open_several(2);
+    ASSERT_TRUE(shards) << shards.error().message;
+    EXPECT_TRUE(is_empty(*shards->storages[0]));
+    EXPECT_EQ(shard_->set_aside(), 1u);
+    EXPECT_TRUE(std::filesystem::exists(directory_ / "shard-001.damaged-20231114T221320Z"));
+}
+
+TEST_F(shard, one_that_is_missing_is_not_taken_for_empty) {
+    fill_two();
+    for (const unsigned missing : {0u, 1u}) {
+        std::filesystem::rename(shard_->path(missing), directory_ / "away");
+        for (const unsigned count : {1u, 2u, 3u}) {
+            const auto shards = open_several(count, {.members = 1, .copies = 1});
+            ASSERT_FALSE(shards);
+            EXPECT_EQ(shards.error().code, Code::corrupt);
+            EXPECT_THAT(shards.error().message, HasSubstr("shard 1 "));
+        }
+        std::filesystem::remove_all(shard_->path(missing));
+        std::filesystem::rename(directory_ / "away", shard_->path(missing));
+    }
+    const auto shards = open_several(2);
+    ASSERT_TRUE(shards) << shards.error().message;
+    EXPECT_EQ(*shards->storages[1]->get(Table::objects(1), "k"), "v");
 }
 
 }  // namespace

@@ -1,5 +1,7 @@
-// A shard is the storage engine's directory; this class decides what happens when the disk has
-// damaged it.
+// A shard is a directory of the storage engine: DIR/shard-000, and one more for each further loop.
+// This class opens them, divides the rows anew if their number changes, and decides what happens
+// when the disk has damaged one. All shards share that fate, because the first one's notes are
+// about all of them (daemon/node/local/shard_set.h).
 //
 //     runs ── the engine breaks ──▶ suspect(): noted in DIR/shard-suspect; the process ends
 //      ▲                                  │ next start
@@ -20,7 +22,7 @@
 // should still contain everything that was acknowledged, but this relies on the faulty disk; the
 // other replicas are certain to have it.
 //
-// Nothing is ever deleted. A shard is set aside only if other nodes have its data: the node is one
+// No data is ever deleted. A shard is set aside only if other nodes have its data: the node is one
 // of several members, and each key has more than one copy. A node that is alone recovers what the
 // disk has, reads all of it, and continues if there is no damage. The number of shards set aside is
 // limited, because a disk that damages one shard after another must be replaced and not filled up.
@@ -34,7 +36,9 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
+#include "daemon/node/local/shard_set.h"
 #include "daemon/shell/log.h"
 #include "daemon/storage/options.h"
 #include "daemon/storage/storage.h"
@@ -57,17 +61,22 @@ struct StorageDoor {
     Result<void> (*check)(const StorageOptions& options) = nullptr;
 };
 
-class Shard {
+struct OpenShards {
+    std::vector<std::unique_ptr<Storage>> storages;
+    ShardSet set;
+};
+
+class ShardDirectories {
   public:
     /// `directory` is the data directory, which must be locked.
-    Shard(std::filesystem::path directory, const StorageDoor& door, Log& log);
+    ShardDirectories(std::filesystem::path directory, unsigned count, const StorageDoor& door,
+                     Log& log);
 
-    /// Opens the storage; `options.directory` must be this shard. Sets a damaged shard aside,
-    /// unless `limit` shards were set aside within the hour before `now`, or `replicas` cannot
-    /// replace the data.
-    [[nodiscard]] Result<std::unique_ptr<Storage>> open(const StorageOptions& options,
-                                                        const Replicas& replicas,
-                                                        std::uint64_t limit, WallMs now);
+    /// Opens `count` shards, which share the memory of `options`. Sets damaged ones aside, unless
+    /// that was done `limit` times within the hour before `now`, or `replicas` cannot replace the
+    /// data.
+    [[nodiscard]] Result<OpenShards> open(const StorageOptions& options, const Replicas& replicas,
+                                          std::uint64_t limit, WallMs now);
 
     /// The engine broke while it ran: makes the next open() check everything. Returns the error to
     /// end with.
@@ -79,17 +88,28 @@ class Shard {
     /// Returns the number of damaged shards that were set aside.
     [[nodiscard]] std::size_t set_aside() const;
 
-    [[nodiscard]] const std::filesystem::path& path() const { return path_; }
+    [[nodiscard]] std::filesystem::path path(unsigned shard) const;
 
   private:
     enum class Trust : std::uint8_t { full, watched, suspected, lost };
 
-    [[nodiscard]] Result<std::unique_ptr<Storage>> open_checked(const StorageOptions& options,
-                                                                Trust trust);
+    /// Returns how many shards are to be opened: more than `count_` if there are more.
+    [[nodiscard]] unsigned present() const;
+    /// Returns the directories, for a message.
+    [[nodiscard]] std::string paths() const;
+    [[nodiscard]] StorageOptions options_of(unsigned shard, StorageOptions all) const;
+    [[nodiscard]] Result<void> check_all(const StorageOptions& options) const;
+    [[nodiscard]] Result<OpenShards> open_all(const StorageOptions& options) const;
+    [[nodiscard]] Result<OpenShards> divide(OpenShards shards, const StorageOptions& options);
+    [[nodiscard]] Result<void> remove_empty(unsigned shard) const;
+    [[nodiscard]] Result<OpenShards> open_undamaged(const StorageOptions& options,
+                                                    const Replicas& replicas, std::uint64_t limit,
+                                                    WallMs now);
+    [[nodiscard]] Result<OpenShards> open_checked(const StorageOptions& options, Trust trust);
     /// Opens a damaged shard again if no other node has its data: the damage may have been in
     /// memory only.
-    [[nodiscard]] Result<std::unique_ptr<Storage>> open_only_copy(const StorageOptions& options,
-                                                                  const Error& damage);
+    [[nodiscard]] Result<OpenShards> open_only_copy(const StorageOptions& options,
+                                                    const Error& damage);
     [[nodiscard]] Result<Trust> look_at_notes();
     [[nodiscard]] Result<void> watch();
     [[nodiscard]] Result<void> forget();
@@ -100,7 +120,7 @@ class Shard {
     [[nodiscard]] Result<std::size_t> set_aside_since(WallMs first) const;
 
     std::filesystem::path directory_;
-    std::filesystem::path path_;
+    unsigned count_;
     std::filesystem::path suspect_note_;
     std::filesystem::path watch_note_;
     StorageDoor door_;

@@ -1,0 +1,121 @@
+#include "daemon/node/local/shard_set.h"
+
+#include <algorithm>
+#include <ranges>
+#include <string>
+
+#include "libdynamo/base/numbers.h"
+
+namespace dynamo {
+namespace {
+
+constexpr std::size_t note_bytes = 3uz * 8;
+
+/// With its number in the key, a shard is not taken for another one.
+Bytes note_key(unsigned shard) { return Bytes(shard_note_prefix) + static_cast<char>(shard); }
+
+std::unexpected<Error> misfit(std::size_t shard, const std::string& what) {
+    return fail(Code::corrupt, "shard " + std::to_string(shard) + " " + what);
+}
+
+}  // namespace
+
+Result<std::optional<ShardSet::Note>> ShardSet::read_note(unsigned shard) const {
+    const auto stored = shards_[shard]->get(Table::notes(), note_key(shard));
+    if (!stored) return std::unexpected(stored.error());
+    if (!*stored) return std::nullopt;
+    const Bytes& note = **stored;
+    if (note.size() != note_bytes) return misfit(shard, "has a damaged note");
+    return Note{number_at(note, 0), number_at(note, 8), number_at(note, 16) != 0};
+}
+
+Result<void> ShardSet::open(std::uint16_t partitions) {
+    const auto first = read_note(0);
+    if (!first) return std::unexpected(first.error());
+    note_ = first->value_or(Note{});
+    if (note_.count > shards_.size()) return misfit(shards_.size(), "is missing");
+    for (unsigned shard = 1; shard < note_.count; ++shard) {
+        const auto note = read_note(shard);
+        if (!note) return std::unexpected(note.error());
+        if (!*note) return misfit(shard, "is missing");
+        // It is one ahead after a crash in the middle of a commit.
+        if ((*note)->seal != note_.seal && (*note)->seal != note_.seal + 1)
+            return misfit(shard, "and shard 0 are from different times");
+    }
+    for (auto shard = static_cast<unsigned>(note_.count); shard < shards_.size(); ++shard) {
+        const auto holds = holds_rows(shard, partitions);
+        if (!holds) return std::unexpected(holds.error());
+        if (*holds) return misfit(shard, "has data that shard 0 does not know of");
+    }
+    return {};
+}
+
+Result<void> ShardSet::commit(Durability durability, bool has_node_notes) {
+    if (!has_node_notes || shards_.size() == 1) return commit_each(durability);
+    return seal(static_cast<unsigned>(shards_.size()), false);
+}
+
+/// A shard syncs its earlier commits only if the present one has a change: the note is that too.
+Result<void> ShardSet::seal(unsigned count, bool is_moving) {
+    const Note next{note_.seal + 1, count, is_moving};
+    Bytes note;
+    for (const std::uint64_t number : {next.seal, next.count, std::uint64_t{next.is_moving}})
+        append_number(note, number);
+    for (unsigned shard = 0; shard < count; ++shard) {
+        Storage& storage = *shards_[shard];
+        const auto put = count == 1 ? storage.erase(Table::notes(), note_key(shard))
+                                    : storage.put(Table::notes(), note_key(shard), note);
+        if (!put) return undone(put.error());
+    }
+    auto committed = commit_each(Durability::sync);
+    if (committed) note_ = count == 1 ? Note{} : next;
+    return committed;
+}
+
+Result<void> ShardSet::commit_each(Durability durability) {
+    for (Storage* shard : shards_ | std::views::reverse)
+        if (auto committed = shard->commit(durability); !committed)
+            return undone(std::move(committed.error()));
+    return {};
+}
+
+std::unexpected<Error> ShardSet::undone(Error error) {
+    for (Storage* shard : shards_) shard->rollback();
+    return std::unexpected(std::move(error));
+}
+
+bool ShardSet::has_changes() const { return std::ranges::any_of(shards_, &Storage::has_changes); }
+
+/// All shards are on one disk.
+Result<Usage> ShardSet::usage() const {
+    auto all = shards_.front()->usage();
+    if (!all) return all;
+    for (Storage* shard : shards_ | std::views::drop(1)) {
+        const auto one = shard->usage();
+        if (!one) return one;
+        all->stored_bytes += one->stored_bytes;
+        all->free_bytes -= std::min(all->free_bytes, one->pending_bytes);
+        all->pending_bytes += one->pending_bytes;
+        all->merged_rows += one->merged_rows;
+        all->checkpoints += one->checkpoints;
+    }
+    return all;
+}
+
+/// A shard that fails does not keep the others from making room.
+Result<bool> ShardSet::tidy(const Upkeep& upkeep) const {
+    Result<bool> has_more = false;
+    for (Storage* shard : shards_) {
+        auto more = shard->tidy(upkeep);
+        if (has_more && (!more || *more)) has_more = std::move(more);
+    }
+    return has_more;
+}
+
+std::optional<Error> ShardSet::broken() const {
+    for (const Storage* shard : shards_)
+        if (auto error = shard->broken()) return error;
+    return std::nullopt;
+}
+
+}  // namespace dynamo

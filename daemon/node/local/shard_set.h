@@ -1,0 +1,81 @@
+// The storages of a node's shards. Each holds a range of partitions, with all rows about them:
+// records, hints, registers, trees. The first one also holds the notes about the whole node.
+//
+// Shards commit by themselves, so a crash can keep a step's changes in some and lose them in
+// others. That does no harm between keys. But the node's notes vouch for data: a partition is
+// complete, no hint is left at this fence number. So a commit with such notes has an order:
+//
+//     the last shard ──sync──► ... ──sync──► the first shard, with the notes ──sync──► done
+//
+// It also counts a *seal* up in every shard. A shard whose seal does not fit the first one's is
+// missing, or comes from another backup, and the set counts as damaged.
+//
+//     notes "shard/" u8 number   u64 seal, u64 number of shards, u64 whether rows are being moved
+//
+// A node with one shard has no such note. Rows are moved between shards before the node starts.
+// Each is synced at its new place before it is erased at the old one, so after a crash the move can
+// go on, to any number of shards.
+//
+// Threads: one owner at a time; not while shards take steps side by side
+// Errors:  those of storage; corrupt if the shards do not belong together
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "daemon/storage/storage.h"
+
+namespace dynamo {
+
+/// Returns the shard that holds a row if there are so many `shards`.
+[[nodiscard]] unsigned home_of(Table table, BytesView key, std::uint16_t partitions,
+                               unsigned shards);
+
+class ShardSet {
+  public:
+    explicit ShardSet(std::vector<Storage*> shards) : shards_(std::move(shards)) {}
+
+    [[nodiscard]] const std::vector<Storage*>& shards() const { return shards_; }
+
+    /// Reads the notes. There may be more storages than they name, if those hold nothing. Required
+    /// before anything else, unless there is one shard and never were more.
+    [[nodiscard]] Result<void> open(std::uint16_t partitions);
+    /// Returns whether all rows are where they belong with so many shards.
+    [[nodiscard]] bool is_divided_into(unsigned count) const {
+        return note_.count == count && !note_.is_moving;
+    }
+    /// Moves all rows to the first `count` storages.
+    [[nodiscard]] Result<void> divide_into(unsigned count, std::uint16_t partitions);
+
+    /// As in Storage, but after an error the changes of some shards may be committed.
+    [[nodiscard]] Result<void> commit(Durability durability, bool has_node_notes);
+    [[nodiscard]] bool has_changes() const;
+    [[nodiscard]] Result<Usage> usage() const;
+    [[nodiscard]] Result<bool> tidy(const Upkeep& upkeep) const;
+    [[nodiscard]] std::optional<Error> broken() const;
+
+  private:
+    struct Note {
+        std::uint64_t seal = 0;
+        std::uint64_t count = 1;
+        bool is_moving = false;
+    };
+    [[nodiscard]] Result<std::optional<Note>> read_note(unsigned shard) const;
+    /// Commits all shards, and notes in the first `count` how many there are.
+    [[nodiscard]] Result<void> seal(unsigned count, bool is_moving);
+    [[nodiscard]] Result<void> commit_each(Durability durability);
+    [[nodiscard]] std::unexpected<Error> undone(Error error);
+    [[nodiscard]] Result<bool> holds_rows(unsigned shard, std::uint16_t partitions) const;
+    [[nodiscard]] Result<void> move_table(unsigned from, Table table, unsigned count,
+                                          std::uint16_t partitions);
+
+    std::vector<Storage*> shards_;
+    Note note_;  ///< of the first shard
+};
+
+/// The beginning of the key of a shard's note.
+inline constexpr BytesView shard_note_prefix = "shard/";
+
+}  // namespace dynamo

@@ -1,0 +1,68 @@
+// The parts of a node that each shard has for itself: its records, and all requests about their
+// keys. A shard may take steps while other shards do (node.h).
+//
+// In such a step it changes nothing outside itself. What the node has to know waits as *news*, and
+// wake_at() asks for a step of the whole node. So does every timer: a timer may make the node
+// suspect a peer.
+//
+// Threads: one owner at a time
+#pragma once
+
+#include <cstdint>
+#include <set>
+#include <span>
+
+#include "daemon/node/coordination/coordinator.h"
+#include "daemon/node/coordination/replica.h"
+#include "daemon/node/registers/copies.h"
+#include "daemon/node/repair/hinted_handoff.h"
+#include "daemon/node/repair/record_repair.h"
+
+namespace dynamo {
+
+/// What a shard needs of an envelope.
+struct Sender {
+    explicit Sender(const wire::PeerEnvelope& envelope)
+        : node(NodeId::from(envelope.from)), run(envelope.run), ring(envelope.ring) {}
+    NodeId node;
+    std::uint64_t run;
+    std::uint64_t ring;
+};
+
+/// A request about one key.
+template <typename Request>
+concept Coordinated = requires(Coordinator& coordinator, Request request) {
+    coordinator.on(Origin{}, std::move(request), Duration{});
+};
+
+struct ShardParts {
+    ShardParts(NodeRuntime& its_runtime, FailureDetector& failure_detector);
+
+    // A step of this shard alone. The functions are those of Node, for messages that
+    // Node::shard_for() has assigned to it.
+    void expect(std::span<const BytesView> keys);
+    void on_client(ClientHandle client, wire::Request&& request, Now now);
+    void on_peer(const Sender& from, const wire::PeerMessage& message, Now now);
+    void on_sent(const Outbox& outbox, Instant now);
+    [[nodiscard]] Instant wake_at() const;
+
+    [[nodiscard]] bool has_news() const {
+        return runtime.doubts_run() || !outdated_peers.empty() || store.has_key_changes();
+    }
+
+    NodeRuntime& runtime;
+    LocalStore store;
+    HintedHandoff handoff;
+    RecordRepair record_repair;
+    RegisterVoter registers;
+    RegisterTurns register_turns;
+    ReadTurns read_turns;
+    RegisterCopies register_copies;
+    OperationServices services;
+    Coordinator coordinator;
+    Replica replica;
+    std::set<NodeId> outdated_peers;  ///< they need this node's ring
+    Instant news_taken;
+};
+
+}  // namespace dynamo

@@ -1,0 +1,114 @@
+// What the loop does if the shards have loops of their own: it routes messages to them, sends what
+// they have packed, and halts them for the steps of the whole node.
+#include <algorithm>
+#include <utility>
+
+#include "daemon/shell/loop.h"
+#include "daemon/shell/process.h"
+
+namespace dynamo {
+
+Result<void> Loop::start_shards() {
+    if (auto opened = bell_.open(); !opened) return opened;
+    for (unsigned shard = 0; shard < storage_.shards().size(); ++shard)
+        shard_loops_.push_back(
+            std::make_unique<ShardLoop>(node_, shard, options_.durability, bell_));
+    resume_shards();
+    return {};
+}
+
+Result<void> Loop::route(bool is_last) {
+    take_reports();
+    const auto noticed = transport_.take_noticed();
+    receive(now_of_system());
+    for (const auto& loop : shard_loops_) loop->hand_over();
+    const bool is_quiet = noticed.empty() && from_peers_.empty() && arrived_.empty() &&
+                          rejections_.empty() && taken_bytes_ < bytes_between_looks();
+    if (is_quiet && !is_last && now_of_system().instant < next_due()) return {};
+
+    if (auto halted = halt_shards(); !halted) return halted;
+    const Now now = now_of_system();
+    follow(noticed, now);
+    for (wire::PeerFrame& frame : from_peers_) serve(frame, now);
+    from_peers_.clear();
+    serve_arrived(now);
+    do_what_is_due(now);
+    if (auto finished = finish(now.instant); !finished) return finished;
+    ++stats_.halts;
+    resume_shards();
+    return {};
+}
+
+/// The rest of the frame is handled later, as if the network had held it back.
+void Loop::pass_on(wire::PeerFrame frame, Instant now) {
+    const Sender sender(frame.envelope);
+    std::vector<wire::PeerMessage> rest;
+    for (wire::PeerMessage& message : frame.messages) {
+        if (const auto shard = node_.shard_for(frame.envelope, message, now))
+            shard_loops_[*shard]->add(sender, std::move(message));
+        else
+            rest.push_back(std::move(message));
+    }
+    if (!rest.empty()) from_peers_.push_back({std::move(frame.envelope), std::move(rest)});
+}
+
+/// No request overtakes one of the same client that waits for the whole node.
+void Loop::pass_on_last_arrived() {
+    auto& [from, requests] = arrived_.back();
+    if (std::any_of(arrived_.begin(), arrived_.end() - 1,
+                    [&](const Arrived& earlier) { return earlier.from.sender == from.sender; }))
+        return;
+    const bool batches = batching_.contains(from.sender);
+    auto next = requests.begin();
+    for (; next != requests.end(); ++next) {
+        auto* const request = std::get_if<wire::Request>(&*next);
+        const auto shard = request ? node_.shard_for(*request) : std::nullopt;
+        if (!shard) break;
+        if (admits(from, *request))
+            shard_loops_[*shard]->add(from.sender, batches, std::move(*request));
+    }
+    requests.erase(requests.begin(), next);
+    if (requests.empty()) arrived_.pop_back();
+}
+
+void Loop::take_reports() {
+    bell_.clear();
+    for (const auto& loop : shard_loops_) {
+        ShardLoop::Report report = loop->take_report();
+        write_log(report.log);
+        for (auto& [address, node, frames] : report.peers)
+            (void)transport_.send_peer(address, node, std::move(frames));
+        for (auto& [client, frames] : report.clients)
+            (void)transport_.send_client(client, std::move(frames));
+        for (const auto& [step, commit] : report.times) {
+            ++stats_.iterations;
+            stats_.iteration.record(step);
+            count_commit(commit);
+        }
+    }
+}
+
+/// Returns when all shards have handled and sent all that they were given.
+Result<void> Loop::halt_shards() {
+    for (;;) {
+        std::optional<Error> failure;
+        for (const auto& loop : shard_loops_) {
+            auto failed = loop->wait_until_idle();
+            if (failed && (!failure || failure->code == Code::storage_full))
+                failure = std::move(failed);
+            take_reports();
+        }
+        if (!failure) return {};
+        auto goes_on = commit_failed(*failure, now_of_system().instant);
+        if (auto settled = settle(); !settled) return settled;
+        if (!goes_on) return goes_on;
+        resume_shards();
+    }
+}
+
+void Loop::resume_shards() {
+    node_wakes_at_ = node_.own_wake_at();
+    for (const auto& loop : shard_loops_) loop->resume();
+}
+
+}  // namespace dynamo

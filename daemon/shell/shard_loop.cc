@@ -1,0 +1,196 @@
+#include "daemon/shell/shard_loop.h"
+
+#include <pthread.h>
+
+#include <algorithm>
+#include <iterator>
+#include <span>
+#include <utility>
+
+#include "daemon/shell/message_parts.h"
+#include "daemon/shell/packing.h"
+#include "daemon/shell/process.h"
+
+namespace dynamo {
+namespace {
+
+/// With so much in a queue, the main loop receives no more.
+constexpr std::size_t most_queued = 8192;
+constexpr std::size_t most_queued_bytes = 2u << 20;
+/// Messages whose keys are expected together. After each few the time is checked.
+constexpr std::size_t few_messages = 64;
+constexpr Duration longest_step = std::chrono::milliseconds(20);
+
+template <typename T>
+void append(std::vector<T>& to, std::vector<T>& from) {
+    if (to.empty())
+        to.swap(from);
+    else
+        std::ranges::move(from, std::back_inserter(to));
+    from.clear();
+}
+
+}  // namespace
+
+ShardLoop::ShardLoop(Node& node, unsigned shard, Durability durability, Bell& bell)
+    : node_(node), shard_(node.shard(shard)), durability_(durability), bell_(bell), thread_([this] {
+          run();
+      }) {
+    (void)pthread_setname_np(thread_.native_handle(), ("loop-" + std::to_string(shard)).c_str());
+}
+
+ShardLoop::~ShardLoop() {
+    {
+        const std::lock_guard hold(lock_);
+        stops_ = true;
+    }
+    to_work_.notify_one();
+    thread_.join();
+}
+
+// ------------------------------------------------------------------------------- for the main loop
+
+void ShardLoop::add(ClientHandle client, bool batches, wire::Request&& request) {
+    added_.bytes += weight_of(request.body);
+    added_.messages.emplace_back(std::in_place_type<FromClient>, client, batches,
+                                 std::move(request));
+}
+
+void ShardLoop::add(const Sender& from, wire::PeerMessage&& message) {
+    added_.bytes += weight_of(message);
+    added_.messages.emplace_back(std::in_place_type<FromPeer>, from, std::move(message));
+}
+
+void ShardLoop::hand_over() {
+    if (added_.messages.empty()) return;
+    {
+        std::unique_lock hold(lock_);
+        to_main_.wait(hold, [this] {
+            return failure_ ||
+                   (queued_.messages.size() < most_queued && queued_.bytes < most_queued_bytes);
+        });
+        append(queued_.messages, added_.messages);
+        queued_.bytes += std::exchange(added_.bytes, 0);
+        has_work_ = true;
+    }
+    to_work_.notify_one();
+}
+
+ShardLoop::Report ShardLoop::take_report() {
+    const std::lock_guard hold(lock_);
+    wake_at_ = report_.wake_at.value_or(wake_at_);
+    return std::exchange(report_, {});
+}
+
+std::optional<Error> ShardLoop::wait_until_idle() {
+    std::unique_lock hold(lock_);
+    to_main_.wait(hold, [this] { return failure_ || !has_work_; });
+    return failure_;
+}
+
+void ShardLoop::resume() {
+    wake_at_ = shard_.wake_at();
+    const std::lock_guard hold(lock_);
+    if (std::exchange(failure_, std::nullopt)) to_work_.notify_one();
+}
+
+// -------------------------------------------------------------------------------------- the thread
+
+void ShardLoop::run() {
+    std::unique_lock hold(lock_);
+    for (;;) {
+        to_work_.wait(hold, [this] { return stops_ || (has_work_ && !failure_); });
+        if (stops_) return;
+        if (taken_.messages.empty()) std::swap(taken_, queued_);
+        hold.unlock();
+        to_main_.notify_one();
+        auto failure = step();
+        hold.lock();
+        failure_ = std::move(failure);
+        has_work_ = !taken_.messages.empty() || !queued_.messages.empty();
+        to_main_.notify_one();
+    }
+}
+
+std::optional<Error> ShardLoop::step() {
+    const Now began = now_of_system();
+    for (Now now = began; !taken_.messages.empty(); now = now_of_system()) {
+        handle_next_few(now);
+        if (shard_.read_turns.has_read_much() || now.instant - began.instant >= longest_step) break;
+    }
+    Outbox& outbox = shard_.runtime.outbox;
+    Storage& storage = shard_.runtime.storage;
+    const Durability durability = outbox.sync ? Durability::sync : durability_;
+    // Peers can work while this shard waits for its disk.
+    if (durability == Durability::sync && storage.has_changes()) {
+        Report early;
+        pack(outbox.take_early(), early);
+        if (!early.peers.empty()) publish(std::move(early));
+    }
+    const Instant commits = now_of_system().instant;
+    auto committed = storage.commit(durability);
+    const Instant now = now_of_system().instant;
+    Report report;
+    report.times.push_back({now - began.instant, now - commits});
+    if (committed) {
+        pack(outbox.peers, report);
+        pack_for_clients(outbox.clients, batching_, [&](ClientHandle client, wire::Frames frames) {
+            report.clients.emplace_back(client, std::move(frames));
+            return true;
+        });
+        report.log = std::move(outbox.log);
+        shard_.on_sent(outbox, now);
+        outbox.clear();
+    }
+    report.wake_at = committed && !storage.broken() ? shard_.wake_at() : now;
+    publish(std::move(report));
+    return committed ? std::nullopt : std::optional(std::move(committed.error()));
+}
+
+void ShardLoop::handle_next_few(Now now) {
+    const auto left = std::span(taken_.messages).subspan(handled_);
+    const auto few = left.first(std::min(left.size(), few_messages));
+    keys_.clear();
+    for (const auto& one : few) {
+        const auto* const asked = std::get_if<FromClient>(&one);
+        const BytesView key =
+            asked ? key_in(asked->request) : key_in(std::get<FromPeer>(one).message);
+        if (!key.empty()) keys_.push_back(key);
+    }
+    if (keys_.size() > 1) shard_.expect(keys_);
+    for (auto& one : few) {
+        if (auto* const asked = std::get_if<FromClient>(&one)) {
+            if (asked->batches) batching_.insert(asked->client);
+            shard_.on_client(asked->client, std::move(asked->request), now);
+        } else {
+            const auto& [from, message] = std::get<FromPeer>(one);
+            shard_.on_peer(from, message, now);
+        }
+    }
+    handled_ += few.size();
+    if (handled_ < taken_.messages.size()) return;
+    taken_.messages.clear();
+    taken_.bytes = handled_ = 0;
+}
+
+void ShardLoop::pack(const std::vector<Outbox::ToPeer>& messages, Report& report) const {
+    if (messages.empty()) return;
+    pack_for_peers(node_.envelope(), messages,
+                   [&](std::string_view address, const NodeId& node, wire::Frames frames) {
+                       report.peers.push_back({std::string(address), node, std::move(frames)});
+                   });
+}
+
+void ShardLoop::publish(Report report) {
+    {
+        const std::lock_guard hold(lock_);
+        append(report_.peers, report.peers);
+        append(report_.clients, report.clients);
+        append(report_.log, report.log);
+        append(report_.times, report.times);
+        if (report.wake_at) report_.wake_at = report.wake_at;
+    }
+    bell_.ring();
+}
+
+}  // namespace dynamo

@@ -1,0 +1,120 @@
+// The loop of one shard, on a thread of its own: it takes the messages about its keys from the
+// main loop (loop.h), commits its own storage, and packs the frames that the main loop sends.
+//
+//     main loop   add() … hand_over() ──► queue ──► step → commit → pack ──► report ──► bell
+//
+// A busy shard finds more in its queue, so it forms batches by itself. While it is idle the main
+// loop may use the shard's parts and its storage.
+//
+// Shape:   the queue is bounded: hand_over() waits for room
+// Threads: all functions belong to the main loop; the thread is inside
+// Errors:  after a failed commit it sends nothing and takes no step before resume()
+#pragma once
+
+#include <condition_variable>
+#include <mutex>
+#include <optional>
+#include <set>
+#include <string>
+#include <thread>
+#include <variant>
+#include <vector>
+
+#include "daemon/node/node.h"
+#include "daemon/node/shard_parts.h"
+#include "daemon/shell/bell.h"
+
+namespace dynamo {
+
+class ShardLoop {
+  public:
+    /// What the steps since the last report have produced.
+    struct Report {
+        struct ToPeer {
+            std::string address;
+            NodeId node;
+            wire::Frames frames;
+        };
+        struct Times {
+            Duration step;
+            Duration commit;
+        };
+        std::vector<ToPeer> peers;
+        std::vector<std::pair<ClientHandle, wire::Frames>> clients;
+        std::vector<Outbox::LogLine> log;
+        std::vector<Times> times;
+        std::optional<Instant> wake_at;
+    };
+
+    /// `bell` rings when there is a report.
+    ShardLoop(Node& node, unsigned shard, Durability durability, Bell& bell);
+    ShardLoop(const ShardLoop&) = delete;
+    ShardLoop& operator=(const ShardLoop&) = delete;
+    /// Ends after the present step.
+    ~ShardLoop();
+
+    /// `batches`: the client understands batches.
+    void add(ClientHandle client, bool batches, wire::Request&& request);
+    void add(const Sender& from, wire::PeerMessage&& message);
+    /// Gives the thread what was added.
+    void hand_over();
+    [[nodiscard]] Report take_report();
+    /// Returns when the shard needs a step of the whole node, as of the last report.
+    [[nodiscard]] Instant wake_at() const { return wake_at_; }
+
+    /// Returns when all that was handed over is done, or with the error of a failed commit.
+    [[nodiscard]] std::optional<Error> wait_until_idle();
+    /// Only while it is idle: the client has disconnected.
+    void forget(ClientHandle client) { batching_.erase(client); }
+    /// Only while it is idle: the whole node has taken a step.
+    void resume();
+
+  private:
+    struct FromClient {
+        ClientHandle client;
+        bool batches;
+        wire::Request request;
+    };
+    struct FromPeer {
+        Sender from;
+        wire::PeerMessage message;
+    };
+    struct Queue {
+        std::vector<std::variant<FromClient, FromPeer>> messages;
+        std::size_t bytes = 0;
+    };
+
+    void run();
+    /// Handles taken messages until a step is full. Returns the error of its commit.
+    [[nodiscard]] std::optional<Error> step();
+    void handle_next_few(Now now);
+    void pack(const std::vector<Outbox::ToPeer>& messages, Report& report) const;
+    void publish(Report report);
+
+    const Node& node_;
+    ShardParts& shard_;
+    Durability durability_;
+    Bell& bell_;
+
+    // Of the main loop.
+    Queue added_;
+    Instant wake_at_;
+
+    // Of the thread.
+    Queue taken_;
+    std::size_t handled_ = 0;  ///< of `taken_`
+    std::vector<BytesView> keys_;
+    std::set<ClientHandle> batching_;
+
+    std::mutex lock_;                  // guards what follows
+    std::condition_variable to_work_;  // the thread waits for it
+    std::condition_variable to_main_;  // the main loop waits for it
+    Queue queued_;
+    Report report_;
+    bool has_work_ = false;
+    std::optional<Error> failure_;
+    bool stops_ = false;
+    std::thread thread_;
+};
+
+}  // namespace dynamo
