@@ -170,6 +170,10 @@ def timed(action):
     return value, time.monotonic() - began
 
 
+def numbers(text):
+    return [int(number) for number in text.split(",")]
+
+
 def add_options(parser):
     """Those of every benchmark."""
     parser.add_argument("--check", action="store_true",
