@@ -8,6 +8,7 @@ from run import Skip
 from session import Session
 
 MIN_FREE = 16 << 20
+PIECE = 4 << 20
 # The larger has room for a ballast, the smaller has none.
 SIZES = ("160m", "512m")
 
@@ -29,12 +30,15 @@ class SmallDisk(Node):
         with open(self.filler, "ab") as file:
             room = self.free() - left
             while room > 0:
+                # In pieces: a try that fails takes as long as one that succeeds.
+                piece = min(room, PIECE)
                 try:
-                    os.posix_fallocate(file.fileno(), file.tell(), room)
-                    return
+                    os.posix_fallocate(file.fileno(), os.path.getsize(self.filler), piece)
+                    room -= piece
                 except OSError:
-                    # The node has taken some meanwhile, maybe a whole ballast.
-                    room = min(room - 4096, self.free() - left)
+                    room -= 4096
+                # The node takes some meanwhile, maybe a whole ballast.
+                room = min(room, self.free() - left)
 
     def is_filled(self):
         return os.path.exists(self.filler)

@@ -39,13 +39,20 @@ class Harness(unittest.TestCase):
         self.assertEqual(session.settle([b"k"]), {b"k": ["new"]})
 
     def test_a_disk_is_filled_at_once_although_its_node_takes_a_ballast_meanwhile(self):
-        before, after = 400 << 20, 360 << 20
+        free = [400 << 20]
+
+        def allocate(_file, _at, size):
+            free[0] -= 40 << 20 if allocating.call_count == 1 else 0
+            if size > free[0]:
+                raise OSError(errno.ENOSPC, "full")
+            free[0] -= size
+
         disk = types.SimpleNamespace(filler=self.enterContext(tempfile.NamedTemporaryFile()).name,
-                                     free=mock.Mock(side_effect=[before, after]))
-        full = OSError(errno.ENOSPC, "full")
-        with mock.patch("os.posix_fallocate", side_effect=[full, None]) as allocate:
+                                     free=lambda: free[0])
+        with mock.patch("os.posix_fallocate", side_effect=allocate) as allocating:
             SmallDisk.fill(disk, 0)
-        self.assertEqual([call.args[2] for call in allocate.call_args_list], [before, after])
+        self.assertEqual(free, [0])
+        self.assertLessEqual(allocating.call_count, 100)
 
 
 if __name__ == "__main__":
