@@ -2,6 +2,7 @@
 import os
 import pathlib
 import re
+import shutil
 import signal
 import subprocess
 import time
@@ -43,6 +44,7 @@ class Node:
         self.prefix, self.environment = prefix, environment
         self.daemon = cluster.daemon
         self.options = []
+        self.loops = 1
         self.process = None
         self.incarnation = 0
         self.up = False       # worth asking
@@ -54,9 +56,11 @@ class Node:
         # Ended by the kernel should this process be killed.
         return ["setpriv", "--pdeathsig", "KILL", *self.prefix, self.daemon, "--data-dir",
                 self.directory, "--name", self.name, "--listen", self.client_address,
-                "--listen-peer", self.peer_address, *self.cluster.options, *self.options]
+                "--listen-peer", self.peer_address, *self.cluster.options, *self.options,
+                *(("--loops", str(self.loops)) if self.loops > 1 else ())]
 
     def start(self):
+        self.loops = self.cluster.loops_for(self)
         self.started_at = os.path.getsize(self.log_path) if os.path.exists(self.log_path) else 0
         with open(self.log_path, "ab") as log:
             self.process = subprocess.Popen(self.command(), stdin=subprocess.DEVNULL, stdout=log,
@@ -115,8 +119,13 @@ class Node:
         self.process.send_signal(signal.SIGCONT)
         self.paused = False
 
-    def shard(self):
-        return pathlib.Path(self.directory) / "shard-000"
+    def shards(self):
+        return sorted(pathlib.Path(self.directory).glob("shard-[0-9][0-9][0-9]"))
+
+    def wipe(self):
+        """Its data is gone; its identity and its ring stay."""
+        for shard in self.shards():
+            shutil.rmtree(shard)
 
 
 class Cluster:
@@ -130,6 +139,7 @@ class Cluster:
         self.nodes = []
         self.wire = Wire(timeout_ms=5000)  # of the main thread
         self.owners = None
+        self.loops_for = lambda node: node.loops  # at each start
 
     def form(self, nodes, members=None):
         """Founds the cluster with the first node and takes others in, all or so many in total; the

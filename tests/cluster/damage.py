@@ -126,14 +126,15 @@ def stop(session, node):
 def damage(session, node):
     what = session.chance.choices(list(TARGETS), WEIGHTS)[0]
     pattern, ways = TARGETS[what]
-    paths = sorted(node.shard().glob(pattern))
+    shard = session.chance.choice(node.shards())
+    paths = sorted(shard.glob(pattern))
     paths = [path for path in paths if used_octets(path)]
     if not paths:
-        what, paths, ways = "log", sorted(node.shard().glob("log.*"))[-1:], (flip_bits, cut)
+        what, paths, ways = "log", sorted(shard.glob("log.*"))[-1:], (flip_bits, cut)
     path = session.chance.choice(paths)
     way = session.chance.choice(ways)
     done = way(path, session.chance, used_octets(path))
-    session.last = f"{path.name} of {node.name} {done}"
+    session.last = f"{shard.name}/{path.name} of {node.name} {done}"
     with open(os.path.join(session.directory, "damages"), "a", encoding="utf-8") as file:
         file.write(f"{time.strftime('%H:%M:%S', time.gmtime())} {session.last}\n")
     session.run.notes[f"damaged: {what}, {way.__name__.replace('_', ' ')}"] += 1
@@ -171,7 +172,7 @@ def revive(session, node):
                                  f"{node.process.returncode}: {node.said()[-800:]}")
         if session.starts == 3:
             session.run.notes["removed by hand: " + reason(node)] += 1
-            shutil.rmtree(node.shard())
+            node.wipe()
         if session.starts > STARTS:
             raise Stuck(f"{node.name} does not start, even without its data: {node.said()[-800:]}")
 
@@ -193,7 +194,8 @@ def tend(session):
                 session.found.append(f"damage: after {session.last}, {node.name} starts and ends "
                                      f"again and again: {node.said()[-800:]}")
                 # Kept to be looked at; the node goes on without.
-                os.rename(node.shard(), os.path.join(session.directory, "ends-again-and-again"))
+                for shard in node.shards():
+                    os.rename(shard, os.path.join(session.directory, f"ends-again-{shard.name}"))
             if node.process.returncode != 8:
                 session.found.append(f"damage: after {session.last}, {node.name} ended with "
                                      f"{node.process.returncode}: {node.said()[-800:]}")
@@ -202,6 +204,6 @@ def tend(session):
 
 def count_aside(session, node):
     aside = [path for path in pathlib.Path(node.directory).iterdir() if ".damaged-" in path.name]
-    session.run.notes["set aside and pulled anew"] += len(aside)
+    session.run.notes["set aside and pulled anew"] += sum("-000." in path.name for path in aside)
     for path in aside:
         shutil.rmtree(path)

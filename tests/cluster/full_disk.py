@@ -61,7 +61,8 @@ class FullDisk:
         kind = type("SmallDisk", (SmallDisk,), {"size": run.chance.choice(SIZES)})
         session = Session(run, 3, ["--durability", "os", "--min-free", str(MIN_FREE)],
                           kinds=("set", "cart", "recreate", "hot", "blind"), workers=5,
-                          make_node=kind)
+                          make_node=kind, loops=(1,) if kind.size == SIZES[0] else (1, 2),
+                          redivides=0)
         session.tend = lambda: tend(session)
         return session
 

@@ -1,5 +1,4 @@
 """Faults of processes: killed, paused, and a node's data removed."""
-import shutil
 import time
 
 from session import Session
@@ -83,7 +82,7 @@ class Wipe:
         node = session.chance.choice(session.nodes)
         node.kill()
         node.reap()
-        shutil.rmtree(node.shard())
+        node.wipe()
         if session.chance.random() < 0.5:
             session.progress(10)
         node.must_start()

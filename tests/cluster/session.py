@@ -12,17 +12,23 @@ def names_of(versions):
 
 
 class Session:
-    """What a nemesis works on. Violations of any rule are collected, never raised."""
+    """What a nemesis works on. Violations of any rule are collected, never raised.
+
+    Each node has one of `loops`; `redivides` is the share of its restarts that choose anew.
+    """
 
     kinds = ("set", "cart", "recreate", "hot", "large", "blind")
 
     def __init__(self, run, nodes=3, options=(), kinds=None, workers=6, make_node=Node,
-                 directory=None, members=None):
+                 directory=None, members=None, loops=(1, 1, 2, 3), redivides=0.2):
         self.run = run
         self.number = run.next_session()
         self.chance = random.Random(f"{run.seed}/session/{self.number}")
         self.directory = directory or os.path.join(run.scratch, f"s{self.number}")
         self.cluster = Cluster(run.daemon, self.directory, *options)
+        self.cluster.loops_for = lambda node: (
+            self.chance.choice(loops) if not node.process or self.chance.random() < redivides
+            else node.loops)
         # With as many nodes as copies nobody can stand in, so that every read meets every write.
         self.ledger = Ledger(strict=nodes <= 3)
         self.found = []

@@ -78,7 +78,7 @@ class Upgrade:
 
     @classmethod
     def session(cls, run):
-        session = Session(run, 3, ["--durability", "os", "--purge-interval", "1s"],
+        session = Session(run, 3, ["--durability", "os", "--purge-interval", "1s"], loops=(1,),
                           kinds=("set", "cart", "recreate"), workers=3)
         session.stage = "all nodes of the earlier release"
         return session
