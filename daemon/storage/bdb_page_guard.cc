@@ -1,6 +1,7 @@
 #include "daemon/storage/bdb_page_guard.h"
 
 #include <fcntl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -61,6 +62,12 @@ constexpr std::size_t header_bytes = 4096;
 
 /// The kernel writes this much at once: an interrupted write ends between two such blocks.
 constexpr std::size_t cut_bytes = 4096;
+
+/// Returns -1 if it is unknown.
+off_t length_of(int file) {
+    struct stat status{};
+    return ::fstat(file, &status) == 0 ? status.st_size : -1;
+}
 
 }  // namespace
 
@@ -146,7 +153,10 @@ Result<void> BdbPageGuard::restore(bool same_boot) {
         if (!file.is_open() && errno != ENOENT)
             return std::unexpected(system_error("open", path, errno));
         const BytesView page(held.page.data(), std::min<std::size_t>(held.size, held.page.size()));
-        const bool fits = file.is_open() && (same_boot || begins_with(file.get(), held));
+        // Beyond the end of the file, the write had not begun, or the page was freed since.
+        const bool fits = file.is_open() &&
+                          length_of(file.get()) > static_cast<off_t>(held.offset) &&
+                          (same_boot || begins_with(file.get(), held));
         if (fits && !write_all(file.get(), page, static_cast<off_t>(held.offset)))
             return std::unexpected(system_error("restore a page of", path, errno));
         unmark(held);
@@ -204,20 +214,37 @@ ssize_t BdbPageGuard::write(int descriptor, const std::string& file, BytesView p
     // page that was cut.
     const bool was_cut = held != nullptr && forget_older(file, offset);
     std::size_t taken = 0;
+    std::shared_lock writing(length_lock_);
     const bool written = write_all(descriptor, page, offset, &taken);
     const int number = written ? 0 : errno;
+    writing.unlock();
     last_failure_ = number;
+    const bool is_whole_or_gone = written || (taken > 0 && take_back(descriptor, offset, taken));
     // Without a slot, the older one was needed until here. If it stayed marked, a kill would
     // restore it over a page that the next checkpoint relies on.
-    if (written && held == nullptr) forget_older(file, offset);
+    if (is_whole_or_gone && held == nullptr) forget_older(file, offset);
     if (held != nullptr) {
         // If the disk took nothing, the page is unchanged. Keeping the mark then would soon use up
         // every slot on a full disk.
-        if (written || (taken == 0 && !was_cut)) unmark(*held);
+        if (is_whole_or_gone || (taken == 0 && !was_cut)) unmark(*held);
         give_back(*held);
     }
     errno = number;
     return written ? static_cast<ssize_t>(page.size()) : -1;
+}
+
+/// The library truncates only what it has written whole (mp_method.c, last_flushed_pgno).
+bool BdbPageGuard::take_back(int descriptor, off_t offset, std::size_t taken) {
+    const std::lock_guard alone(length_lock_);
+    return length_of(descriptor) == offset + static_cast<off_t>(taken) &&
+           ::ftruncate(descriptor, offset) == 0;
+}
+
+int BdbPageGuard::truncate(int descriptor, const std::string& file, off_t length) {
+    const std::lock_guard alone(length_lock_);
+    if (::ftruncate(descriptor, length) != 0) return -1;
+    forget(file, length);
+    return 0;
 }
 
 ssize_t BdbPageGuard::write_log(int descriptor, BytesView bytes, off_t offset) {
@@ -227,10 +254,11 @@ ssize_t BdbPageGuard::write_log(int descriptor, BytesView bytes, off_t offset) {
     return -1;
 }
 
-void BdbPageGuard::forget(const std::string& file) {
+void BdbPageGuard::forget(const std::string& file, off_t from) {
     const std::lock_guard hold(lock_);
     for (std::size_t index = 0; index < slot_count; ++index)
-        if (!busy_[index] && slots_[index].is_marked() && slots_[index].file_name() == file)
+        if (!busy_[index] && slots_[index].is_marked() && slots_[index].file_name() == file &&
+            slots_[index].offset >= static_cast<std::uint64_t>(from))
             unmark(slots_[index]);
 }
 

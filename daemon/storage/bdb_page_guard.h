@@ -11,10 +11,14 @@
 //
 //     pages-in-flight:  header | slot 0 | slot 1 | ...      a slot: file, offset, page
 //
-// A page that a full disk took only in part stays marked until a later write of it succeeds, with a
-// slot or without. After a restart of the machine a slot may be older than the table (the kernel
-// writes files in any order), so it completes only a page whose first part equals the slot's. A
-// loss of power can still leave a page half written, unless the disk prevents it.
+// A page that a full disk took only in part is taken back if it was the new end of its file.
+// Otherwise it stays marked until a later write of it succeeds, with a slot or without, or until
+// the file is truncated before it. The library may free such a page and never write it again; if it
+// came back, recovery would find an old page where the log expects a new one.
+//
+// After a restart of the machine a slot may be older than the table (the kernel writes files in any
+// order), so it completes only a page whose first part equals the slot's. A loss of power can still
+// leave a page half written, unless the disk prevents it.
 //
 // Shape:   8 slots of up to 64 KiB; when all are in use, a page is written without one
 // Threads: thread-safe
@@ -29,6 +33,7 @@
 #include <filesystem>
 #include <memory>
 #include <mutex>
+#include <shared_mutex>
 #include <string>
 
 #include "daemon/storage/files.h"
@@ -49,6 +54,8 @@ class BdbPageGuard {
     /// Like pwrite(), but writes all of it, or returns -1 with errno set.
     [[nodiscard]] ssize_t write(int descriptor, const std::string& file, BytesView page,
                                 off_t offset);
+    /// Like ftruncate().
+    [[nodiscard]] int truncate(int descriptor, const std::string& file, off_t length);
     /// Returns the errno of the last write if it failed, otherwise 0.
     [[nodiscard]] int last_failure() const { return last_failure_; }
     /// Like write(), for the log, which needs no slot: its records have checksums and an order.
@@ -60,8 +67,8 @@ class BdbPageGuard {
     [[nodiscard]] std::uint64_t log_bytes() const { return log_bytes_; }
     /// Recovery is done: from here on, commits are acknowledged.
     void set_serving() { serving_ = true; }
-    /// The file was deleted; removes the marks of pages in flight to it.
-    void forget(const std::string& file);
+    /// The file was deleted, or ends at `from`: removes the marks of pages in flight to that part.
+    void forget(const std::string& file, off_t from = 0);
 
   private:
     struct Header;
@@ -79,6 +86,8 @@ class BdbPageGuard {
     void give_back(const Slot& held);
     /// Removes the marks of older slots for this page; returns whether there were any.
     bool forget_older(const std::string& file, off_t offset);
+    /// Removes the first part of a page if the file ends with it; returns whether it did.
+    [[nodiscard]] bool take_back(int descriptor, off_t offset, std::size_t taken);
     [[nodiscard]] Result<void> restore(bool same_boot);
     [[nodiscard]] static bool begins_with(int file, const Slot& held);
 
@@ -88,7 +97,8 @@ class BdbPageGuard {
     std::atomic<int> last_failure_ = 0;
     std::atomic<std::uint64_t> log_bytes_ = 0;
     std::atomic<bool> serving_ = false;
-    std::mutex lock_;  // guards what follows
+    std::shared_mutex length_lock_;  // shared by writes: none may extend a file that is truncated
+    std::mutex lock_;                // guards what follows
     std::array<bool, slot_count> busy_{};
 };
 

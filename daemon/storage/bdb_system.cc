@@ -270,6 +270,14 @@ int guarded_rename(const char* before, const char* after) {
     return number;
 }
 
+int guarded_truncate(int descriptor, off_t length) {
+    const FilePointer file = registry().find(descriptor);
+    return error_of([&] {
+        return file ? file->guard->truncate(descriptor, file->name, length)
+                    : ::ftruncate(descriptor, length);
+    });
+}
+
 int guarded_seek(int descriptor, off_t offset, int whence) {
     if (const int number = std::exchange(write_failure, 0)) return number;
     // Some writes of the library follow this call: the first pages of a new file.
@@ -341,6 +349,7 @@ void use_guarded_system() {
     (void)db_env_set_func_close(&guarded_close);
     (void)db_env_set_func_unlink(&guarded_unlink);
     (void)db_env_set_func_rename(&guarded_rename);
+    (void)db_env_set_func_ftruncate(&guarded_truncate);
     (void)db_env_set_func_seek(&guarded_seek);
     (void)db_env_set_func_pwrite(&guarded_write);
     (void)db_env_set_func_fsync(&guarded_sync);

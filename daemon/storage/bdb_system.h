@@ -10,7 +10,7 @@
 //              which is not guarded
 //     fsync    does nothing for a file that was not written since the last sync; for hundreds of
 //              files it syncs the file system once, and asks for each file whether that succeeded
-//     unlink, rename, close   inform the guard, and return the error number
+//     unlink, rename, ftruncate, close   inform the guard, and return the error number
 //
 // The library syncs every open file that was ever written: without this, a checkpoint of 16,384
 // partitions, and the end of the process, would wait for each file.

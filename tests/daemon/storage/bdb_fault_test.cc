@@ -411,5 +411,39 @@ TEST_F(bdb_full_disk, gives_its_ballast_up_to_recover_with) {
     EXPECT_TRUE(std::filesystem::exists(file("ballast"))) << "laid again when there is room";
 }
 
+class bdb_freed_page : public TmpfsTest {};
+
+// Found by full disks under load: the half-written page came back at the next start, in the place
+// where the log expected a new one, and recovery failed.
+TEST_F(bdb_freed_page, stays_away_although_a_full_disk_took_half_of_it) {
+    options_.checkpoint_bytes = 1;
+    const Bytes page_of_its_own(5000, 'v');
+    run_and_crash([&](Storage& storage) {
+        const auto checkpoints_begin = [&](std::uint64_t count) {
+            count += storage.usage()->checkpoints;
+            while (storage.usage()->checkpoints < count) {
+                // None is due without new log, and a full disk has no room for that.
+                if (*free_bytes_at(disk_) > 4096 &&
+                    !(storage.put(Table::notes(), "n", "1") && storage.commit(Durability::os)))
+                    return false;
+                std::this_thread::sleep_for(std::chrono::milliseconds(20));
+            }
+            return true;
+        };
+        const auto store = [&] {
+            return storage.put(Table::hints(), "k", page_of_its_own) &&
+                   storage.commit(Durability::sync);
+        };
+        if (!store()) return false;
+        fill(4096);
+        if (!checkpoints_begin(2)) return false;
+        make_room();
+        return storage.erase(Table::hints(), "k") && storage.commit(Durability::sync) &&
+               checkpoints_begin(2) && store();
+    });
+    ASSERT_NO_FATAL_FAILURE(open());
+    EXPECT_EQ(get(Table::hints(), "k"), page_of_its_own);
+}
+
 }  // namespace
 }  // namespace dynamo

@@ -178,6 +178,31 @@ TEST_F(page_guard, forgets_files_that_are_gone) {
     EXPECT_EQ(content(), cut);
 }
 
+TEST_F(page_guard, takes_back_half_a_page_at_the_end_of_a_file) {
+    run_cut(2 * page_bytes + 4096, [](BdbPageGuard& guard, int file) {
+        return guard.write(file, "table.db", page('n'), 2 * page_bytes) == -1 && errno == EFBIG;
+    });
+    EXPECT_EQ(content(), page('o') + page('o'));
+    write_file(table_, page('o') + page('o') + page('x'));
+    open_guard("boot");
+    EXPECT_EQ(content(), page('o') + page('o') + page('x'));
+}
+
+TEST_F(page_guard, puts_no_page_back_that_was_truncated) {
+    // Not told: the process was killed right after the file was truncated.
+    for (const bool is_told : {true, false}) {
+        write_file(table_, page('o') + page('o'));
+        run_cut(page_bytes + 4096, [is_told](BdbPageGuard& guard, int file) {
+            if (guard.write(file, "table.db", page('n'), page_bytes) != -1) return false;
+            if (!is_told) return ::ftruncate(file, page_bytes) == 0;
+            return guard.truncate(file, "table.db", page_bytes) == 0 &&
+                   ::ftruncate(file, 2 * page_bytes) == 0;
+        });
+        open_guard("boot");
+        EXPECT_EQ(content(), page('o') + (is_told ? page('\0') : Bytes())) << is_told;
+    }
+}
+
 TEST_F(page_guard, does_not_mind_a_file_that_it_cannot_find) {
     run_cut(page_bytes + 4096, [](BdbPageGuard& guard, int file) {
         return guard.write(file, "table.db", page('n'), page_bytes) == -1;
@@ -214,9 +239,9 @@ TEST_F(page_guard, puts_no_page_back_that_was_written_while_no_slot_was_free) {
     run_cut(page_bytes, [](BdbPageGuard& guard, int file) {
         for (off_t number = 1; number <= pages; ++number) {
             const off_t place = number * off_t{page_bytes};
-            if (!limit_to(static_cast<rlim_t>(place) + 4096) ||
-                guard.write(file, "table.db", page('n'), place) != -1 || !limit_to(RLIM_INFINITY) ||
-                ::ftruncate(file, place + off_t{page_bytes}) != 0)
+            if (::ftruncate(file, place + off_t{page_bytes}) != 0 ||
+                !limit_to(static_cast<rlim_t>(place) + 4096) ||
+                guard.write(file, "table.db", page('n'), place) != -1 || !limit_to(RLIM_INFINITY))
                 return false;
         }
         for (off_t number = 1; number <= pages; ++number)
