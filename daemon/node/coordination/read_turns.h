@@ -111,10 +111,10 @@ class ReadTurns {
     /// The client has disconnected. Returns its reads that have not begun.
     [[nodiscard]] std::deque<std::uint64_t> leave(ClientHandle client) {
         slow_.erase(client);
-        auto reads = waiting_.extract(client);
-        if (reads.empty()) return {};
-        waiting_reads_ -= reads.mapped().size();
-        return std::move(reads.mapped());
+        auto left = waiting_.extract(client);
+        if (left.empty()) return {};
+        waiting_reads_ -= left.mapped().size();
+        return std::move(left.mapped());
     }
 
   private:
