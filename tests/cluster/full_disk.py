@@ -80,12 +80,24 @@ class FullDisk:
         session.audit()
 
 
+def keep_full(session, node, left, what, is_noticed):
+    """Waits until the node has noticed. It may delete log files first, and has room again then."""
+    def noticed():
+        # One that the full disk has stopped was given room to start again.
+        if session.tend() or not node.is_filled() or is_noticed():
+            return True
+        node.fill(left)
+        return False
+
+    eventually(noticed, what, pause=0.005)
+
+
 def one_is_full(session, left):
     """The others take the writes; the full one goes on reading."""
     node = session.chance.choice(session.nodes)
     node.fill(left)
-    eventually(lambda: session.tend() or session.cluster.told(node, "status").get("writes_refused"),
-               f"{node.name} says that it is full")
+    keep_full(session, node, left, f"{node.name} says that it is full",
+              lambda: session.cluster.told(node, "status").get("writes_refused"))
     session.progress(15)
     reads_go_on(session, [node])
     node.empty()
@@ -96,9 +108,8 @@ def all_are_full(session, left):
     for node in session.nodes:
         node.fill(left)
     for node in session.nodes:
-        # One that the full disk has stopped was given room to start again.
-        eventually(lambda: session.tend() or not node.is_filled() or refused(session, node),
-                   f"{node.name} refuses writes because its disk is full", pause=0.005)
+        keep_full(session, node, left, f"{node.name} refuses writes because its disk is full",
+                  lambda: refused(session, node))
     reads_go_on(session, session.nodes)
     if session.chance.random() < 0.3:
         restart_while_full(session, session.chance.choice(session.nodes))
