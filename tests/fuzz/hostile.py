@@ -434,7 +434,7 @@ class Comparison:
 def run(options):
     with contextlib.ExitStack() as ends:
         def started():
-            cluster = Cluster(options.bin, 3)
+            cluster = Cluster(options.bin, 3, "--loops", options.loops)
             ends.callback(cluster.end)
             cluster.warm_up()
             return cluster
@@ -481,6 +481,7 @@ def main():
     parser.add_argument("--most-ratio", type=float, default=ENDLESS, metavar="X",
                         help="fail if p99 of honest reads is more than X times the neighbour's")
     parser.add_argument("--memory", type=int, default=768, metavar="MIB")
+    parser.add_argument("--loops", default="1", metavar="N", help="of each node")
     options = parser.parse_args()
     if options.most_ratio != ENDLESS and options.seconds == ENDLESS:
         parser.error("--most-ratio needs --seconds: reads are timed only then")
