@@ -265,17 +265,15 @@ std::string ShardDirectories::reason_to_keep(const Replicas& replicas, std::uint
 Result<std::filesystem::path> ShardDirectories::move_aside(WallMs now) const {
     const auto first = ".damaged-" + stamp_of(now);
     auto suffix = first;
-    for (int number = 2; is_there(path(0) += suffix); ++number)
-        suffix = first + fmt::format("-{}", number);
+    const auto aside = [&](unsigned shard) { return path(shard).string() + suffix; };
+    for (int number = 2; is_there(aside(0)); ++number) suffix = first + fmt::format("-{}", number);
     // If only some are moved, the next start finds the others damaged.
     for (unsigned shard = 0, count = present(); shard < count; ++shard)
-        if (std::rename(path(shard).c_str(), (path(shard) += suffix).c_str()) != 0 &&
-            errno != ENOENT)
+        if (std::rename(path(shard).c_str(), aside(shard).c_str()) != 0 && errno != ENOENT)
             return std::unexpected(system_error("set aside", path(shard), errno));
-    const auto aside = path(0) += suffix;
     if (const auto synced = sync_directory(directory_); !synced)
         return std::unexpected(synced.error());
-    return aside;
+    return aside(0);
 }
 
 Result<std::size_t> ShardDirectories::set_aside_since(WallMs first) const {
