@@ -102,11 +102,18 @@ void Forger::strike(const Attack& attack) {
     // Each owner has an actor whose next writes can be named.
     for (unsigned place = 0; place < owners; ++place) write(place);
     if (attack.cut_off) isolate(owner(*attack.cut_off), true);
+    if (attack.unheard) {
+        cluster_.network().cut(owner(*attack.unheard), owner(attack.through));
+        // The answer to this write is missed.
+        write(attack.through);
+        world_.run_for(answer_time);
+    }
     invent(attack);
     // What there was by then may be superseded.
     acknowledged_.clear();
     for (unsigned place = 1; place <= owners; ++place) write(attack.through + place);
     if (attack.cut_off) isolate(owner(*attack.cut_off), false);
+    if (attack.unheard) cluster_.network().heal(owner(*attack.unheard), owner(attack.through));
     expect_all_shown();
     // A client that has read them all can still put one value in their place.
     const auto all = read(world_.setup.copies);

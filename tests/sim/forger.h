@@ -27,6 +27,8 @@ class Forger {
         unsigned through = 0;     ///< an owner, by its place
         /// An owner that hears nothing of it before the honest writes.
         std::optional<unsigned> cut_off = std::nullopt;
+        /// An owner that hears `through`, but is not heard by it, and so seems to be down.
+        std::optional<unsigned> unheard = std::nullopt;
     };
 
     Forger(World& world, Cluster& cluster) : world_(world), cluster_(cluster) {}

@@ -389,7 +389,7 @@ std::string Story::expect(const Words& words) {
     return held == number_in(words[4]) ? std::string{} : "it holds " + std::to_string(held);
 }
 
-/// invent ahead=N [merge] [cut=o2]
+/// invent ahead=N [merge] [cut=o2] [unheard=o2]
 std::string Story::invent(const Words& words) {
     key_ = forged_key;
     Forger::Attack attack;
@@ -398,6 +398,8 @@ std::string Story::invent(const Words& words) {
             attack.ahead = number_in(*ahead);
         else if (const auto cut = setting(words[i], "cut"))
             attack.cut_off = number_in(cut->substr(1)) - 1;
+        else if (const auto unheard = setting(words[i], "unheard"))
+            attack.unheard = number_in(unheard->substr(1)) - 1;
         else if (words[i] == "merge")
             attack.merges = true;
         else
