@@ -53,8 +53,8 @@ class BenchTool {
     [[nodiscard]] Result<void> check_limits(const Settings& settings);
     [[nodiscard]] Measured measure(Bench& bench, const Plan& plan) const;
     [[nodiscard]] Result<Verification> verify_all(Bench& bench) const;
-    [[nodiscard]] int conclude(const Report& report);
-    [[nodiscard]] int judge_verification(const Report& report) const;
+    [[nodiscard]] int conclude(const BenchReport& report);
+    [[nodiscard]] int judge_verification(const BenchReport& report) const;
     [[nodiscard]] Result<void> write_hgrm(const Tally& tally);
     [[nodiscard]] Reporter reporter() const { return common_.reporter(); }
 
@@ -191,7 +191,7 @@ int BenchTool::run() {
     if (!plan.length && !plan.count) {
         plan.length = milliseconds(10000);
     }
-    Report report{"run", settings, measure(**bench, plan), options_.targets};
+    BenchReport report{"run", settings, measure(**bench, plan), options_.targets};
     report.interrupted = interrupted();
     if (settings.verify) {
         auto verification = verify_all(**bench);
@@ -209,7 +209,7 @@ int BenchTool::load() {
     if (!bench) {
         return reporter().error(bench.error());
     }
-    Report report{"load", settings, measure(**bench, {.kind = Phase::Kind::load})};
+    BenchReport report{"load", settings, measure(**bench, {.kind = Phase::Kind::load})};
     report.interrupted = interrupted();
     const int exit = conclude(report);
     const bool all = report.measured.tally.puts.latency.count() == settings.keys;
@@ -228,7 +228,7 @@ int BenchTool::canary() {
         write_out(common_.json() ? live_json(since, interval, reporter().schema())
                                  : canary_line(since, interval, seconds) + "\n");
     };
-    Report report{"canary", settings, (*bench)->runner.run(plan, print)};
+    BenchReport report{"canary", settings, (*bench)->runner.run(plan, print)};
     report.interrupted = true;
     auto verification = verify_all(**bench);
     if (!verification) {
@@ -252,7 +252,7 @@ Result<void> BenchTool::write_hgrm(const Tally& tally) {
     return written ? hgrm_->keep() : written;
 }
 
-int BenchTool::conclude(const Report& report) {
+int BenchTool::conclude(const BenchReport& report) {
     const Tally& tally = report.measured.tally;
     if (hgrm_) {
         if (const auto written = write_hgrm(tally); !written) {
@@ -278,7 +278,7 @@ int BenchTool::conclude(const Report& report) {
     return verified != exits::done ? verified : exit;
 }
 
-int BenchTool::judge_verification(const Report& report) const {
+int BenchTool::judge_verification(const BenchReport& report) const {
     if (!report.verification) {
         return exits::done;
     }

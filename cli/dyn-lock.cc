@@ -33,7 +33,7 @@ class LockTool {
     [[nodiscard]] Result<void> take_words();
     int run_command();
     int hold(ClusterLock& lock, LockCommand& command);
-    int report_end(const Ending& ending, const std::optional<Error>& failure) const;
+    int report_end(const GuardReport& ending, const std::optional<Error>& failure) const;
     int show();
     int take_away();
 
@@ -210,7 +210,7 @@ int LockTool::hold(ClusterLock& lock, LockCommand& command) {
         static_cast<void>(lock.release());
         return exits::no;
     }
-    std::optional<Ending> ending;
+    std::optional<GuardReport> ending;
     std::optional<Error> failure;
     while (!(ending = command.wait_until(lock.lease().renew_at()))) {
         const auto renewed = lock.renew();
@@ -228,7 +228,7 @@ int LockTool::hold(ClusterLock& lock, LockCommand& command) {
 }
 
 /// Returns the exit code.
-int LockTool::report_end(const Ending& ending, const std::optional<Error>& failure) const {
+int LockTool::report_end(const GuardReport& ending, const std::optional<Error>& failure) const {
     if (ending.in_time) {
         return ending.exit;
     }

@@ -140,7 +140,7 @@ std::string latency_text(double nanoseconds) {
     return fmt::format("{:.{}f} {}", value, digits, seconds ? "s" : "ms");
 }
 
-std::string text_of(const Report& report) {
+std::string text_of(const BenchReport& report) {
     const Measured& measured = report.measured;
     const Tally& tally = measured.tally;
     Table table({{"OP"},
@@ -190,7 +190,7 @@ std::string text_of(const Report& report) {
     return text;
 }
 
-std::string json_of(const Report& report, const std::string& schema) {
+std::string json_of(const BenchReport& report, const std::string& schema) {
     const Measured& measured = report.measured;
     const Tally& tally = measured.tally;
     const bool open = report.settings.rate && report.verb != "load";

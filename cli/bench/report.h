@@ -12,7 +12,7 @@
 
 namespace dynamo::cli {
 
-struct Report {
+struct BenchReport {
     std::string verb;  ///< "run"
     Settings settings;
     Measured measured;
@@ -22,9 +22,9 @@ struct Report {
 };
 
 /// Returns the report as text.
-[[nodiscard]] std::string text_of(const Report& report);
+[[nodiscard]] std::string text_of(const BenchReport& report);
 /// Returns the report as one line of JSON.
-[[nodiscard]] std::string json_of(const Report& report, const std::string& schema);
+[[nodiscard]] std::string json_of(const BenchReport& report, const std::string& schema);
 /// Returns the percentiles in the format of HdrHistogram, in milliseconds.
 [[nodiscard]] std::string hgrm_of(const Histogram& latency);
 

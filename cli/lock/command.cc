@@ -127,14 +127,14 @@ void LockCommand::set_end(const CommandEnd& end) const {
     ::send(socket_, &order, sizeof order, MSG_NOSIGNAL);
 }
 
-std::optional<Ending> LockCommand::wait_until(Moment time) {
+std::optional<GuardReport> LockCommand::wait_until(Moment time) {
     // A suspended machine continues to wait for the rest of it when it wakes up.
     constexpr Moment longest{1000};
     for (;;) {
         const Moment left = std::clamp(time - moment_now(), Moment(0), longest);
         pollfd ready{socket_, POLLIN, 0};
         if (::poll(&ready, 1, static_cast<int>(left.count())) > 0) {
-            Ending ending;
+            GuardReport ending;
             ssize_t size = 0;
             do {
                 size = ::recv(socket_, &ending, sizeof ending, 0);
@@ -145,7 +145,7 @@ std::optional<Ending> LockCommand::wait_until(Moment time) {
                 return ending;
             }
             // The guard was killed, and the command with it.
-            return Ending{.exit = 128 + SIGKILL, .signal = SIGKILL, .in_time = true};
+            return GuardReport{.exit = 128 + SIGKILL, .signal = SIGKILL, .in_time = true};
         }
         if (moment_now() >= time) {
             return std::nullopt;
@@ -153,7 +153,7 @@ std::optional<Ending> LockCommand::wait_until(Moment time) {
     }
 }
 
-void end_like(const Ending& ending) {
+void end_like(const GuardReport& ending) {
     if (ending.signal != 0 && ending.signal == from_terminal) {
         std::signal(ending.signal, SIG_DFL);
         std::raise(ending.signal);

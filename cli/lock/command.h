@@ -34,7 +34,7 @@ class LockCommand {
     /// After a renewal, or when the lock is lost.
     void set_end(const CommandEnd& end) const;
     /// Waits for the end of the command, at most until `time`. Returns nothing if it still runs.
-    [[nodiscard]] std::optional<Ending> wait_until(Moment time);
+    [[nodiscard]] std::optional<GuardReport> wait_until(Moment time);
 
   private:
     LockCommand(int socket, pid_t guard, SignalActions before)
@@ -47,6 +47,6 @@ class LockCommand {
 
 /// Ends this process by the signal that has ended the command, if the terminal has sent it to both.
 /// A shell loop around dyn-lock ends then too.
-void end_like(const Ending& ending);
+void end_like(const GuardReport& ending);
 
 }  // namespace dynamo::cli

@@ -70,7 +70,7 @@ class Guard {
     sigset_t mask_before_{};
     pid_t child_ = 0;  ///< the command; 0: not started
     CommandEnd end_;
-    Ending ending_;
+    GuardReport ending_;
     bool has_ended_ = false;  ///< the command
     bool is_alone_ = false;   ///< there are no children
     bool has_got_term_ = false;

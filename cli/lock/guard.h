@@ -28,7 +28,7 @@ struct Order {
 };
 
 /// What the guard sends when the command has ended.
-struct Ending {
+struct GuardReport {
     int exit = 0;         ///< of the command; 128 + signal if a signal has ended it
     int signal = 0;       ///< that signal
     bool in_time = true;  ///< false: the guard has ended the command because of the lock

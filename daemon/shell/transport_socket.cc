@@ -65,7 +65,7 @@ void set_common(zmq::socket_t& socket) {
     // The kernel notices after 30 seconds that an idle host was unplugged. libzmq's own heartbeats
     // would end connections whose messages wait at a high-water mark. TCP_USER_TIMEOUT
     // (ZMQ_TCP_MAXRT) does not help while data is being sent, because it also ends connections to
-    // paused programs: see Flow::unanswered.
+    // paused programs: see TcpFlow::unanswered.
     socket.set(zmq::sockopt::tcp_keepalive, 1);
     socket.set(zmq::sockopt::tcp_keepalive_idle, 10);
     socket.set(zmq::sockopt::tcp_keepalive_intvl, 10);
@@ -141,7 +141,7 @@ std::uint64_t wire_bytes(std::size_t frame, bool is_encrypted) {
     return frame + (frame > 255 ? 9 : 2);
 }
 
-std::optional<Flow> flow_of(int descriptor) {
+std::optional<TcpFlow> flow_of(int descriptor) {
     tcp_info info{};
     socklen_t size = sizeof info;
     constexpr auto needed =
@@ -150,7 +150,8 @@ std::optional<Flow> flow_of(int descriptor) {
         return std::nullopt;
     int unread = 0;
     if (ioctl(descriptor, SIOCINQ, &unread) != 0) return std::nullopt;
-    Flow flow{info.tcpi_bytes_received, static_cast<std::uint64_t>(unread), info.tcpi_bytes_acked};
+    TcpFlow flow{info.tcpi_bytes_received, static_cast<std::uint64_t>(unread),
+                 info.tcpi_bytes_acked};
     if (std::max(info.tcpi_retransmits, info.tcpi_probes) >= repeated)
         flow.unanswered = std::chrono::milliseconds(info.tcpi_last_ack_recv);
     return flow;

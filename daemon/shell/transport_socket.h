@@ -55,7 +55,7 @@ void close_watched(zmq::socket_t& watched, zmq::socket_t& monitor);
 [[nodiscard]] std::uint64_t wire_bytes(std::size_t frame, bool is_encrypted = false);
 
 /// The kernel's counters of a TCP connection.
-struct Flow {
+struct TcpFlow {
     std::uint64_t received = 0;
     std::uint64_t unread = 0;   ///< of those received
     std::uint64_t fetched = 0;  ///< sent and acknowledged
@@ -64,7 +64,7 @@ struct Flow {
     std::chrono::milliseconds unanswered{0};
 };
 /// Returns none if the descriptor is no connection (any more) or the kernel does not count.
-[[nodiscard]] std::optional<Flow> flow_of(int descriptor);
+[[nodiscard]] std::optional<TcpFlow> flow_of(int descriptor);
 /// Returns the kernel's id of a socket, which is never reused; none if `descriptor` is no socket.
 [[nodiscard]] std::optional<std::uint64_t> cookie_of(int descriptor);
 /// Returns whether the other side has closed the connection, even if its bytes are still unread.

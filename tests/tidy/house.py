@@ -1,16 +1,19 @@
 #!/usr/bin/env python3
 """Holds every C++ file to the house's form: a header guard, a first comment, a bounded length.
-The sources that the documents name have to exist.
+No two types have one name. The sources that the documents name have to exist.
 
     usage: house.py SOURCE_DIRECTORY
 """
 import pathlib
 import re
 import sys
+from collections.abc import Iterator
 
 MAX_LINES = 500
 MAX_TEST_LINES = 800
 NAMED = re.compile(r"\b(?:libdynamo|daemon|cli|tests)/[\w/.-]+\.(?:cc|h|py|txt)\b")
+NAMESPACE = re.compile(r"namespace ([\w:]*) ?\{$")
+TYPE = re.compile(r"(?:class|struct|union|enum class|enum) (\w+)(?: final)?(?: : .*)? \{")
 LEFTOVERS = re.compile(r"\b(TODO|FIXME|XXX|HACK)\b")
 
 
@@ -32,6 +35,28 @@ def errors_of(path, name):
             yield f"{name}:{number}: a tab"
 
 
+def shared_types(path: pathlib.Path) -> Iterator[str]:
+    """The full names of the types that a file defines outside of unnamed namespaces."""
+    within: list[str] = []
+    for line in path.read_text().splitlines():
+        if opened := NAMESPACE.match(line):
+            within.append(opened[1])
+        elif line.startswith("}  // namespace"):
+            within.pop()
+        elif (defined := TYPE.match(line)) and "" not in within:
+            yield "::".join([*within, defined[1]])
+
+
+def namesakes(root: pathlib.Path, paths: list[pathlib.Path]) -> Iterator[str]:
+    """The linker silently takes the inline functions of one type for those of its namesake."""
+    first: dict[str, pathlib.Path] = {}
+    for path in paths:
+        for name in shared_types(path):
+            if first.setdefault(name, path) != path:
+                yield (f"{path.relative_to(root)}: {name} is also defined in "
+                       f"{first[name].relative_to(root)}; rename one")
+
+
 def lost_names(root):
     """Files that a manual page or a README names, and that are not there."""
     for document in sorted([*root.glob("man/*.[1-8]"), root / "README.md", root / "tests/README.md"]):
@@ -47,6 +72,7 @@ def main():
     paths = sorted(path for top in ("libdynamo", "daemon", "cli", "tests")
                    for path in (root / top).rglob("*") if path.suffix in (".h", ".cc"))
     errors = [error for path in paths for error in errors_of(path, str(path.relative_to(root)))]
+    errors += namesakes(root, paths)
     errors += lost_names(root)
     for error in errors:
         print(error)

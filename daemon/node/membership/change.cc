@@ -114,7 +114,7 @@ std::optional<Member> former_member(const RingState& ring, const NodeId& id) {
 }
 
 /// Checks a discard of what is staged; `cancels`: of what the current ring has changed as well.
-Result<Change> check_discard(const RingState& ring, Change change, bool cancels) {
+Result<CheckedChange> check_discard(const RingState& ring, CheckedChange change, bool cancels) {
     change.kind = MemberOp::Kind::discard;
     if (!cancels) {
         if (staged(ring).empty()) return fail(Code::refused, "nothing is staged");
@@ -150,12 +150,12 @@ bool is_staged(const RingState& ring, const wire::StageRequest& request) {
     return member && *member == last->subject;
 }
 
-Result<Change> check_change(const RingState& ring, const wire::StageRequest& request) {
+Result<CheckedChange> check_change(const RingState& ring, const wire::StageRequest& request) {
     const NodeId id = NodeId::from(request.node_id);
     if (request.note.size() > max_note_octets)
         return fail(Code::bad_request,
                     "the note is longer than " + std::to_string(max_note_octets) + " bytes");
-    Change change{MemberOp::Kind{request.kind}, {}, request.note};
+    CheckedChange change{MemberOp::Kind{request.kind}, {}, request.note};
     if (request.kind == wire::stage_discard || request.kind == wire::stage_cancel)
         return check_discard(ring, std::move(change), request.kind == wire::stage_cancel);
     if (is_about_rule(change.kind)) {

@@ -13,7 +13,7 @@
 
 namespace dynamo {
 
-struct Change {
+struct CheckedChange {
     MemberOp::Kind kind = MemberOp::Kind::add;
     Member subject;
     std::string note;
@@ -25,6 +25,7 @@ struct Change {
 /// request again.
 [[nodiscard]] bool is_staged(const RingState& ring, const wire::StageRequest& request);
 
-[[nodiscard]] Result<Change> check_change(const RingState& ring, const wire::StageRequest& request);
+[[nodiscard]] Result<CheckedChange> check_change(const RingState& ring,
+                                                 const wire::StageRequest& request);
 
 }  // namespace dynamo

@@ -65,8 +65,8 @@ struct TestCluster {
 };
 
 /// A client through libzmq.
-struct Client {
-    Client(std::uint16_t port, zmq::socket_type type, const std::string& routing_id = "")
+struct SocketClient {
+    SocketClient(std::uint16_t port, zmq::socket_type type, const std::string& routing_id = "")
         : socket(context, type) {
         socket.set(zmq::sockopt::linger, 0);
         if (!routing_id.empty()) socket.set(zmq::sockopt::routing_id, routing_id);

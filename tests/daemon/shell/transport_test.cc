@@ -24,8 +24,8 @@ using testing::ElementsAre;
 
 TEST(transport, answers_the_client_that_asked) {
     TestCluster rig;
-    Client one(rig.client_port(), zmq::socket_type::dealer);
-    Client two(rig.client_port(), zmq::socket_type::dealer);
+    SocketClient one(rig.client_port(), zmq::socket_type::dealer);
+    SocketClient two(rig.client_port(), zmq::socket_type::dealer);
     one.send({"DYN1", "h1", "b1"});
     two.send({"DYN1", "h2", "b2"});
     ASSERT_TRUE(rig.until([&] { return rig.clients.size() == 2; }));
@@ -48,7 +48,7 @@ TEST(transport, answers_the_client_that_asked) {
 TEST(transport, gives_the_delimiter_back_that_a_req_socket_sends) {
     TestCluster rig;
     rig.answer = wire::Frames{"H", "B"};
-    Client client(rig.client_port(), zmq::socket_type::req);
+    SocketClient client(rig.client_port(), zmq::socket_type::req);
     for (int round = 0; round < 3; ++round) {
         client.send({"DYN1", "h", "b"});
         std::vector<std::string> answer;
@@ -62,7 +62,7 @@ TEST(transport, gives_the_delimiter_back_that_a_req_socket_sends) {
 
 TEST(transport, marks_what_is_not_three_frames_with_the_magic) {
     TestCluster rig;
-    Client client(rig.client_port(), zmq::socket_type::dealer);
+    SocketClient client(rig.client_port(), zmq::socket_type::dealer);
     const std::vector<std::vector<std::string>> malformed = {
         {""},
         {"DYN1"},
@@ -85,7 +85,7 @@ TEST(transport, marks_what_is_not_three_frames_with_the_magic) {
 
 TEST(transport, stops_a_drain_at_its_bounds) {
     TestCluster rig;
-    Client client(rig.client_port(), zmq::socket_type::dealer);
+    SocketClient client(rig.client_port(), zmq::socket_type::dealer);
     for (int i = 0; i < 20; ++i) client.send({"DYN1", "h", std::string(1000, 'x')});
     // In one pipe, so the first drain that finds something finds all that fit.
     std::size_t taken = 0;
@@ -113,7 +113,7 @@ TEST(transport, stops_a_drain_at_its_bounds) {
 TEST(transport, tells_who_has_gone) {
     TestCluster rig;
     {
-        Client client(rig.client_port(), zmq::socket_type::dealer);
+        SocketClient client(rig.client_port(), zmq::socket_type::dealer);
         client.send({"DYN1", "h", "b"});
         ASSERT_TRUE(rig.until([&] { return !rig.clients.empty(); }));
     }
@@ -145,7 +145,7 @@ TEST(transport, survives_garbage) {
     RawClient greeter(rig.client_port());
     greeter.greet();
     greeter.send(std::string(4096, '\xee'));
-    Client client(rig.client_port(), zmq::socket_type::dealer);
+    SocketClient client(rig.client_port(), zmq::socket_type::dealer);
     client.send({"DYN1", "h", "b"});
     EXPECT_TRUE(rig.until([&] { return rig.clients.size() == 1; }));
 }
@@ -187,7 +187,7 @@ class Endless {
 
 TEST(transport, cuts_a_message_without_an_end) {
     TestCluster rig;
-    Client honest(rig.client_port(), zmq::socket_type::dealer);
+    SocketClient honest(rig.client_port(), zmq::socket_type::dealer);
     rig.answer = wire::Frames{"H", "B"};
     const auto before = resident_bytes();
     std::uint64_t most = 0;
@@ -250,7 +250,7 @@ TEST(transport, tells_which_client_has_much_to_fetch_and_when_it_has_fetched_it)
 
 TEST(transport, cuts_a_client_that_does_not_fetch_its_answers) {
     TestCluster rig({.listen = {}, .listen_peer = {}, .client_memory = 32 * mebi});
-    Client honest(rig.client_port(), zmq::socket_type::dealer);
+    SocketClient honest(rig.client_port(), zmq::socket_type::dealer);
     honest.send({"DYN1", "h", "b"});
     ASSERT_TRUE(rig.until([&] { return rig.clients.size() == 1; }));
 
@@ -268,7 +268,7 @@ TEST(transport, cuts_a_client_that_does_not_fetch_its_answers) {
 TEST(transport, keeps_large_messages_of_honest_clients) {
     // Sixteen times the budget passes through, in messages of half of it.
     TestCluster rig({.listen = {}, .listen_peer = {}, .client_memory = 32 * mebi});
-    Client client(rig.client_port(), zmq::socket_type::dealer);
+    SocketClient client(rig.client_port(), zmq::socket_type::dealer);
     const std::string body(16 * mebi, 'x');
     std::size_t octets = 0;
     for (int i = 0; i < 32; ++i) {
@@ -330,7 +330,7 @@ TEST(listener, is_bound_anew_where_the_kernel_does_not_count) {
         EXPECT_LT(endless.sent(), 1024 * mebi);
     }
     EXPECT_GE(listener.counters().rebinds, 1u);
-    Client client(port, zmq::socket_type::dealer);
+    SocketClient client(port, zmq::socket_type::dealer);
     client.send({"DYN1", "h", "b"});
     EXPECT_TRUE(work([&] { return received == 1; }));
 }

@@ -195,7 +195,7 @@ TEST(descriptors, that_are_used_again_make_no_new_clients_of_one_that_has_gone) 
 
 /// Returns whether a client with a fixed routing id gets an answer before it gives up.
 bool is_answered(TestCluster& rig) {
-    Client client(rig.client_port(), zmq::socket_type::dealer, "worker-7");
+    SocketClient client(rig.client_port(), zmq::socket_type::dealer, "worker-7");
     client.send({"DYN1", "h", "b"});
     const auto gives_up = std::chrono::steady_clock::now() + 1s;
     bool answered = false;
@@ -238,8 +238,8 @@ TEST(memory, of_a_message_without_an_end_is_found_among_many_quiet_connections) 
 TEST(memory, that_is_missing_for_a_reply_spoils_no_other_reply) {
     if (is_sanitized()) GTEST_SKIP() << "a sanitizer needs all address space";
     TestCluster rig;
-    Client one(rig.client_port(), zmq::socket_type::dealer);
-    Client two(rig.client_port(), zmq::socket_type::dealer);
+    SocketClient one(rig.client_port(), zmq::socket_type::dealer);
+    SocketClient two(rig.client_port(), zmq::socket_type::dealer);
     one.send({"DYN1", "1", "b"});
     ASSERT_TRUE(rig.until([&] { return rig.clients.size() == 1; }));
     two.send({"DYN1", "2", "b"});
@@ -383,7 +383,7 @@ TEST(names, that_resolve_slowly_hold_up_only_those_who_have_them) {
     EXPECT_TRUE(rig.transport->send_peer(named, some_node, {"waits", "b"}));
 
     // Clients and peers are served meanwhile, for as long as it takes.
-    Client client(rig.client_port(), zmq::socket_type::dealer);
+    SocketClient client(rig.client_port(), zmq::socket_type::dealer);
     client.send({"DYN1", "h", "b"});
     EXPECT_TRUE(rig.until([&] { return !rig.clients.empty(); }));
     rig.transport->send_peer(other.peer_address(), NodeId{}, {"h", "b"});
