@@ -10,6 +10,7 @@
 #include <chrono>
 #include <cstdio>
 #include <ctime>
+#include <set>
 #include <system_error>
 #include <vector>
 
@@ -20,13 +21,16 @@ namespace dynamo {
 
 namespace {
 
-constexpr std::string_view damaged_prefix = "shard-000.damaged-";
-/// "20260131T235959Z": sorts by time, and needs no quoting.
-constexpr std::size_t stamp_bytes = 16;
+/// "shard-000" + this + TIME
+constexpr std::string_view damaged_infix = ".damaged-";
+constexpr std::size_t shard_name_bytes = 9;
+/// The name of a shard while it is removed.
+constexpr std::string_view unused_name = "shard-unused";
 constexpr WallMs hour = 3'600'000;
 /// How long a shard must serve after a complete check before it is trusted again.
 constexpr auto watch_time = std::chrono::hours(1);
 
+/// "20260131T235959Z": sorts by time, and needs no quoting.
 std::string stamp_of(WallMs wall) {
     const auto seconds = static_cast<std::time_t>(wall / 1000);
     std::tm parts{};
@@ -36,15 +40,34 @@ std::string stamp_of(WallMs wall) {
     return {text.data(), length};
 }
 
-/// Returns the times in the names of the shards that were set aside.
-Result<std::vector<std::string>> stamps_aside(const std::filesystem::path& directory) {
+/// Returns what follows `damaged_infix` in the names of the shards that were set aside. Those of
+/// one time count once.
+Result<std::set<std::string>> stamps_aside(const std::filesystem::path& directory) {
     const auto names = names_in(directory);
     if (!names) return std::unexpected(names.error());
-    std::vector<std::string> stamps;
+    std::set<std::string> stamps;
     for (const std::string& name : *names)
-        if (name.starts_with(damaged_prefix))
-            stamps.push_back(name.substr(damaged_prefix.size(), stamp_bytes));
+        if (name.starts_with("shard-") && name.find(damaged_infix) == shard_name_bytes)
+            stamps.insert(name.substr(shard_name_bytes + damaged_infix.size()));
     return stamps;
+}
+
+/// Returns the free bytes that a move into so many shards needs: for a partition at both places,
+/// and for the logs. They have each row of the journals twice (daemon/storage/open.cc), and are
+/// deleted in whole files, after a checkpoint.
+std::uint64_t room_to_move(std::uint64_t stored, std::uint64_t disk, unsigned shards,
+                           const StorageOptions& options) {
+    constexpr std::uint64_t log_file_bytes = 32u << 20;
+    const std::uint64_t logs = std::min(disk / 32, options.journal_bytes) +
+                               options.checkpoint_bytes / 2 + shards * log_file_bytes;
+    return 2 * (stored / options.partitions + std::min(stored, logs));
+}
+
+/// After an error it is neither there nor missing.
+bool is_missing(const std::filesystem::path& path) {
+    std::error_code unknown;
+    return std::filesystem::symlink_status(path, unknown).type() ==
+           std::filesystem::file_type::not_found;
 }
 
 bool is_there(const std::filesystem::path& path) {
@@ -98,6 +121,7 @@ StorageOptions ShardDirectories::options_of(unsigned shard, StorageOptions all) 
     all.directory = path(shard);
     if (count == 1) return all;
     all.cache_bytes = std::max(all.cache_bytes / count, least_cache_bytes);
+    all.stores = count;
     all.buffer_bytes /= count;
     all.journal_bytes /= count;
     all.checkpoint_bytes = std::max(all.checkpoint_bytes / count, least_between_checkpoints);
@@ -124,18 +148,55 @@ Result<OpenShards> ShardDirectories::open_all(const StorageOptions& options) con
         shards.push_back(storages.emplace_back(std::move(*opened)).get());
     }
     ShardSet set(std::move(shards));
-    if (auto fit = set.open(options.partitions); !fit) return std::unexpected(fit.error());
+    if (auto fit = set.open(options.partitions); !fit) {
+        if (fit.error().code == Code::refused)
+            fit.error().message += fmt::format(
+                "; they are from different times: move all shards but {} away, or restore all "
+                "from one copy",
+                path(0).string());
+        return std::unexpected(fit.error());
+    }
     return OpenShards{std::move(storages), std::move(set)};
 }
 
 Result<OpenShards> ShardDirectories::open(const StorageOptions& options, const Replicas& replicas,
                                           std::uint64_t limit, WallMs now) {
+    std::error_code ignored;
+    std::filesystem::remove_all(directory_ / unused_name, ignored);
+    std::vector<unsigned> added;
+    for (unsigned shard = 0, count = present(); shard < count; ++shard)
+        if (is_missing(path(shard))) added.push_back(shard);
     auto shards = open_undamaged(options, replicas, limit, now);
-    if (!shards) return shards;
+    if (shards)
+        if (auto room = check_room(shards->set, options); !room)
+            shards = std::unexpected(room.error());
+    if (!shards) {
+        // They are empty, and would stand in the way of the old number or of a restored shard.
+        for (const unsigned shard : added) (void)remove_empty(shard);
+        if (shards.error().code == Code::storage_full && !added.empty() && added.front() > 0)
+            shards.error().message += "; or start with as many --loops as before";
+        return shards;
+    }
     auto divided = divide(std::move(*shards), options);
     if (!divided && divided.error().code == Code::corrupt)
         return std::unexpected(suspect(divided.error(), now));
     return divided;
+}
+
+/// A move that has begun has to end before the node can serve, so it must not run out of space.
+Result<void> ShardDirectories::check_room(const ShardSet& set,
+                                          const StorageOptions& options) const {
+    if (set.is_divided_into(count_) || set.is_moving()) return {};
+    const auto usage = set.usage();
+    if (!usage) return std::unexpected(usage.error());
+    const auto disk = disk_bytes_at(directory_);
+    if (!disk) return std::unexpected(disk.error());
+    const std::uint64_t needed = room_to_move(usage->stored_bytes, *disk, count_, options);
+    if (usage->free_bytes >= needed) return {};
+    return fail(Code::storage_full,
+                fmt::format("moving the data for --loops {} needs {} more free bytes at {}; "
+                            "nothing was moved; free space on that disk",
+                            count_, needed - usage->free_bytes, directory_.string()));
 }
 
 Result<OpenShards> ShardDirectories::divide(OpenShards shards, const StorageOptions& options) {
@@ -160,13 +221,12 @@ Result<OpenShards> ShardDirectories::divide(OpenShards shards, const StorageOpti
 
 /// It gets another name first: a shard without some of its files would count as damaged.
 Result<void> ShardDirectories::remove_empty(unsigned shard) const {
-    const auto unused = directory_ / "shard-unused";
-    std::error_code error;
-    std::filesystem::remove_all(unused, error);
+    const auto unused = directory_ / unused_name;
     if (std::rename(path(shard).c_str(), unused.c_str()) != 0 && errno != ENOENT)
         return std::unexpected(system_error("remove", path(shard), errno));
     if (auto synced = sync_directory(directory_); !synced) return synced;
-    std::filesystem::remove_all(unused, error);
+    std::error_code ignored;
+    std::filesystem::remove_all(unused, ignored);
     return {};
 }
 
@@ -192,7 +252,7 @@ Result<OpenShards> ShardDirectories::open_undamaged(const StorageOptions& option
     log_.write(
         Severity::error,
         fmt::format("the shard is damaged: {}; all data of this node, hints included, was set "
-                    "aside as {} and is now copied from the other replicas; remove that directory "
+                    "aside as {} and is now copied from the other replicas; remove that "
                     "when they are in good order",
                     damage.message, aside->string()));
     if (const auto forgotten = forget(); !forgotten) return std::unexpected(forgotten.error());
@@ -226,6 +286,10 @@ Result<OpenShards> ShardDirectories::open_only_copy(const StorageOptions& option
         fmt::format("{}; no other member has the data, so what the disk has is recovered and "
                     "checked",
                     damage.message));
+    // The kernel reports lost writes once, when a shard is opened. Further shards may not have
+    // been.
+    for (unsigned shard = 1, count = present(); shard < count; ++shard)
+        (void)door_.open(options_of(shard, options));
     if (const auto whole = check_all(options); !whole) return std::unexpected(whole.error());
     auto opened = open_all(options);
     if (opened)
@@ -257,13 +321,15 @@ std::string ShardDirectories::reason_to_keep(const Replicas& replicas, std::uint
     if (*recent >= limit)
         return fmt::format(
             "{} damaged shards were set aside within an hour, and --set-aside-limit is {}: the "
-            "disk under {} is failing; replace it, or remove {}* and {}",
-            *recent, limit, directory_.string(), (directory_ / damaged_prefix).string(), advice);
+            "disk under {} is failing; replace it, or remove {}{}* and {}",
+            *recent, limit, directory_.string(), (directory_ / "shard-*").string(), damaged_infix,
+            advice);
     return {};
 }
 
 Result<std::filesystem::path> ShardDirectories::move_aside(WallMs now) const {
-    const auto first = ".damaged-" + stamp_of(now);
+    const auto all = (present() == 1 ? path(0) : directory_ / "shard-*").string();
+    const auto first = std::string(damaged_infix) + stamp_of(now);
     auto suffix = first;
     const auto aside = [&](unsigned shard) { return path(shard).string() + suffix; };
     for (int number = 2; is_there(aside(0)); ++number) suffix = first + fmt::format("-{}", number);
@@ -273,7 +339,7 @@ Result<std::filesystem::path> ShardDirectories::move_aside(WallMs now) const {
             return std::unexpected(system_error("set aside", path(shard), errno));
     if (const auto synced = sync_directory(directory_); !synced)
         return std::unexpected(synced.error());
-    return aside(0);
+    return all + suffix;
 }
 
 Result<std::size_t> ShardDirectories::set_aside_since(WallMs first) const {

@@ -85,7 +85,7 @@ class ShardDirectories {
     /// Ends the watch after an hour. Call it regularly while the engine runs.
     void still_runs(Instant now);
 
-    /// Returns the number of damaged shards that were set aside.
+    /// Returns how often damaged shards were set aside that are still there.
     [[nodiscard]] std::size_t set_aside() const;
 
     [[nodiscard]] std::filesystem::path path(unsigned shard) const;
@@ -100,6 +100,7 @@ class ShardDirectories {
     [[nodiscard]] StorageOptions options_of(unsigned shard, StorageOptions all) const;
     [[nodiscard]] Result<void> check_all(const StorageOptions& options) const;
     [[nodiscard]] Result<OpenShards> open_all(const StorageOptions& options) const;
+    [[nodiscard]] Result<void> check_room(const ShardSet& set, const StorageOptions& options) const;
     [[nodiscard]] Result<OpenShards> divide(OpenShards shards, const StorageOptions& options);
     [[nodiscard]] Result<void> remove_empty(unsigned shard) const;
     [[nodiscard]] Result<OpenShards> open_undamaged(const StorageOptions& options,

@@ -42,7 +42,7 @@ std::uint64_t journal_bytes(const StorageOptions& options) {
     constexpr std::uint64_t share_of_disk = 32;
     const std::uint64_t most = std::min(options.journal_bytes, options.buffer_bytes / 3 * 2);
     const auto disk = disk_bytes_at(options.directory);
-    return disk ? std::min(most, *disk / share_of_disk) : most;
+    return disk ? std::min(most, *disk / share_of_disk / options.stores) : most;
 }
 
 }  // namespace

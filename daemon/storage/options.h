@@ -27,6 +27,7 @@ struct StorageOptions {
     std::uint64_t journal_bytes = 1u << 30;
     std::uint16_t partitions = 256;     ///< whose files are created at once with a new directory
     std::uint16_t first_partition = 0;  ///< those before it are left out
+    unsigned stores = 1;                ///< that share the space of the disk, with this one
     std::uint32_t page_bytes = 8192;    ///< of tables that are created from now on: 512 to 65536
     /// A checkpoint starts after this much log; it limits what a recovery has to replay.
     std::uint64_t checkpoint_bytes = 256u << 20;

@@ -45,7 +45,13 @@ Result<void> ShardSet::open(std::uint16_t partitions) {
     for (auto shard = static_cast<unsigned>(note_.count); shard < shards_.size(); ++shard) {
         const auto holds = holds_rows(shard, partitions);
         if (!holds) return std::unexpected(holds.error());
-        if (*holds) return misfit(shard, "has data that shard 0 does not know of");
+        if (!*holds) continue;
+        auto stray = misfit(shard, "has data that shard 0 does not know of");
+        // If shard 0 was filled without the others, it is not the one that is damaged.
+        const auto is_filled = holds_rows(0, partitions);
+        if (!is_filled) return std::unexpected(is_filled.error());
+        if (*is_filled && note_.count == 1) stray.error().code = Code::refused;
+        return stray;
     }
     return {};
 }
@@ -102,12 +108,15 @@ Result<Usage> ShardSet::usage() const {
     return all;
 }
 
-/// A shard that fails does not keep the others from making room.
-Result<bool> ShardSet::tidy(const Upkeep& upkeep) const {
+/// One shard works until it is done: each would count on the same free space. A shard that fails
+/// does not keep the others from making room.
+Result<bool> ShardSet::tidy(const Upkeep& upkeep) {
     Result<bool> has_more = false;
-    for (Storage* shard : shards_) {
-        auto more = shard->tidy(upkeep);
-        if (has_more && (!more || *more)) has_more = std::move(more);
+    for (std::size_t left = shards_.size(); left > 0; --left) {
+        auto more = shards_[tidies_]->tidy(upkeep);
+        if (more && *more) return has_more ? more : has_more;
+        if (!more) has_more = std::move(more);
+        tidies_ = (tidies_ + 1) % shards_.size();
     }
     return has_more;
 }

@@ -17,7 +17,8 @@
 // go on, to any number of shards.
 //
 // Threads: one owner at a time; not while shards take steps side by side
-// Errors:  those of storage; corrupt if the shards do not belong together
+// Errors:  those of storage; corrupt if the shards do not belong together; refused if the first one
+//          is whole by itself, and others are left over
 #pragma once
 
 #include <cstdint>
@@ -46,6 +47,8 @@ class ShardSet {
     [[nodiscard]] bool is_divided_into(unsigned count) const {
         return note_.count == count && !note_.is_moving;
     }
+    /// Returns whether a move has begun and not ended.
+    [[nodiscard]] bool is_moving() const { return note_.is_moving; }
     /// Moves all rows to the first `count` storages.
     [[nodiscard]] Result<void> divide_into(unsigned count, std::uint16_t partitions);
 
@@ -53,7 +56,7 @@ class ShardSet {
     [[nodiscard]] Result<void> commit(Durability durability, bool has_node_notes);
     [[nodiscard]] bool has_changes() const;
     [[nodiscard]] Result<Usage> usage() const;
-    [[nodiscard]] Result<bool> tidy(const Upkeep& upkeep) const;
+    [[nodiscard]] Result<bool> tidy(const Upkeep& upkeep);
     [[nodiscard]] std::optional<Error> broken() const;
 
   private:
@@ -72,7 +75,8 @@ class ShardSet {
                                           std::uint16_t partitions);
 
     std::vector<Storage*> shards_;
-    Note note_;  ///< of the first shard
+    Note note_;               ///< of the first shard
+    std::size_t tidies_ = 0;  ///< the shard whose turn it is
 };
 
 /// The beginning of the key of a shard's note.

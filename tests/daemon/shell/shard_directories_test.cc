@@ -7,6 +7,7 @@
 #include <array>
 #include <fstream>
 #include <optional>
+#include <set>
 #include <utility>
 
 #include "daemon/storage/open.h"
@@ -334,6 +335,51 @@ TEST_F(shard, damage_in_one_sets_all_aside) {
     EXPECT_TRUE(is_empty(*shards->storages[0]));
     EXPECT_EQ(shard_->set_aside(), 1u);
     EXPECT_TRUE(std::filesystem::exists(directory_ / "shard-001.damaged-20231114T221320Z"));
+    EXPECT_THAT(logged(), HasSubstr("shard-*.damaged-20231114T221320Z"));
+    std::filesystem::remove_all(aside("20231114T221320Z"));
+    EXPECT_EQ(shard_->set_aside(), 1u) << "the other one still takes space";
+}
+
+TEST_F(shard, one_that_is_left_over_does_not_cost_the_data_of_a_whole_first_one) {
+    fill_two();
+    // As under an older release, which knows only the first.
+    std::filesystem::remove_all(shard_->path(0));
+    std::filesystem::rename(shard_->path(1), directory_ / "away");
+    {
+        auto shards = open_several(1);
+        ASSERT_TRUE(shards->storages[0]->put(Table::objects(0), "k", "new"));
+        ASSERT_TRUE(shards->set.commit(Durability::os, false));
+    }
+    std::filesystem::rename(directory_ / "away", shard_->path(1));
+    const auto refused = open_several(1);
+    ASSERT_FALSE(refused);
+    EXPECT_THAT(refused.error().message, HasSubstr("move all shards but"));
+    std::filesystem::remove_all(shard_->path(1));
+    EXPECT_EQ(*open_several(1)->storages[0]->get(Table::objects(0), "k"), "new");
+}
+
+TEST_F(shard, all_are_checked_when_a_lone_node_has_lost_writes_in_each) {
+    fill_two();
+    static std::set<std::filesystem::path> told;
+    told.clear();
+    constexpr StorageDoor telling{
+        [](const StorageOptions& options) -> Result<std::unique_ptr<Storage>> {
+            if (told.insert(options.directory).second) return fail(Code::corrupt, "lost writes");
+            return open_storage(options);
+        },
+        [](const StorageOptions& options) -> Result<void> {
+            if (told.insert(options.directory).second) return fail(Code::corrupt, "lost writes");
+            return check_storage(options);
+        }};
+    shard_.emplace(directory_ / "", 2u, telling, log_);
+    ASSERT_TRUE(shard_->open(options_, {.members = 1, .copies = 1}, 2, noon));
+    EXPECT_THAT(logged(), HasSubstr("read completely"));
+}
+
+TEST_F(shard, one_whose_removal_was_interrupted_is_removed) {
+    std::filesystem::create_directories(directory_ / "shard-unused/log");
+    ASSERT_TRUE(open());
+    EXPECT_FALSE(std::filesystem::exists(directory_ / "shard-unused"));
 }
 
 TEST_F(shard, one_that_is_missing_is_not_taken_for_empty) {
@@ -346,7 +392,7 @@ TEST_F(shard, one_that_is_missing_is_not_taken_for_empty) {
             EXPECT_EQ(shards.error().code, Code::corrupt);
             EXPECT_THAT(shards.error().message, HasSubstr("shard 1 "));
         }
-        std::filesystem::remove_all(shard_->path(missing));
+        ASSERT_FALSE(std::filesystem::exists(shard_->path(missing)));
         std::filesystem::rename(directory_ / "away", shard_->path(missing));
     }
     const auto shards = open_several(2);

@@ -47,7 +47,14 @@ class Disk final : public Storage {
         return {};
     }
 
+    Result<bool> tidy(const Upkeep& /*upkeep*/) override {
+        if (steps_left == 0) return false;
+        --steps_left;
+        return true;
+    }
+
     unsigned format = 1;
+    int steps_left = 0;  ///< of upkeep
 
   private:
     MemoryStorage memory_;
@@ -184,6 +191,19 @@ TEST(shard_set, refuses_a_shard_from_an_earlier_backup) {
     ASSERT_TRUE(set.commit(Durability::os, true));
     ASSERT_TRUE(machine.disk(1).put(Table::notes(), key, earlier));
     EXPECT_EQ(machine.start(2).error().message, "shard 1 and shard 0 are from different times");
+}
+
+TEST(shard_set, lets_one_shard_finish_its_upkeep_before_the_next_begins) {
+    Machine machine;
+    ShardSet set = machine.set_of({0, 1});
+    machine.disk(1).steps_left = 2;
+    ASSERT_TRUE(*set.tidy({}));
+    machine.disk(0).steps_left = 1;
+    ASSERT_TRUE(*set.tidy({}));
+    EXPECT_EQ(machine.disk(0).steps_left, 1);
+    ASSERT_TRUE(*set.tidy({}));
+    EXPECT_EQ(machine.disk(0).steps_left, 0);
+    EXPECT_FALSE(*set.tidy({}));
 }
 
 TEST(shard_set, counts_the_one_disk_once) {
