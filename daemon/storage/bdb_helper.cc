@@ -71,12 +71,18 @@ void BdbHelper::run() {
     }
 }
 
-std::uint64_t BdbHelper::pending_bytes() {
+std::uint64_t BdbHelper::logged_bytes() {
     DB_LOG_STAT* stat = nullptr;
     if (environment_.handle().log_stat(&stat, 0) != 0) return 0;
-    const std::uint64_t written = (std::uint64_t{stat->st_wc_mbytes} << 20) + stat->st_wc_bytes;
+    const std::uint64_t written = (std::uint64_t{stat->st_w_mbytes} << 20) + stat->st_w_bytes;
     free_from_bdb(stat);
     return written;
+}
+
+/// The library's own count starts anew when a checkpoint ends, and so omits what came during it.
+std::uint64_t BdbHelper::pending_bytes() {
+    const std::uint64_t covered = covered_bytes_;
+    return std::max(logged_bytes(), covered) - covered;
 }
 
 bool BdbHelper::is_checkpoint_due() {
@@ -84,7 +90,7 @@ bool BdbHelper::is_checkpoint_due() {
     if (written >= environment_.options().checkpoint_bytes) return true;
     if (written < little_log_bytes) return false;
     const auto free = free_bytes_at(environment_.options().directory);
-    return is_short_ || (free && written >= *free / 2);
+    return is_short_ || (free && written >= *free / 2 / environment_.options().stores);
 }
 
 /// Even with a cache full of changed pages, the pauses take a small part of the time until the next
@@ -129,11 +135,13 @@ Result<void> BdbHelper::checkpoint(std::chrono::microseconds pause) {
     // Read before the checkpoint: it makes durable what was committed when it began.
     const std::uint64_t commits = commits_.load(std::memory_order_acquire);
     const std::uint32_t needed = journal_.oldest_file();
+    const std::uint64_t logged = logged_bytes();
     const CheckpointScope scope(environment_.options().directory, pause.count() == 0);
     set_pause(pause);
     const int code = environment_.handle().txn_checkpoint(0, 0, DB_FORCE);
     set_pause({});
     if (code != 0) return std::unexpected(environment_.error(code, "take a checkpoint"));
+    covered_bytes_ = logged;
     // The library lets threads share a sync of the log, and the owner may have postponed it.
     sync_late_logs();
     remove_log_files(needed);

@@ -43,11 +43,13 @@ class BdbHelper {
     /// How many have begun.
     [[nodiscard]] std::uint64_t checkpoints() const { return checkpoints_.load(); }
 
-    /// Bytes of log since the last checkpoint: the tables will grow by about as much.
+    /// Bytes of log since the last checkpoint began: the tables will grow by about as much.
     [[nodiscard]] std::uint64_t pending_bytes();
 
   private:
     void run();
+    /// Bytes of log since the environment was opened.
+    [[nodiscard]] std::uint64_t logged_bytes();
     [[nodiscard]] bool is_checkpoint_due();
     [[nodiscard]] std::chrono::microseconds affordable_pause();
     void set_pause(std::chrono::microseconds pause);
@@ -61,6 +63,7 @@ class BdbHelper {
     std::atomic<std::uint64_t> commits_ = 0;
     std::atomic<std::uint64_t> stored_bytes_ = 0;
     std::atomic<std::uint64_t> checkpoints_ = 0;
+    std::atomic<std::uint64_t> covered_bytes_ = 0;  ///< of the log, by the last checkpoint
     std::atomic<bool> is_short_ = false;
     std::chrono::steady_clock::time_point last_checkpoint_ = std::chrono::steady_clock::now();
     std::mutex lock_;  // guards what follows

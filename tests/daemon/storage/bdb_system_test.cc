@@ -24,12 +24,16 @@ namespace {
 bool is_table(int descriptor) { return name_of(descriptor).ends_with(".db"); }
 bool is_log(int descriptor) { return name_of(descriptor).starts_with("log."); }
 
-/// Waits until another thread has counted something.
-bool rises(const std::atomic<int>& count) {
+/// Waits until another thread has made `condition` true.
+bool happens(const auto& condition) {
     const auto deadline = std::chrono::steady_clock::now() + std::chrono::minutes(1);
-    while (count == 0 && std::chrono::steady_clock::now() < deadline)
+    while (!condition() && std::chrono::steady_clock::now() < deadline)
         std::this_thread::sleep_for(std::chrono::milliseconds(10));
-    return count > 0;
+    return condition();
+}
+
+bool rises(const std::atomic<int>& count) {
+    return happens([&] { return count > 0; });
 }
 
 // Leaves so few descriptors that `spare` more can be opened.
@@ -189,6 +193,26 @@ TEST_F(bdb_system, ends_the_process_when_a_step_of_a_checkpoint_was_not_taken) {
     };
     EXPECT_EXIT(write_and_wait(), testing::ExitedWithCode(disk_failed_exit),
                 "the disk did not take .*/objects-0000.db: Input/output error");
+}
+
+TEST_F(bdb_system, what_is_written_during_a_checkpoint_still_counts_after_it) {
+    options_.checkpoint_bytes = 100'000;
+    open();
+    std::atomic<int> begun = 0;
+    std::atomic<int> written = 0;
+    const SystemFaults faults([&](std::string_view call, int descriptor) {
+        if (call == "fdatasync" && is_table(descriptor) && begun++ == 0) (void)rises(written);
+        return 0;
+    });
+    put(Table::objects(0), "k", Bytes(200'000, 'v'));
+    commit();
+    ASSERT_TRUE(rises(begun));
+    put(Table::objects(1), "k", Bytes(200'000, 'v'));
+    commit();
+    const std::uint64_t checkpoints = storage_->usage()->checkpoints;
+    ++written;
+    EXPECT_TRUE(happens([&] { return storage_->usage()->checkpoints > checkpoints; }));
+    close();
 }
 
 TEST_F(bdb_system, goes_on_while_a_directory_cannot_be_read) {
