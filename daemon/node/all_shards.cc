@@ -11,10 +11,11 @@ AllShards::AllShards(NodeRuntime& first, std::span<Storage* const> storages,
                      FailureDetector& failure_detector)
     : first_(first) {
     DYN_CHECK(storages.size() <= most_shards);
-    shards_.push_back(std::make_unique<ShardParts>(first, failure_detector));
+    const auto count = static_cast<unsigned>(storages.size());
+    shards_.push_back(std::make_unique<ShardParts>(first, failure_detector, count));
     for (Storage* storage : storages.subspan(1)) {
         further_.push_back(std::make_unique<NodeRuntime>(first, *storage));
-        shards_.push_back(std::make_unique<ShardParts>(*further_.back(), failure_detector));
+        shards_.push_back(std::make_unique<ShardParts>(*further_.back(), failure_detector, count));
     }
 }
 

@@ -284,7 +284,16 @@ void Node::on_peer(const wire::PeerEnvelope& envelope, wire::PeerMessage&& messa
 
 void Node::Parts::take_news(ShardParts& shard) {
     shard.news_taken = runtime.now.instant;
-    if (shard.runtime.doubts_run()) shard.runtime.begin_run();
+    // Not each time, because a new run adds an entry to the clock of every key.
+    if (shard.runtime.take_doubt() && runtime.now.instant >= next_new_run) {
+        next_new_run = runtime.now.instant + std::chrono::hours(1);
+        shard.runtime.begin_run();
+        runtime.log(
+            Severity::warning,
+            "a client or a peer claims to have seen writes that this node has never made; this "
+            "node continues with a new run id, so that its next writes cannot be mistaken for "
+            "them");
+    }
     for (const NodeId& peer : std::exchange(shard.outdated_peers, {})) membership.tell(peer);
     watches.on(shard.store.take_changes());
 }

@@ -176,7 +176,8 @@ struct Node::Parts {
     Watches watches;
     Vote vote;
     Announcer announcer;
-    Heard last_heard;  ///< from a peer
+    Instant next_new_run;  ///< when the run may be replaced again because of what others claim
+    Heard last_heard;      ///< from a peer
     std::uint64_t known_ring = 0;
     std::uint64_t known_revision = 0;
     std::uint64_t split_told = 0;      ///< ring version of the last split that was logged

@@ -25,8 +25,8 @@ NodeRuntime::NodeRuntime(NodeRuntime& first, Storage& its_storage)
       storage(its_storage),
       random(first.random.bits()) {}
 
-/// The numbers follow the clock, so that those of all shards grow together: an owner remembers
-/// only the highest numbers of forwarded writes (coordination/forwards.h).
+/// The numbers follow the clock, so that those of all shards grow together: an owner of a
+/// release without shards remembers only the highest numbers of forwarded writes.
 std::uint64_t NodeRuntime::next_id() {
     constexpr std::uint64_t per_microsecond = std::uint64_t{16} * most_shards;
     const auto time = static_cast<std::uint64_t>(now_.instant.time_since_epoch().count());

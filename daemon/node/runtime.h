@@ -122,12 +122,15 @@ class NodeRuntime {
     void step(Now its_now) { now_ = its_now; }
     /// Node: the loop has measured the load again.
     void measured(LoadSample sample) { common_->load = std::move(sample); }
-    /// On any doubt whether this run has made writes that are not stored here. Node begins another.
+    /// On any doubt whether this run has made writes that are not stored here. Node may begin
+    /// another.
     void doubt_run() { doubts_run_ = true; }
     [[nodiscard]] bool doubts_run() const { return doubts_run_; }
-    void begin_run() {
-        common_->run = random.bits();
-        doubts_run_ = false;
+    [[nodiscard]] bool take_doubt() { return std::exchange(doubts_run_, false); }
+    void begin_run() { common_->run = random.bits(); }
+    /// Returns this shard's part of a limit for the whole node.
+    [[nodiscard]] std::size_t share_of(std::size_t limit) const {
+        return (limit + common_->shards - 1) / common_->shards;
     }
     /// Membership: this is the ring now.
     void follow(const RingState& ring, const Sha256& head);

@@ -16,13 +16,14 @@ constexpr bool is_one_of = (std::is_same_v<Message, Any> || ...);
 
 }  // namespace
 
-ShardParts::ShardParts(NodeRuntime& its_runtime, FailureDetector& failure_detector)
+ShardParts::ShardParts(NodeRuntime& its_runtime, FailureDetector& failure_detector, unsigned shards)
     : runtime(its_runtime),
       store(runtime),
       handoff(runtime, store, failure_detector),
       record_repair(runtime, store, failure_detector),
       registers(runtime, store),
       register_turns(runtime),
+      read_turns(shards),
       register_copies(runtime, store.lost_registers(), registers, register_turns),
       services{runtime, store, failure_detector, registers, register_turns, read_turns},
       coordinator(services),

@@ -36,7 +36,7 @@ concept Coordinated = requires(Coordinator& coordinator, Request request) {
 };
 
 struct ShardParts {
-    ShardParts(NodeRuntime& its_runtime, FailureDetector& failure_detector);
+    ShardParts(NodeRuntime& its_runtime, FailureDetector& failure_detector, unsigned shards);
 
     // A step of this shard alone. The functions are those of Node, for messages that
     // Node::shard_for() has assigned to it.

@@ -39,7 +39,7 @@ bool Coordinator::admits(const Origin& origin) {
         services_.answer(origin, OperationServices::put_back());
         return false;
     }
-    if (operations_.size() < services_.runtime.options.max_requests) {
+    if (operations_.size() < services_.runtime.share_of(services_.runtime.options.max_requests)) {
         last_came_ = services_.runtime.now.instant;
         return true;
     }

@@ -9,7 +9,7 @@
 //     keys with one winner (registers/voter.h): any owner coordinates writes, but while several do,
 //                       they refuse each other, and forward them to the first healthy owner
 //
-// Shape:   at most options.max_requests in progress
+// Shape:   at most the shard's share of options.max_requests in progress
 // Threads: event loop only
 // Errors:  busy, if there are more
 #pragma once

@@ -3,7 +3,7 @@
 namespace dynamo {
 namespace {
 
-constexpr std::size_t remembered = 4096;  // forwards in flight between two nodes, with room
+constexpr std::size_t remembered = 4096;  // forwards in flight from one shard, with room
 
 }  // namespace
 
@@ -71,7 +71,7 @@ void Forward::give_up(const std::string& why) {
 }
 
 bool SeenForwards::first_time(const NodeId& from, std::uint64_t run, std::uint64_t id) {
-    Window& window = windows_[{from, run}];
+    Window& window = windows_[{from, run, id % most_shards}];
     if (id <= window.forgotten || !window.ids.insert(id).second) return false;
     if (window.ids.size() > remembered) {
         window.forgotten = *window.ids.begin();

@@ -15,6 +15,7 @@
 
 #include <map>
 #include <set>
+#include <tuple>
 #include <utility>
 
 #include "daemon/node/coordination/operation_services.h"
@@ -61,7 +62,8 @@ class SeenForwards {
         std::set<std::uint64_t> ids;
         std::uint64_t forgotten = 0;  ///< ids up to this one are not remembered
     };
-    std::map<std::pair<NodeId, std::uint64_t>, Window> windows_;
+    /// By node, run and shard: the ids of different shards arrive in no order.
+    std::map<std::tuple<NodeId, std::uint64_t, std::uint64_t>, Window> windows_;
 };
 
 }  // namespace dynamo

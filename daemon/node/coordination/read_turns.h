@@ -37,24 +37,29 @@ class ReadTurns {
     static constexpr std::size_t most_bytes = 4u << 20;
     /// Bytes after which no further large value is read before the replies are sent.
     static constexpr std::size_t most_before_sending = 1u << 20;
-    /// The same with the first reads of clients.
+    /// The same with the first reads of clients. A read that one node answers alone ends at once,
+    /// so each of those is a first one.
     static constexpr std::size_t most_at_first = 32u << 20;
     /// Reads that may wait before the clients with the most are refused. They count among the
     /// node's requests in progress, so without a limit one client could take all places.
     static constexpr std::size_t most_waiting = 16384;
 
+    /// The `shards` of a node divide `most_at_first` and `most_waiting`.
+    explicit ReadTurns(unsigned shards) : shards_(shards) {}
+
     /// Returns whether the client has its share of the reads that wait. Shares shrink with each
     /// client, so that even thousands of them add only about twice `most_waiting`.
     [[nodiscard]] bool is_full_for(ClientHandle client) const {
-        if (waiting_reads_ < most_waiting) return false;
+        const std::size_t most = most_waiting / shards_;
+        if (waiting_reads_ < most) return false;
         const auto own = waiting_.find(client);
-        return own != waiting_.end() && own->second.size() >= most_waiting / 4 / waiting_.size();
+        return own != waiting_.end() && own->second.size() >= most / 4 / waiting_.size();
     }
     /// Returns whether the read may begin at once. Otherwise take_next() names it when it may.
     [[nodiscard]] bool enter(ClientHandle client, std::uint64_t read) {
         const bool is_next = !waiting_.contains(client) && !slow_.contains(client);
         const bool is_first = !held_by_.contains(client);
-        if (is_next && held_ < most_at_first && is_first) return true;
+        if (is_next && is_first && std::max(held_, begun_) < most_at_first / shards_) return true;
         if (is_next && held_ < most_bytes && !has_read_much()) return true;
         waiting_[client].push_back(read);
         ++waiting_reads_;
@@ -118,6 +123,7 @@ class ReadTurns {
     }
 
   private:
+    unsigned shards_;
     std::map<ClientHandle, std::deque<std::uint64_t>> waiting_;
     std::size_t waiting_reads_ = 0;
     std::set<ClientHandle> slow_;

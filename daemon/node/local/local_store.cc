@@ -223,15 +223,8 @@ void LocalStore::give_up_actor(Record& record) {
     record.own_birth = record.own_run = 0;
     runtime_.counters.add("versions.invented");
     // Contexts are not invented by accident, so this node's storage may also have lost writes while
-    // it ran. Then other records have lost some too, and the whole run has to end. Not each time,
-    // because a new run adds an entry to the clock of every key.
-    if (runtime_.now.instant < next_doubt_) return;
-    next_doubt_ = runtime_.now.instant + std::chrono::hours(1);
+    // it ran. Then other records have lost some too, and the whole run has to end.
     runtime_.doubt_run();
-    runtime_.log(
-        Severity::warning,
-        "a client or a peer claims to have seen writes that this node has never made; this node "
-        "continues with a new run id, so that its next writes cannot be mistaken for them");
 }
 
 /// `other` says that versions of this node are superseded, and names writes that it never made. So

@@ -214,7 +214,6 @@ class LocalStore {
     bool hints_counted_ = false;
     LostRegisters lost_registers_;
     std::map<Bytes, RecordLocation> damaged_;  ///< by row
-    Instant next_doubt_;  ///< when the run may be replaced again because of what others claim
     Trees trees_;
     Reducible reducible_;
     StateDigests digests_;

@@ -142,7 +142,7 @@ Result<std::vector<HintedHandoff::Found>> HintedHandoff::find(const NodeId& owne
     const Bytes first = std::exchange(present.next_row, {});
     const auto visit = [&](BytesView row, BytesView record) {
         // One hint always has room, however large.
-        const bool full = hints >= runtime_.options.hints_in_flight ||
+        const bool full = hints >= runtime_.share_of(runtime_.options.hints_in_flight) ||
                           (hints > 0 && bytes + record.size() > max_bytes_in_flight);
         if (full || looked_at == max_hints_per_look || octets > max_bytes_in_flight) {
             present.waits_for_room = full;
@@ -248,7 +248,7 @@ void HintedHandoff::land(std::map<std::uint64_t, Delivery>::iterator at) {
 
 /// Looks continue when half of the room is free, not after every single hint.
 void HintedHandoff::open_looks() {
-    if (deliveries_.size() > runtime_.options.hints_in_flight / 2 ||
+    if (deliveries_.size() > runtime_.share_of(runtime_.options.hints_in_flight) / 2 ||
         bytes_in_flight_ > max_bytes_in_flight / 2)
         return;
     for (auto& [owner, present] : looks_) present.waits_for_room = false;

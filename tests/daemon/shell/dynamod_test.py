@@ -102,10 +102,11 @@ class Failure(Exception):
 class Client:
     """Speaks the wire protocol with nothing but python3-zmq and python3-msgpack."""
 
-    def __init__(self, port, kind=zmq.DEALER):
+    def __init__(self, port, kind=zmq.DEALER, most_queued=1000):
         self.context = zmq.Context()
         self.socket = self.context.socket(kind)
         self.socket.linger = 0
+        self.socket.rcvhwm = most_queued
         self.socket.connect(f"tcp://127.0.0.1:{port}")
         self.next_id = 0
 
@@ -115,6 +116,25 @@ class Client:
 
     def send(self, *frames):
         self.socket.send_multipart(list(frames))
+
+    def send_batch(self, requests):
+        """`requests`: pairs of an operation and its body."""
+        parts = []
+        for op, body in requests:
+            self.next_id += 1
+            parts += [msgpack.packb([0, self.next_id, op, {"timeout_ms": PATIENCE * 1000}]),
+                      msgpack.packb(body)]
+        self.send(b"DYN1", msgpack.packb([0, 0, "batch", {}]), msgpack.packb(parts))
+
+    def codes(self, count):
+        """Receives so many replies to batches; returns their codes."""
+        codes = []
+        while len(codes) < count:
+            _, header, body = self.receive()
+            is_batch = msgpack.unpackb(header)[2] == "batch"
+            headers = msgpack.unpackb(body)[::2] if is_batch else [header]
+            codes += [msgpack.unpackb(one)[2] for one in headers]
+        return codes
 
     def receive(self):
         if not self.socket.poll(PATIENCE * 1000):
@@ -404,11 +424,7 @@ class Protocol(DaemonTest):
 
     def test_a_batch_is_answered_in_batches(self):
         client = self.client(self.single())
-        parts = []
-        for i in range(100):
-            parts += [msgpack.packb([0, i + 1, "put", {}]),
-                      msgpack.packb({"key": b"k%d" % i, "value": b"v"})]
-        client.send(b"DYN1", msgpack.packb([0, 0, "batch", {}]), msgpack.packb(parts))
+        client.send_batch(("put", {"key": b"k%d" % i, "value": b"v"}) for i in range(100))
         answered = set()
         messages = 0
         while len(answered) < 100:

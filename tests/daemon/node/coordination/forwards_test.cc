@@ -107,10 +107,12 @@ TEST(seen_forwards, obeys_an_id_of_a_run_once_and_forgets_only_old_ones) {
     EXPECT_TRUE(seen.first_time(from, 1, 100));
     EXPECT_FALSE(seen.first_time(from, 1, 100));
     EXPECT_TRUE(seen.first_time(from, 2, 100));
-    for (std::uint64_t id = 101; id < 10000; ++id) EXPECT_TRUE(seen.first_time(from, 1, id));
+    const auto id = [](std::uint64_t number) { return 100 + number * most_shards; };
+    for (std::uint64_t n = 1; n < 10000; ++n) EXPECT_TRUE(seen.first_time(from, 1, id(n)));
     EXPECT_FALSE(seen.first_time(from, 1, 100));
-    EXPECT_FALSE(seen.first_time(from, 1, 9999));
-    EXPECT_TRUE(seen.first_time(from, 1, 10000));
+    EXPECT_FALSE(seen.first_time(from, 1, id(9999)));
+    EXPECT_TRUE(seen.first_time(from, 1, id(10000)));
+    EXPECT_TRUE(seen.first_time(from, 1, 101)) << "another shard of the sender may be late";
 }
 
 }  // namespace
