@@ -4,6 +4,7 @@
 // Errors:  storage, if the process has no descriptor left
 #pragma once
 
+#include <poll.h>
 #include <sys/eventfd.h>
 
 #include <cerrno>
@@ -27,6 +28,11 @@ class Bell {
     void ring() {
         const std::lock_guard hold(lock_);
         if (!std::exchange(rings_, true)) (void)::eventfd_write(file_.get(), 1);
+    }
+    /// Returns when it rings, or a signal is handled.
+    void wait() const {
+        pollfd rings{.fd = file_.get(), .events = POLLIN};
+        (void)::poll(&rings, 1, -1);
     }
     void clear() {
         const std::lock_guard hold(lock_);

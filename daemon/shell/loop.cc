@@ -144,31 +144,31 @@ Result<void> Loop::finish(Instant began) {
 // -------------------------------------------------------------------------------------------- step
 
 void Loop::step(Now now) {
-    follow(transport_.take_noticed(), now);
+    const auto noticed = transport_.take_noticed();
+    follow(noticed, now);
+    forget(noticed.gone);
     receive(now);
     do_what_is_due(now);
 }
 
 void Loop::follow(const Transport::Noticed& noticed, Now now) {
     if (noticed.has_new_access) options_.on_access();
-    // A client that has become slow may be gone already.
     for (const auto& [client, is_slow] : noticed.paces) node_.on_slow(client, is_slow);
-    for (const auto client : noticed.gone) {
+    for (const auto& peer : noticed.unreachable) node_.on_unreachable(peer, now);
+}
+
+void Loop::forget(const std::vector<ClientHandle>& gone) {
+    for (const auto client : gone) {
         batching_.erase(client);
         for (const auto& loop : shard_loops_) loop->forget(client);
         node_.on_gone(client);
     }
-    for (const auto& peer : noticed.unreachable) node_.on_unreachable(peer, now);
 }
 
 void Loop::receive(Now now) {
     took_ = took_much_ = false;
     // Peers come first, because clients mostly wait for a peer's answer.
-    const bool peers_done = drain([&] {
-        return transport_.receive_peers(few_messages, drain_bytes, [&](const Received& received) {
-            take_peer_frame(received, now);
-        });
-    });
+    const bool peers_done = receive_peers(now, !shard_loops_.empty());
     const bool clients_done = drain([&] {
         const bool done = transport_.receive_clients(
             few_messages, drain_bytes,
@@ -177,6 +177,14 @@ void Loop::receive(Now now) {
         return done;
     });
     more_ = !peers_done || !clients_done;
+}
+
+bool Loop::receive_peers(Now now, bool passes_on) {
+    return drain([&] {
+        return transport_.receive_peers(few_messages, drain_bytes, [&](const Received& received) {
+            take_peer_frame(received, now, passes_on);
+        });
+    });
 }
 
 void Loop::do_what_is_due(Now now) {
@@ -203,7 +211,7 @@ bool Loop::drain(const std::function<bool()>& receive) {
     return false;
 }
 
-void Loop::take_peer_frame(const Received& received, Now now) {
+void Loop::take_peer_frame(const Received& received, Now now, bool passes_on) {
     took_ = true;
     taken_bytes_ += received.body.size();
     if (received.fault != nullptr || received.role < Role::peer) return;
@@ -216,10 +224,10 @@ void Loop::take_peer_frame(const Received& received, Now now) {
         return;
     }
     stats_.peer_messages += frame->messages.size();
-    if (shard_loops_.empty())
-        serve(*frame, now);
-    else
+    if (passes_on)
         pass_on(std::move(*frame), now.instant);
+    else
+        serve(*frame, now);
 }
 
 void Loop::serve(wire::PeerFrame& frame, Now now) {

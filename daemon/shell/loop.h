@@ -78,10 +78,14 @@ class Loop {
     [[nodiscard]] Result<void> finish(Instant began);
     void step(Now now);
     void follow(const Transport::Noticed& noticed, Now now);
+    /// Comes after all else about these clients.
+    void forget(const std::vector<ClientHandle>& gone);
     void receive(Now now);
     void do_what_is_due(Now now);
     bool drain(const std::function<bool()>& receive);
-    void take_peer_frame(const Received& received, Now now);
+    /// Returns whether that was all. `passes_on`: the loops of the shards handle what is theirs.
+    [[nodiscard]] bool receive_peers(Now now, bool passes_on);
+    void take_peer_frame(const Received& received, Now now, bool passes_on);
     void take_client_frame(Received received);
     /// Handles what take_client_frame() has decoded.
     void serve_arrived(Now now);
@@ -121,6 +125,8 @@ class Loop {
     void pass_on(wire::PeerFrame frame, Instant now);
     void pass_on_last_arrived();
     void take_reports();
+    /// `is_done` may change only when the bell rings.
+    void wait_for(const std::function<bool()>& is_done);
     [[nodiscard]] Result<void> halt_shards();
     void resume_shards();
 
@@ -148,6 +154,7 @@ class Loop {
     Instant next_tidy_{};
 
     Bell bell_;
+    Transport::Noticed noticed_;                           // waits for a step of the whole node
     std::vector<wire::PeerFrame> from_peers_;              // wait for a step of the whole node
     Instant node_wakes_at_{};                              // as of its last step
     std::vector<std::unique_ptr<ShardLoop>> shard_loops_;  // none if there is one shard

@@ -7,6 +7,12 @@
 #include "daemon/shell/process.h"
 
 namespace dynamo {
+namespace {
+
+/// Much shorter than --replica-timeout.
+constexpr Duration long_wait = std::chrono::milliseconds(20);
+
+}  // namespace
 
 Result<void> Loop::start_shards() {
     if (auto opened = bell_.open(); !opened) return opened;
@@ -19,19 +25,26 @@ Result<void> Loop::start_shards() {
 
 Result<void> Loop::route(bool is_last) {
     take_reports();
-    const auto noticed = transport_.take_noticed();
-    receive(now_of_system());
-    for (const auto& loop : shard_loops_) loop->hand_over();
-    const bool is_quiet = noticed.empty() && from_peers_.empty() && arrived_.empty() &&
+    const Now began = now_of_system();
+    receive(began);
+    for (const auto& loop : shard_loops_) wait_for([&] { return loop->hand_over(); });
+    const bool is_quiet = noticed_.empty() && from_peers_.empty() && arrived_.empty() &&
                           rejections_.empty() && taken_bytes_ < bytes_between_looks();
     if (is_quiet && !is_last && now_of_system().instant < next_due()) return {};
 
     if (auto halted = halt_shards(); !halted) return halted;
     const Now now = now_of_system();
+    const auto noticed = std::exchange(noticed_, {});
     follow(noticed, now);
     for (wire::PeerFrame& frame : from_peers_) serve(frame, now);
     from_peers_.clear();
     serve_arrived(now);
+    forget(noticed.gone);
+    // The peers have answered meanwhile. If a timer came first, they would seem to be down.
+    if (now.instant - began.instant >= long_wait) {
+        (void)transport_.wait(Duration(0), bell_.descriptor());
+        more_ = !receive_peers(now, false) || more_;
+    }
     do_what_is_due(now);
     if (auto finished = finish(now.instant); !finished) return finished;
     ++stats_.halts;
@@ -86,6 +99,18 @@ void Loop::take_reports() {
             count_commit(commit);
         }
     }
+    Transport::Noticed noticed = transport_.take_noticed();
+    if (noticed.empty()) return;
+    for (const auto& loop : shard_loops_) loop->tell(noticed.paces);
+    noticed_.add(noticed);
+}
+
+/// It sends meanwhile: the peers wait for it, and the shards for room in their reports.
+void Loop::wait_for(const std::function<bool()>& is_done) {
+    while (!is_done()) {
+        bell_.wait();
+        take_reports();
+    }
 }
 
 /// Returns when all shards have handled and sent all that they were given.
@@ -93,15 +118,17 @@ Result<void> Loop::halt_shards() {
     for (;;) {
         std::optional<Error> failure;
         for (const auto& loop : shard_loops_) {
-            auto failed = loop->wait_until_idle();
+            wait_for([&] { return loop->is_idle(); });
+            auto failed = loop->failure();
             if (failed && (!failure || failure->code == Code::storage_full))
                 failure = std::move(failed);
-            take_reports();
         }
+        take_reports();
         if (!failure) return {};
         auto goes_on = commit_failed(*failure, now_of_system().instant);
         if (auto settled = settle(); !settled) return settled;
         if (!goes_on) return goes_on;
+        for (const auto& [client, is_slow] : noticed_.paces) node_.on_slow(client, is_slow);
         resume_shards();
     }
 }

@@ -17,6 +17,8 @@ namespace {
 /// With so much in a queue, the main loop receives no more.
 constexpr std::size_t most_queued = 8192;
 constexpr std::size_t most_queued_bytes = 2u << 20;
+/// With so much in the report, the thread takes no step: the clients may not fetch it.
+constexpr std::size_t most_reported_bytes = 2u << 20;
 /// Messages whose keys are expected together. After each few the time is checked.
 constexpr std::size_t few_messages = 64;
 constexpr Duration longest_step = std::chrono::milliseconds(20);
@@ -61,36 +63,44 @@ void ShardLoop::add(const Sender& from, wire::PeerMessage&& message) {
     added_.messages.emplace_back(std::in_place_type<FromPeer>, from, std::move(message));
 }
 
-void ShardLoop::hand_over() {
-    if (added_.messages.empty()) return;
+bool ShardLoop::is_full() const {
+    return queued_.messages.size() >= most_queued || queued_.bytes >= most_queued_bytes;
+}
+
+bool ShardLoop::hand_over() {
+    if (added_.messages.empty()) return true;
     {
-        std::unique_lock hold(lock_);
-        to_main_.wait(hold, [this] {
-            return failure_ ||
-                   (queued_.messages.size() < most_queued && queued_.bytes < most_queued_bytes);
-        });
+        const std::lock_guard hold(lock_);
+        if (is_full() && !failure_) return false;
         append(queued_.messages, added_.messages);
         queued_.bytes += std::exchange(added_.bytes, 0);
         has_work_ = true;
     }
     to_work_.notify_one();
+    return true;
+}
+
+void ShardLoop::tell(std::span<const Pace> paces) {
+    const std::lock_guard hold(lock_);
+    paces_.insert(paces_.end(), paces.begin(), paces.end());
 }
 
 ShardLoop::Report ShardLoop::take_report() {
     const std::lock_guard hold(lock_);
     wake_at_ = report_.wake_at.value_or(wake_at_);
+    if (report_.bytes >= most_reported_bytes) to_work_.notify_one();
     return std::exchange(report_, {});
 }
 
-std::optional<Error> ShardLoop::wait_until_idle() {
-    std::unique_lock hold(lock_);
-    to_main_.wait(hold, [this] { return failure_ || !has_work_; });
-    return failure_;
+bool ShardLoop::is_idle() {
+    const std::lock_guard hold(lock_);
+    return failure_ || !has_work_;
 }
 
 void ShardLoop::resume() {
     wake_at_ = shard_.wake_at();
     const std::lock_guard hold(lock_);
+    paces_.clear();
     if (std::exchange(failure_, std::nullopt)) to_work_.notify_one();
 }
 
@@ -99,16 +109,23 @@ void ShardLoop::resume() {
 void ShardLoop::run() {
     std::unique_lock hold(lock_);
     for (;;) {
-        to_work_.wait(hold, [this] { return stops_ || (has_work_ && !failure_); });
+        to_work_.wait(hold, [this] {
+            return stops_ || (has_work_ && !failure_ && report_.bytes < most_reported_bytes);
+        });
         if (stops_) return;
+        const bool makes_room = taken_.messages.empty() && is_full();
         if (taken_.messages.empty()) std::swap(taken_, queued_);
+        for (const auto& [client, is_slow] : std::exchange(paces_, {}))
+            shard_.coordinator.on_slow(client, is_slow);
         hold.unlock();
-        to_main_.notify_one();
+        if (makes_room) bell_.ring();
         auto failure = step();
         hold.lock();
         failure_ = std::move(failure);
         has_work_ = !taken_.messages.empty() || !queued_.messages.empty();
-        to_main_.notify_one();
+        hold.unlock();
+        bell_.ring();
+        hold.lock();
     }
 }
 
@@ -125,7 +142,10 @@ std::optional<Error> ShardLoop::step() {
     if (durability == Durability::sync && storage.has_changes()) {
         Report early;
         pack(outbox.take_early(), early);
-        if (!early.peers.empty()) publish(std::move(early));
+        if (!early.peers.empty()) {
+            publish(std::move(early));
+            bell_.ring();
+        }
     }
     const Instant commits = now_of_system().instant;
     auto committed = storage.commit(durability);
@@ -135,6 +155,7 @@ std::optional<Error> ShardLoop::step() {
     if (committed) {
         pack(outbox.peers, report);
         pack_for_clients(outbox.clients, batching_, [&](ClientHandle client, wire::Frames frames) {
+            report.bytes += frames.body.size();
             report.clients.emplace_back(client, std::move(frames));
             return true;
         });
@@ -159,6 +180,7 @@ void ShardLoop::handle_next_few(Now now) {
     }
     if (keys_.size() > 1) shard_.expect(keys_);
     for (auto& one : few) {
+        ++handled_;
         if (auto* const asked = std::get_if<FromClient>(&one)) {
             if (asked->batches) batching_.insert(asked->client);
             shard_.on_client(asked->client, std::move(asked->request), now);
@@ -166,8 +188,8 @@ void ShardLoop::handle_next_few(Now now) {
             const auto& [from, message] = std::get<FromPeer>(one);
             shard_.on_peer(from, message, now);
         }
+        if (shard_.read_turns.has_read_much()) break;
     }
-    handled_ += few.size();
     if (handled_ < taken_.messages.size()) return;
     taken_.messages.clear();
     taken_.bytes = handled_ = 0;
@@ -177,20 +199,19 @@ void ShardLoop::pack(const std::vector<Outbox::ToPeer>& messages, Report& report
     if (messages.empty()) return;
     pack_for_peers(node_.envelope(), messages,
                    [&](std::string_view address, const NodeId& node, wire::Frames frames) {
+                       report.bytes += frames.body.size();
                        report.peers.push_back({std::string(address), node, std::move(frames)});
                    });
 }
 
 void ShardLoop::publish(Report report) {
-    {
-        const std::lock_guard hold(lock_);
-        append(report_.peers, report.peers);
-        append(report_.clients, report.clients);
-        append(report_.log, report.log);
-        append(report_.times, report.times);
-        if (report.wake_at) report_.wake_at = report.wake_at;
-    }
-    bell_.ring();
+    const std::lock_guard hold(lock_);
+    append(report_.peers, report.peers);
+    append(report_.clients, report.clients);
+    append(report_.log, report.log);
+    append(report_.times, report.times);
+    if (report.wake_at) report_.wake_at = report.wake_at;
+    report_.bytes += report.bytes;
 }
 
 }  // namespace dynamo

@@ -6,8 +6,8 @@
 // A busy shard finds more in its queue, so it forms batches by itself. While it is idle the main
 // loop may use the shard's parts and its storage.
 //
-// Shape:   the queue is bounded: hand_over() waits for room
-// Threads: all functions belong to the main loop; the thread is inside
+// Shape:   the main loop waits for room in the queue, and the thread for room in the report
+// Threads: all functions belong to the main loop, and none of them waits; the thread is inside
 // Errors:  after a failed commit it sends nothing and takes no step before resume()
 #pragma once
 
@@ -15,6 +15,7 @@
 #include <mutex>
 #include <optional>
 #include <set>
+#include <span>
 #include <string>
 #include <thread>
 #include <variant>
@@ -23,6 +24,7 @@
 #include "daemon/node/node.h"
 #include "daemon/node/shard_parts.h"
 #include "daemon/shell/bell.h"
+#include "daemon/shell/transport.h"
 
 namespace dynamo {
 
@@ -44,9 +46,10 @@ class ShardLoop {
         std::vector<Outbox::LogLine> log;
         std::vector<Times> times;
         std::optional<Instant> wake_at;
+        std::size_t bytes = 0;  ///< of the frames
     };
 
-    /// `bell` rings when there is a report.
+    /// `bell` rings when there is a report, or the answer of a function below may change.
     ShardLoop(Node& node, unsigned shard, Durability durability, Bell& bell);
     ShardLoop(const ShardLoop&) = delete;
     ShardLoop& operator=(const ShardLoop&) = delete;
@@ -56,17 +59,21 @@ class ShardLoop {
     /// `batches`: the client understands batches.
     void add(ClientHandle client, bool batches, wire::Request&& request);
     void add(const Sender& from, wire::PeerMessage&& message);
-    /// Gives the thread what was added.
-    void hand_over();
+    /// Gives the thread what was added. Returns false if its queue has no room now.
+    [[nodiscard]] bool hand_over();
+    /// Takes effect before the messages that wait in the queue.
+    void tell(std::span<const Pace> paces);
     [[nodiscard]] Report take_report();
     /// Returns when the shard needs a step of the whole node, as of the last report.
     [[nodiscard]] Instant wake_at() const { return wake_at_; }
 
-    /// Returns when all that was handed over is done, or with the error of a failed commit.
-    [[nodiscard]] std::optional<Error> wait_until_idle();
+    /// Returns whether all that was handed over is done, or a commit has failed.
+    [[nodiscard]] bool is_idle();
+    /// Only while it is idle: the error of a failed commit.
+    [[nodiscard]] std::optional<Error> failure() const { return failure_; }
     /// Only while it is idle: the client has disconnected.
     void forget(ClientHandle client) { batching_.erase(client); }
-    /// Only while it is idle: the whole node has taken a step.
+    /// Only while it is idle: the whole node has taken a step, and knows all that tell() has told.
     void resume();
 
   private:
@@ -85,6 +92,8 @@ class ShardLoop {
     };
 
     void run();
+    /// Requires `lock_`.
+    [[nodiscard]] bool is_full() const;
     /// Handles taken messages until a step is full. Returns the error of its commit.
     [[nodiscard]] std::optional<Error> step();
     void handle_next_few(Now now);
@@ -108,8 +117,8 @@ class ShardLoop {
 
     std::mutex lock_;                  // guards what follows
     std::condition_variable to_work_;  // the thread waits for it
-    std::condition_variable to_main_;  // the main loop waits for it
     Queue queued_;
+    std::vector<Pace> paces_;
     Report report_;
     bool has_work_ = false;
     std::optional<Error> failure_;

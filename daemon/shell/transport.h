@@ -128,6 +128,13 @@ class Transport {
         std::vector<NodeId> unreachable;
         bool has_new_access = false;  ///< the file of --access was read again
 
+        void add(const Noticed& later) {
+            gone.insert(gone.end(), later.gone.begin(), later.gone.end());
+            paces.insert(paces.end(), later.paces.begin(), later.paces.end());
+            unreachable.insert(unreachable.end(), later.unreachable.begin(),
+                               later.unreachable.end());
+            has_new_access = has_new_access || later.has_new_access;
+        }
         [[nodiscard]] bool empty() const {
             return gone.empty() && paces.empty() && unreachable.empty() && !has_new_access;
         }

@@ -348,6 +348,28 @@ class FailingSync(DamageTest):
         self.assertFalse(os.path.exists(node.note))
 
 
+class SlowSync(DamageTest):
+    def test_makes_a_node_with_several_loops_suspect_nobody(self):
+        trigger = pathlib.Path(self.parent, "slow")
+        node = self.form("--loops", "2")[0]
+        self.assertEqual(node.stop(), 0)
+        node.environment = {**os.environ, "LD_PRELOAD": FAILING_DISK,
+                            "FAILING_DISK_SLOW": str(trigger),
+                            "ASAN_OPTIONS": "verify_asan_link_order=0"}
+        self.fill(node.start(), 0, 20)
+        client, other = self.client(node), self.client(node)
+        before = other.stats().get("liveness.suspicions", 0)
+        trigger.touch()
+        # For the statistics the main loop waits until the others have committed.
+        requests = [("put", {"key": b"new%d" % i, "value": b"v"}) for i in range(20)]
+        client.send_batch([*requests, ("stats", {})])
+        self.assertEqual(client.codes(21), [0] * 21)
+        trigger.unlink()
+        after = other.stats()
+        self.assertGreaterEqual(after["loop.commit.max"], 1_000_000)
+        self.assertEqual(after.get("liveness.suspicions", 0), before, node.log())
+
+
 class LostWrites(DamageTest):
     """The disk does not take what the kernel has taken already: a loop device over a file for which
     there is no room. The kernel tells it once, and whoever asks first hears it."""
@@ -532,6 +554,25 @@ class FullDisk(DamageTest):
         self.holds(node, b"a", acknowledged)
         self.assertEqual(node.aside(), [])
         self.assertFalse(os.path.exists(node.note))
+
+    def test_more_loops_than_there_is_room_for_leave_the_data_as_it_was(self):
+        node = self.daemon("n1", "--copies", "1", "--min-free", "0").start()
+        client = self.client(node)
+        for i in range(1000):
+            client.ask("put", key=b"a%d" % i, value=bytes([i % 256]) * 20000)
+        self.assertEqual(node.stop(), 0)
+        # No room for the new shards; then none for the move.
+        for loops, left in (("8", 100 << 20), ("2", 60 << 20)):
+            self.fill_disk(left)
+            node.options = ("--min-free", "0", "--loops", loops)
+            self.assertRegex(self.refusal(node, 8), "--loops")
+            self.assertEqual(glob.glob(os.path.join(node.directory, "shard-*")), [node.shard])
+            node.options = ("--min-free", "0")
+            self.holds(node.start(), b"a", range(1000))
+            self.assertEqual(node.stop(), 0)
+            self.make_room()
+        node.options = ("--min-free", "0", "--loops", "2")
+        self.holds(node.start(), b"a", range(1000))
 
     def test_keeps_no_node_from_a_new_ring(self):
         nodes = self.form(before_commit=lambda: self.fill_disk(0))

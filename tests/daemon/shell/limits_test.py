@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""dynamod with few descriptors: it refuses connections, and goes on with those that it has.
+"""dynamod with few descriptors, and with clients that ask for more than its memory holds.
 
 Usage: limits_test.py DYNAMOD [unittest options]
 """
@@ -8,7 +8,7 @@ import os
 import socket
 
 import dynamod_test
-from dynamod_test import Daemon, DaemonTest, wait_until
+from dynamod_test import Client, Daemon, DaemonTest, wait_until
 
 LIMIT = 200
 
@@ -53,6 +53,29 @@ class Limits(DaemonTest):
             one.close()
         self.assertEqual(self.client(node).value(b"before"), [b"v"])
         self.assertEqual(node.stop(), 0, node.log())
+
+    def test_large_values_are_read_only_as_fast_as_the_client_fetches_them(self):
+        gets = [("get", {"key": b"large"})] * 400
+        for loops in ("1", "2"):
+            node = self.daemon("n" + loops, "--copies", "1", "--loops", loops).start()
+            other = self.client(node)
+            other.ask("put", key=b"large", value=b"x" * 1_000_000)
+            for together in (1, len(gets)):
+                with self.subTest(loops=loops, together=together):
+                    before = other.stats()
+                    client = Client(node.client_port, most_queued=1)
+                    self.cleanup.callback(client.close)
+                    for first in range(0, len(gets), together):
+                        client.send_batch(gets[first:first + together])
+
+                    def more(name, before=before, other=other):
+                        return other.stats().get(name, 0) - before.get(name, 0)
+
+                    wait_until(lambda: more("get.count") + more("requests.in_progress")
+                               >= len(gets), "all requests at the node")
+                    self.assertLess(more("get.count"), len(gets) / 4)
+                    self.assertEqual(client.codes(len(gets)), [0] * len(gets))
+            node.kill()
 
 
 if __name__ == "__main__":
