@@ -36,3 +36,6 @@ add_test(NAME dynamod_documented_test
                  $<TARGET_FILE:dynamod> ${PROJECT_SOURCE_DIR}/man)
 set_tests_properties(dynamod_test dynamod_damage_test dynamod_limits_test dynamod_loops_test
                      dynamod_documented_test PROPERTIES TIMEOUT 600)
+set_tests_properties(
+    shell_shard_directories_test dynamod_damage_test PROPERTIES
+    ENVIRONMENT LSAN_OPTIONS=suppressions=${PROJECT_SOURCE_DIR}/tests/daemon/storage/lsan.supp)
