@@ -75,5 +75,7 @@ dynamo_cluster_tests(ttl_test.py Endings Counters)
 dynamo_cluster_tests(update_test.py Updates)
 dynamo_cluster_tests(watch_test.py Watches NewMembers)
 dynamo_cluster_tests(processes_test.py Processes)
+# The address sanitizer would keep 256 MiB of freed memory, which looks like a leak.
+set_tests_properties(cli_cluster_processes PROPERTIES ENVIRONMENT ASAN_OPTIONS=quarantine_size_mb=8)
 dynamo_cluster_tests(zones_test.py Zones)
 dynamo_cluster_tests(bench_test.py Benchmarks BenchmarksOfFailures)

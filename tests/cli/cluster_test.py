@@ -448,7 +448,9 @@ class Examples(Tools):
                     continue
                 with self.subTest(example):
                     self.shell(self.prepare + self.before.get(tool, ""))
-                    done = self.shell("set -o pipefail; " + self.ssh + example)
+                    # timeout(1) also sends SIGCONT, which can stall the leak sanitizer for ever.
+                    first = "export LSAN_OPTIONS=detect_leaks=0; " if "timeout " in example else ""
+                    done = self.shell("set -o pipefail; " + first + self.ssh + example)
                     self.assertEqual(done.returncode, 0, done.stderr.decode())
 
     def test_of_every_page_stand_in_its_help(self):
