@@ -28,7 +28,8 @@ bool is_gossip(const wire::PeerMessage& message) {
 
 bool Node::Parts::admits(const Origin& origin, const wire::Request& request) {
     const Identity& identity = membership.identity();
-    const bool asks_ring = std::holds_alternative<wire::RingRequest>(request.body);
+    const auto* const ring_request = std::get_if<wire::RingRequest>(&request.body);
+    const bool asks_ring = ring_request != nullptr && !ring_request->current;
     const bool asks_changes = std::holds_alternative<wire::WatchRequest>(request.body);
     const bool for_any_node = wire::traits_of(request.body).for_any_node;
     if (identity.refusal() && !for_any_node && !(asks_ring && identity.knows_members())) {

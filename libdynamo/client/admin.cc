@@ -196,7 +196,7 @@ Result<Hello> Admin::hello_at(const std::string& address) {
 }
 
 Result<RingView> Admin::ring() {
-    const auto state = to_state(client_.parts()->ask(wire::RingRequest{true}));
+    const auto state = to_state(client_.parts()->ask_for_ring());
     if (!state) return std::unexpected(state.error());
     return view_of(*state);
 }
@@ -210,13 +210,13 @@ Result<RingView> Admin::ring_at(const std::string& address) {
 }
 
 Result<std::string> Admin::saved_ring() {
-    const auto state = to_state(client_.parts()->ask(wire::RingRequest{true}));
+    const auto state = to_state(client_.parts()->ask_for_ring());
     if (!state) return std::unexpected(state.error());
     return wire::encode(*state);
 }
 
 Result<RingView> Admin::ring_version(std::uint64_t number) {
-    const auto state = to_state(client_.parts()->ask(wire::RingRequest{true}));
+    const auto state = to_state(client_.parts()->ask_for_ring());
     if (!state) return std::unexpected(state.error());
     const auto epoch = std::ranges::find(state->epochs, number, &Epoch::number);
     if (epoch == state->epochs.end())
@@ -234,7 +234,7 @@ Result<NodeStatus> Admin::status_at(const std::string& address) {
 std::vector<Result<NodeStatus>> Admin::statuses_at(const std::vector<std::string>& addresses) {
     auto replies = each_as<wire::StatusReply>(*client_.parts(), addresses, wire::StatusRequest{});
     // The ring has a node's name and zone; a node that is in no ring reports its own.
-    const auto state = to_state(client_.parts()->ask(wire::RingRequest{true}));
+    const auto state = to_state(client_.parts()->ask_for_ring());
     std::vector<Result<NodeStatus>> statuses;
     for (std::size_t at = 0; at < replies.size(); ++at) {
         if (!replies[at]) {
@@ -329,7 +329,7 @@ Result<unsigned> Admin::stage_set(const NodeInfo& node, const std::string& note)
 }
 
 Result<unsigned> Admin::stage_rebalance(const std::string& note) {
-    const auto state = to_state(client_.parts()->ask(wire::RingRequest{true}));
+    const auto state = to_state(client_.parts()->ask_for_ring());
     if (!state) return std::unexpected(state.error());
     const Epoch& head = state->head();
     if (place(head.members, head.partitions, head.copies, &head) == head.table) return 0;

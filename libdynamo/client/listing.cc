@@ -73,7 +73,7 @@ KeyInfo info_of(const wire::KeyRow& said, unsigned partition) {
 }  // namespace
 
 Result<void> Client::Parts::learn_ring() {
-    const auto reply = reply_as<wire::RingReply>(ask(wire::RingRequest{true}));
+    const auto reply = reply_as<wire::RingReply>(ask_for_ring());
     if (!reply) return std::unexpected(reply.error());
     auto state = wire::decode_ring(reply->state);
     if (!state) return std::unexpected(state.error());

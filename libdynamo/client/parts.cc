@@ -82,6 +82,12 @@ Session::Completion Client::Parts::ask(wire::ClientRequest request, const std::s
     return std::move(*answer);
 }
 
+Session::Completion Client::Parts::ask_for_ring() {
+    auto answer = ask(wire::RingRequest{.rules = true, .current = true});
+    if (answer.result || answer.result.error().code != Code::not_joined) return answer;
+    return ask(wire::RingRequest{.rules = true});
+}
+
 std::vector<Session::Completion> Client::Parts::ask_enough(
     const std::vector<std::string>& addresses, const wire::ClientRequest& request,
     std::size_t enough) {

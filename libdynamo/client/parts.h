@@ -54,6 +54,9 @@ struct Client::Parts {
     /// Blocks until the answer; asks exactly `address`, or any node when it is empty.
     [[nodiscard]] Completion ask(wire::ClientRequest request, const std::string& address = {});
 
+    /// Asks a member for the ring. If none answers, takes the last one that a removed node knows.
+    [[nodiscard]] Completion ask_for_ring();
+
     /// Stages a change, and waits until the members that are up know it: the next call may go to
     /// any of them. Returns the number of staged changes.
     [[nodiscard]] Result<unsigned> stage(wire::StageRequest request);

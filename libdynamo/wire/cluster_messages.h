@@ -18,9 +18,13 @@ struct RingRequest {
     /// The client reads rules for prefixes. Otherwise the reply is a ring without them, with other
     /// digests, because older releases would refuse it.
     bool rules = false;
+    /// Only a member answers. A node that was removed hears of changes late, or never.
+    bool current = false;
     static constexpr Traits traits{.names_no_keys = true};
     static constexpr std::string_view op = "ring";
-    static constexpr auto fields(auto&& use) { return use(field("rules", &RingRequest::rules)); }
+    static constexpr auto fields(auto&& use) {
+        return use(field("rules", &RingRequest::rules), field("current", &RingRequest::current));
+    }
 };
 struct RingReply {
     Bytes state;  ///< encode(RingState) of state_codec.h

@@ -49,7 +49,8 @@ dynamo_cluster_tests(cluster_test.py Data Batches Operators Clusters Failures Ex
 dynamo_cluster_tests(access_test.py ClusterWithKeys ClusterThatGetsKeys NodesWithOtherClients)
 dynamo_cluster_tests(arguments_test.py Lists Arguments Waits)
 dynamo_cluster_tests(formats_test.py Formats)
-dynamo_cluster_tests(changes_test.py Joins Leaves Groups DownReceivers Replacements Addresses)
+dynamo_cluster_tests(changes_test.py Joins Leaves FormerSeeds Groups DownReceivers Replacements
+                     Addresses)
 dynamo_cluster_tests(cookbook_test.py Cookbook)
 dynamo_cluster_tests(dashboard_test.py Dashboard)
 dynamo_cluster_tests(diff_test.py Differences SavedTrees)

@@ -256,6 +256,27 @@ class Leaves(Changing):
         return message
 
 
+class FormerSeeds(Changing):
+    """A node that has left still runs, and the tools still ask it first."""
+    nodes = 5
+
+    def test_do_not_hide_later_changes(self):
+        self.ok("dyn-ring", "leave", "n1")
+        self.ok("dyn-ring", "commit", "--wait")
+        only = ("--seed", f"127.0.0.1:{self.base}")
+        self.ok("dyn-ring", "leave", "n5")
+        self.assertEqual(self.ring("plan", *only)["plan"], self.ring("plan")["plan"])
+        self.ok("dyn-ring", "commit", "--wait")
+        for seeds in ((), only):
+            status = self.ring("status", *seeds)
+            self.assertEqual([node["name"] for node in status["nodes"]], ["n2", "n3", "n4"])
+            self.assertEqual(len(self.ok("dyn-keys", *seeds).splitlines()), KEYS)
+        # With all members down, its ring is better than none.
+        for name in ("n2", "n3", "n4", "n5"):
+            self.ok("dyn-cluster", "kill", name)
+        self.assertIn(b"n2", self.tool("dyn-ring", "status", *only).stdout)
+
+
 class Groups(Changing):
     """Commands that name several nodes change all of them, or none."""
     nodes = 3
