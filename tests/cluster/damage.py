@@ -1,8 +1,8 @@
 """Damaged disks: flipped bits, zeroed blocks and cut files in a stopped node's directory.
 
 No more than one copy of anything is destroyed at a time: the next damage waits until every copy of
-every key has been read and is whole. Meanwhile clients go on, and the ledger sees to it that no
-wrong value is ever served.
+every key has been read and is whole, and the damaged node has read all its files. Meanwhile clients
+go on, and the ledger sees to it that no wrong value is ever served.
 """
 import os
 import pathlib
@@ -105,7 +105,9 @@ class Damage:
         revive(session, node)
         session.progress(5)
         session.audit(everything=True)
-        count_aside(session, node)
+        if not count_aside(session, node):
+            read_all_files(session, node)
+            count_aside(session, node)
         return 1
 
     @staticmethod
@@ -177,6 +179,17 @@ def revive(session, node):
             raise Stuck(f"{node.name} does not start, even without its data: {node.said()[-800:]}")
 
 
+def read_all_files(session, node):
+    """Reads of keys may come from the log and miss a damaged page. If three nodes met theirs later
+    at the same time, all copies would be set aside."""
+    stop(session, node)
+    pathlib.Path(node.directory, "shard-watched").unlink(missing_ok=True)
+    pathlib.Path(node.directory, "shard-suspect").touch()
+    session.starts = 0
+    revive(session, node)
+    session.audit(everything=True)
+
+
 def reason(node):
     lines = [line for line in node.said().splitlines() if " error" in line] or ["?"]
     return lines[-1].split("error: ")[-1][:60]
@@ -207,3 +220,4 @@ def count_aside(session, node):
     session.run.notes["set aside and pulled anew"] += sum("-000." in path.name for path in aside)
     for path in aside:
         shutil.rmtree(path)
+    return len(aside)
