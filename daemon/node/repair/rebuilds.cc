@@ -198,6 +198,7 @@ Result<void> Rebuilds::begin(const std::set<std::uint16_t>& partitions) {
 void Rebuilds::compared(std::uint16_t partition) {
     const auto at = rebuilds_.find(partition);
     if (at == rebuilds_.end() || notes_unread_ || !is_rebuilt(partition, at->second)) return;
+    tell_if_lost(partition, at->second);
     rebuilds_.erase(at);
     runtime_.rebuilding.erase(partition);
     transfer_.on_rebuilt();
@@ -217,6 +218,21 @@ void Rebuilds::tell() const {
                  std::to_string(rebuilds_.size()) +
                      " partitions are being rebuilt from their other owners; until "
                      "then they are not read from here");
+}
+
+/// Only the first owner that ends its rebuild can tell: the others take its copy for complete.
+void Rebuilds::tell_if_lost(std::uint16_t partition, const Rebuild& rebuild) const {
+    const auto was_complete = [&](const NodeId& owner) {
+        return progress_.has_copied(partition, owner, rebuild.mark);
+    };
+    if (rebuild.own != OwnCopy::lost ||
+        std::ranges::any_of(runtime_.routes.serving(partition), was_complete))
+        return;
+    runtime_.counters.add("storage.lost_partitions");
+    runtime_.log(Severity::error,
+                 "no owner has a complete copy of partition " + std::to_string(partition) +
+                     ", so keys may be lost; keep all quarantined shards, and load a backup with "
+                     "dyn-load");
 }
 
 // ---------------------------------------------------------------------------- what to compare next

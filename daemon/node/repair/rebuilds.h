@@ -90,6 +90,7 @@ class Rebuilds {
     [[nodiscard]] bool is_rebuilt(std::uint16_t partition, const Rebuild& rebuild) const;
     void close_to_reads();
     void tell() const;
+    void tell_if_lost(std::uint16_t partition, const Rebuild& rebuild) const;
 
     NodeRuntime& runtime_;
     LocalStores& stores_;

@@ -115,6 +115,7 @@ TEST(exchange, does_not_count_who_is_rebuilding_as_a_source) {
     group.pass(1s);
     EXPECT_EQ(lost.runtime.rebuilding.size(), 0u);
     EXPECT_EQ(lost.everything().size(), 50u);
+    EXPECT_EQ(lost.runtime.counters.of("storage.lost_partitions"), 0u);
 }
 
 TEST(exchange, ends_rebuilding_when_nobody_is_left_to_learn_from) {
@@ -122,7 +123,12 @@ TEST(exchange, ends_rebuilding_when_nobody_is_left_to_learn_from) {
     for (unsigned i = 0; i < 50; ++i) group.at(i % 3).keep(key(i), object(key(i)));
     for (unsigned i = 0; i < 3; ++i) group.lose(i);
     for (int second = 0; second < 3; ++second) group.pass(1s);
-    for (unsigned i = 0; i < 3; ++i) EXPECT_EQ(group.at(i).runtime.rebuilding.size(), 0u);
+    std::uint64_t told = 0;
+    for (unsigned i = 0; i < 3; ++i) {
+        EXPECT_EQ(group.at(i).runtime.rebuilding.size(), 0u);
+        told += group.at(i).runtime.counters.of("storage.lost_partitions");
+    }
+    EXPECT_GE(told, 4u);
 }
 
 TEST(exchange, resumes_an_abandoned_rebuild_where_it_had_come_to) {
