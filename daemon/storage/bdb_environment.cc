@@ -28,6 +28,8 @@ constexpr std::uint64_t gigabyte = 1u << 30;
 
 void take_error(const DbEnv* env, const char* /*prefix*/, const char* text) {
     auto* const environment = static_cast<BdbEnvironment*>(env->get_app_private());
+    // Its error code for a page that is newer than the end of the log is only EINVAL.
+    if (std::string_view(text).starts_with("BDB2506")) environment->note_short_log();
     // After a panic there is a line for every page that is no longer written.
     if (!environment->is_stopped()) environment->notice(StorageNotice::error, text);
 }
@@ -161,6 +163,10 @@ Error BdbEnvironment::error(int code, std::string_view doing) const {
     code = seen(code);
     const int cause = code == DB_RUNRECOVERY ? seen(panic_cause_.load()) : 0;
     Error error = bdb_error(cause == 0 ? code : cause, cause != 0, doing, place_);
+    if (code == EINVAL && is_log_short_) {
+        error.code = Code::corrupt;
+        error.message += "; the log ends before the last change of the tables";
+    }
     if (error.code == Code::corrupt) note_damage(error);
     return error;
 }

@@ -47,6 +47,8 @@ class BdbEnvironment {
     void notice(StorageNotice notice, std::string text);
     /// Records why the library gives up. Thread-safe.
     void note_panic(int cause);
+    /// Records that a page is newer than the end of the log. Thread-safe.
+    void note_short_log() { is_log_short_ = true; }
     [[nodiscard]] bool is_stopped() const { return panic_cause_ != 0; }
     /// Returns the bytes that were written to the log since it was opened.
     [[nodiscard]] std::uint64_t log_bytes() const { return page_guard_->log_bytes(); }
@@ -63,6 +65,7 @@ class BdbEnvironment {
     std::string place_;
     std::mutex notice_lock_;
     std::atomic<int> panic_cause_ = 0;
+    std::atomic<bool> is_log_short_ = false;
     mutable std::mutex damage_lock_;
     mutable std::optional<Error> damage_;  // first damage that a call met
     std::unique_ptr<BdbPageGuard> page_guard_;

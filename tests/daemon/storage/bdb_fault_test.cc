@@ -224,6 +224,24 @@ TEST_F(bdb_fault, a_shortened_log_is_noticed) {
     }
 }
 
+TEST_F(bdb_fault, a_log_that_was_shortened_after_a_clean_end_is_damage) {
+    open();
+    for (unsigned row = 0; row < 300; ++row) {
+        put(Table::objects(1), std::to_string(row), Bytes(1000, 'v'));
+        commit();
+    }
+    close();
+    // Recovery finds all commits in the tables, and nothing to replay.
+    std::filesystem::resize_file(file("log.0000000001"), 0);
+    open();
+    auto written = storage_->put(Table::objects(1), "299", "new");
+    if (written) written = storage_->commit(Durability::os);
+    ASSERT_FALSE(written);
+    EXPECT_EQ(written.error().code, Code::corrupt);
+    EXPECT_TRUE(mentions(written.error(), "the log ends before")) << written.error().message;
+    EXPECT_TRUE(storage_->broken());
+}
+
 TEST_F(bdb_fault, a_damaged_record_in_the_middle_of_the_log_is_noticed) {
     run_and_crash([](Storage& storage) { return write_rows(storage, 0, 300, Durability::os); });
     const auto saved = scratch_.path() / "saved";
