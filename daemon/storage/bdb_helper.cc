@@ -37,6 +37,7 @@ BdbHelper::BdbHelper(BdbEnvironment& environment, HighWater& high_water, const B
 BdbHelper::~BdbHelper() { stop(); }
 
 void BdbHelper::start() {
+    covered_bytes_ = environment_.log_bytes();  // recovery ends with a checkpoint
     measure();
     helper_ = std::thread([this] { run(); });
 }
@@ -71,18 +72,10 @@ void BdbHelper::run() {
     }
 }
 
-std::uint64_t BdbHelper::logged_bytes() {
-    DB_LOG_STAT* stat = nullptr;
-    if (environment_.handle().log_stat(&stat, 0) != 0) return 0;
-    const std::uint64_t written = (std::uint64_t{stat->st_w_mbytes} << 20) + stat->st_w_bytes;
-    free_from_bdb(stat);
-    return written;
-}
-
-/// The library's own count starts anew when a checkpoint ends, and so omits what came during it.
+/// The library's own count restarts when a checkpoint ends, and so omits what came during it.
 std::uint64_t BdbHelper::pending_bytes() {
-    const std::uint64_t covered = covered_bytes_;
-    return std::max(logged_bytes(), covered) - covered;
+    const std::uint64_t covered = covered_bytes_;  // first, so that it is not the larger one
+    return environment_.log_bytes() - covered;
 }
 
 bool BdbHelper::is_checkpoint_due() {
@@ -135,7 +128,7 @@ Result<void> BdbHelper::checkpoint(std::chrono::microseconds pause) {
     // Read before the checkpoint: it makes durable what was committed when it began.
     const std::uint64_t commits = commits_.load(std::memory_order_acquire);
     const std::uint32_t needed = journal_.oldest_file();
-    const std::uint64_t logged = logged_bytes();
+    const std::uint64_t logged = environment_.log_bytes();
     const CheckpointScope scope(environment_.options().directory, pause.count() == 0);
     set_pause(pause);
     const int code = environment_.handle().txn_checkpoint(0, 0, DB_FORCE);

@@ -48,8 +48,6 @@ class BdbHelper {
 
   private:
     void run();
-    /// Bytes of log since the environment was opened.
-    [[nodiscard]] std::uint64_t logged_bytes();
     [[nodiscard]] bool is_checkpoint_due();
     [[nodiscard]] std::chrono::microseconds affordable_pause();
     void set_pause(std::chrono::microseconds pause);
