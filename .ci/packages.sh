@@ -15,6 +15,7 @@ test_packages=(
     python3 python3-zmq python3-msgpack valgrind mandoc bash-completion zsh fish jq procps
     systemd
 )
+lint_packages=(clang-tidy-19 shellcheck pyflakes3 mypy)
 # Debian's Node leaves npm to a package of its own; where another Node brings npm along, the two
 # exclude each other.
 command -v node >/dev/null || test_packages+=(nodejs)

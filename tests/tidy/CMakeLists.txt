@@ -1,5 +1,5 @@
 # The house rules that a machine can hold: who may include whom, what the node core may call, how
-# files look. clang_tidy.sh runs apart, because it takes minutes.
+# files look. The linters (lint.py) run apart, because they take minutes.
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 set(sources ${PROJECT_SOURCE_DIR})
 set(here ${CMAKE_CURRENT_SOURCE_DIR})
