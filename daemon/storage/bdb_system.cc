@@ -33,11 +33,19 @@ constexpr std::size_t many_files = 32;
 constexpr std::uint64_t pages_at_once = 128;
 constexpr std::uint64_t few_pages = 4;
 
+/// The entries of a guarded directory. The numbers count files that were created or renamed.
+struct Entries {
+    FileHandle directory;
+    std::atomic<std::uint64_t> changed = 0;
+    std::atomic<std::uint64_t> synced = 0;
+};
+
 /// A file of a guarded directory, with all its descriptors. The numbers count its writes.
 struct File {
     BdbPageGuard* guard;
     std::string name;
     bool is_log;
+    std::shared_ptr<Entries> entries;
     std::atomic<std::uint64_t> written = 0;
     /// Writes that a sync of the file system covered; whether that sync failed is not known.
     std::atomic<std::uint64_t> flushed = 0;
@@ -52,11 +60,21 @@ void raise(std::atomic<std::uint64_t>& number, std::uint64_t least) {
     }
 }
 
+/// The sync of a new file does not make its name durable (fsync(2)).
+void sync_entries(Entries& entries) {
+    const std::uint64_t changed = entries.changed;
+    if (entries.synced >= changed) return;
+    (void)sync_or_end(entries.directory.get(), &::fsync);
+    raise(entries.synced, changed);
+}
+
 class Registry {
   public:
     void add(const std::filesystem::path& directory, BdbPageGuard& guard) {
         const std::lock_guard hold(lock_);
-        directories_[directory.string()] = {&guard, false};
+        FileHandle handle(open_needed_file(directory, O_RDONLY | O_DIRECTORY));
+        directories_[directory.string()] = {&guard, false,
+                                            std::make_shared<Entries>(std::move(handle))};
     }
     void remove(const std::filesystem::path& directory) {
         const std::lock_guard hold(lock_);
@@ -78,6 +96,7 @@ class Registry {
             descriptors_.resize(index + 1);
         }
         if (file && is_new) ++file->written;
+        if (file && is_new) ++file->entries->changed;
         descriptors_[index] = file;
     }
     void closed(int descriptor) {
@@ -97,13 +116,16 @@ class Registry {
     void renamed(const std::filesystem::path& before, const std::filesystem::path& after) {
         unlinked(after);
         const std::lock_guard hold(lock_);
+        // A new table has a temporary name first, which is not in `files_`.
+        const auto directory = directories_.find(after.parent_path().string());
+        if (directory != directories_.end()) ++directory->second.entries->changed;
         const auto found = files_.find(before.string());
         if (found == files_.end()) return;
         const FilePointer old = found->second;
         files_.erase(found);
         old->guard->forget(old->name);
-        const auto file =
-            std::make_shared<File>(old->guard, after.filename().string(), old->is_log);
+        const auto file = std::make_shared<File>(old->guard, after.filename().string(), old->is_log,
+                                                 old->entries);
         file->written = old->written + 1;
         for (FilePointer& one : descriptors_)
             if (one == old) one = file;
@@ -155,13 +177,15 @@ class Registry {
         const std::string name = path.filename().string();
         const bool is_log = name.starts_with("log.");
         if (guard == directories_.end() || (!is_log && path.extension() != ".db")) return nullptr;
-        return files_[path.string()] = std::make_shared<File>(guard->second.guard, name, is_log);
+        return files_[path.string()] =
+                   std::make_shared<File>(guard->second.guard, name, is_log, guard->second.entries);
     }
 
     std::mutex lock_;
     struct Directory {
         BdbPageGuard* guard;
         bool in_checkpoint;
+        std::shared_ptr<Entries> entries;
     };
     std::map<std::string, Directory> directories_;
     std::map<std::string, FilePointer> files_;  // by path
@@ -178,11 +202,11 @@ class LateLogs {
   public:
     [[nodiscard]] bool has_any() const { return count_ > 0; }
     /// Returns false when no descriptor is left for it.
-    bool add(int descriptor) {
+    bool add(int descriptor, const FilePointer& known) {
         FileHandle file(::fcntl(descriptor, F_DUPFD_CLOEXEC, 0));
         if (!file.is_open()) return false;
         const std::lock_guard hold(lock_);
-        files_.push_back(std::move(file));
+        files_.emplace_back(std::move(file), known);
         ++count_;
         return true;
     }
@@ -190,12 +214,15 @@ class LateLogs {
         if (!has_any()) return;
         // Whoever comes meanwhile waits until the disk has them.
         const std::lock_guard wait(syncing_);
-        std::vector<FileHandle> files;
+        decltype(files_) files;
         {
             const std::lock_guard hold(lock_);
             files.swap(files_);
         }
-        for (const FileHandle& file : files) (void)sync_or_end(file.get(), &::fdatasync);
+        for (const auto& [file, known] : files) {
+            (void)sync_or_end(file.get(), &::fdatasync);
+            if (known) sync_entries(*known->entries);
+        }
         count_ -= files.size();
     }
 
@@ -203,7 +230,7 @@ class LateLogs {
     std::atomic<std::size_t> count_ = 0;
     std::mutex syncing_;
     std::mutex lock_;  // guards files_
-    std::vector<FileHandle> files_;
+    std::vector<std::pair<FileHandle, FilePointer>> files_;
 };
 
 LateLogs& late_logs() {
@@ -327,10 +354,15 @@ int guarded_sync(int descriptor) {
     if (WithoutSync::is_in_force()) return 0;
     const FilePointer file = registry().find(descriptor);
     if (file == nullptr || file->is_log) {
-        if (puts_off_logs && late_logs().add(descriptor)) return 0;
+        if (puts_off_logs && late_logs().add(descriptor, file)) return 0;
         late_logs().sync();
-        return sync_or_end(descriptor, &::fdatasync);
+        (void)sync_or_end(descriptor, &::fdatasync);
+        if (file) sync_entries(*file->entries);
+        return 0;
     }
+    // A checkpoint syncs its tables before it writes its record, after which recovery no longer
+    // creates or renames them again.
+    if (!puts_off) sync_entries(*file->entries);
     // Read before the sync: later writes may not be part of it.
     const std::uint64_t written = file->written;
     if (file->synced >= written || (puts_off && registry().put_off(*file))) return 0;

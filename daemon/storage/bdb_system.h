@@ -9,7 +9,8 @@
 //     lseek    reports why a pwrite failed: otherwise the library would write again with write(2),
 //              which is not guarded
 //     fsync    does nothing for a file that was not written since the last sync; for hundreds of
-//              files it syncs the file system once, and asks for each file whether that succeeded
+//              files it syncs the file system once, and asks for each file whether that succeeded;
+//              it also syncs the directory if a file was created or renamed since its last sync
 //     unlink, rename, ftruncate, close   inform the guard, and return the error number
 //
 // The library syncs every open file that was ever written: without this, a checkpoint of 16,384

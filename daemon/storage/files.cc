@@ -31,8 +31,12 @@ Error system_error(std::string_view doing, const std::filesystem::path& path, in
 }
 
 Result<void> prepare_directory(const std::filesystem::path& directory) {
-    if (::mkdir(directory.c_str(), 0700) != 0 && errno != EEXIST)
+    const bool is_new = ::mkdir(directory.c_str(), 0700) == 0;
+    if (!is_new && errno != EEXIST)
         return std::unexpected(system_error("create the directory", directory, errno));
+    // A parent may allow new entries and still not be readable.
+    if (const auto parent = directory / ".."; is_new && ::access(parent.c_str(), R_OK) == 0)
+        if (auto synced = sync_directory(parent); !synced) return synced;
     struct stat status{};
     if (::stat(directory.c_str(), &status) != 0)
         return std::unexpected(system_error("look at", directory, errno));

@@ -59,6 +59,9 @@ Result<std::unique_ptr<HighWater>> HighWater::open(std::filesystem::path file, B
     std::unique_ptr<HighWater> mark(
         new HighWater(std::move(file), std::move(boot), std::move(handle)));
     if (auto loaded = mark->load(); !loaded) return std::unexpected(loaded.error());
+    if (mark->sequence_ == 0)
+        if (auto synced = sync_directory(mark->file_.parent_path()); !synced)
+            return std::unexpected(synced.error());
     return mark;
 }
 
