@@ -3,23 +3,14 @@
 #include <fmt/format.h>
 
 #include <cstdlib>
-#include <fstream>
 #include <system_error>
 
+#include "cli/common/files.h"
 #include "cli/common/profile.h"
 #include "dynamo/keys.h"
 
 namespace dynamo::cli {
 namespace {
-
-Result<void> write_file(const std::filesystem::path& file, const std::string& text) {
-    std::ofstream stream(file);
-    stream << text << std::flush;
-    if (stream) {
-        return {};
-    }
-    return fail(Code::bad_request, fmt::format("cannot write {}", file.string()));
-}
 
 Result<std::string> new_key(const std::filesystem::path& file) {
     const auto pair = make_key_pair();

@@ -180,6 +180,12 @@ Result<std::vector<std::string>> write_values(const std::filesystem::path& direc
         errno = error.value();
         return cannot_write(directory.string());
     }
+    // Any of its parents may be new too.
+    for (auto level = directory; made && level.has_relative_path(); level = level.parent_path()) {
+        if (!sync_name(level)) {
+            return cannot_write(directory.string());
+        }
+    }
     std::vector<std::string> names;
     for (const std::string_view value : values) {
         names.push_back((directory / std::to_string(names.size() + 1)).string());

@@ -13,6 +13,7 @@
 #include <filesystem>
 #include <utility>
 
+#include "cli/common/descriptor.h"
 #include "cli/common/interrupt.h"
 #include "cli/common/output.h"
 
@@ -129,6 +130,18 @@ std::unexpected<Error> cannot_write(const std::string& name, const std::string& 
                             consequence.empty() ? "" : "; ", consequence));
 }
 
+bool sync_name(const std::string& path) {
+    const auto parent = std::filesystem::path(path).parent_path() / ".";
+    const Descriptor directory(::open(parent.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+    if (directory.open()) {
+        // Some network file systems cannot sync a directory.
+        return ::fsync(directory.get()) == 0 || errno == EINVAL;
+    }
+    // A directory may take new files and still not be readable.
+    const Descriptor file(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
+    return !file.open() || ::syncfs(file.get()) == 0;
+}
+
 std::string behind_links(const std::string& name) {
     constexpr int most_links = 40;
     std::filesystem::path path = name;
@@ -239,7 +252,9 @@ Result<void> OutputFile::rename_to(const std::string& path) {
         return cannot_write(name_, old_ ? "the old file is unchanged" : "");
     }
     partial_.clear();
-    return {};
+    return sync_name(path)
+               ? Result<void>()
+               : cannot_write(name_, "it is complete, but may not survive a power loss");
 }
 
 Result<void> OutputFile::keep() { return partial_.empty() ? Result<void>() : rename_to(path_); }

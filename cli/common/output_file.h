@@ -57,6 +57,10 @@ class OutputFile {
     int descriptor_ = -1;  ///< -1 for standard output
 };
 
+/// Makes the directory entry of a new or renamed file or directory durable. Returns false with the
+/// reason in errno.
+[[nodiscard]] bool sync_name(const std::string& path);
+
 /// Returns the path behind `name` if that is a link; it need not exist.
 [[nodiscard]] std::string behind_links(const std::string& name);
 

@@ -9,6 +9,7 @@
 #include <array>
 #include <cerrno>
 #include <cstring>
+#include <filesystem>
 #include <fstream>
 #include <sstream>
 #include <vector>
@@ -54,6 +55,18 @@ std::string_view without_blanks(std::string_view text) {
     const auto first = text.find_first_not_of(blank);
     if (first == std::string_view::npos) return {};
     return text.substr(first, text.find_last_not_of(blank) - first + 1);
+}
+
+/// Makes the directory entry of the open file durable. Returns false with the reason in errno.
+bool sync_name(const std::filesystem::path& file, int descriptor) {
+    const int directory =
+        ::open((file.parent_path() / ".").c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    // A directory may take new files and still not be readable.
+    if (directory < 0) return ::syncfs(descriptor) == 0;
+    // Some network file systems cannot sync a directory.
+    const bool is_synced = ::fsync(directory) == 0 || errno == EINVAL;
+    (void)::close(directory);
+    return is_synced;
 }
 
 }  // namespace
@@ -106,7 +119,7 @@ Result<void> save_key(const std::string& file, const KeyPair& pair) {
     const std::string content = text.str();
     const bool is_written = ::write(descriptor, content.data(), content.size()) ==
                                 static_cast<ssize_t>(content.size()) &&
-                            ::fsync(descriptor) == 0;
+                            ::fsync(descriptor) == 0 && sync_name(file, descriptor);
     const auto error = is_written ? Result<void>{} : Result<void>(file_error(file, "write"));
     (void)::close(descriptor);
     if (!is_written) (void)::unlink(file.c_str());
