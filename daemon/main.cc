@@ -182,6 +182,7 @@ Result<void> serve(const Config& config, int signals, Log& log) {
         if (const auto fits = compare_with_ring(config, **ring, log); !fits) return fits;
 
     announce(config, *directory, *ring, log);
+    for (const std::string& damage : directory->scrub()) log.write(Severity::warning, damage);
 
     const auto partitions =
         ring->has_value() ? (*ring)->settings.partitions : config.founding.partitions;

@@ -411,7 +411,8 @@ Result<void> LocalCluster::wipe(LocalNode& node, bool all) {
     const std::filesystem::path data = directory_.data_of(node);
     std::vector<std::filesystem::path> doomed;
     for (const auto& entry : std::filesystem::directory_iterator(data, error)) {
-        const std::string name = entry.path().filename();
+        // The stem is also that of the second copy.
+        const std::string name = entry.path().stem();
         if (all || (name != "identity" && name != "ring" && name != "lock")) {
             doomed.push_back(entry.path());
         }

@@ -10,6 +10,8 @@
 #include <cerrno>
 #include <sstream>
 #include <system_error>
+#include <tuple>
+#include <utility>
 
 #include "daemon/shell/process.h"
 #include "libdynamo/wire/state_codec.h"
@@ -21,44 +23,71 @@ namespace {
 constexpr unsigned identity_format = 1;
 constexpr unsigned ring_format = 1;
 constexpr unsigned vote_format = 1;
-/// A ring with thousands of partitions and members fits in here twice.
+/// A ring with thousands of partitions and members fits in here twice. The copies are replaced one
+/// after the other, so that is enough for a new ring and a second copy that was missing.
 constexpr std::uint64_t ballast_bytes = 4u << 20;
 
-/// Returns a line "TITLE FORMAT CHECKSUM", then the content that the checksum covers.
-Bytes sealed(std::string_view title, unsigned format, BytesView content) {
-    return fmt::format("{} {} {:016x}\n{}", title, format, checksum(content), content);
+// Only the identity may be restored from a backup: with an older ring or vote the node would break
+// its promises. The members share the ring, so the newest one has all that they rely on.
+constexpr std::string_view identity_advice = "restore 'identity' from a backup of this node";
+constexpr std::string_view ring_advice =
+    "copy the file 'ring' from the member with the highest ring version, and start again";
+// A promise matters only while its vote is open, and other members of its majority know of that.
+constexpr std::string_view vote_advice =
+    "wait until all other members run and dyn-ring status shows no open vote, then remove 'vote' "
+    "and 'vote.copy', and start again";
+
+using Newer = MirroredFile::Newer;
+
+struct StoredIdentity {
+    NodeId node;
+    bool had_ring = false;
+};
+
+StoredIdentity parse_identity(BytesView content) {
+    StoredIdentity identity;
+    std::istringstream lines{Bytes(content)};
+    std::string key;
+    std::string value;
+    while (lines >> key >> value) {
+        Bytes octets;
+        if (key == "node" && from_hex(value, octets)) identity.node = NodeId::from(octets);
+        if (key == "ring") identity.had_ring = value == "yes";
+    }
+    return identity;
 }
 
-/// Only the identity may be restored from a backup: with an older ring or vote the node would break
-/// its promises.
-std::unexpected<Error> damaged(const std::filesystem::path& file) {
-    const bool may_be_older = file.filename() == "identity";
-    return fail(
-        Code::corrupt,
-        fmt::format("{} is damaged; {}move the whole directory aside, start the daemon as a "
-                    "new node, and let it replace this one with dyn-ring replace",
-                    file.string(),
-                    may_be_older ? "restore it from a backup of this node, or " : ""));
+Newer compare_identities(BytesView first, BytesView second) {
+    const StoredIdentity one = parse_identity(first);
+    const StoredIdentity other = parse_identity(second);
+    if (one.node != other.node) return Newer::neither;
+    return other.had_ring && !one.had_ring ? Newer::second : Newer::first;
 }
 
-Result<Bytes> unsealed(std::string_view title, unsigned format, const Bytes& file,
-                       const std::filesystem::path& path) {
-    const auto line_end = file.find('\n');
-    if (line_end == Bytes::npos) return damaged(path);
-    std::istringstream line(file.substr(0, line_end));
-    std::string found_title;
-    unsigned found_format = 0;
-    std::string found_checksum;
-    line >> found_title >> found_format >> found_checksum;
-    if (!line || found_title != title || found_format == 0) return damaged(path);
-    if (found_format > format)
-        return fail(Code::storage,
-                    fmt::format("{} has format {}, and this dynamod knows formats up to {}; start "
-                                "the newer dynamod that wrote it",
-                                path.string(), found_format, format));
-    Bytes content = file.substr(line_end + 1);
-    if (found_checksum != fmt::format("{:016x}", checksum(content))) return damaged(path);
-    return content;
+Newer compare_rings(BytesView first, BytesView second) {
+    auto one = wire::decode_ring(first);
+    const auto other = wire::decode_ring(second);
+    if (!one || !other) return one ? Newer::second : Newer::first;
+    if (one->cluster != other->cluster) return Newer::neither;
+    if (one->head().number != other->head().number)
+        return one->head().number < other->head().number ? Newer::second : Newer::first;
+    // Staged changes and notes of transfers only grow.
+    return join(*one, *other).value_or(false) ? Newer::second : Newer::first;
+}
+
+Newer compare_votes(BytesView first, BytesView second) {
+    const auto one = wire::decode_ballots(first);
+    const auto other = wire::decode_ballots(second);
+    if (!one || !other) return one ? Newer::second : Newer::first;
+    return std::tie(one->number, one->promised, one->accepted) <
+                   std::tie(other->number, other->promised, other->accepted)
+               ? Newer::second
+               : Newer::first;
+}
+
+/// For content that matches its checksum and cannot be decoded.
+Error damaged(const MirroredFile& file) {
+    return {Code::corrupt, file.path().string() + " is damaged, or a newer dynamod wrote it"};
 }
 
 /// Returns whether an interrupted first start may have left the file.
@@ -70,17 +99,18 @@ bool may_precede_identity(const std::string& name) {
 /// incomplete.
 Result<void> refuse_foreign(const std::filesystem::path& directory) {
     std::error_code error;
-    if (std::filesystem::exists(directory / "identity", error)) return {};
+    for (const char* name : {"identity", "identity.copy"})
+        if (std::filesystem::exists(directory / name, error)) return {};
     const auto names = names_in(directory);
     if (!names) return std::unexpected(names.error());
     for (const std::string& name : *names) {
         if (may_precede_identity(name)) continue;
-        if (name == "ring" || name.starts_with("shard-"))
+        if (name.starts_with("ring") || name.starts_with("shard-"))
             return fail(Code::refused,
-                        fmt::format("{} holds '{}' but no identity, so it is incomplete; restore "
-                                    "'identity' from a backup, or move the directory aside to "
-                                    "start a new node",
-                                    directory.string(), name));
+                        fmt::format("{0} holds '{1}' but no identity, so it is incomplete; {2}, or "
+                                    "save its data with dyn-repair salvage {0} -o FILE, move the "
+                                    "directory aside to start a new node, and run dyn-load FILE",
+                                    directory.string(), name, identity_advice));
         return fail(Code::refused,
                     fmt::format("{} is not a data directory: it holds '{}' and no identity; give "
                                 "--data-dir an empty or a new directory",
@@ -100,9 +130,14 @@ Result<void> make_parents(const std::filesystem::path& directory) {
 
 }  // namespace
 
+DataDirectory::DataDirectory(const std::filesystem::path& directory)
+    : directory_(directory),
+      identity_(directory / "identity", identity_format, {directory, ballast_bytes}),
+      ring_(directory / "ring", ring_format, {directory, ballast_bytes}),
+      vote_(directory / "vote", vote_format, {directory, ballast_bytes}) {}
+
 Result<DataDirectory> DataDirectory::open(const std::filesystem::path& directory) {
-    DataDirectory data;
-    data.directory_ = directory;
+    DataDirectory data(directory);
     if (const auto made = make_parents(directory); !made) return std::unexpected(made.error());
     if (const auto ready = prepare_directory(directory); !ready)
         return std::unexpected(ready.error());
@@ -112,19 +147,19 @@ Result<DataDirectory> DataDirectory::open(const std::filesystem::path& directory
     // but a power failure could remove it, and with it a vote.
     if (const auto synced = sync_directory(directory); !synced)
         return std::unexpected(synced.error());
+    data.lacks_copies_ = !data.identity_.has_second_copy() && !data.ring_.has_second_copy();
     if (const auto loaded = data.load_identity(); !loaded) return std::unexpected(loaded.error());
     std::error_code error;
-    if (!data.had_ring_ && std::filesystem::exists(directory / "ring", error)) {
+    if (!data.had_ring_ &&
+        (std::filesystem::exists(directory / "ring", error) || data.ring_.has_second_copy())) {
         // The last start was interrupted after the first ring was saved, and before the identity
         // said so.
         data.had_ring_ = true;
         if (const auto saved = data.save_identity(); !saved) return std::unexpected(saved.error());
     }
-    data.ballast().lay();
+    Ballast(directory, ballast_bytes).lay();
     return data;
 }
-
-Ballast DataDirectory::ballast() const { return {directory_, ballast_bytes}; }
 
 Result<void> DataDirectory::take_lock() {
     const auto file = directory_ / "lock";
@@ -151,89 +186,106 @@ Result<void> DataDirectory::take_lock() {
 }
 
 Result<void> DataDirectory::load_identity() {
-    const auto path = directory_ / "identity";
-    const auto file = read_small_file(path);
-    if (!file) return std::unexpected(file.error());
-    if (!file->has_value()) {
+    const auto content = identity_.load(&compare_identities);
+    if (!content) return with_advice(content.error(), identity_advice);
+    if (!content->has_value()) {
         // An operator may have created the directory, readable by everyone; it is still empty.
         (void)chmod(directory_.c_str(), 0700);
+        // The directory and any of its parents may be new. Those that cannot be read are not.
+        std::error_code error;
+        for (auto level = std::filesystem::canonical(directory_, error); level.has_relative_path();
+             level = level.parent_path())
+            (void)sync_directory(level.parent_path());
         node_ = NodeId::from(system_random(node_.octets.size()));
         is_new_ = true;
         return save_identity();
     }
-    const auto content = unsealed("dynamo-identity", identity_format, **file, path);
-    if (!content) return std::unexpected(content.error());
-
-    std::istringstream lines(*content);
-    std::string key;
-    std::string value;
-    while (lines >> key >> value) {
-        Bytes octets;
-        if (key == "node" && from_hex(value, octets)) node_ = NodeId::from(octets);
-        if (key == "ring") had_ring_ = value == "yes";
-    }
-    if (node_.is_none()) return damaged(path);
-    return {};
+    const StoredIdentity identity = parse_identity(**content);
+    if (identity.node.is_none()) return with_advice(damaged(identity_), identity_advice);
+    node_ = identity.node;
+    had_ring_ = identity.had_ring;
+    return repair(identity_);
 }
 
-Result<void> DataDirectory::save_identity() const {
-    return replace_file(
-        directory_ / "identity",
-        sealed("dynamo-identity", identity_format,
-               fmt::format("node {}\nring {}\n", to_hex(node_.bytes()), had_ring_ ? "yes" : "no")));
+Result<void> DataDirectory::save_identity() {
+    return identity_.save(
+        fmt::format("node {}\nring {}\n", to_hex(node_.bytes()), had_ring_ ? "yes" : "no"));
 }
 
-Result<std::optional<RingState>> DataDirectory::load_ring() const {
-    const auto path = directory_ / "ring";
-    const auto file = read_small_file(path);
-    if (!file) return std::unexpected(file.error());
-    if (!file->has_value()) {
+Result<std::optional<RingState>> DataDirectory::load_ring() {
+    const auto content = ring_.load(&compare_rings);
+    if (!content) return with_advice(content.error(), ring_advice);
+    if (!content->has_value()) {
         if (!had_ring_) return std::nullopt;
-        return fail(Code::corrupt,
-                    fmt::format("{} is missing, though this node belonged to a cluster; restore it "
-                                "from a backup, or move the whole directory aside and let the "
-                                "daemon join as a new node",
-                                path.string()));
+        return with_advice(
+            {Code::corrupt,
+             ring_.path().string() + " is missing, though this node belonged to a cluster"},
+            ring_advice);
     }
-    const auto content = unsealed("dynamo-ring", ring_format, **file, path);
-    if (!content) return std::unexpected(content.error());
-    auto ring = wire::decode_ring(*content);
-    if (!ring) return damaged(path);
+    auto ring = wire::decode_ring(**content);
+    if (!ring) return with_advice(damaged(ring_), ring_advice);
+    if (const auto repaired = repair(ring_); !repaired) return std::unexpected(repaired.error());
+    const auto& members = ring->head().members;
+    is_only_voter_ = members.size() == 1 && members.front().id == node_;
     return std::move(*ring);
 }
 
-Result<void> DataDirectory::save_durably(const char* name, const Bytes& file) {
-    auto saved = replace_file(directory_ / name, file);
-    // Rings and votes cannot wait until there is room, and they are rare.
-    if (!saved && saved.error().code == Code::storage_full && ballast().release())
-        saved = replace_file(directory_ / name, file);
-    if (saved) ballast().lay();
-    return saved;
-}
-
 Result<void> DataDirectory::save_ring(const RingState& ring) {
-    const auto file = sealed("dynamo-ring", ring_format, wire::encode(ring));
-    if (auto saved = save_durably("ring", file); !saved) return saved;
+    if (auto saved = ring_.save(wire::encode(ring)); !saved) return saved;
     if (had_ring_) return {};
     // From now on a missing ring is a loss, and not a first start.
     had_ring_ = true;
     return save_identity();
 }
 
-Result<wire::Ballots> DataDirectory::load_vote() const {
-    const auto path = directory_ / "vote";
-    const auto file = read_small_file(path);
-    if (!file) return std::unexpected(file.error());
-    if (!file->has_value()) return wire::Ballots{};
-    const auto content = unsealed("dynamo-vote", vote_format, **file, path);
-    if (!content) return std::unexpected(content.error());
-    auto ballots = wire::decode_ballots(*content);
-    if (!ballots) return damaged(path);
+Result<wire::Ballots> DataDirectory::load_vote() {
+    const auto content = vote_.load(&compare_votes);
+    if (!content && content.error().code == Code::corrupt && is_only_voter_) {
+        // The only member decides each vote in the step that begins it, so none is open.
+        if (const auto saved = save_vote({}); !saved) return std::unexpected(saved.error());
+        unreported_.push_back(content.error().message +
+                              "; the only member needs no earlier vote, so nothing is lost");
+        return wire::Ballots{};
+    }
+    if (!content) return with_advice(content.error(), vote_advice);
+    if (!content->has_value()) return wire::Ballots{};
+    auto ballots = wire::decode_ballots(**content);
+    if (!ballots) return with_advice(damaged(vote_), vote_advice);
+    if (const auto repaired = repair(vote_); !repaired) return std::unexpected(repaired.error());
     return ballots;
 }
 
 Result<void> DataDirectory::save_vote(const wire::Ballots& ballots) {
-    return save_durably("vote", sealed("dynamo-vote", vote_format, wire::encode(ballots)));
+    return vote_.save(wire::encode(ballots));
+}
+
+std::vector<std::string> DataDirectory::scrub() {
+    lacks_copies_ = false;
+    for (MirroredFile* file : {&identity_, &ring_, &vote_})
+        if (const auto repaired = repair(*file); !repaired)
+            unreported_.push_back(repaired.error().message);
+    return std::exchange(unreported_, {});
+}
+
+Result<void> DataDirectory::repair(MirroredFile& file) {
+    const bool is_first_copy = lacks_copies_ && !file.has_second_copy();
+    std::vector<MirroredFile::Damage> found;
+    auto scrubbed = file.scrub(found);
+    if (is_first_copy) return scrubbed;
+    for (auto& [message, is_repaired] : found) {
+        unreported_.push_back(std::move(message));
+        if (is_repaired) ++repaired_copies_;
+    }
+    return scrubbed;
+}
+
+std::unexpected<Error> DataDirectory::with_advice(Error error, std::string_view advice) const {
+    if (error.code == Code::corrupt)
+        error.message += fmt::format(
+            "; the data is not affected, so keep the directory: {}; if that is not possible, "
+            "dyn-repair salvage {} -o FILE writes the data to a dump for dyn-load",
+            advice, directory_.string());
+    return std::unexpected(std::move(error));
 }
 
 }  // namespace dynamo

@@ -306,6 +306,9 @@ void Loop::serve(const Received& from, std::variant<wire::Request, wire::Rejecte
     auto& asked = std::get<wire::Request>(request);
     if (!admits(from, asked)) return;
     if (std::holds_alternative<wire::StatsRequest>(asked.body)) sample_load(now.instant);
+    if (const auto* scrub = std::get_if<wire::ScrubRequest>(&asked.body);
+        scrub != nullptr && scrub->partition == 0 && scrub->first.empty())
+        scrub_directory(now.instant);
     const std::size_t before = node_.outbox().clients.size();
     node_.on_client(from.sender, std::move(asked), now);
     if (from.limit != nullptr) hide_keys(*from.limit, before);

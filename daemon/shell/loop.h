@@ -101,6 +101,8 @@ class Loop {
     void reject(ClientHandle client, const wire::Rejected& rejected);
     [[nodiscard]] bool refer_client(const Received& received);
     void sample_load(Instant now);
+    /// Verifies and repairs identity, ring and vote.
+    void scrub_directory(Instant now);
     [[nodiscard]] std::uint64_t bytes_between_looks() const;
     [[nodiscard]] Result<void> settle();
     [[nodiscard]] Durability durability();
@@ -152,6 +154,7 @@ class Loop {
     std::uint64_t taken_bytes_ = 0;  // since the last look at the load
     Instant next_turn_{};
     Instant next_tidy_{};
+    Instant next_directory_scrub_{};
 
     Bell bell_;
     Transport::Noticed noticed_;                           // waits for a step of the whole node

@@ -22,6 +22,7 @@ constexpr std::uint64_t least_bytes_between_looks = 256u << 10;
 constexpr std::uint64_t nearly_full = 4;
 constexpr auto load_interval_if_nearly_full = std::chrono::milliseconds(50);
 constexpr auto turn_interval = std::chrono::seconds(30);
+constexpr auto directory_scrub_interval = std::chrono::minutes(1);
 /// How often the storage engine is asked whether it has work of its own, and one part in how many
 /// of the time this work takes.
 constexpr Duration tidy_interval = std::chrono::seconds(1);
@@ -39,6 +40,7 @@ void Loop::sample_load(Instant now) {
     next_load_ = now + load_interval;
     taken_bytes_ = 0;
     options_.still_runs(now);
+    if (now >= next_directory_scrub_) scrub_directory(now);
     if (now >= next_turn_) {
         next_turn_ = now + turn_interval;
         stats_.iteration.turn();
@@ -75,10 +77,17 @@ void Loop::sample_load(Instant now) {
     node_.on_load(sample);
 }
 
+void Loop::scrub_directory(Instant now) {
+    next_directory_scrub_ = now + directory_scrub_interval;
+    for (const std::string& damage : directory_.scrub()) log_.write(Severity::warning, damage);
+}
+
 std::vector<std::pair<std::string, double>> Loop::gauges() const {
     auto gauges = gauges_of(stats_, transport_);
     gauges.emplace_back("storage.shards", static_cast<double>(storage_.shards().size()));
     gauges.emplace_back("storage.set_aside", static_cast<double>(options_.shards_set_aside));
+    gauges.emplace_back("storage.repaired_copies",
+                        static_cast<double>(directory_.repaired_copies()));
     gauges.emplace_back("storage.merged_records", static_cast<double>(usage_.merged_rows));
     gauges.emplace_back("storage.checkpoints", static_cast<double>(usage_.checkpoints));
     return gauges;

@@ -96,7 +96,7 @@ class Damage:
         node = session.chance.choice(session.nodes)
         stop(session, node)
         if session.chance.random() < 0.05:
-            refused_own_file(session, node)
+            damage_own_file(session, node)
         else:
             damage(session, node)
         session.starts = session.ends = 0
@@ -142,23 +142,12 @@ def damage(session, node):
     session.run.notes[f"damaged: {what}, {way.__name__.replace('_', ' ')}"] += 1
 
 
-def refused_own_file(session, node):
-    """A damaged ring or identity is refused with advice; the file is put back, as that says."""
-    path = os.path.join(node.directory, session.chance.choice(("ring", "identity")))
-    kept = path + ".kept"
-    shutil.copy2(path, kept)
-    done = flip_bits(path, session.chance, os.path.getsize(path))
-    session.last = f"{path} {done}"
-    node.start()
-    if node.wait_ready():
-        session.found.append(f"damage: {node.name} starts with a damaged {path}")
-    elif node.process.returncode not in (6, 8):
-        session.found.append(f"damage: a damaged {path} ends {node.name} with "
-                             f"{node.process.returncode}: {node.said()[-500:]}")
-    node.kill()
-    node.reap()
-    os.replace(kept, path)
-    session.run.notes["damaged: ring or identity, refused and put back"] += 1
+def damage_own_file(session, node):
+    """One copy of the ring or the identity, which the next start restores from the other."""
+    name = session.chance.choice(("ring", "identity")) + session.chance.choice(("", ".copy"))
+    path = os.path.join(node.directory, name)
+    session.last = f"{path} {flip_bits(path, session.chance, os.path.getsize(path))}"
+    session.run.notes["damaged: a copy of the ring or the identity"] += 1
 
 
 def revive(session, node):

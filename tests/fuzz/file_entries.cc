@@ -137,6 +137,7 @@ Bytes sealed_anew(std::string_view title, BytesView file) {
 /// Read again and again: neither is it damaged one time and sound another, nor ever made anew.
 std::string run_identity_once(const Directory& data, BytesView input) {
     data.file.write(input);
+    std::filesystem::remove(data.directory / "identity.copy");
     const auto opened = DataDirectory::open(data.directory.path());
     if (!opened) return opened.error().message.empty() ? "refused without a reason" : "";
     if (opened->is_new() || opened->node().is_none()) return "an identity made anew";
@@ -151,9 +152,9 @@ std::string run_identity(BytesView input) {
 
 constexpr std::string_view sound_identity = "node 11111111111111111111111111111111\nring yes\n";
 
-std::string run_ring_file_once(const FileInMemory& file, const DataDirectory& data,
-                               BytesView input) {
+std::string run_ring_file_once(const FileInMemory& file, DataDirectory& data, BytesView input) {
     file.write(input);
+    std::filesystem::remove(data.path() / "ring.copy");
     const auto ring = data.load_ring();
     if (!ring) return ring.error().message.empty() ? "refused without a reason" : "";
     if (!*ring) return "a ring that is there is called absent";
@@ -163,7 +164,7 @@ std::string run_ring_file_once(const FileInMemory& file, const DataDirectory& da
 
 std::string run_ring_file(BytesView input) {
     static const Directory home("ring");
-    static const DataDirectory data = [] {
+    static DataDirectory data = [] {
         home.directory.write("identity", sealed("dynamo-identity", sound_identity));
         return std::move(*DataDirectory::open(home.directory.path()));
     }();

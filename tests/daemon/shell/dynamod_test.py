@@ -304,6 +304,7 @@ class Refusals(DaemonTest):
         node = self.single()
         node.stop()
         path = os.path.join(node.directory, "ring")
+        os.remove(path + ".copy")
         with open(path, "r+b") as ring:
             ring.seek(-1, os.SEEK_END)
             octet = ring.read(1)
@@ -317,6 +318,7 @@ class Refusals(DaemonTest):
         node = self.single()
         node.stop()
         path = os.path.join(node.directory, "identity")
+        os.remove(path + ".copy")
         with open(path, encoding="ascii") as identity:
             text = identity.read()
         with open(path, "w", encoding="ascii") as identity:
