@@ -54,12 +54,13 @@ HighWater::HighWater(std::filesystem::path file, Bytes boot, FileHandle handle)
     : file_(std::move(file)), boot_(std::move(boot)), handle_(std::move(handle)) {}
 
 Result<std::unique_ptr<HighWater>> HighWater::open(std::filesystem::path file, Bytes boot) {
+    const bool is_new = ::access(file.c_str(), F_OK) != 0;
     FileHandle handle(::open(file.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600));
     if (!handle.is_open()) return std::unexpected(system_error("open", file, errno));
     std::unique_ptr<HighWater> mark(
         new HighWater(std::move(file), std::move(boot), std::move(handle)));
     if (auto loaded = mark->load(); !loaded) return std::unexpected(loaded.error());
-    if (mark->sequence_ == 0)
+    if (is_new)
         if (auto synced = sync_directory(mark->file_.parent_path()); !synced)
             return std::unexpected(synced.error());
     return mark;
