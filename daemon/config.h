@@ -70,7 +70,8 @@ struct Config {
     Duration exchange_interval{};
     Duration exchange_pass{};
     Duration purge_interval{};
-    Duration background_p99{};  ///< 0: measured by the node
+    Duration background_p99{};                         ///< 0: measured by the node
+    Duration stall_timeout = std::chrono::minutes(2);  ///< 0: never
 
     Severity log_level = Severity::info;
     Duration slow{};  ///< requests that take longer are logged; 0: none

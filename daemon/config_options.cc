@@ -242,10 +242,11 @@ std::string show_background_p99(const Config& config) {
     return config.background_p99 == Duration{0} ? toml_string("auto")
                                                 : show_duration<&Config::background_p99>(config);
 }
-Result<void> set_slow(PartialConfig& draft, const std::string& text) {
+template <auto member>
+Result<void> set_duration_or_off(PartialConfig& draft, const std::string& text) {
     const bool is_off = trimmed(text) == "0" || parse_duration(text) == Duration{0};
-    if (!is_off) return set_duration<&Config::slow>(draft, text);
-    draft.config.slow = Duration{0};
+    if (!is_off) return set_duration<member>(draft, text);
+    draft.config.*member = Duration{0};
     return {};
 }
 
@@ -404,6 +405,9 @@ std::vector<Option> make_options() {
          "Request latency (p99) above which background work slows down; default auto: 1.5 times "
          "the p99 without background work",
          set_background_p99, show_background_p99},
+        {"", "stall-timeout", "TIME",
+         "End the process when a loop makes no progress for this long; 0: never; default 2m",
+         set_duration_or_off<&Config::stall_timeout>, show_duration<&Config::stall_timeout>},
 
         {"Logging", "log-level", "LEVEL",
          "Lowest level that is logged: debug, info, warning or error; default info", set_log_level,
@@ -411,7 +415,7 @@ std::vector<Option> make_options() {
         {"", "slow", "TIME",
          "Log gets, puts and deletes that take longer, and which nodes they waited for; 0: none; "
          "default 300ms",
-         set_slow, show_duration<&Config::slow>},
+         set_duration_or_off<&Config::slow>, show_duration<&Config::slow>},
     };
 }
 

@@ -20,6 +20,7 @@
 #include "daemon/shell/process.h"
 #include "daemon/shell/shard_directories.h"
 #include "daemon/shell/transport.h"
+#include "daemon/shell/watchdog.h"
 #include "daemon/storage/open.h"
 
 /// Options of jemalloc. Records are read all over the memory, and with small pages the processor
@@ -238,6 +239,10 @@ Result<void> serve(const Config& config, int signals, Log& log) {
     auto ended = loop.begin();
     step.reset();
     if (ended) {
+        const Watchdog watchdog(config.stall_timeout, log, [&] {
+            return shards.suspect({Code::storage, "a loop has stalled"}, now_of_system().wall_ms)
+                .message;
+        });
         ended = loop.run(signals);
         notify_stopping();
     }

@@ -85,6 +85,7 @@ void LongStep::run() {
             continue;
         before = now;
         notify_busy();
+        notify_alive();
     }
 }
 

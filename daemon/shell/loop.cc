@@ -12,6 +12,7 @@
 #include "daemon/shell/message_parts.h"
 #include "daemon/shell/packing.h"
 #include "daemon/shell/process.h"
+#include "daemon/shell/watchdog.h"
 #include "libdynamo/wire/peer_frames.h"
 
 namespace dynamo {
@@ -94,9 +95,12 @@ Result<void> Loop::begin() {
 }
 
 Result<void> Loop::run(int signals) {
+    Heartbeat heartbeat;
     for (;;) {
         if (options_.on_ready && node_.is_ready()) std::exchange(options_.on_ready, nullptr)();
+        heartbeat.idle();
         bool signalled = wait(patience(now_of_system().instant), signals);
+        heartbeat.busy();
         const auto turned = shard_loops_.empty() ? turn(signals, signalled) : route(signalled);
         // Everything that had arrived before the signal has been answered.
         if (!turned || signalled) return turned;

@@ -118,4 +118,16 @@ void notify_ready() { notify("READY=1"); }
 void notify_stopping() { notify("STOPPING=1"); }
 void notify_busy() { notify("EXTEND_TIMEOUT_USEC=120000000"); }
 
+Duration systemd_watchdog_timeout() {
+    const char* timeout = std::getenv("WATCHDOG_USEC");
+    const char* process = std::getenv("WATCHDOG_PID");
+    if (timeout == nullptr || (process != nullptr && process != std::to_string(getpid())))
+        return Duration(0);
+    return Duration(std::strtoll(timeout, nullptr, 10));
+}
+
+void notify_alive() {
+    if (systemd_watchdog_timeout() > Duration(0)) notify("WATCHDOG=1");
+}
+
 }  // namespace dynamo

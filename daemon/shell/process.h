@@ -48,4 +48,9 @@ void notify_ready();
 void notify_stopping();
 void notify_busy();
 
+/// Returns WatchdogSec= of the service; 0 if systemd does not watch this process.
+[[nodiscard]] Duration systemd_watchdog_timeout();
+/// Feeds systemd's watchdog, if there is one.
+void notify_alive();
+
 }  // namespace dynamo

@@ -10,6 +10,7 @@
 #include "daemon/shell/message_parts.h"
 #include "daemon/shell/packing.h"
 #include "daemon/shell/process.h"
+#include "daemon/shell/watchdog.h"
 
 namespace dynamo {
 namespace {
@@ -35,9 +36,11 @@ void append(std::vector<T>& to, std::vector<T>& from) {
 }  // namespace
 
 ShardLoop::ShardLoop(Node& node, unsigned shard, Durability durability, Bell& bell)
-    : node_(node), shard_(node.shard(shard)), durability_(durability), bell_(bell), thread_([this] {
-          run();
-      }) {
+    : node_(node),
+      shard_(node.shard(shard)),
+      durability_(durability),
+      bell_(bell),
+      thread_([this, shard] { run(shard); }) {
     (void)pthread_setname_np(thread_.native_handle(), ("loop-" + std::to_string(shard)).c_str());
 }
 
@@ -106,7 +109,8 @@ void ShardLoop::resume() {
 
 // -------------------------------------------------------------------------------------- the thread
 
-void ShardLoop::run() {
+void ShardLoop::run(unsigned shard) {
+    Heartbeat heartbeat(shard);
     std::unique_lock hold(lock_);
     for (;;) {
         to_work_.wait(hold, [this] {
@@ -119,7 +123,9 @@ void ShardLoop::run() {
             shard_.coordinator.on_slow(client, is_slow);
         hold.unlock();
         if (makes_room) bell_.ring();
+        heartbeat.busy();
         auto failure = step();
+        heartbeat.idle();
         hold.lock();
         failure_ = std::move(failure);
         has_work_ = !taken_.messages.empty() || !queued_.messages.empty();

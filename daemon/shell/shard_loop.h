@@ -91,7 +91,7 @@ class ShardLoop {
         std::size_t bytes = 0;
     };
 
-    void run();
+    void run(unsigned shard);
     /// Requires `lock_`.
     [[nodiscard]] bool is_full() const;
     /// Handles taken messages until a step is full. Returns the error of its commit.

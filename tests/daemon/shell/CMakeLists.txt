@@ -34,6 +34,11 @@ add_test(NAME dynamod_loops_test
 add_test(NAME dynamod_copies_test
          COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/copies_test.py
                  $<TARGET_FILE:dynamod>)
+add_library(stalling_disk MODULE stalling_disk.cc)
+target_link_libraries(stalling_disk PRIVATE ${CMAKE_DL_LIBS})
+add_test(NAME dynamod_watchdog_test
+         COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/watchdog_test.py
+                 $<TARGET_FILE:dynamod> $<TARGET_FILE:stalling_disk>)
 add_test(NAME dynamod_synced_names_test
          COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/synced_names_test.py
                  $<TARGET_FILE:dynamod> $<TARGET_FILE_DIR:dyn-dump>)
@@ -41,7 +46,7 @@ add_test(NAME dynamod_documented_test
          COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/options_documented_test.py
                  $<TARGET_FILE:dynamod> ${PROJECT_SOURCE_DIR}/man)
 set_tests_properties(dynamod_test dynamod_damage_test dynamod_limits_test dynamod_loops_test
-                     dynamod_copies_test dynamod_synced_names_test
+                     dynamod_copies_test dynamod_synced_names_test dynamod_watchdog_test
                      dynamod_documented_test PROPERTIES TIMEOUT 600)
 set_tests_properties(
     shell_shard_directories_test dynamod_damage_test PROPERTIES

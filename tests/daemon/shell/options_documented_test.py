@@ -46,12 +46,12 @@ class Documented(unittest.TestCase):
         text = subprocess.run([DYNAMOD, "--check-config", "--data-dir", "/x", "--name", "n"],
                               capture_output=True, check=True, text=True).stdout
         in_force = dict(re.findall(r"^([a-z0-9-]+) = (.*)$", text, re.MULTILINE))
-        units = {"KiB": 1 << 10, "MiB": 1 << 20, "h": 3600000, "s": 1000, "ms": 1}
+        units = {"KiB": 1 << 10, "MiB": 1 << 20, "h": 3600000, "m": 60000, "s": 1000, "ms": 1}
         for key, kind, default in re.findall(r"^\.It Ic (\S+) Ta (.*) Ta (.*)$",
                                              read("dynamod.conf.5"), re.MULTILINE):
             value = in_force.get(key, "none")
             shown = default.removeprefix("Qq ")
-            if kind in ("size", "time") and default.startswith("Qq "):
+            if kind in ("size", "time", "time or 0") and default.startswith("Qq "):
                 number, unit = re.fullmatch(r"(\d+)([A-Za-z]+)", shown).groups()
                 value = value.strip('"').removesuffix("ms")
                 self.assertEqual(int(value), int(number) * units[unit], key)
