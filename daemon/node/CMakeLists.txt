@@ -1,9 +1,10 @@
 # The node core: free of I/O. It links nothing but our own layers and the storage contract's header.
 dynamo_layer(dynamo_node
-    all_shards.cc background_throttle.cc cluster_time.cc counters.cc expected_keys.cc fence.cc node.cc
+    all_shards.cc background_throttle.cc cluster_time.cc counters.cc expected_keys.cc fence.cc
+    losses.cc node.cc
     node_undo.cc runtime.cc shard_parts.cc
     answers/gc.cc answers/inspect.cc answers/status.cc answers/stored_keys.cc
-    answers/upkeep.cc
+    answers/lost.cc answers/upkeep.cc
     coordination/active_preference_list.cc coordination/claims.cc coordination/coordinator.cc
     coordination/forwards.cc coordination/get.cc coordination/intent.cc
     coordination/operation_services.cc coordination/put.cc coordination/read_round.cc
@@ -11,6 +12,7 @@ dynamo_layer(dynamo_node
     coordination/replica.cc coordination/trace.cc coordination/watches.cc coordination/write_rules.cc
     local/change_feed.cc local/given_state.cc local/local_store.cc local/lost_registers.cc
     local/local_store_hints.cc local/record.cc local/reducible.cc local/shown.cc local/stored_trees.cc local/subtotals.cc local/tree.cc
+    local/local_store_salvage.cc local/notes.cc
     local/trees.cc local/local_stores.cc local/shard_set.cc local/shard_set_moves.cc
     membership/announcer.cc membership/change.cc membership/failure_detector.cc membership/identity.cc
     membership/membership.cc membership/rule_change.cc membership/seeds.cc membership/vote.cc membership/whereabouts.cc
@@ -18,7 +20,7 @@ dynamo_layer(dynamo_node
     repair/anti_entropy.cc repair/anti_entropy_trees.cc repair/anti_entropy_turns.cc
     repair/compare.cc repair/hinted_handoff.cc repair/jobs.cc repair/key_scope.cc
     repair/progress.cc repair/rebuilds.cc repair/record_repair.cc repair/tombstone_collector.cc
-    repair/transfer.cc
+    repair/loss_keeper.cc repair/salvages.cc repair/scrubber.cc repair/transfer.cc
     LINKS dynamo_wire)
 # Every file of the node includes the runtime, which takes a compiler longer than all that is left.
 target_precompile_headers(dynamo_node PRIVATE <daemon/node/runtime.h>)

@@ -6,6 +6,7 @@
 
 #include "daemon/node/answers/gc.h"
 #include "daemon/node/answers/inspect.h"
+#include "daemon/node/answers/lost.h"
 #include "daemon/node/answers/status.h"
 #include "daemon/node/answers/stored_keys.h"
 #include "daemon/node/answers/upkeep.h"
@@ -176,6 +177,10 @@ void Node::Parts::dispatch(const wire::PeerEnvelope& envelope, wire::PeerMessage
             } else if constexpr (std::is_same_v<Message, wire::GossipDigest> ||
                                  std::is_same_v<Message, wire::GossipState>) {
                 membership.on(envelope, body);
+                if constexpr (std::is_same_v<Message, wire::GossipDigest>)
+                    loss_keeper.on(from, body);
+            } else if constexpr (std::is_same_v<Message, wire::LossTable>) {
+                loss_keeper.on(from, body);
             } else if constexpr (std::is_same_v<Message, wire::Ping>) {
                 membership.answer(envelope, announcer.answer(from, body));
             } else if constexpr (std::is_same_v<Message, wire::ExchangeOffer> ||
@@ -360,6 +365,7 @@ void Node::tick(Now now) {
     parts.step(now);
     parts.follow_shards();
     parts.shards.collect_counters();
+    parts.salvages.tick();
     for (const auto& shard : parts.shards) shard->coordinator.tick();
     parts.failure_detector.tick();
     parts.membership.tick();
@@ -369,6 +375,8 @@ void Node::tick(Now now) {
     parts.transfer.tick();
     parts.anti_entropy.tick();
     for (const auto& shard : parts.shards) shard->record_repair.tick();
+    parts.loss_keeper.tick();
+    parts.scrubber.tick();
     parts.tombstones.tick();
     for (const auto& shard : parts.shards) shard->store.trees().tick();
     parts.vote.tick();
@@ -390,7 +398,8 @@ Instant Node::own_wake_at() const {
     return std::min({parts.failure_detector.wake_at(), parts.membership.wake_at(),
                      parts.jobs.wake_at(), parts.anti_entropy.wake_at(), parts.tombstones.wake_at(),
                      parts.transfer.wake_at(), parts.vote.wake_at(), parts.announcer.wake_at(),
-                     parts.watches.wake_at()});
+                     parts.watches.wake_at(), parts.salvages.wake_at(), parts.loss_keeper.wake_at(),
+                     parts.scrubber.wake_at()});
 }
 
 ShardParts& Node::shard(unsigned number) { return parts_->shards[number]; }

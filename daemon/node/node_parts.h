@@ -16,6 +16,9 @@
 #include "daemon/node/node.h"
 #include "daemon/node/repair/anti_entropy.h"
 #include "daemon/node/repair/jobs.h"
+#include "daemon/node/repair/loss_keeper.h"
+#include "daemon/node/repair/salvages.h"
+#include "daemon/node/repair/scrubber.h"
 #include "daemon/node/repair/tombstone_collector.h"
 #include "daemon/node/repair/transfer.h"
 
@@ -37,6 +40,9 @@ struct Node::Parts {
           transfer(runtime, stores, failure_detector, progress),
           anti_entropy(runtime, stores, failure_detector, progress, jobs, transfer),
           tombstones(runtime, stores),
+          salvages(runtime, stores, anti_entropy),
+          loss_keeper(runtime, stores),
+          scrubber(runtime, stores),
           watches(services),
           vote(runtime, membership),
           announcer(runtime, membership, failure_detector) {
@@ -47,6 +53,7 @@ struct Node::Parts {
         // lost.
         report(anti_entropy.on_ring(runtime.outbox.ring ? RingAdoption::just_now
                                                         : RingAdoption::at_start));
+        salvages.tick();
         for (const auto& shard : shards) shard->register_copies.on_ring();
         transfer.on_ring();
         known_ring = runtime.routes.number();
@@ -90,7 +97,7 @@ struct Node::Parts {
         for (const auto& shard : shards) shard->register_copies.on_ring();
         transfer.on_ring();
         if (const auto lacking = transfer.take_lacking(); !lacking.empty())
-            report(anti_entropy.rebuild(lacking));
+            report(anti_entropy.rebuild(lacking, OwnCopy::kept));
         for (const auto& shard : shards) shard->coordinator.on_ring();
         vote.on_ring();
     }
@@ -134,9 +141,9 @@ struct Node::Parts {
             services.answer(origin, result.error());
     }
     [[nodiscard]] NodeView view() {
-        return {runtime,    started, shards,    stores,   failure_detector,
-                membership, vote,    announcer, progress, anti_entropy,
-                transfer,   jobs,    tombstones};
+        return {runtime,    started, shards,     stores,   failure_detector,
+                membership, vote,    announcer,  progress, anti_entropy,
+                transfer,   jobs,    tombstones, scrubber};
     }
     /// Returns whether a request may be served at all; otherwise it has been answered.
     [[nodiscard]] bool admits(const Origin& origin, const wire::Request& request);
@@ -173,6 +180,9 @@ struct Node::Parts {
     Transfer transfer;
     AntiEntropy anti_entropy;
     TombstoneCollector tombstones;
+    Salvages salvages;
+    LossKeeper loss_keeper;
+    Scrubber scrubber;
     Watches watches;
     Vote vote;
     Announcer announcer;

@@ -51,6 +51,8 @@ void Node::commit_failed(const Error& error) {
         parts.report(shard->store.count_hints());
         shard->handoff.rolled_back();
     }
+    parts.runtime.losses.rolled_back();
+    parts.salvages.rolled_back();
     parts.jobs.rolled_back();
     parts.anti_entropy.rolled_back();
     parts.transfer.rolled_back();

@@ -46,6 +46,9 @@ struct NodeOptions {
     Duration background_p99{0};
     /// Parts of a Merkle tree are written to disk when they have not changed for this long.
     Duration keep_trees_every = std::chrono::seconds(60);
+    /// Time between two scrubs of all files; 0: only on request.
+    Duration scrub_interval = std::chrono::hours(24);
+    bool reports_losses = true;       ///< false if the storage is meant to end with the process
     std::size_t exchange_rows = 256;  ///< most rows in one offer of a comparison
     std::size_t scrub_every = 8;  ///< one of this many comparisons with an owner reads all records
     std::size_t hints_in_flight = 64;  ///< being delivered

@@ -14,6 +14,7 @@ NodeRuntime::NodeRuntime(NodeOptions its_options, Storage& its_storage, Random i
       now_(start),
       storage(its_storage),
       random(its_random) {
+    common_->first_outbox = &outbox;
     begin_run();
     common_->first_id = (random.bits() >> 2) / most_shards * most_shards;
 }
@@ -81,6 +82,25 @@ void NodeRuntime::heard(const NodeId& from, const wire::GossipDigest& message) {
         common_->behind[from] = static_cast<wire::Stores>(message.objects);
     else
         common_->behind.erase(from);
+}
+
+void NodeRuntime::note_restored(std::uint16_t partition, bool is_covered) {
+    if (!options.reports_losses) return;
+    // Without fallbacks no hint counts towards W.
+    if (routes.members().size() > settings.copies)
+        losses.merge({.partition = partition, .copy_ms = time()});
+    if (!is_covered && losses.lose(partition, time())) counters.add("storage.lost_partitions");
+}
+
+void NodeRuntime::note_lost_hints(std::uint16_t partition) {
+    if (!routes.serves(self(), partition))
+        losses.merge({.partition = partition, .hints_ms = time()});
+}
+
+Result<void> NodeRuntime::store_losses() {
+    if (!losses.is_changed()) return {};
+    outbox.sync = true;
+    return losses.store(node_notes(), outbox.commits);
 }
 
 const NodeId* NodeRuntime::who_lacks(wire::Stores what) const {

@@ -26,6 +26,7 @@
 #include "daemon/node/counters.h"
 #include "daemon/node/expected_keys.h"
 #include "daemon/node/fence.h"
+#include "daemon/node/losses.h"
 #include "daemon/node/options.h"
 #include "daemon/node/outbox.h"
 #include "daemon/storage/storage.h"
@@ -62,6 +63,8 @@ class NodeRuntime {
         BackgroundThrottle throttle;
         Fence fence;
         std::set<std::uint16_t> rebuilding;
+        Losses losses;
+        const Outbox* first_outbox = nullptr;
         unsigned shards = 1;
         LoadSample load;
         std::uint64_t run = 0;
@@ -107,6 +110,7 @@ class NodeRuntime {
     Fence& fence = common_->fence;
     /// Partitions whose copy here is incomplete; Rebuilds decides which these are.
     std::set<std::uint16_t>& rebuilding = common_->rebuilding;
+    Losses& losses = common_->losses;
     const LoadSample& load = common_->load;
     const std::uint64_t& run = common_->run;              ///< 64 random bits of this process run
     const ClusterId& cluster = common_->cluster;          ///< none if the node has not joined
@@ -149,6 +153,15 @@ class NodeRuntime {
         outbox.has_node_notes = true;
         return storage;
     }
+    /// In a step of the whole node: this node's copy of the partition had lost records, and has
+    /// now what the other owners have. `is_covered`: enough of their copies were whole.
+    void note_restored(std::uint16_t partition, bool is_covered);
+    /// In a step of the whole node: hints for the partition may be lost here.
+    void note_lost_hints(std::uint16_t partition);
+    /// Returns Outbox::commits of the first shard, which holds the notes about the whole node.
+    [[nodiscard]] std::uint64_t node_commits() const { return common_->first_outbox->commits; }
+    /// Writes `losses` in the present transaction, if they have changed.
+    [[nodiscard]] Result<void> store_losses();
     [[nodiscard]] unsigned shard_of(std::uint32_t partition) const {
         return dynamo::shard_of(partition, routes.partitions(), common_->shards);
     }

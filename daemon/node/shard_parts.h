@@ -47,7 +47,8 @@ struct ShardParts {
     [[nodiscard]] Instant wake_at() const;
 
     [[nodiscard]] bool has_news() const {
-        return runtime.doubts_run() || !outdated_peers.empty() || store.has_key_changes();
+        return runtime.doubts_run() || !outdated_peers.empty() || store.has_key_changes() ||
+               !runtime.storage.salvaged().empty();
     }
 
     NodeRuntime& runtime;

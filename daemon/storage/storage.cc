@@ -2,6 +2,8 @@
 
 #include <string>
 
+#include "libdynamo/base/numbers.h"
+
 namespace dynamo {
 
 Result<void> check_row(BytesView key, BytesView value) {
@@ -14,6 +16,24 @@ Result<void> check_row(BytesView key, BytesView value) {
                                          " bytes is over the storage's limit of " +
                                          std::to_string(max_row_value_bytes));
     return {};
+}
+
+Bytes salvaged_key(Table table) {
+    Bytes key(salvaged_prefix);
+    append_big_endian(key, table.partition, sizeof table.partition);
+    return key + static_cast<char>(table.kind);
+}
+
+std::optional<Table> salvaged_table(BytesView key) {
+    if (!key.starts_with(salvaged_prefix) || key.size() != salvaged_prefix.size() + 3)
+        return std::nullopt;
+    return Table{static_cast<Table::Kind>(key.back()),
+                 static_cast<std::uint16_t>(big_endian(key.substr(salvaged_prefix.size(), 2)))};
+}
+
+const std::map<Table, Salvage>& Storage::salvaged() const {
+    static const std::map<Table, Salvage> none;
+    return none;
 }
 
 }  // namespace dynamo

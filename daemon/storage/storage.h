@@ -19,6 +19,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <optional>
 
 #include "dynamo/error.h"
@@ -66,6 +67,29 @@ inline constexpr std::size_t max_row_value_bytes = 64u << 20;
 inline constexpr unsigned format_with_ends = 3;
 inline constexpr unsigned format_with_registers = 4;
 inline constexpr unsigned format_with_shards = 5;
+/// Notes may say that rows are missing.
+inline constexpr unsigned format_with_losses = 6;
+
+/// An engine that meets damage in a table keeps the rows that verify. A record of which only the
+/// key is left becomes a row that fails its checksum. In the same transaction it leaves a note,
+/// which stays until the node erases it:
+///
+///     notes "salvaged/" u16 partition, u8 kind of table     u8 Salvage
+inline constexpr BytesView salvaged_prefix = "salvaged/";
+enum class Salvage : char {
+    all_keys = '0',    ///< every key is there, but records may be damaged
+    incomplete = '1',  ///< rows may be missing or outdated
+};
+[[nodiscard]] Bytes salvaged_key(Table table);
+/// Returns the table of such a note; none if the key is not one.
+[[nodiscard]] std::optional<Table> salvaged_table(BytesView key);
+
+/// What one step of a scrub has read.
+struct Scrubbed {
+    std::uint64_t bytes = 0;
+    std::uint64_t damaged_files = 0;  ///< they are repaired or salvaged
+    Bytes next;                       ///< where the next step begins; empty: all was read
+};
 
 struct Usage {
     /// Size of its tables, including what is still to be written to them.
@@ -126,6 +150,17 @@ class Storage {
     /// erased rows back to the disk. Called between transactions; it may make one of its own.
     /// Returns whether there is more to do at once.
     [[nodiscard]] virtual Result<bool> tidy(const Upkeep& /*upkeep*/) { return false; }
+
+    /// Reads the next few pages of the engine's files from the disk, past all caches, and repairs
+    /// what is damaged. `first` is empty, or the `next` of the last step.
+    [[nodiscard]] virtual Result<Scrubbed> scrub(BytesView /*first*/) { return Scrubbed{}; }
+    /// Returns the notes of salvages, as the present transaction sees them. Any call may add one,
+    /// so a row that was not found counts as absent only if its table is not incomplete afterwards.
+    [[nodiscard]] virtual const std::map<Table, Salvage>& salvaged() const;
+    [[nodiscard]] bool is_incomplete(Table table) const {
+        const auto& all = salvaged();
+        return !all.empty() && all.contains(table) && all.at(table) == Salvage::incomplete;
+    }
 
     /// Called before each put of a row that earlier releases would misread or ignore. When it
     /// returns, those that do not know the format refuse to open the store.

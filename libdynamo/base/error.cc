@@ -36,6 +36,7 @@ constexpr std::array rows{
     Row{Code::storage_full, "storage_full", 8, true},
     Row{Code::corrupt, "corrupt", 8, false},
     Row{Code::internal, "internal", 8, false},
+    Row{Code::lost, "lost", 8, false},
     Row{Code::not_permitted, "not_permitted", 9, false},
 };
 

@@ -16,6 +16,7 @@
 #include "libdynamo/wire/cluster_messages.h"
 #include "libdynamo/wire/codec.h"
 #include "libdynamo/wire/job_messages.h"
+#include "libdynamo/wire/loss_messages.h"
 #include "libdynamo/wire/traits.h"
 #include "libdynamo/wire/upkeep_messages.h"
 #include "libdynamo/wire/watch_messages.h"
@@ -298,11 +299,13 @@ struct KeysRequest {
     /// Only rows under this node of the partition's tree (TreeRequest); 0, 0: the root, so all.
     std::uint8_t level = 0;
     std::uint32_t node = 0;
+    bool allow_lost = false;  ///< list what is left of a lost partition instead of failing
     static constexpr std::string_view op = "keys";
     static constexpr auto fields(auto&& use) {
         return use(field("partition", &KeysRequest::partition), bin("first", &KeysRequest::first),
                    bin("prefix", &KeysRequest::prefix), field("limit", &KeysRequest::limit),
-                   field("level", &KeysRequest::level), field("node", &KeysRequest::node));
+                   field("level", &KeysRequest::level), field("node", &KeysRequest::node),
+                   field("allow_lost", &KeysRequest::allow_lost));
     }
 };
 struct KeyRow {
@@ -318,9 +321,11 @@ struct KeyRow {
 struct KeysReply {
     std::vector<KeyRow> rows;  ///< sorted by row
     Bytes next;                ///< start of the next page; empty: this is the last
+    bool lost = false;         ///< keys of the partition may be missing
     static constexpr Traits traits{.shows_records = true};
     static constexpr auto fields(auto&& use) {
-        return use(field("rows", &KeysReply::rows), bin("next", &KeysReply::next));
+        return use(field("rows", &KeysReply::rows), bin("next", &KeysReply::next),
+                   field("lost", &KeysReply::lost));
     }
 };
 
@@ -413,12 +418,13 @@ using ClientRequest =
                  TreeRequest, RootsRequest, StateRequest, MergeRequest, RepairRequest,
                  ThrottleRequest, FlushRequest, ScrubRequest, CheckRequest, GcRequest, JobRequest,
                  JobsRequest, DrainRequest, KeyJobRequest, TimedPutRequest, AddRequest,
-                 WatchRequest, StoredKeysRequest>;
+                 WatchRequest, StoredKeysRequest, LostRequest, AcceptLossRequest>;
 using ClientReply =
     std::variant<ErrorReply, HelloReply, GetReply, PutReply, DelReply, RingReply, StatsReply,
                  StatusReply, StageReply, PlanReply, CommitReply, PeekReply, KeysReply,
                  TreeNodesReply, RootsReply, StateReply, MergeReply, RepairReply, ThrottleReply,
                  FlushReply, ScrubReply, CheckReply, GcReply, JobReply, JobsReply, DrainReply,
-                 KeyJobReply, TimedPutReply, AddReply, WatchReply, StoredKeysReply>;
+                 KeyJobReply, TimedPutReply, AddReply, WatchReply, StoredKeysReply, LostReply,
+                 AcceptLossReply>;
 
 }  // namespace dynamo::wire

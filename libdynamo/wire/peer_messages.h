@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "libdynamo/wire/codec.h"
+#include "libdynamo/wire/loss_messages.h"
 #include "libdynamo/wire/peer_status.h"
 #include "libdynamo/wire/register_messages.h"
 #include "libdynamo/wire/traits.h"
@@ -38,13 +39,14 @@ struct ReadRequest {
 struct ReadReply {
     std::uint64_t id = 0;
     PeerStatusCode status = PeerStatusCode::ok;
-    Bytes object;             ///< encode(Object); empty when it has none
-    std::uint64_t fence = 0;  ///< the sender's fence number when it was read (daemon/node/fence.h)
-    bool same = false;        ///< the state is the one that the request knows
+    Bytes object;              ///< encode(Object); empty when it has none
+    std::uint64_t fence = 0;   ///< the sender's fence number when it was read (daemon/node/fence.h)
+    bool same = false;         ///< the state is the one that the request knows
+    std::int64_t lost_ms = 0;  ///< Loss::lost_ms of the partition, unless it was accepted
     static constexpr auto fields(auto&& use) {
         return use(field("id", &ReadReply::id), field("status", &ReadReply::status),
                    bin("object", &ReadReply::object), field("fence", &ReadReply::fence),
-                   field("same", &ReadReply::same));
+                   field("same", &ReadReply::same), field("lost_ms", &ReadReply::lost_ms));
     }
 };
 
@@ -125,10 +127,12 @@ struct GossipDigest {
     std::int64_t wall_ms = 0;  ///< the sender's clock
     /// The last of wire::Stores that the sender knows (state_codec.h).
     std::uint32_t objects = 1;
+    std::uint64_t losses = 0;  ///< checksum of the sender's LossTable; 0: it is empty
     static constexpr Traits traits{.for_any_node = true};
     static constexpr auto fields(auto&& use) {
         return use(bin("root", &GossipDigest::root), field("wall_ms", &GossipDigest::wall_ms),
-                   field("objects", &GossipDigest::objects));
+                   field("objects", &GossipDigest::objects),
+                   field("losses", &GossipDigest::losses));
     }
 };
 struct GossipState {
@@ -183,12 +187,14 @@ struct ExchangeReply {
     std::uint64_t fence = 0;            ///< the fence number at which they were read
     /// The sender asks for a pause of this length before the next offer (section 6.5).
     std::uint64_t rest_us = 0;
+    std::int64_t lost_ms = 0;  ///< Loss::lost_ms of the partition, unless it was accepted
     static constexpr Traits traits{.shows_records = true};
     static constexpr auto fields(auto&& use) {
         return use(field("id", &ExchangeReply::id), field("status", &ExchangeReply::status),
                    bin("want", &ExchangeReply::want), bin("resume", &ExchangeReply::resume),
                    field("states", &ExchangeReply::states), field("fence", &ExchangeReply::fence),
-                   field("rest_us", &ExchangeReply::rest_us));
+                   field("rest_us", &ExchangeReply::rest_us),
+                   field("lost_ms", &ExchangeReply::lost_ms));
     }
 };
 
@@ -212,10 +218,12 @@ struct TreeReply {
     PeerStatusCode status = PeerStatusCode::ok;  ///< not_ready: it has no tree to compare with now
     std::uint8_t depth = 0;                      ///< of the sender's tree
     std::vector<std::uint32_t> nodes;            ///< nodes of the offer that differ
+    std::int64_t lost_ms = 0;  ///< Loss::lost_ms of the partition, unless it was accepted
     static constexpr Traits traits{.shows_records = true};
     static constexpr auto fields(auto&& use) {
         return use(field("id", &TreeReply::id), field("status", &TreeReply::status),
-                   field("depth", &TreeReply::depth), field("nodes", &TreeReply::nodes));
+                   field("depth", &TreeReply::depth), field("nodes", &TreeReply::nodes),
+                   field("lost_ms", &TreeReply::lost_ms));
     }
 };
 
@@ -347,7 +355,7 @@ using PeerMessage =
                  Ping, Pong, GossipDigest, GossipState, ExchangeOffer, ExchangeReply, TreeOffer,
                  TreeReply, FenceAsk, FenceReply, PurgeOffer, PurgeReply, PurgeOrder, VoteAsk,
                  VoteReply, IdentityNotice, Places, RegisterAsk, RegisterReply, RegisterRowsAsk,
-                 RegisterRowsReply>;
+                 RegisterRowsReply, LossTable>;
 
 /// The sender, the receiver and the sender's ring, once per peer frame. A frame for another cluster
 /// or another node is dropped unread.

@@ -84,6 +84,7 @@ struct RegisterReply {
     RegisterBallot accepted;  ///< under which it accepted `value`
     RegisterValue value;      ///< what it holds; none in the answer to `accept`
     RegisterBallot floor;  ///< the latest ballot of a register of the partition that is forgotten
+    std::int64_t lost_ms = 0;  ///< Loss::lost_ms of the partition, unless it was accepted
     static constexpr Traits traits{.shows_records = true};
     static constexpr auto fields(auto&& use) {
         return use(field("id", &RegisterReply::id), field("status", &RegisterReply::status),
@@ -91,7 +92,8 @@ struct RegisterReply {
                    field("granted", &RegisterReply::granted), field("run", &RegisterReply::run),
                    field("promised", &RegisterReply::promised),
                    field("accepted", &RegisterReply::accepted),
-                   field("value", &RegisterReply::value), field("floor", &RegisterReply::floor));
+                   field("value", &RegisterReply::value), field("floor", &RegisterReply::floor),
+                   field("lost_ms", &RegisterReply::lost_ms));
     }
 };
 
@@ -123,11 +125,13 @@ struct RegisterRowsReply {
     std::vector<RegisterRow> rows;
     Bytes next;  ///< start of the next page; empty: this is the last
     RegisterBallot floor;
+    std::int64_t lost_ms = 0;  ///< Loss::lost_ms of the partition, unless it was accepted
     static constexpr Traits traits{.shows_records = true};
     static constexpr auto fields(auto&& use) {
         return use(field("id", &RegisterRowsReply::id), field("status", &RegisterRowsReply::status),
                    field("rows", &RegisterRowsReply::rows), bin("next", &RegisterRowsReply::next),
-                   field("floor", &RegisterRowsReply::floor));
+                   field("floor", &RegisterRowsReply::floor),
+                   field("lost_ms", &RegisterRowsReply::lost_ms));
     }
 };
 

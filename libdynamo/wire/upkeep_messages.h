@@ -75,8 +75,11 @@ struct RepairReply {
     std::uint64_t rebuilding = 0;  ///< partitions that are being rebuilt now
     std::vector<HintCount> hints;
     Pace pace;
-    std::vector<PairStatus> pairs;  ///< by partition
-    std::uint32_t next = 0;         ///< the partition where the next page starts; 0: none
+    std::vector<PairStatus> pairs;        ///< by partition
+    std::uint32_t next = 0;               ///< the partition where the next page starts; 0: none
+    std::uint64_t lost = 0;               ///< partitions with a loss that no operator has accepted
+    std::int64_t scrub_age_ms = -1;       ///< since all files were last read; -1: they never were
+    std::uint64_t scrub_interval_ms = 0;  ///< 0: the node does not scrub by itself
     static constexpr auto fields(auto&& use) {
         return use(
             field("pass_bound_ms", &RepairReply::pass_bound_ms),
@@ -88,7 +91,9 @@ struct RepairReply {
             field("hints_delivered", &RepairReply::hints_delivered),
             field("mending", &RepairReply::mending), field("rebuilding", &RepairReply::rebuilding),
             field("hints", &RepairReply::hints), field("pace", &RepairReply::pace),
-            field("pairs", &RepairReply::pairs), field("next", &RepairReply::next));
+            field("pairs", &RepairReply::pairs), field("next", &RepairReply::next),
+            field("lost", &RepairReply::lost), field("scrub_age_ms", &RepairReply::scrub_age_ms),
+            field("scrub_interval_ms", &RepairReply::scrub_interval_ms));
     }
 };
 
@@ -143,13 +148,15 @@ struct DrainReply {
 /// of the hints for one owner. Damaged records of a partition are repaired from the other owners.
 struct ScrubRequest {
     std::uint16_t partition = 0;
-    Bytes hint_for;  ///< the owner whose hints are read; empty: the partition is read
-    Bytes first;     ///< the row to start at; empty: the first
+    Bytes hint_for;      ///< the owner whose hints are read; empty: the partition is read
+    Bytes first;         ///< the row to start at; empty: the first
+    bool files = false;  ///< read the pages of all files from the disk instead; `first` is a cursor
     static constexpr Traits traits{.by_admins = true};
     static constexpr std::string_view op = "scrub";
     static constexpr auto fields(auto&& use) {
         return use(field("partition", &ScrubRequest::partition),
-                   bin("hint_for", &ScrubRequest::hint_for), bin("first", &ScrubRequest::first));
+                   bin("hint_for", &ScrubRequest::hint_for), bin("first", &ScrubRequest::first),
+                   field("files", &ScrubRequest::files));
     }
 };
 struct ScrubReply {

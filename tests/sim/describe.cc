@@ -94,6 +94,9 @@ struct Words {
     std::string operator()(const wire::Places& m) const {
         return "places of " + number(m.places.size());
     }
+    std::string operator()(const wire::LossTable& m) const {
+        return "losses of " + number(m.losses.size());
+    }
     std::string operator()(const wire::PurgeReply& m) const {
         return "purge-reply status " + number(static_cast<std::uint64_t>(m.status)) + ", " +
                number(m.agreed.size()) + " agreed";

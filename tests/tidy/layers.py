@@ -41,7 +41,7 @@ LAYERS = [
     ("runtime", ["daemon/node/runtime.*", "daemon/node/outbox.*", "daemon/node/options.*",
               "daemon/node/counters.*", "daemon/node/fence.*", "daemon/node/context_tags.*",
               "daemon/node/background_throttle.*", "daemon/node/cluster_time.*",
-              "daemon/node/expected_keys.*"], ["storage contract", "wire"]),
+              "daemon/node/expected_keys.*", "daemon/node/losses.*"], ["storage contract", "wire"]),
     ("local", ["daemon/node/local/*"], ["runtime"]),
     ("failure detector", ["daemon/node/membership/failure_detector.*"], ["runtime"]),
     ("registers", ["daemon/node/registers/*"], ["local"]),

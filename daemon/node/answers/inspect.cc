@@ -111,6 +111,13 @@ Result<wire::KeysReply> answer(const NodeView& node, const wire::KeysRequest& re
                 .scan_objects(request.partition, std::max(request.first, range.first), visit);
         !scanned)
         return std::unexpected(scanned.error());
+    // The scan may have met damage.
+    if (const auto held = holds(node, request.partition); !held)
+        return std::unexpected(held.error());
+    reply.lost = node.runtime.losses.is_lost(request.partition);
+    if (reply.lost && !request.allow_lost)
+        return fail(Code::lost,
+                    "keys may be missing: it has lost data on too many nodes; see dyn-repair lost");
     return reply;
 }
 

@@ -9,6 +9,7 @@
 #include "daemon/node/membership/vote.h"
 #include "daemon/node/repair/anti_entropy.h"
 #include "daemon/node/repair/jobs.h"
+#include "daemon/node/repair/scrubber.h"
 #include "daemon/node/repair/transfer.h"
 #include "libdynamo/wire/state_codec.h"
 
@@ -19,8 +20,8 @@ Result<wire::HelloReply> answer(const NodeView& node, const wire::HelloRequest&)
     const Member& self = options.self;
     wire::HelloReply reply;
     reply.server = "dynamod " + options.version;
-    reply.features = {"batch", "forward", "jobs",  "keys",  "merge", "observe",
-                      "peek",  "repair",  "rules", "trace", "tree",  "watch"};
+    reply.features = {"batch", "forward", "jobs",  "keys",  "lost", "merge", "observe",
+                      "peek",  "repair",  "rules", "trace", "tree", "watch"};
     reply.max_key = options.limits.key_bytes;
     reply.max_value = options.limits.value_bytes;
     reply.max_context = options.limits.context_bytes;
@@ -60,6 +61,9 @@ Result<wire::StatsReply> answer(const NodeView& node, const wire::StatsRequest&)
     add("repairs.in_progress", node.shards.repairs_in_progress());
     add("partitions.owned", node.runtime.routes.owned_by(node.runtime.self()).size());
     add("partitions.rebuilding", node.runtime.rebuilding.size());
+    add("partitions.lost", node.runtime.losses.lost().size());
+    if (const auto age = node.scrubber.age_ms())
+        add("scrub.age_ms", static_cast<std::uint64_t>(*age));
     add("partitions.gaining", node.transfer.gaining());
     add("partitions.leaving", node.transfer.leaving());
     add("purge.fence", node.runtime.fence.number());

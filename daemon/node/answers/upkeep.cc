@@ -6,6 +6,7 @@
 #include "daemon/node/local/local_stores.h"
 #include "daemon/node/repair/anti_entropy.h"
 #include "daemon/node/repair/progress.h"
+#include "daemon/node/repair/scrubber.h"
 #include "libdynamo/wire/state_codec.h"
 
 namespace dynamo {
@@ -114,6 +115,9 @@ Result<wire::RepairReply> answer(const NodeView& node, const wire::RepairRequest
     for (const NodeId& owner : node.stores.hint_owners())
         reply.hints.push_back({Bytes(owner.bytes()), node.stores.hints_held_for(owner)});
     reply.pace = node.runtime.throttle.pace(now);
+    reply.lost = node.runtime.losses.lost().size();
+    reply.scrub_age_ms = node.scrubber.age_ms().value_or(-1);
+    reply.scrub_interval_ms = in_milliseconds(node.runtime.options.scrub_interval);
     if (request.pairs) list_pairs(node.progress.entries(), now, request.partition, reply);
     return reply;
 }
@@ -134,6 +138,16 @@ Result<wire::ThrottleReply> answer(const NodeView& node, const wire::ThrottleReq
 }
 
 Result<wire::ScrubReply> answer(const NodeView& node, const wire::ScrubRequest& request) {
+    if (request.files) {
+        auto read = node.scrubber.step_by_hand(request.first);
+        if (!read) return std::unexpected(read.error());
+        const Duration rest =
+            node.runtime.throttle.owed(BackgroundThrottle::Kind::scrub, node.runtime.now.instant);
+        return wire::ScrubReply{.octets = read->bytes,
+                                .damaged = read->damaged_files,
+                                .next = std::move(read->next),
+                                .rest_ms = in_milliseconds(rest)};
+    }
     Slice slice(node.runtime, node.stores.of(request.partition), request);
     const auto visit = [&](BytesView row, BytesView record) { return slice.take(row, record); };
     if (request.hint_for.empty()) {

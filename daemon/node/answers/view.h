@@ -22,6 +22,7 @@ class Jobs;
 class LocalStores;
 class Membership;
 class Progress;
+class Scrubber;
 class TombstoneCollector;
 class Transfer;
 class Vote;
@@ -40,6 +41,7 @@ struct NodeView {
     const Transfer& transfer;
     Jobs& jobs;
     TombstoneCollector& tombstones;
+    Scrubber& scrubber;
 };
 
 }  // namespace dynamo

@@ -82,6 +82,8 @@ void Get::on_timer() {
             return give_up({Code::busy,
                             "the client's reads before this one took all the time; fetch their "
                             "replies sooner, or send fewer at once"});
+        if (!replied_ && round_->met())
+            return give_up(lost_key_error(services_.runtime.routes.partition_of(position_)));
         if (!replied_)
             return give_up({Code::quorum_not_met,
                             std::to_string(round_->answered()) +
@@ -124,7 +126,16 @@ void Get::advance() {
         held_ = services_.read_turns.hold(origin_.client, round_->largest_answer());
     if (!replied_ && services_.runtime.fence.out_of_date())
         return give_up(OperationServices::put_back());
+    if (!replied_ && round_->met() && round_->is_unknown()) {
+        // Until anti-entropy has spread it, a key may be left on one owner alone.
+        if (!round_->all_settled()) return;
+        return give_up(lost_key_error(services_.runtime.routes.partition_of(position_)));
+    }
     if (!replied_ && round_->met()) reply();
+    if (!replied_ && round_->are_all_incomplete())
+        return give_up({Code::storage,
+                        "the copies of all owners are damaged or being rebuilt; try again, or see "
+                        "dyn-repair status"});
     if (!replied_ && round_->hopeless())
         return give_up(
             {Code::quorum_not_met, "only " + std::to_string(round_->answered()) +

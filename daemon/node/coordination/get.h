@@ -7,7 +7,7 @@
 // If its client reads many large values at once, it may have to wait before it asks (ReadTurns).
 //
 // Threads: event loop only
-// Errors:  too_few_nodes, quorum_not_met, bad_request, busy
+// Errors:  too_few_nodes, quorum_not_met, bad_request, busy, storage, lost
 #pragma once
 
 #include "daemon/node/coordination/read_round.h"

@@ -78,7 +78,8 @@ Result<void> Put::observe() {
         !services_.objects.rebuilding(partition_)) {
         const auto held = services_.objects.read(
             RecordLocation::of(runtime.routes, intent_.position, intent_.key));
-        if (held && !(*held)->partial) {
+        // The read may have met damage.
+        if (held && !(*held)->partial && !services_.objects.rebuilding(partition_)) {
             trace_.add(runtime.self(), "read answered");
             decide((*held)->object, true);
             return {};
@@ -119,6 +120,9 @@ Error Put::too_few_read() const {
 void Put::decide(const Object& seen, bool enough) {
     const std::size_t values = values_shown(services_.runtime, intent_.key, seen);
     existed_ = values > 0;
+    const bool is_unknown = round_ ? round_->is_unknown()
+                                   : seen.empty() && services_.runtime.losses.is_lost(partition_);
+    if (is_unknown && intent_.depends_on_absence()) return give_up(lost_key_error(partition_));
     if (intent_.if_absent && existed_)
         return give_up({Code::exists, "the key already has a value; nothing was written"});
     if (intent_.mode != PutMode::observe) return claim();

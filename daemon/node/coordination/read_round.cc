@@ -73,6 +73,7 @@ void ReadRound::ask(ActivePreferenceList::Place& place) {
 void ReadRound::leave_vacant(ActivePreferenceList::Place& place) {
     trace_.add(place.asked, "cannot answer");
     place.settled = true;
+    ++incomplete_;
 }
 
 void ReadRound::replace(ActivePreferenceList::Place& place, ActivePreferenceList::Because because) {
@@ -113,6 +114,7 @@ void ReadRound::take(const NodeId& from, BytesView state, Bytes mark, std::uint6
 }
 
 void ReadRound::on(const NodeId& from, const wire::ReadReply& reply) {
+    lost_ms_ = std::max(lost_ms_, reply.lost_ms);
     // A node that was restored from a backup may return values whose tombstones were removed since.
     const bool is_old = reply.fence + 1 < services_.runtime.fence.number();
     if (reply.status == wire::PeerStatusCode::ok && !is_old) {

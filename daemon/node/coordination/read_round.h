@@ -62,6 +62,14 @@ class ReadRound {
     [[nodiscard]] NodeId first_owner() const {
         return answers_.empty() ? NodeId{} : answers_.front().first;
     }
+    /// Returns whether nothing was found, in a partition that may have lost writes.
+    [[nodiscard]] bool is_unknown() const {
+        return merged_.empty() && services_.runtime.losses.is_lost(slot_.partition, lost_ms_);
+    }
+    /// Returns whether every owner has said that its copy is damaged or incomplete.
+    [[nodiscard]] bool are_all_incomplete() const {
+        return incomplete_ == services_.runtime.routes.serving(slot_.partition).size();
+    }
     /// Returns whether this node still holds what it answered itself: a failed commit may have
     /// undone it.
     [[nodiscard]] bool own_answer_stands() const;
@@ -95,6 +103,8 @@ class ReadRound {
     std::vector<std::pair<NodeId, Bytes>> answers_;  ///< marks of owners' answers, for repair
     std::vector<Bytes> merged_marks_;                ///< of all that merged_ was made of
     std::size_t largest_answer_ = 0;
+    std::size_t incomplete_ = 0;  ///< owners that cannot answer
+    WallMs lost_ms_ = 0;          ///< as other owners report it
 };
 
 }  // namespace dynamo

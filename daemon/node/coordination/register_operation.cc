@@ -170,6 +170,7 @@ void RegisterOperation::take(const NodeId& from, const RegisterReply& reply) {
     if (!is_met(answers_)) return;
     if (phase_ == Phase::promising) return propose();
     const RegisterReply* const same = agreed();
+    if (same && is_unknown(same->value)) return give_up(lost_key_error(partition_));
     if (same) return respond(RegisterValue(same->value), same->floor);
     // Others may agree; if no other can answer, what was found has to be written back.
     const auto voters = services_.runtime.routes.serving(partition_);
@@ -178,6 +179,13 @@ void RegisterOperation::take(const NodeId& from, const RegisterReply& reply) {
                !services_.failure_detector.healthy(node);
     });
     if (all) prepare();
+}
+
+bool RegisterOperation::is_unknown(const RegisterValue& found) const {
+    if (!found.is_none() || !request_.depends_on_value()) return false;
+    return std::ranges::any_of(answers_, [&](const auto& answer) {
+        return services_.runtime.losses.is_lost(partition_, answer.second.lost_ms);
+    });
 }
 
 const RegisterReply* RegisterOperation::agreed() const {
@@ -223,6 +231,7 @@ void RegisterOperation::propose() {
         return prepare();
     }
     if (sent_ && !settle_last_attempt(found, floor)) return;
+    if (is_unknown(found)) return give_up(lost_key_error(partition_));
     // Nothing that was accepted under an earlier version of the ring counts as carried over.
     const bool is_new = latest->second.accepted.version == version_ || found.is_none();
     const RegisterReply* const same = agreed();

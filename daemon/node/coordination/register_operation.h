@@ -76,6 +76,8 @@ class RegisterOperation final : public Operation {
     [[nodiscard]] bool is_met(const auto& answers) const;
     /// Returns the value that a majority holds under one ballot; none if they differ.
     [[nodiscard]] const wire::RegisterReply* agreed() const;
+    /// Returns whether the request needs a value that may have been lost.
+    [[nodiscard]] bool is_unknown(const wire::RegisterValue& found) const;
     [[nodiscard]] bool can_be_met() const;
     [[nodiscard]] Error too_few() const;
     void give_up(Error error);

@@ -77,6 +77,12 @@ Result<void> RegisterRequest::prepare(const OperationServices& services) {
 
 // ------------------------------------------------------------------------------------ what it does
 
+bool RegisterRequest::depends_on_value() const {
+    if (!intent_) return !carries();
+    return intent_->depends_on_absence() || intent_->mode == PutMode::context ||
+           intent_->kind == WriteIntent::Kind::add;
+}
+
 Result<std::optional<Object>> RegisterRequest::next(const Found& found, std::uint64_t round,
                                                     const NodeRuntime& runtime) {
     const Sibling* const live = live_in(found.object, runtime);

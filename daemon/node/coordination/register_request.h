@@ -42,6 +42,8 @@ class RegisterRequest {
         Object object;            ///< empty if there is none
         std::uint64_t round = 0;  ///< of the last change of the key that is remembered
     };
+    /// Returns whether it reads the present value, or acts on it.
+    [[nodiscard]] bool depends_on_value() const;
     /// Returns the object that replaces `found`; none if the register stays as it is.
     [[nodiscard]] Result<std::optional<Object>> next(const Found& found, std::uint64_t round,
                                                      const NodeRuntime& runtime);

@@ -64,6 +64,7 @@ PeerStatusCode Replica::read(const wire::ReadRequest& request, std::uint64_t rin
         RecordLocation::of(runtime.routes, runtime.keys.position_of(request.key), request.key);
     const auto may = may_serve(ring, slot.partition, NodeId::from(request.hint_for));
     if (may != PeerStatusCode::ok) return may;
+    reply.lost_ms = runtime.losses.since(slot.partition);
     if (services_.objects.rebuilding(slot.partition)) return PeerStatusCode::not_ready;
     reply.same = services_.objects.holds_state(slot, request.known);
     if (reply.same) return PeerStatusCode::ok;

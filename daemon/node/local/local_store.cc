@@ -160,7 +160,10 @@ Result<StoredState> LocalStore::read_state(const RecordLocation& slot) {
         runtime_.counters.add("storage.read_errors");
         return engine_failed(stored.error());
     }
-    if (!stored->has_value()) return StoredState{};
+    if (!stored->has_value()) {
+        if (!runtime_.storage.is_incomplete(slot.table())) return StoredState{};
+        return fail(Code::corrupt, "the record may have been on a damaged page");
+    }
     const auto object = object_bytes(slot.row, **stored);
     if (object && !is_partial(**stored)) {
         const auto before = static_cast<std::size_t>(object->data() - (*stored)->data());

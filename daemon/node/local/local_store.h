@@ -104,9 +104,12 @@ class LocalStore {
     /// Merges what enough other owners hold into a damaged or partial record, which is then
     /// complete.
     [[nodiscard]] Result<void> repair(const RecordLocation& slot, const Object& object);
+    /// The partition was salvaged: notes its damaged records, and makes again what is derived from
+    /// its records. Reads all of them.
+    [[nodiscard]] Result<void> review(std::uint16_t partition);
     /// Notes that a record of the main tables is damaged or partial and needs repair.
     void note_damage(const RecordLocation& slot);
-    void forget_damage(const RecordLocation& slot) { damaged_.erase(slot.row); }
+
     /// Returns the records noted since the last call. If there were very many, some are missing;
     /// they are found again.
     [[nodiscard]] std::vector<RecordLocation> take_damaged();
@@ -169,7 +172,8 @@ class LocalStore {
     /// accepts writes and answers no reads. AntiEntropy decides which partitions these are; on a
     /// node that is out of date, it is all of them.
     [[nodiscard]] bool rebuilding(std::uint16_t partition) const {
-        return runtime_.rebuilding.contains(partition) || runtime_.fence.out_of_date();
+        return runtime_.rebuilding.contains(partition) || runtime_.fence.out_of_date() ||
+               runtime_.storage.is_incomplete(Table::objects(partition));
     }
     [[nodiscard]] LostRegisters& lost_registers() { return lost_registers_; }
     [[nodiscard]] Storage& storage() const { return runtime_.storage; }

@@ -3,31 +3,14 @@
 #include <utility>
 #include <vector>
 
+#include "daemon/node/local/notes.h"
 #include "daemon/node/local/partition_key.h"
 #include "libdynamo/base/numbers.h"
 
 namespace dynamo {
 namespace {
 
-constexpr std::string_view register_prefix = "register/";
 constexpr std::string_view lost_prefix = "register-lost/";
-
-Bytes partition_note(std::string_view prefix, std::uint16_t partition) {
-    Bytes key(prefix);
-    append_big_endian(key, partition, sizeof partition);
-    return key;
-}
-
-Result<std::vector<Bytes>> notes_with(Storage& storage, BytesView prefix) {
-    std::vector<Bytes> keys;
-    const auto scanned = storage.scan(Table::notes(), prefix, [&](BytesView key, BytesView) {
-        if (!key.starts_with(prefix)) return false;
-        keys.emplace_back(key);
-        return true;
-    });
-    if (!scanned) return std::unexpected(scanned.error());
-    return keys;
-}
 
 }  // namespace
 
@@ -36,18 +19,14 @@ Bytes register_key(std::uint16_t partition, BytesView row) {
 }
 
 std::optional<std::uint16_t> partition_of_note(BytesView key) {
-    for (const BytesView prefix : {register_prefix, lost_prefix})
+    for (const BytesView prefix : {register_prefix, lost_prefix, salvaged_prefix, lost_key_prefix})
         if (key.starts_with(prefix) && key.size() >= prefix.size() + partition_bytes)
             return partition_in(key.substr(prefix.size()));
     return std::nullopt;
 }
 
 Result<void> drop_registers(Storage& storage, std::uint16_t partition) {
-    const auto keys = notes_with(storage, register_key(partition));
-    if (!keys) return std::unexpected(keys.error());
-    for (const Bytes& key : *keys)
-        if (auto erased = storage.erase(Table::notes(), key); !erased) return erased;
-    return {};
+    return erase_notes(storage, register_key(partition));
 }
 
 Result<void> LostRegisters::read(Storage& storage) {

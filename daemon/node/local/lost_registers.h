@@ -21,7 +21,7 @@ namespace dynamo {
 
 /// Returns the key of a register in the notes; without `row`, that of the partition's floor.
 [[nodiscard]] Bytes register_key(std::uint16_t partition, BytesView row = {});
-/// Returns the partition that a row of the notes is about; none if it is not about registers.
+/// Returns the partition that a row of the notes is about; none if it is about the node.
 [[nodiscard]] std::optional<std::uint16_t> partition_of_note(BytesView key);
 [[nodiscard]] Result<void> drop_registers(Storage& storage, std::uint16_t partition);
 

@@ -234,7 +234,7 @@ void Membership::tell_state(const wire::PeerEnvelope& from, bool answer_wanted) 
 
 wire::GossipDigest Membership::root_message() const {
     return {ring_ ? Bytes(view_of(root_)) : Bytes{}, runtime_.now.wall_ms,
-            static_cast<std::uint32_t>(wire::newest_stored)};
+            static_cast<std::uint32_t>(wire::newest_stored), runtime_.losses.fingerprint()};
 }
 
 // ---------------------------------------------------------------------------------------- adopting

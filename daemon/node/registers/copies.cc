@@ -12,6 +12,9 @@ namespace {
 constexpr std::size_t most_jobs = 16;
 /// Most registers of a partition that are being written anew.
 constexpr std::size_t most_keys = 64;
+constexpr Duration settle_interval = std::chrono::milliseconds(20);
+/// After so many bytes of records, requests are served again.
+constexpr std::size_t max_restored_bytes = 4u << 20;
 
 }  // namespace
 
@@ -80,11 +83,12 @@ void RegisterCopies::tick() {
     }
     // A node whose own data is in doubt has to wait, like its transfers.
     if (runtime_.fence.out_of_date() || runtime_.fence.unsure()) return;
+    restored_bytes_ = 0;
     std::size_t working = 0;
     bool ended = false;
     for (auto at = jobs_.begin(); at != jobs_.end() && working < most_jobs;) {
         auto& [partition, job] = *at;
-        if (!advance(partition, job)) {
+        if (!advance(partition, job) || (job.lost && !settle(partition, job))) {
             ++working;
             ++at;
             continue;
@@ -110,6 +114,24 @@ bool RegisterCopies::advance(std::uint16_t partition, Job& job) {
     if (job.listed && job.keys.empty()) return true;
     if (job.asks_again <= runtime_.now.instant) work_on(partition, job);
     return job.listed && job.keys.empty();
+}
+
+/// A loss must be on the disk before this node votes: it would say that there is no value.
+bool RegisterCopies::settle(std::uint16_t partition, Job& job) {
+    const Instant now = runtime_.now.instant;
+    job.asks_again = now + settle_interval;
+    if (!job.is_settled && !has_each_value(partition, job, false)) {
+        if (runtime_.rebuilding.contains(partition) || restored_bytes_ >= max_restored_bytes)
+            return false;
+        const auto restored = voter_.restore(partition);
+        if (!restored) return false;
+        restored_bytes_ += restored->bytes;
+        if (restored->has_values) runtime_.note_restored(partition, false);
+    }
+    job.is_settled = true;
+    runtime_.losses.merge({partition, job.lost_ms});
+    return !runtime_.losses.is_lost(partition) ||
+           runtime_.losses.is_durable(runtime_.node_commits());
 }
 
 void RegisterCopies::work_on(std::uint16_t partition, Job& job) {
@@ -164,6 +186,7 @@ void RegisterCopies::take(std::uint16_t partition, Job& job, const NodeId& from,
             return;  // asked again later
     }
     if (job.lost && !voter_.raise_floor(partition, reply.floor)) return;
+    job.lost_ms = std::max(job.lost_ms, reply.lost_ms);
     source.asked = 0;
     source.next = reply.next;
     source.done = reply.next.empty();
@@ -182,15 +205,22 @@ bool RegisterCopies::is_enough(std::uint16_t partition, const Job& job) const {
                                return is_done(node) && job.sources.at(node).whole;
                            }) ||
                std::ranges::all_of(routes.serving(partition), is_done);
-    const auto& lists = routes.lists(partition);
-    if (lists.empty()) return has_each_value(routes.owners(partition), job);
-    return std::ranges::all_of(
-        lists, [&](const OwnerList& list) { return has_each_value(list.owners, job); });
+    return has_each_value(partition, job, true);
+}
+
+bool RegisterCopies::has_each_value(std::uint16_t partition, const Job& job,
+                                    bool or_all_asked) const {
+    const auto& lists = runtime_.routes.lists(partition);
+    if (lists.empty()) return has_each_value(runtime_.routes.owners(partition), job, or_all_asked);
+    return std::ranges::all_of(lists, [&](const OwnerList& list) {
+        return has_each_value(list.owners, job, or_all_asked);
+    });
 }
 
 /// A value was chosen by a majority. This node may have been one of them, so the others that have
 /// answered must include one of any such majority.
-bool RegisterCopies::has_each_value(std::span<const NodeId> owners, const Job& job) const {
+bool RegisterCopies::has_each_value(std::span<const NodeId> owners, const Job& job,
+                                    bool or_all_asked) const {
     std::size_t whole = 0;
     bool left = false;
     for (const NodeId& owner : owners) {
@@ -200,7 +230,7 @@ bool RegisterCopies::has_each_value(std::span<const NodeId> owners, const Job& j
         whole += done && source->second.whole ? 1 : 0;
         left = left || (!done && !runtime_.routes.is_lost(owner));
     }
-    return !left || whole >= owners.size() - owners.size() / 2;
+    return (or_all_asked && !left) || whole >= owners.size() - owners.size() / 2;
 }
 
 Instant RegisterCopies::wake_at() const {

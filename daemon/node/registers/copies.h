@@ -7,7 +7,9 @@
 //     this node has lost its   it copies what so many other owners hold that one of them has seen
 //     registers                each value that was chosen. Until then it does not vote.
 //
-// If all other owners have answered there is nothing left to copy, whatever they have lost.
+// If all other owners have answered there is nothing left to copy. If too many of them have lost
+// their registers too, the ordinary records stand in, and the partition counts as lost
+// (daemon/node/losses.h).
 //
 // Shape:   a few partitions at a time
 // Threads: event loop only
@@ -58,6 +60,8 @@ class RegisterCopies {
         std::set<Bytes> keys;   ///< still to be written anew
         std::set<Bytes> begun;  ///< of those
         Instant asks_again;
+        WallMs lost_ms = 0;  ///< as other owners report it
+        bool is_settled = false;
     };
     [[nodiscard]] std::map<std::uint16_t, Job> wanted() const;
     /// Goes on with the jobs that are still wanted by the same lists.
@@ -67,7 +71,13 @@ class RegisterCopies {
     void take(std::uint16_t partition, Job& job, const NodeId& from,
               const wire::RegisterRowsReply& reply);
     [[nodiscard]] bool is_enough(std::uint16_t partition, const Job& job) const;
-    [[nodiscard]] bool has_each_value(std::span<const NodeId> owners, const Job& job) const;
+    /// `or_all_asked`: it is also enough that no owner is left to ask.
+    [[nodiscard]] bool has_each_value(std::uint16_t partition, const Job& job,
+                                      bool or_all_asked) const;
+    [[nodiscard]] bool has_each_value(std::span<const NodeId> owners, const Job& job,
+                                      bool or_all_asked) const;
+    /// All was copied that can be. Returns whether this node may vote again.
+    [[nodiscard]] bool settle(std::uint16_t partition, Job& job);
     /// Returns whether the job is done.
     [[nodiscard]] bool advance(std::uint16_t partition, Job& job);
 
@@ -82,6 +92,7 @@ class RegisterCopies {
     std::vector<std::uint16_t> served_;
     std::vector<Bytes> keys_;
     Carried carried_;
+    std::size_t restored_bytes_ = 0;  ///< in the present step
 };
 
 }  // namespace dynamo

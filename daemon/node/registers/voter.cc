@@ -166,7 +166,7 @@ Register RegisterVoter::adopted(const RecordLocation& slot) {
 
 bool RegisterVoter::may_vote(std::uint16_t partition) const {
     return !objects_.lost_registers().may_contain(partition) && !runtime_.fence.out_of_date() &&
-           !runtime_.fence.unsure();
+           !runtime_.fence.unsure() && !runtime_.storage.is_incomplete(Table::notes());
 }
 
 wire::RegisterReply RegisterVoter::answer(const RegisterAsk& ask) {
@@ -187,6 +187,9 @@ wire::RegisterReply RegisterVoter::answer(const RegisterAsk& ask) {
         reply.status = PeerStatusCode::storage;
         return reply;
     }
+    // The reads may have met damage.
+    if (!may_vote(slot.partition)) return reply;
+    reply.lost_ms = runtime_.losses.since(slot.partition);
     if (held->promised.is_none() && held->value.is_none()) *held = adopted(slot);
     held->promised = std::max(held->promised, *floor);
     const auto granted = decide(ask, slot, *held);
@@ -272,9 +275,32 @@ wire::RegisterRowsReply RegisterVoter::rows(const wire::RegisterRowsAsk& ask) {
     if (floor) reply.floor = *floor;
     if (!scanned)
         reply.status = PeerStatusCode::storage;
-    else if (damaged || !floor)
+    else if (damaged || !floor || !may_vote(ask.partition))
         reply.status = PeerStatusCode::not_ready;
+    reply.lost_ms = runtime_.losses.since(ask.partition);
     return reply;
+}
+
+Result<RegisterVoter::Restored> RegisterVoter::restore(std::uint16_t partition) {
+    Restored restored;
+    std::vector<wire::RegisterRow> rows;
+    const auto scanned = objects_.scan_objects(partition, {}, [&](BytesView row, BytesView bytes) {
+        restored.bytes += bytes.size();
+        const auto record = decode_record(row, bytes);
+        if (!record) return true;
+        const auto chosen = std::ranges::find(record->object.siblings, register_actor,
+                                              [](const Sibling& one) { return one.dot.actor; });
+        if (chosen == record->object.siblings.end()) return true;
+        restored.has_values = restored.has_values || !chosen->tombstone;
+        const RegisterBallot made{first_version(partition), chosen->dot.counter, 0};
+        rows.push_back(
+            {Bytes(row), made, {made, {}, wire::encode(Object{record->object.clock, {*chosen}})}});
+        return true;
+    });
+    if (!scanned) return std::unexpected(scanned.error());
+    for (const wire::RegisterRow& row : rows)
+        if (auto learnt = learn(partition, row); !learnt) return std::unexpected(learnt.error());
+    return restored;
 }
 
 Result<void> RegisterVoter::learn(std::uint16_t partition, const wire::RegisterRow& row) {

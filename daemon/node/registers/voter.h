@@ -67,6 +67,13 @@ class RegisterVoter {
 
     /// Another owner of a lost partition has this register.
     [[nodiscard]] Result<void> learn(std::uint16_t partition, const wire::RegisterRow& row);
+    struct Restored {
+        std::size_t bytes = 0;    ///< of the records that were read
+        bool has_values = false;  ///< the partition has registers that are not deleted
+    };
+    /// Too few owners have kept the registers of a partition: takes the last values that were
+    /// written to the ordinary records.
+    [[nodiscard]] Result<Restored> restore(std::uint16_t partition);
     [[nodiscard]] Result<void> raise_floor(std::uint16_t partition,
                                            const wire::RegisterBallot& floor);
 

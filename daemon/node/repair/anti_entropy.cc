@@ -154,6 +154,7 @@ void AntiEntropy::on(const NodeId& from, wire::ExchangeReply reply) {
         abandon_pass();
         return;
     }
+    runtime_.losses.merge({pass_->partition, reply.lost_ms});
     if (KeyScope* keys = jobs_.keys_of(pass_->job)) take(*keys, reply);
     // A partition that is handed over is not changed here: all new owners should get the same
     // state.
@@ -386,9 +387,13 @@ void AntiEntropy::on(const NodeId& from, std::uint64_t ring, const wire::Exchang
         runtime_.log(Severity::error, "partition " + std::to_string(offer.partition) +
                                           " cannot be read: " + compared.error().message);
         reply = {offer.id, wire::PeerStatusCode::storage, {}, {}, {}, 0, 0};
-    } else if (rebuilds_.contains(offer.partition)) {
+    } else if (rebuilds_.contains(offer.partition) ||
+               stores_.of(offer.partition)
+                   .storage()
+                   .is_incomplete(Table::objects(offer.partition))) {
         reply.status = wire::PeerStatusCode::not_ready;
     }
+    reply.lost_ms = runtime_.losses.since(offer.partition);
     runtime_.counters.add("exchange.states_given", reply.states.size());
     const Duration rest =
         runtime_.throttle.owed(BackgroundThrottle::Kind::exchange, runtime_.now.instant);

@@ -54,9 +54,9 @@ class AntiEntropy {
     [[nodiscard]] Result<void> on_ring(RingAdoption came);
     /// The ring is the same, but other preference lists are in force.
     void on_lists();
-    /// This node owns these partitions but has no data for them: it answers no reads for them until
+    /// This node owns these partitions but lacks data of them: it answers no reads for them until
     /// it has copied them from the other owners.
-    [[nodiscard]] Result<void> rebuild(const std::set<std::uint16_t>& partitions);
+    [[nodiscard]] Result<void> rebuild(const std::set<std::uint16_t>& partitions, OwnCopy own);
     /// The commit of the present step failed: abandons the comparison.
     void rolled_back();
     /// All data here was dropped in the present step: rebuilds all partitions.
@@ -74,6 +74,8 @@ class AntiEntropy {
     void on(const NodeId& from, const wire::WriteReply& reply);
     void tick();
     [[nodiscard]] Instant wake_at() const;
+    /// Returns whether it is unknown yet which copies are complete.
+    [[nodiscard]] bool notes_unread() const { return rebuilds_.notes_unread(); }
     /// Complete comparisons, for `stats` and the simulator.
     [[nodiscard]] std::uint64_t passes() const { return passes_; }
 

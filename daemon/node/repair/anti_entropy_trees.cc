@@ -49,6 +49,7 @@ void AntiEntropy::on(const NodeId& from, const wire::TreeReply& reply) {
     pass_->resent = false;
     const Tree* tree = stores_.of(pass_->partition).trees().want(pass_->partition);
     if (!tree || reply.status != wire::PeerStatusCode::ok) return compare_all_rows();
+    runtime_.losses.merge({pass_->partition, reply.lost_ms});
     if (reply.nodes.empty()) return finish_pass();
     descend(*tree, reply);
 }
@@ -101,12 +102,13 @@ void AntiEntropy::on(const NodeId& from, std::uint64_t ring, const wire::TreeOff
     }
     wire::TreeReply reply;
     reply.id = offer.id;
+    reply.lost_ms = runtime_.losses.since(offer.partition);
     const Tree* tree = nullptr;
     reply.status = takes_part(from, ring, offer.partition);
     // A node whose data may be outdated must not confirm anything. The other end then offers rows,
     // and the reply to those carries the fence number.
-    if (reply.status == wire::PeerStatusCode::ok && !rebuilds_.contains(offer.partition) &&
-        !runtime_.fence.out_of_date())
+    if (reply.status == wire::PeerStatusCode::ok &&
+        !stores_.of(offer.partition).rebuilding(offer.partition))
         tree = stores_.of(offer.partition).trees().want(offer.partition);
     if (tree && offer.level <= tree->depth()) {
         reply.depth = static_cast<std::uint8_t>(tree->depth());

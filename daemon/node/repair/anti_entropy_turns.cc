@@ -37,9 +37,10 @@ void AntiEntropy::on_lists() {
         pass_.reset();
 }
 
-Result<void> AntiEntropy::rebuild(const std::set<std::uint16_t>& partitions) {
+Result<void> AntiEntropy::rebuild(const std::set<std::uint16_t>& partitions, OwnCopy own) {
+    if (own == OwnCopy::lost && pass_ && partitions.contains(pass_->partition)) pass_.reset();
     next_turn_ = runtime_.now.instant;
-    return rebuilds_.begin(partitions);
+    return rebuilds_.begin(partitions, own);
 }
 
 void AntiEntropy::rolled_back() {

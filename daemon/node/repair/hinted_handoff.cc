@@ -179,6 +179,7 @@ void HintedHandoff::deliver(Found found) {
     if (!object) {
         // A damaged hint is of no use, and would keep all tombstones from being removed.
         runtime_.counters.add("hints.damaged");
+        runtime_.note_lost_hints(found.slot.partition);
         if (!std::exchange(damage_told_, true))
             runtime_.log(Severity::error, "a hint for " + runtime_.name_of(found.slot.hint_for) +
                                               " is damaged and was dropped (" +

@@ -49,4 +49,22 @@ enum class OwnCopy : std::uint8_t { lost, kept };
     return std::ranges::all_of(lists, [&](const OwnerList& list) { return enough(list.owners); });
 }
 
+/// Returns whether the whole copies alone are enough. If not, an acknowledged write may have been
+/// only on copies that are lost.
+[[nodiscard]] inline bool is_covered(const NodeRuntime& runtime, std::uint16_t partition,
+                                     const auto& has_copied) {
+    const auto enough = [&](std::span<const NodeId> owners) {
+        const auto whole =
+            static_cast<std::size_t>(std::ranges::count_if(owners, [&](const NodeId& owner) {
+                return owner != runtime.self() && has_copied(owner);
+            }));
+        return whole > 0 &&
+               whole >= owners_to_learn_from(owners.size(), runtime.settings.write_quorum,
+                                             OwnCopy::lost);
+    };
+    const auto& lists = runtime.routes.lists(partition);
+    if (lists.empty()) return enough(runtime.routes.owners(partition));
+    return std::ranges::all_of(lists, [&](const OwnerList& list) { return enough(list.owners); });
+}
+
 }  // namespace dynamo

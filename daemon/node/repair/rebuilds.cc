@@ -57,6 +57,7 @@ void Rebuilds::wait_for_notes() {
 }
 
 Result<void> Rebuilds::read_notes() {
+    if (auto read = runtime_.losses.read(runtime_.storage); !read) return read;
     const auto formed = runtime_.storage.get(Table::notes(), formed_row);
     if (!formed) return std::unexpected(formed.error());
     const auto noted = runtime_.storage.get(Table::notes(), rebuilding_row);
@@ -85,6 +86,9 @@ void Rebuilds::lose_registers() {
 }
 
 Result<void> Rebuilds::write_notes() {
+    // First, because a copy that is not rebuilding answers "absent" unless its loss is stored.
+    notes_due_ = true;
+    if (auto stored = runtime_.store_losses(); !stored) return stored;
     auto noted = rebuilds_.empty() ? runtime_.node_notes().erase(Table::notes(), rebuilding_row)
                                    : runtime_.node_notes().put(
                                          Table::notes(), rebuilding_row,
@@ -131,8 +135,10 @@ bool Rebuilds::end_rebuilds() {
         if (std::exchange(rebuild.base, base) != base) start_over(rebuild);
     }
     const auto ended = std::erase_if(rebuilds_, [&](const auto& entry) {
-        return !std::ranges::binary_search(served, entry.first) ||
-               is_rebuilt(entry.first, entry.second);
+        if (!std::ranges::binary_search(served, entry.first)) return true;
+        if (!is_rebuilt(entry.first, entry.second)) return false;
+        tell_if_lost(entry.first, entry.second);
+        return true;
     });
     if (ended > 0) notes_due_ = true;
     return ended > 0;
@@ -182,8 +188,12 @@ Result<void> Rebuilds::given_up() {
     return write_notes();
 }
 
-Result<void> Rebuilds::begin(const std::set<std::uint16_t>& partitions) {
-    for (const std::uint16_t partition : partitions) add(partition, OwnCopy::kept);
+Result<void> Rebuilds::begin(const std::set<std::uint16_t>& partitions, OwnCopy own) {
+    for (const std::uint16_t partition : partitions) {
+        // What was compared so far may be among the lost rows.
+        if (own == OwnCopy::lost) rebuilds_.erase(partition);
+        add(partition, own);
+    }
     notes_due_ = true;
     // It is not known yet what else has to be rebuilt: no reads are answered, and the notes stay
     // unchanged.
@@ -220,19 +230,12 @@ void Rebuilds::tell() const {
                      "then they are not read from here");
 }
 
-/// Only the first owner that ends its rebuild can tell: the others take its copy for complete.
+/// The other owners take this copy for complete from now on, and get the loss with it.
 void Rebuilds::tell_if_lost(std::uint16_t partition, const Rebuild& rebuild) const {
-    const auto was_complete = [&](const NodeId& owner) {
-        return progress_.has_copied(partition, owner, rebuild.mark);
-    };
-    if (rebuild.own != OwnCopy::lost ||
-        std::ranges::any_of(runtime_.routes.serving(partition), was_complete))
-        return;
-    runtime_.counters.add("storage.lost_partitions");
-    runtime_.log(Severity::error,
-                 "no owner has a complete copy of partition " + std::to_string(partition) +
-                     ", so keys may be lost; keep all quarantined shards, and load a backup with "
-                     "dyn-load");
+    if (rebuild.own != OwnCopy::lost) return;
+    runtime_.note_restored(partition, is_covered(runtime_, partition, [&](const NodeId& owner) {
+                               return progress_.has_copied(partition, owner, rebuild.mark);
+                           }));
 }
 
 // ---------------------------------------------------------------------------- what to compare next

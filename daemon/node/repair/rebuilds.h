@@ -1,10 +1,11 @@
 // Rebuilds partitions whose stored copy is incomplete, from the other owners' copies.
 //
 // A partition is *rebuilding* if its stored copy was lost (a wiped shard under an existing
-// identity), or did not arrive before the older preference lists ended. It accepts writes, but
-// answers no reads. It is complete after comparisons with enough other owners (learn.h) that are
-// not rebuilding themselves, or with all other owners, because then there is no node left to copy
-// from. Storage notes which partitions are rebuilding, so that this continues after a restart.
+// identity, or rows on a damaged page), or did not arrive before the older preference lists ended.
+// It accepts writes, but answers no reads. It is complete after comparisons with enough other
+// owners (learn.h) that are not rebuilding themselves, or with all other owners, because then there
+// is no node left to copy from; the partition then counts as lost (daemon/node/losses.h). Storage
+// notes which partitions are rebuilding, so that this continues after a restart.
 //
 // Threads: event loop only
 // Errors:  storage; notes that cannot be read or written are tried again
@@ -42,8 +43,8 @@ class Rebuilds {
     [[nodiscard]] Result<void> on_ring(RingAdoption came);
     /// The ring is the same, but other preference lists are in force.
     void on_lists();
-    /// This node owns these partitions but has no data for them.
-    [[nodiscard]] Result<void> begin(const std::set<std::uint16_t>& partitions);
+    /// This node owns these partitions but lacks data of them.
+    [[nodiscard]] Result<void> begin(const std::set<std::uint16_t>& partitions, OwnCopy own);
     /// The commit of the present step failed: returns to what storage notes.
     void rolled_back();
     /// All data here was dropped: rebuilds all partitions.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "daemon/node/local/notes.h"
 #include "daemon/node/repair/learn.h"
 #include "libdynamo/base/quote.h"
 #include "libdynamo/wire/state_codec.h"
@@ -25,18 +26,45 @@ void RecordRepair::on_ring() {
 
 void RecordRepair::tick() {
     ask_again();
-    for (RecordLocation& slot : store_.take_damaged())
-        if (jobs_.size() < max_jobs && !rows_.contains(slot.row) &&
-            runtime_.routes.serves(runtime_.self(), slot.partition))
-            begin(std::move(slot));
+    if (jobs_.size() < max_jobs) {
+        for (RecordLocation& slot : store_.take_damaged()) {
+            if (rows_.contains(slot.row) ||
+                !runtime_.routes.serves(runtime_.self(), slot.partition))
+                continue;
+            jobs_.size() < max_jobs ? begin(std::move(slot)) : store_.note_damage(slot);
+        }
+    }
+    for (auto at = jobs_.begin(); at != jobs_.end();) {
+        const auto job = at++;
+        if (is_enough(job->second) && report(job->second)) finish(job);
+    }
 }
 
 Instant RecordRepair::wake_at() const {
-    if (store_.has_damage_noted()) return {};
+    if (store_.has_damage_noted() && jobs_.size() < max_jobs) return {};
     Instant wake = Instant::max();
-    for (const auto& [id, job] : jobs_)
-        wake = std::min(wake, job.asked + runtime_.options.asks_again_after());
+    for (const auto& [id, job] : jobs_) {
+        const bool is_due =
+            job.is_reported ? runtime_.losses.is_durable(runtime_.node_commits()) : is_enough(job);
+        wake = std::min(wake, is_due ? Instant{} : job.asked + runtime_.options.asks_again_after());
+    }
     return wake;
+}
+
+/// A loss must be on the disk before the record changes: after a crash the key would be absent.
+bool RecordRepair::report(Job& job) {
+    const std::uint16_t partition = job.slot.partition;
+    if (!std::exchange(job.is_reported, true)) {
+        // With W=1 the damaged record may have been the only copy of its key.
+        const bool was_alone = job.joined.empty() && runtime_.settings.write_quorum == 1;
+        runtime_.losses.merge({partition, job.lost_ms});
+        runtime_.note_restored(
+            partition, !was_alone && is_covered(runtime_, partition, [&](const NodeId& owner) {
+                return job.whole.contains(owner);
+            }));
+    }
+    return !runtime_.losses.is_lost(partition) ||
+           runtime_.losses.is_durable(runtime_.node_commits());
 }
 
 void RecordRepair::begin(RecordLocation slot) {
@@ -46,16 +74,11 @@ void RecordRepair::begin(RecordLocation slot) {
                          " is damaged; it is fetched from its other owners (further "
                          "ones are only counted: storage.damaged_records, "
                          "repairs.of_damage)");
-    // If this was the only copy, there is nothing to fetch. The key stays an error, and not an
-    // absent key, until a client puts it again.
-    if (runtime_.routes.serving(slot.partition).size() == 1 && !store_.read(slot))
-        return store_.forget_damage(slot);
     rows_.insert(slot.row);
     const std::uint64_t id = runtime_.next_id();
     Job& job = jobs_[id];
     job.slot = std::move(slot);
     ask(id, job);
-    if (is_enough(job)) finish(jobs_.find(id));
 }
 
 void RecordRepair::ask(std::uint64_t id, Job& job) {
@@ -99,7 +122,7 @@ bool RecordRepair::on(const NodeId& from, const wire::ReadReply& reply) {
     }
     if (!job.answered.insert(from).second) return true;
     if (whole) job.whole.insert(from);
-    if (is_enough(job)) finish(at);
+    job.lost_ms = std::max(job.lost_ms, reply.lost_ms);
     return true;
 }
 
@@ -119,9 +142,14 @@ void RecordRepair::finish(std::map<std::uint64_t, Job>::iterator at) {
         store_.note_damage(job.slot);
         return;
     }
-    if (job.joined.empty())
-        runtime_.log(Severity::error, "no other owner has data of key " + quote(job.slot.key()) +
-                                          ", whose record was damaged: its value is lost");
+    if (job.joined.empty() && runtime_.losses.is_lost(job.slot.partition)) {
+        runtime_.log_rarely("lost key", Severity::error,
+                            "no other owner has data of key " + quote(job.slot.key()) +
+                                ", whose record was damaged; see dyn-repair lost");
+        (void)runtime_.storage.put(
+            Table::notes(), partition_note(lost_key_prefix, job.slot.partition) + job.slot.row, {});
+        return;
+    }
     runtime_.counters.add("repairs.of_damage");
 }
 

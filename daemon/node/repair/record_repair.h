@@ -5,7 +5,8 @@
 // A damaged record may have been one of the W copies of a write, so the state of one peer does not
 // replace it, just as for a partition that was lost (anti_entropy.h). The record is whole again
 // when min(N-1, N-W+1) other owners have sent theirs, or all other owners have sent what they have.
-// Until then it accepts writes and answers no reads.
+// Until then it accepts writes and answers no reads. If too few of them had a whole record, the
+// partition counts as lost (daemon/node/losses.h).
 //
 // Repairs in progress are not stored: after a restart, damaged records are found again.
 //
@@ -44,11 +45,15 @@ class RecordRepair {
         Object joined;
         std::uint64_t stamp = UINT64_MAX;  ///< the lowest fence number at which any part was read
         Instant asked;
+        WallMs lost_ms = 0;  ///< as other owners report it
+        bool is_reported = false;
     };
     void begin(RecordLocation slot);
     void ask(std::uint64_t id, Job& job);
     void ask_again();
     [[nodiscard]] bool is_enough(const Job& job) const;
+    /// Notes whether writes may be lost; returns whether the job may end.
+    [[nodiscard]] bool report(Job& job);
     void finish(std::map<std::uint64_t, Job>::iterator at);
 
     NodeRuntime& runtime_;

@@ -169,6 +169,11 @@ void TombstoneCollector::decide_if_out_of_date() {
 }
 
 void TombstoneCollector::give_up_all(std::uint64_t number) {
+    // No other node has removed tombstones of keys that only this node holds.
+    if (runtime_.settings.copies == 1) {
+        if (take_over(number)) runtime_.fence.out_of_date(false);
+        return;
+    }
     runtime_.log(Severity::warning,
                  "the data of this node is outdated, and the other members may have removed "
                  "tombstones since: it is dropped, and copied from them again");
@@ -455,7 +460,8 @@ void TombstoneCollector::finish_batch() {
 void TombstoneCollector::on(const NodeId& from, const wire::PurgeOrder& order) {
     if (!runtime_.routes.is_owner(runtime_.self(), order.partition) ||
         !runtime_.routes.is_owner(from, order.partition) ||
-        !runtime_.routes.stable(order.partition) || runtime_.fence.out_of_date() ||
+        !runtime_.routes.stable(order.partition) ||
+        stores_.of(order.partition).rebuilding(order.partition) ||
         runtime_.fence.number() < order.fence)
         return;
     reduce(order);

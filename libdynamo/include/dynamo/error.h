@@ -36,7 +36,8 @@ enum class Code : std::uint16_t {
     storage_full = 51,    ///< the disk is full: writes are refused until there is space
     corrupt = 52,         ///< a checksum did not match
     internal = 53,        ///< a defect of the daemon
-    not_permitted = 60,   ///< not authenticated or not allowed
+    lost = 54,           ///< not found, but its partition may have lost writes: see dyn-repair lost
+    not_permitted = 60,  ///< not authenticated or not allowed
 };
 
 /// Whether a failed write may have taken effect. For reads it is always `no`.

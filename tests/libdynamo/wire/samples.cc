@@ -85,7 +85,8 @@ std::vector<ClientRequest> client_requests() {
             {500, 50000, 1320, 360}, "3f9a01c7", Bytes(2, '\xff'), "cart:", {"cart:7"}, true, 9},
         TimedPutRequest{put_request(), 60000}, AddRequest{"visits", -3, 2, 60000, true},
         WatchRequest{7'000'000'000, 41, "cart:", {"cart:7", "cart:8"}, 800},
-        StoredKeysRequest{"cart:", true, "row-1"});
+        StoredKeysRequest{"cart:", true, "row-1"}, LostRequest{"row-1"},
+        AcceptLossRequest{{{17, 1'700'000'000'000}}});
 }
 Pace sample_pace() { return {4u << 20, true, false, 1800, 2400}; }
 
@@ -154,7 +155,9 @@ std::vector<ClientReply> client_replies() {
         KeyJobReply{job_share(), 7, {"cart:7"}},
         TimedPutReply{{encode(sample_context()), true, get_reply().trace}},
         AddReply{42, get_reply().trace}, WatchReply{7'000'000'000, 43, false, {{42, "cart:7"}}},
-        StoredKeysReply{{"cart:7"}, "row-2"});
+        StoredKeysReply{{"cart:7"}, "row-2"},
+        LostReply{{{17, 1'700'000'000'000}}, {"cart:7"}, "row-2"},
+        AcceptLossReply{{{17, 1'700'000'000'000}}});
 }
 
 RegisterValue sample_register() { return {{18, 5, 77}, {{17, 4, 76}}, encode(sample_object())}; }
@@ -207,7 +210,8 @@ std::vector<PeerMessage> peer_messages() {
                           PeerStatusCode::ok,
                           {{"row-1", {18, 5, 77}, sample_register()}},
                           "row-2",
-                          {17, 3, 76}});
+                          {17, 3, 76}},
+        LossTable{{{17, 1'700'000'000'000, 1'600'000'000'000, 3, 4}}});
 }
 constexpr std::string_view peer_names[] = {"read_request",
                                            "read_reply",
@@ -235,7 +239,8 @@ constexpr std::string_view peer_names[] = {"read_request",
                                            "register_ask",
                                            "register_reply",
                                            "register_rows_ask",
-                                           "register_rows_reply"};
+                                           "register_rows_reply",
+                                           "loss_table"};
 static_assert(std::size(peer_names) == std::variant_size_v<PeerMessage>);
 
 // ------------------------------------------------------------------------------------ there and

@@ -1,0 +1,112 @@
+#include "daemon/node/losses.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "libdynamo/base/hash.h"
+#include "libdynamo/wire/struct_codec.h"
+
+namespace dynamo {
+namespace {
+
+constexpr std::string_view losses_row = "losses";
+/// Within this time a scrub finds damage, and anti-entropy replaces a copy.
+constexpr WallMs same_incident_ms = WallMs{24} * 3'600'000;
+
+bool is_same_incident(WallMs one, WallMs other) {
+    return one > 0 && other > 0 && std::abs(one - other) <= same_incident_ms;
+}
+
+}  // namespace
+
+WallMs Losses::since(std::uint16_t partition) const {
+    const auto at = partitions_.find(partition);
+    if (at == partitions_.end() || at->second.lost_ms <= at->second.accepted_ms) return 0;
+    return at->second.lost_ms;
+}
+
+bool Losses::is_lost(std::uint16_t partition, WallMs heard_ms) const {
+    const auto at = partitions_.find(partition);
+    if (at == partitions_.end()) return heard_ms > 0;
+    return std::max(at->second.lost_ms, heard_ms) > at->second.accepted_ms;
+}
+
+std::vector<wire::LostPartition> Losses::lost() const {
+    std::vector<wire::LostPartition> lost;
+    for (const auto& [partition, loss] : partitions_)
+        if (loss.lost_ms > loss.accepted_ms) lost.push_back({partition, loss.lost_ms});
+    return lost;
+}
+
+bool Losses::lose(std::uint16_t partition, WallMs now) {
+    if (is_lost(partition)) return false;
+    // A clock that is behind must not make the loss look accepted.
+    const auto at = partitions_.find(partition);
+    const WallMs accepted = at == partitions_.end() ? 0 : at->second.accepted_ms;
+    merge({.partition = partition, .lost_ms = std::max(now, accepted + 1)});
+    return true;
+}
+
+void Losses::merge(const wire::Loss& other) {
+    const auto at = partitions_.find(other.partition);
+    const wire::Loss before = at == partitions_.end() ? wire::Loss{other.partition} : at->second;
+    const auto later = [&](WallMs wire::Loss::* field) {
+        constexpr auto max_ms = static_cast<WallMs>(wire::max_client_number);
+        return std::max(before.*field, std::min(other.*field, max_ms));
+    };
+    wire::Loss after{other.partition, later(&wire::Loss::lost_ms), later(&wire::Loss::accepted_ms),
+                     later(&wire::Loss::copy_ms), later(&wire::Loss::hints_ms)};
+    // Hints on two fallbacks are two copies.
+    if (before.hints_ms != other.hints_ms && is_same_incident(before.hints_ms, other.hints_ms))
+        after.copy_ms = std::max(after.copy_ms, std::min(before.hints_ms, other.hints_ms));
+    if (is_same_incident(after.copy_ms, after.hints_ms) && after.hints_ms > after.accepted_ms)
+        after.lost_ms = std::max({after.lost_ms, after.copy_ms, after.hints_ms});
+    if (after == before) return;
+    if ((after.lost_ms > after.accepted_ms) != is_lost(other.partition))
+        news_.push_back(other.partition);
+    partitions_[other.partition] = after;
+    is_changed_ = true;
+}
+
+wire::LossTable Losses::table() const {
+    wire::LossTable table;
+    for (const auto& [partition, loss] : partitions_) table.losses.push_back(loss);
+    return table;
+}
+
+std::uint64_t Losses::fingerprint() const {
+    return partitions_.empty() ? 0 : checksum(wire::encode_message(table(), wire::Style::array));
+}
+
+Result<void> Losses::read(Storage& storage) {
+    const auto stored = storage.get(Table::notes(), losses_row);
+    if (!stored) return std::unexpected(stored.error());
+    if (!*stored) return {};
+    const auto table = wire::decode_message<wire::LossTable>(**stored, wire::Style::array);
+    if (!table) return fail(Code::corrupt, "the stored table of lost partitions is damaged");
+    const bool knew_more = !partitions_.empty();
+    for (const wire::Loss& loss : table->losses) merge(loss);
+    is_changed_ = knew_more;
+    return {};
+}
+
+Result<void> Losses::store(Storage& storage, std::uint64_t commit) {
+    if (!lost().empty())
+        if (auto locked = storage.lock_out_older_releases(format_with_losses); !locked)
+            return locked;
+    auto put =
+        storage.put(Table::notes(), losses_row, wire::encode_message(table(), wire::Style::array));
+    is_changed_ = !put;
+    durable_from_ = commit + 1;
+    return put;
+}
+
+std::vector<std::uint16_t> Losses::take_news() { return std::exchange(news_, {}); }
+
+Error lost_key_error(std::uint16_t partition) {
+    return {Code::lost, "the key was not found, but it may have existed: partition " +
+                            std::to_string(partition) +
+                            " has lost data on too many nodes; see dyn-repair lost"};
+}
+
+}  // namespace dynamo

@@ -1,0 +1,66 @@
+// Which partitions may have lost acknowledged writes. Unknown is never absent: a key that is not
+// found in such a partition is an error, until an operator accepts the loss.
+//
+//     notes "losses"   wire::LossTable
+//
+// Every member stores the table, so it outlives the owners and follows ring changes. Tables merge
+// field by field, to the later time. A partition is lost while lost_ms > accepted_ms.
+//
+// An owner that lost records can count the whole copies of the other owners. But a hint may have
+// been one of the W copies of a write, and nobody can count those. So hints that are lost within a
+// day of another copy of their partition are a loss too.
+//
+// Threads: changed in steps of the whole node only
+// Errors:  those of storage; call rolled_back() after a failed commit
+#pragma once
+
+#include <map>
+#include <vector>
+
+#include "daemon/storage/storage.h"
+#include "libdynamo/base/time.h"
+#include "libdynamo/wire/loss_messages.h"
+
+namespace dynamo {
+
+class Losses {
+  public:
+    /// Returns when the loss was found; 0 if there is none, or it was accepted.
+    [[nodiscard]] WallMs since(std::uint16_t partition) const;
+    /// `heard_ms`: what another owner has reported of the partition.
+    [[nodiscard]] bool is_lost(std::uint16_t partition, WallMs heard_ms = 0) const;
+    [[nodiscard]] std::vector<wire::LostPartition> lost() const;
+
+    /// Too few owners have a whole copy. Returns false if the partition is lost already.
+    bool lose(std::uint16_t partition, WallMs now);
+    void merge(const wire::Loss& other);
+
+    [[nodiscard]] wire::LossTable table() const;
+    /// Is equal on members that know the same; 0 for an empty table.
+    [[nodiscard]] std::uint64_t fingerprint() const;
+
+    /// Merges the stored table.
+    [[nodiscard]] Result<void> read(Storage& storage);
+    /// Writes the table in the present transaction, which is number `commit` (Outbox::commits).
+    [[nodiscard]] Result<void> store(Storage& storage, std::uint64_t commit);
+    [[nodiscard]] bool is_changed() const { return is_changed_; }
+    /// Returns whether all of it was committed before the transaction of that number.
+    [[nodiscard]] bool is_durable(std::uint64_t commit) const {
+        return !is_changed_ && commit >= durable_from_;
+    }
+    void rolled_back() { is_changed_ = !partitions_.empty(); }
+    [[nodiscard]] bool has_news() const { return !news_.empty(); }
+    /// Returns the partitions that were lost or accepted since the last call.
+    [[nodiscard]] std::vector<std::uint16_t> take_news();
+
+  private:
+    std::map<std::uint16_t, wire::Loss> partitions_;
+    std::vector<std::uint16_t> news_;
+    bool is_changed_ = false;
+    std::uint64_t durable_from_ = 0;
+};
+
+/// Returns the error for a key that was not found in a lost partition.
+[[nodiscard]] Error lost_key_error(std::uint16_t partition);
+
+}  // namespace dynamo

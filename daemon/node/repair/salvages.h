@@ -1,0 +1,53 @@
+// Acts on what the storage engine has salvaged (daemon/storage/storage.h).
+//
+//     records     damaged ones are repaired; an incomplete partition is rebuilt
+//     notes       registers are copied from the other owners
+//     hints       their partitions are one copy short (daemon/node/losses.h)
+//     the rest    is derived from the records, and made again
+//
+// Shards commit one after the other. So the engine's note is erased in a later commit than the one
+// that stores what follows from it.
+//
+// Threads: event loop only
+// Errors:  storage; tried again later
+#pragma once
+
+#include <map>
+#include <set>
+
+#include "daemon/node/local/local_stores.h"
+#include "daemon/node/repair/anti_entropy.h"
+
+namespace dynamo {
+
+class Salvages {
+  public:
+    Salvages(NodeRuntime& runtime, LocalStores& stores, AntiEntropy& anti_entropy)
+        : runtime_(runtime), stores_(stores), anti_entropy_(anti_entropy) {}
+
+    void tick();
+    [[nodiscard]] Instant wake_at() const;
+    void rolled_back() {
+        handled_.clear();
+        listed_.clear();
+    }
+
+  private:
+    [[nodiscard]] Result<void> handle_all();
+    /// Adds the partition to `incomplete` if it has to be rebuilt.
+    [[nodiscard]] Result<void> handle(LocalStore& store, Table table, Salvage salvage,
+                                      std::set<std::uint16_t>& incomplete);
+
+    [[nodiscard]] Result<void> list_reducible(LocalStore& store);
+    void lose_registers();
+
+    NodeRuntime& runtime_;
+    LocalStores& stores_;
+    AntiEntropy& anti_entropy_;
+    /// Notes that were acted on, by shard, and the number of the commit that stores the result.
+    std::map<std::pair<const LocalStore*, Table>, std::pair<Salvage, std::uint64_t>> handled_;
+    std::map<const LocalStore*, std::uint16_t> listed_;  ///< partitions before it are done
+    Instant retry_at_;
+};
+
+}  // namespace dynamo
