@@ -1,4 +1,4 @@
-# The node core: free of I/O. It links nothing but our own layers and the storage contract's header.
+# The node core: free of I/O. It links nothing but our own layers and the storage contract.
 dynamo_layer(dynamo_node
     all_shards.cc background_throttle.cc cluster_time.cc counters.cc expected_keys.cc fence.cc
     losses.cc node.cc
@@ -21,6 +21,6 @@ dynamo_layer(dynamo_node
     repair/compare.cc repair/hinted_handoff.cc repair/jobs.cc repair/key_scope.cc
     repair/progress.cc repair/rebuilds.cc repair/record_repair.cc repair/tombstone_collector.cc
     repair/loss_keeper.cc repair/salvages.cc repair/scrubber.cc repair/transfer.cc
-    LINKS dynamo_wire)
+    LINKS dynamo_wire dynamo_storage_memory)
 # Every file of the node includes the runtime, which takes a compiler longer than all that is left.
 target_precompile_headers(dynamo_node PRIVATE <daemon/node/runtime.h>)

@@ -14,7 +14,8 @@ add_custom_command(OUTPUT ${copies} bug_list.inc
 get_target_property(node_files dynamo_node SOURCES)
 list(TRANSFORM node_files PREPEND ${PROJECT_SOURCE_DIR}/daemon/node/)
 list(REMOVE_ITEM node_files ${originals})
-dynamo_layer(dynamo_node_planted ${copies} bug_list.inc ${node_files} LINKS dynamo_wire)
+dynamo_layer(dynamo_node_planted ${copies} bug_list.inc ${node_files}
+             LINKS dynamo_wire dynamo_storage_memory)
 target_include_directories(dynamo_node_planted PUBLIC ${CMAKE_BINARY_DIR})
 # What is put in stands in the line of what it is put before.
 target_compile_options(dynamo_node_planted PRIVATE -Wno-misleading-indentation)
