@@ -215,8 +215,11 @@ struct Comparison::Walk {
         cost.leaves_different += nodes.size();
         std::deque<wire::KeysRequest> left;
         for (const std::uint32_t node : nodes)
-            left.push_back(
-                {partition, {}, options.prefix, 0, static_cast<std::uint8_t>(level), node});
+            left.push_back({.partition = partition,
+                            .prefix = options.prefix,
+                            .level = static_cast<std::uint8_t>(level),
+                            .node = node,
+                            .allow_lost = true});
         while (!left.empty())
             if (const auto done = list_some(left); !done) return done;
         return {};

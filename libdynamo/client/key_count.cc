@@ -55,7 +55,9 @@ std::vector<Asked> requests_for(std::span<const unsigned> partitions, const Rout
         const auto partition = static_cast<std::uint16_t>(number);
         for (const NodeId& owner : routes.serving(partition))
             if (const auto& address = routes.find(owner)->client_address; !silent.contains(address))
-                requests.emplace_back(address, wire::KeysRequest{partition, {}, {}, rows_asked});
+                requests.emplace_back(
+                    address, wire::KeysRequest{
+                                 .partition = partition, .limit = rows_asked, .allow_lost = true});
     }
     return requests;
 }

@@ -98,8 +98,11 @@ Result<KeyPage> Client::keys(const KeyQuery& query) {
             addresses.push_back(parts.ring_routes.find(owner)->client_address);
     else
         addresses.push_back(query.node);
-    const wire::KeysRequest request{partition, place->row, query.prefix,
-                                    std::clamp(query.limit, 1u, most_keys)};
+    const wire::KeysRequest request{.partition = partition,
+                                    .first = place->row,
+                                    .prefix = query.prefix,
+                                    .limit = std::clamp(query.limit, 1u, most_keys),
+                                    .allow_lost = true};
     const std::size_t copies = addresses.size();
     const std::size_t needed = owners_that_meet(parts.ring->settings.write_quorum, copies);
     std::vector<wire::KeysReply> pages;
@@ -119,12 +122,18 @@ Result<KeyPage> Client::keys(const KeyQuery& query) {
                         " of its " + std::to_string(copies) + " owners answered, a listing needs " +
                         std::to_string(needed) + "; " + last.message);
     }
-    return parts.to_page(query, place->partition, pages);
+    auto page = parts.to_page(query, place->partition, pages);
+    // Decided here, so that one owner that knows of the loss is not outvoted by the others.
+    if (page && page->lost && !query.allow_lost)
+        return fail(Code::lost, "keys may be missing: partition " + std::to_string(partition) +
+                                    " has lost data on too many nodes; see dyn-repair lost");
+    return page;
 }
 
 Result<KeyPage> Client::Parts::to_page(const KeyQuery& query, unsigned partition,
                                        const std::vector<wire::KeysReply>& pages) {
     KeyPage page;
+    page.lost = std::ranges::any_of(pages, &wire::KeysReply::lost);
     Bytes next;
     std::vector<KeyInfo> keys;
     std::vector<std::size_t> doubtful;
@@ -136,7 +145,7 @@ Result<KeyPage> Client::Parts::to_page(const KeyQuery& query, unsigned partition
             keys.back().digest = to_hex(what.said.digest);
     }
     if (query.node.empty())
-        if (const auto settled = settle(keys, doubtful); !settled)
+        if (const auto settled = settle(keys, doubtful, page.lost); !settled)
             return std::unexpected(settled.error());
     // Keys that no owner holds any more: they were removed during the listing.
     std::erase_if(keys, [](const KeyInfo& info) { return info.key.empty(); });
@@ -150,13 +159,17 @@ Result<KeyPage> Client::Parts::to_page(const KeyQuery& query, unsigned partition
 }
 
 Result<void> Client::Parts::settle(std::vector<KeyInfo>& keys,
-                                   const std::vector<std::size_t>& doubtful) {
+                                   const std::vector<std::size_t>& doubtful, bool& lost) {
     std::optional<Error> failed;
     std::size_t left = doubtful.size();
     for (const std::size_t at : doubtful)
         submit(wire::GetRequest{keys[at].key}, [&, at](Completion completion) {
             --left;
             auto reply = reply_as<wire::GetReply>(std::move(completion));
+            if (!reply && reply.error().code == Code::lost) {
+                lost = true;
+                return keys[at].key.clear();
+            }
             if (!reply) {
                 failed = reply.error();
                 return;

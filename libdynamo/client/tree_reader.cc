@@ -148,12 +148,10 @@ Result<TreeReader::Changes> TreeReader::changes(const PartitionTree& saved, bool
 Result<void> TreeReader::list(const Scope& scope, unsigned level, std::uint32_t node,
                               Changes& changes) {
     std::set<std::uint32_t> filled;
-    wire::KeysRequest request{static_cast<std::uint16_t>(scope.partition),
-                              {},
-                              {},
-                              0,
-                              static_cast<std::uint8_t>(level),
-                              node};
+    wire::KeysRequest request{.partition = static_cast<std::uint16_t>(scope.partition),
+                              .level = static_cast<std::uint8_t>(level),
+                              .node = node,
+                              .allow_lost = true};
     for (;;) {
         auto page = reply_as<wire::KeysReply>(admin_.client_.parts()->ask(request, address_));
         if (!page) return std::unexpected(page.error());

@@ -24,12 +24,22 @@ UpkeepStatus to_status(const wire::RepairReply& reply) {
                         to_pace(reply.pace),   {}};
     for (const wire::HintCount& held : reply.hints)
         status.hints.push_back({to_hex(held.node_id), held.hints});
+    status.lost = reply.lost;
+    status.scrub_age_ms = reply.scrub_age_ms;
+    status.scrub_interval_ms = reply.scrub_interval_ms;
     return status;
 }
 
 Result<DrainStatus> to_status(const Result<wire::DrainReply>& reply) {
     if (!reply) return std::unexpected(reply.error());
     return DrainStatus{reply->drained, reply->requests, reply->idle_ms, reply->hints};
+}
+
+std::vector<PartitionLoss> to_losses(const std::vector<wire::LostPartition>& partitions) {
+    std::vector<PartitionLoss> losses;
+    for (const wire::LostPartition& lost : partitions)
+        losses.push_back({lost.partition, lost.since_ms});
+    return losses;
 }
 
 }  // namespace
@@ -94,7 +104,15 @@ Result<PurgeStatus> Admin::purge_at(const std::string& address, bool now, std::u
 }
 
 Result<ScrubSlice> Admin::scrub_at(const std::string& address, ScrubPlace& place) {
-    wire::ScrubRequest request{static_cast<std::uint16_t>(place.partition), {}, place.next};
+    wire::ScrubRequest request{
+        static_cast<std::uint16_t>(place.partition), {}, place.next, place.files};
+    if (place.files && place.next.empty()) {
+        // An older daemon would ignore the flag and read a partition.
+        const auto hello = hello_at(address);
+        if (!hello) return std::unexpected(hello.error());
+        if (std::ranges::count(hello->features, "lost") == 0)
+            return std::unexpected(Error{Code::unknown_op, "it cannot scrub its files", address});
+    }
     if (!place.hints_for.empty() && !from_hex(place.hints_for, request.hint_for))
         return fail(Code::bad_request, "'" + place.hints_for + "' is not the id of a node");
     auto reply = Upkeep::ask<wire::ScrubReply>(*this, address, std::move(request));
@@ -102,6 +120,33 @@ Result<ScrubSlice> Admin::scrub_at(const std::string& address, ScrubPlace& place
     place.next = std::move(reply->next);
     return ScrubSlice{reply->records,   reply->octets,  reply->damaged,
                       reply->oldest_ms, reply->rest_ms, place.next.empty()};
+}
+
+Result<LossReport> Admin::losses_at(const std::string& address) {
+    wire::LostRequest request;
+    LossReport report;
+    for (;;) {
+        auto page = Upkeep::ask<wire::LostReply>(*this, address, request);
+        if (!page) return std::unexpected(page.error());
+        report.partitions = to_losses(page->partitions);
+        report.keys.insert(report.keys.end(), page->keys.begin(), page->keys.end());
+        if (page->next <= request.first) return report;
+        request.first = std::move(page->next);
+    }
+}
+
+Result<std::vector<PartitionLoss>> Admin::accept_losses_at(
+    const std::string& address, const std::vector<PartitionLoss>& losses) {
+    wire::AcceptLossRequest request;
+    for (const PartitionLoss& loss : losses) {
+        if (!std::in_range<std::uint16_t>(loss.partition))
+            return fail(Code::bad_request,
+                        "there is no partition " + std::to_string(loss.partition));
+        request.partitions.push_back({static_cast<std::uint16_t>(loss.partition), loss.since_ms});
+    }
+    const auto reply = Upkeep::ask<wire::AcceptLossReply>(*this, address, std::move(request));
+    if (!reply) return std::unexpected(reply.error());
+    return to_losses(reply->partitions);
 }
 
 Result<std::optional<TreeCheck>> Admin::check_tree_at(const std::string& address,

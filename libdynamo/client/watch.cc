@@ -5,6 +5,7 @@
 #include <deque>
 #include <utility>
 
+#include "libdynamo/base/quote.h"
 #include "libdynamo/client/clock.h"
 #include "libdynamo/client/parts.h"
 #include "libdynamo/watch/follower.h"
@@ -14,6 +15,8 @@ namespace {
 
 constexpr std::size_t most_read = 64;  ///< keys at once
 constexpr Duration list_pause = std::chrono::seconds(1);
+/// Stands for the state of a lost key, in place of a state_hash().
+constexpr std::uint64_t lost_state = UINT64_MAX;
 
 /// Returns whether the same request would fail again, at whatever node and time.
 bool is_final(Code code) {
@@ -39,6 +42,7 @@ struct Watch::State {
         Follower::Look look;
         std::optional<wire::GetReply> reply;
         std::string address;
+        std::optional<Error> loss = {};  ///< instead of a reply
     };
 
     State(Client its_client, const ClientOptions& options, const WatchQuery& query,
@@ -128,6 +132,8 @@ struct Watch::State {
                 --unread;
                 if (reply)
                     reading.reply = std::move(*reply);
+                else if (reply.error().code == Code::lost)
+                    reading.loss = reply.error();
                 else
                     note(reply.error());
             },
@@ -140,7 +146,8 @@ struct Watch::State {
         const auto page = client.keys({.prefix = prefix,
                                        .partition = listing.partition,
                                        .node = any_lists ? std::string() : listing.address,
-                                       .cursor = cursor});
+                                       .cursor = cursor,
+                                       .allow_lost = true});
         if (!page) {
             // The ring may have changed. The next attempt begins again, and asks any owner.
             any_lists = true;
@@ -148,18 +155,29 @@ struct Watch::State {
             list_at = steady_now() + list_pause;
             return;
         }
+        if (page->lost && !std::exchange(has_listed_loss, true))
+            loss = Error{Code::lost,
+                         "keys may be missing from the current state: partitions have "
+                         "lost data on too many nodes; see dyn-repair lost"};
         for (const KeyInfo& info : page->keys) follower.listed(listing, info.key, steady_now());
         cursor = page->cursor;
         if (!cursor.empty()) return;
         follower.all_listed(listing);
         any_lists = false;
+        has_listed_loss = has_listed_loss && follower.doubt();
     }
 
     /// Returns the next state that was read and is news.
-    std::optional<Change> take() {
+    Result<std::optional<Change>> take() {
+        if (loss) return std::unexpected(*std::exchange(loss, {}));
         while (unread == 0 && !readings.empty()) {
             Reading reading = std::move(readings.front());
             readings.pop_front();
+            if (reading.loss) {
+                if (!follower.settle(reading.look, lost_state)) continue;
+                reading.loss->message = quote(reading.look.key) + ": " + reading.loss->message;
+                return std::unexpected(std::move(*reading.loss));
+            }
             if (!reading.reply) {
                 follower.give_back(std::move(reading.look), steady_now());
                 continue;
@@ -188,9 +206,11 @@ struct Watch::State {
     std::string cursor;            ///< of that listing; empty: at its beginning
     bool any_lists = false;        ///< the node that should list them does not answer
     Instant list_at;
-    bool heard = false;          ///< a node has answered
-    Error last;                  ///< the latest failure of a request
-    std::optional<Error> fatal;  ///< one that another attempt does not change
+    std::optional<Error> loss;     ///< of a listing; to be returned
+    bool has_listed_loss = false;  ///< one error stands for all lost partitions in doubt
+    bool heard = false;            ///< a node has answered
+    Error last;                    ///< the latest failure of a request
+    std::optional<Error> fatal;    ///< one that another attempt does not change
 };
 
 Watch::Watch(std::unique_ptr<State> state) : state_(std::move(state)) {}
@@ -216,7 +236,7 @@ Result<Watch> Watch::open(ClientOptions options, const WatchQuery& query) {
 Result<std::optional<Change>> Watch::next(std::chrono::milliseconds wait) {
     const Instant until = steady_now() + std::min<Duration>(wait, std::chrono::hours(24 * 365));
     for (;;) {
-        if (auto change = state_->take()) return change;
+        if (auto change = state_->take(); !change || *change) return change;
         if (state_->fatal) return std::unexpected(*state_->fatal);
         state_->step(std::max(until - steady_now(), Duration{0}));
         if (steady_now() >= until) return state_->take();

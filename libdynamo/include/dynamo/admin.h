@@ -256,8 +256,16 @@ class Admin {
     /// 0: the current one. With `now` the node takes its next step towards removing them at once.
     [[nodiscard]] Result<PurgeStatus> purge_at(const std::string& address, bool now,
                                                std::uint64_t number = 0);
-    /// Makes it read and verify a slice of its records, and moves `place` past the slice.
+    /// Makes it read and verify a slice of its records, and moves `place` past the slice. With
+    /// ScrubPlace::files an older daemon returns unknown_op.
     [[nodiscard]] Result<ScrubSlice> scrub_at(const std::string& address, ScrubPlace& place);
+    /// Returns the losses that it knows of. An older daemon returns unknown_op.
+    [[nodiscard]] Result<LossReport> losses_at(const std::string& address);
+    /// Accepts these losses, and none that was found later: a key that is not found in their
+    /// partitions is absent again. The node tells the other members. Returns the losses that
+    /// remain.
+    [[nodiscard]] Result<std::vector<PartitionLoss>> accept_losses_at(
+        const std::string& address, const std::vector<PartitionLoss>& losses);
     /// Makes it compare a stored Merkle tree with one built from the records, and replace it if
     /// they differ. Returns nothing while this is running: call it again.
     [[nodiscard]] Result<std::optional<TreeCheck>> check_tree_at(const std::string& address,

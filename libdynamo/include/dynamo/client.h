@@ -95,6 +95,7 @@ struct KeyQuery {
     std::string node = {};    ///< only keys that the owner with this client address holds
     std::string cursor = {};  ///< from the previous page; empty: start at the beginning
     unsigned limit = 1000;    ///< keys of a page, at most 1000
+    bool allow_lost = false;  ///< list what is left of a lost partition, and set KeyPage::lost
 };
 
 class Client {
@@ -133,7 +134,8 @@ class Client {
     /// all owners that answer, at least N-W+1, so that every write that W owners stored is seen. A
     /// key on which they differ is read with R. An empty page is not necessarily the last. A key
     /// that is written meanwhile may be missing; a key that only a fallback holds is listed after
-    /// its hint was delivered. Returns bad_request for an invalid cursor.
+    /// its hint was delivered. Returns bad_request for an invalid cursor, and lost for a lost
+    /// partition without KeyQuery::allow_lost.
     [[nodiscard]] Result<KeyPage> keys(const KeyQuery& query);
 
     // Many requests in flight: `done` is called once for each, from poll(), run() or a blocking

@@ -140,6 +140,7 @@ struct KeyInfo {
 struct KeyPage {
     std::vector<KeyInfo> keys;
     std::string cursor;  ///< start of the next page; empty: this is the last
+    bool lost = false;   ///< keys may be missing: its partition is lost (KeyQuery::allow_lost)
 };
 
 /// The three kinds of put (dynamo(7)). The numbers are those of the wire protocol.

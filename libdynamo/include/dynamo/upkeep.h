@@ -51,7 +51,23 @@ struct UpkeepStatus {
     std::uint64_t rebuilding = 0;  ///< partitions that are being rebuilt now
     std::vector<HeldHints> hints;
     BackgroundPace pace;
-    std::vector<PairAge> pairs;  ///< by partition, if requested
+    std::vector<PairAge> pairs;           ///< by partition, if requested
+    std::uint64_t lost = 0;               ///< lost partitions of the cluster that the node knows of
+    std::int64_t scrub_age_ms = -1;       ///< since the last complete scrub of its files; -1: none
+    std::uint64_t scrub_interval_ms = 0;  ///< 0: the node does not scrub by itself
+};
+
+/// A partition of which too few owners have a whole copy, so that it may lack acknowledged writes.
+struct PartitionLoss {
+    unsigned partition = 0;
+    std::int64_t since_ms = 0;  ///< when the loss was found, in milliseconds since 1970
+};
+
+/// The losses that one node knows of, and that no operator has accepted.
+struct LossReport {
+    std::vector<PartitionLoss> partitions;  ///< ascending
+    /// Keys in these partitions of which the node has only the name. More keys may be lost.
+    std::vector<std::string> keys;
 };
 
 /// Work left at a node that is about to be stopped (dyn-ring(1), drain).
@@ -68,6 +84,8 @@ struct ScrubPlace {
     /// An owner's id, 32 hexadecimal digits: reads the hints for it instead.
     std::string hints_for;
     std::string next;  ///< start of the next slice; empty: the first record
+    /// Reads the pages of all files from the disk instead. ScrubSlice::damaged then counts files.
+    bool files = false;
 };
 struct ScrubSlice {
     std::uint64_t records = 0;

@@ -54,7 +54,8 @@ class Watch {
     Watch& operator=(Watch&&) noexcept;
     ~Watch();
 
-    /// Waits up to `wait` for the next change; returns none if there is none.
+    /// Waits up to `wait` for the next change; returns none if there is none. Returns lost in place
+    /// of a state that is unknown because its partition is lost; the watch can be continued then.
     [[nodiscard]] Result<std::optional<Change>> next(std::chrono::milliseconds wait);
     /// Returns whether current states are still to be returned. The next watch would begin with
     /// them again.
