@@ -1,23 +1,16 @@
-"""Damaged disks: flipped bits, zeroed blocks and cut files in a stopped node's directory.
+"""Damaged disks: flipped bits, zeroed blocks and cut files in the directories of stopped nodes.
 
-No more than one copy of anything is destroyed at a time: the next damage waits until every copy of
-every key has been read and is whole, and the damaged node has read all its files. Meanwhile clients
-go on, and the ledger sees to it that no wrong value is ever served.
+Several nodes are damaged at once, whether or not earlier damage has been found. Meanwhile clients
+go on. A reported loss is accepted, and the ledger excuses the keys of those partitions only.
 """
 import os
 import pathlib
-import shutil
 import signal
-import subprocess
 import time
 
 from cluster import PATIENCE, Stuck, eventually
 from session import Session
-
-STARTS = 6
-# A damage ends its node twice at most: the shard is read through and found whole, breaks again and is
-# set aside. One of an earlier round that nothing has met until now may come on top.
-ENDS = 5
+from wire import Ring
 
 
 # Each way tells what it did, so that it can be done again by hand.
@@ -69,50 +62,38 @@ WEIGHTS = (45, 30, 8, 12, 5)
 
 class Damage:
     name, fault = "damage", "damages"
-    limit_known = {}
 
-    @classmethod
-    def session(cls, run):
-        options = ["--durability", run.chance.choice(("os", "sync"))]
-        if cls.knows_limit(run.daemon):
-            # The disk of this node is a bad one, and is meant to be.
-            options += ["--set-aside-limit", "100000"]
+    @staticmethod
+    def session(run):
+        # These disks are bad ones, and are meant to be.
+        options = ["--durability", run.chance.choice(("os", "sync")), "--set-aside-limit", "100000"]
         session = Session(run, run.chance.choice((3, 3, 4)), options,
                           kinds=("set", "cart", "recreate", "hot", "blind", "large"))
-        session.tend = lambda: tend(session)
-        session.starts = session.ends = 0
+        session.tend = lambda: accept_losses(session)
         session.last = "nothing"
         return session
 
-    @classmethod
-    def knows_limit(cls, daemon):
-        if daemon not in cls.limit_known:
-            shown = subprocess.run([daemon, "--help"], capture_output=True, check=False).stdout
-            cls.limit_known[daemon] = b"--set-aside-limit" in shown
-        return cls.limit_known[daemon]
-
     @staticmethod
     def round(session):
-        node = session.chance.choice(session.nodes)
-        stop(session, node)
-        if session.chance.random() < 0.05:
-            damage_own_file(session, node)
-        else:
-            damage(session, node)
-        session.starts = session.ends = 0
-        if session.chance.random() < 0.3:
-            session.progress(5)
-        revive(session, node)
-        session.progress(5)
-        session.audit(everything=True)
-        if not count_aside(session, node):
-            read_all_files(session, node)
-            count_aside(session, node)
-        return 1
+        chance = session.chance
+        nodes = chance.sample(session.nodes, chance.randint(1, len(session.nodes)))
+        for node in nodes:
+            stop(session, node)
+        for node in nodes:
+            (damage_own_file if chance.random() < 0.05 else damage)(session, node)
+        for node in nodes:
+            node.start()
+        for node in nodes:
+            node.must_start()
+        session.progress(20)
+        if chance.random() < 0.3:
+            session.audit(everything=True)
+        accept_losses(session)
+        return len(nodes)
 
     @staticmethod
     def between(session):
-        del session
+        session.audit(everything=True)
 
 
 def stop(session, node):
@@ -150,63 +131,17 @@ def damage_own_file(session, node):
     session.run.notes["damaged: a copy of the ring or the identity"] += 1
 
 
-def revive(session, node):
-    """Starts it, as a supervisor would, then as an operator."""
-    while True:
-        session.starts += 1
-        node.start()
-        if node.wait_ready():
-            return
-        node.reap()
-        if node.process.returncode != 8:
-            session.found.append(f"damage: after {session.last}, {node.name} ends with "
-                                 f"{node.process.returncode}: {node.said()[-800:]}")
-        if session.starts == 3:
-            session.run.notes["removed by hand: " + reason(node)] += 1
-            node.wipe()
-        if session.starts > STARTS:
-            raise Stuck(f"{node.name} does not start, even without its data: {node.said()[-800:]}")
-
-
-def read_all_files(session, node):
-    """Reads of keys may come from the log and miss a damaged page. If three nodes met theirs later
-    at the same time, all copies would be set aside."""
-    stop(session, node)
-    pathlib.Path(node.directory, "shard-watched").unlink(missing_ok=True)
-    pathlib.Path(node.directory, "shard-suspect").touch()
-    session.starts = 0
-    revive(session, node)
-    session.audit(everything=True)
-
-
-def reason(node):
-    lines = [line for line in node.said().splitlines() if " error" in line] or ["?"]
-    return lines[-1].split("error: ")[-1][:60]
-
-
-def tend(session):
-    """A node that found damage while it ran has ended, and is started again."""
-    for node in session.nodes:
-        if node.up and node.ended():
-            node.up = False
-            node.incarnation += 1
-            session.run.notes[f"ended by itself with {node.process.returncode}, started again"] += 1
-            session.ends += 1
-            if session.ends == ENDS:
-                session.found.append(f"damage: after {session.last}, {node.name} starts and ends "
-                                     f"again and again: {node.said()[-800:]}")
-                # Kept to be looked at; the node goes on without.
-                for shard in node.shards():
-                    os.rename(shard, os.path.join(session.directory, f"ends-again-{shard.name}"))
-            if node.process.returncode != 8:
-                session.found.append(f"damage: after {session.last}, {node.name} ended with "
-                                     f"{node.process.returncode}: {node.said()[-800:]}")
-            revive(session, node)
-
-
-def count_aside(session, node):
-    aside = [path for path in pathlib.Path(node.directory).iterdir() if ".damaged-" in path.name]
-    session.run.notes["set aside and pulled anew"] += sum("-000." in path.name for path in aside)
-    for path in aside:
-        shutil.rmtree(path)
-    return len(aside)
+def accept_losses(session):
+    """Does what an operator would; returns whether there was a loss."""
+    cluster = session.cluster
+    for node in cluster.up_nodes():
+        if node.ended():
+            raise Stuck(f"{node.name} does not stay up")
+        losses = cluster.told(node, "lost").get("partitions")
+        if losses and (state := cluster.told(node, "ring").get("state")):
+            cluster.told(node, "accept_loss", partitions=losses)
+            ring, lost = Ring(state), {loss["partition"] for loss in losses}
+            session.ledger.excuse(lambda key: ring.partition_of(key) in lost)
+            session.run.notes["lost partitions accepted"] += len(lost)
+            return True
+    return False

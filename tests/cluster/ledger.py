@@ -26,6 +26,8 @@ import threading
 import time
 
 PENDING, OK, FAILED, UNKNOWN = "pending", "ok", "failed", "unknown"
+# The rules that a key may break when writes of it were destroyed.
+EXCUSABLE = ("lost", "returned", "siblings", "stale")
 
 
 def digest_of(value):
@@ -79,6 +81,7 @@ class Ledger:
         self.lock = threading.Lock()
         self.keys = {}
         self.violations = []
+        self.excused = set()
         self.counts = {OK: 0, FAILED: 0, UNKNOWN: 0, "reads": 0}
 
     # ------------------------------------------------------------------------------- operations
@@ -139,7 +142,17 @@ class Ledger:
 
     # ------------------------------------------------------------------------------------ rules
 
+    def excuse(self, is_lost):
+        """The store has reported a loss: the present keys that `is_lost` names may lack writes."""
+        with self.lock:
+            self.excused.update(filter(is_lost, self.keys))
+            excused = tuple(f"{rule}: {key.decode(errors='replace')}: "
+                            for rule in EXCUSABLE for key in self.excused)
+            self.violations = [one for one in self.violations if not one.startswith(excused)]
+
     def fail(self, rule, key, what):
+        if rule in EXCUSABLE and key in self.excused:
+            return
         if len(self.violations) < 100:
             self.violations.append(f"{rule}: {key.decode(errors='replace')}: {what}")
 

@@ -49,6 +49,17 @@ class Rules(unittest.TestCase):
         self.judge(self.put(past=self.read(second)))
         self.found()
 
+    def test_a_reported_loss_excuses_only_missing_writes_of_its_keys(self):
+        write = self.put()
+        self.judge()
+        self.ledger.excuse(lambda key: key != KEY)
+        self.found("lost")
+        self.ledger.excuse(lambda key: key == KEY)
+        self.judge()
+        self.found()
+        self.ledger.saw(KEY, [self.version(write, value=b"other")])
+        self.found("invented")
+
     def test_concurrent_writes_are_siblings(self):
         self.judge(self.put(), self.put(), self.put())
         self.found()

@@ -12,8 +12,8 @@ import msgpack
 import zmq
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "interop"))
-from dynamo_client import (BLIND, CONTEXT, MAGIC, Connection, Unreachable,  # noqa: E402, F401
-                           pack_header, unpack)
+from dynamo_client import (BLIND, CONTEXT, MAGIC, Connection, Ring,  # noqa: E402, F401
+                           Unreachable, pack_header, unpack)
 from ledger import FAILED, OK, UNKNOWN  # noqa: E402
 
 SLICE = 0.02
