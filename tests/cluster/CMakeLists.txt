@@ -18,6 +18,12 @@ dynamo_soak_test(disks --only full-disk --minutes 0.4)
 dynamo_soak_test(changes --only ring --minutes 0.7)
 dynamo_soak_test(surroundings --only partition,clock --minutes 0.7)
 
+# The seeds cover each size of cluster, kind of stop and scope of damage.
+add_test(NAME cluster_campaign
+         COMMAND ${here}/campaign --bin ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} --jobs 2
+                 --seeds 2,6,11,15,16,18,20,22,24,34,130)
+set_tests_properties(cluster_campaign PROPERTIES LABELS cluster TIMEOUT 900)
+
 # A benchmark's figures are no test; that it names the keys which differ, and for less than a scan
 # costs, is.
 add_test(NAME cluster_bench_diff

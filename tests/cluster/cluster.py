@@ -146,6 +146,8 @@ class Cluster:
         rest wait."""
         self.nodes = nodes
         nodes[0].must_start()
+        if len(nodes) == 1:
+            return self
         for node in nodes[1:]:
             node.options = ["--seeds", nodes[0].peer_address]
             node.start()

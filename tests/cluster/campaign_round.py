@@ -1,0 +1,438 @@
+"""One round of the damage campaign: a cluster is filled, damaged, started and judged."""
+import collections
+import os
+import random
+import re
+import subprocess
+
+from campaign_files import CACHES, MIRRORED, Disk, kind_of
+from campaign_judge import CONSISTENT, LOST, History, Judge, live_values
+from cluster import Cluster, Node, Stuck, eventually
+from ledger import FAILED
+from wire import CONTEXT, Ring
+
+KEYS = {b"plain:": 1300, b"large:": 30, b"counter:": 40, b"expiring:": 80, CONSISTENT: 12}
+BATCH = 100
+TIMEOUT = 60  # seconds
+SCOPES = {"everything": 32, "one key": 20, "one partition": 12, "one node": 14, "caches": 7,
+          "logs": 8, "one bit a file": 7}
+# Any other kind of file has weight 1.
+WEIGHTS = {"objects.db": 12, "log": 4, "hints.db": 2, "notes.db": 2}
+
+
+class Plan:
+    """What the seed decides before anything runs."""
+
+    def __init__(self, chance):
+        self.nodes, self.copies = chance.choice(((1, 1), (1, 1), (3, 3), (3, 3), (3, 3), (3, 3),
+                                                 (5, 3), (5, 3), (3, 1)))
+        self.loops = chance.choice((1, 2))
+        self.stop = chance.choice(("clean", "clean", "kill -9", "kill -9", "running"))
+        self.scope = chance.choices(list(SCOPES), SCOPES.values())[0]
+        self.down = chance.random() < 0.35 and self.nodes > 1 and self.scope != "one node"
+        self.gc = chance.random() < 0.4
+        self.cache = chance.choice(("1MiB", "64MiB"))
+
+    def is_harmless(self):
+        return (self.scope in ("caches", "one bit a file")
+                or self.scope == "logs" and self.stop == "clean"
+                or self.scope == "one node" and self.copies == 3)
+
+
+class Round:
+    def __init__(self, binaries, directory, seed, with_damage):
+        self.binaries, self.with_damage = binaries, with_damage
+        self.chance = random.Random(seed)
+        self.plan = plan = Plan(self.chance)
+        self.cluster = Cluster(binaries / "dynamod", directory, "--durability", "os",
+                               "--set-aside-limit", "1000", "--copies", str(plan.copies),
+                               "--cache-size", plan.cache,
+                               "--purge-interval", "50ms" if plan.gc else "1h")
+        self.set_option("--replica-timeout", "1s")
+        self.cluster.loops_for = lambda node: plan.loops
+        self.nodes = [Node(self.cluster, number + 1) for number in range(plan.nodes)]
+        self.keys = {}
+        self.judge = None
+        self.step = "filling"
+        self.damages, self.found = [], []
+        self.covered = collections.Counter(f"{name}: {value}" for name, value in vars(plan).items())
+
+    def run(self):
+        try:
+            self.damage(self.fill())
+            self.examine()
+        except (Stuck, subprocess.TimeoutExpired) as error:
+            self.fail(f"stuck: {error}")
+        finally:
+            self.found += self.cluster.defects()
+            self.cluster.stop()
+
+    def fail(self, what):
+        self.found.append(f"{self.step}: {what}")
+
+    # ---------------------------------------------------------------------------------- cluster
+
+    def set_option(self, name, value):
+        self.cluster.options[self.cluster.options.index(name) + 1] = value
+
+    def wait(self, condition, what):
+        def checked():
+            if ended := [node.name for node in self.cluster.up_nodes() if node.ended()]:
+                raise Stuck(f"{ended} ended")
+            return condition()
+        return eventually(checked, what, TIMEOUT)
+
+    def tool(self, name, *words):
+        seeds = ",".join(node.client_address for node in self.nodes)
+        return subprocess.run([self.binaries / name, "--seed", seeds, "--timeout", "10s", *words],
+                              capture_output=True, timeout=2 * TIMEOUT, check=False)
+
+    def expect(self, status, *words):
+        done = self.tool(*words)
+        if done.returncode != status:
+            self.fail(f"{' '.join(words)} exits {done.returncode}, not {status}: "
+                      f"{done.stderr[-300:]}")
+        return done.stdout
+
+    def wait_healthy(self):
+        self.wait(lambda: self.tool("dyn-ring", "check").returncode == 0,
+                  lambda: f"healthy: {self.tool('dyn-ring', 'check').stdout}")
+
+    def ask(self, node, op, **body):
+        """Asks until the node answers: it may be re-executing itself."""
+        return self.wait(lambda: self.cluster.told(node, op, **body), f"{op} at {node.name}")
+
+    def ask_each(self, requests, node=None, timeout_ms=10_000):
+        outcomes = []
+        for start in range(0, len(requests), BATCH):
+            asked = node or random.choice(self.cluster.up_nodes())
+            self.ask(asked, "hello")
+            outcomes += self.cluster.wire.ask_all(asked, requests[start:start + BATCH], timeout_ms)
+        return outcomes
+
+    def stats(self, node):
+        return {stat["name"]: stat["value"] for stat in self.ask(node, "stats")["stats"]}
+
+    def stop(self, nodes, clean=True):
+        for node in nodes:
+            node.up = False
+            (node.process.terminate if clean else node.kill)()
+        for node in nodes:
+            if node.process.wait(TIMEOUT) and clean:
+                raise Stuck(f"{node.name} stops with {node.process.returncode}")
+
+    def start(self):
+        for node in self.nodes:
+            if node.ended():
+                node.start()
+        for node in self.nodes:
+            node.must_start()
+
+    # ------------------------------------------------------------------------------------- data
+
+    def next_write(self, history):
+        """(op, body, the value afterwards)"""
+        key, chance, present = history.key, self.chance, history.values[-1]
+        if key.startswith(b"counter:"):
+            by = chance.randint(1, 1000)
+            return "add", {"by": by}, b"%d" % (int(present or 0) + by)
+        body = {"mode": CONTEXT, "context": history.context} if history.context else {}
+        if present and chance.random() < 0.35:
+            return "del", body, None
+        size = chance.choice((3000, 9000, 20_000, 70_000) if key.startswith(b"large:")
+                             else (10, 100, 400))
+        body["value"] = b"%s#%d " % (key, len(history.values)) + chance.randbytes(size)
+        if key.startswith(b"expiring:"):
+            expires = chance.random() < 0.4
+            body["ttl_ms"] = 1 if expires else 86_400_000
+            return "put_ttl", body, None if expires else body["value"]
+        return "put", body, body["value"]
+
+    def write(self, histories):
+        left = [(history, *self.next_write(history)) for history in histories]
+
+        def written():
+            outcomes = self.ask_each([(op, {"key": one.key, **body}) for one, op, body, _ in left])
+            for (history, op, _, value), outcome in zip(left, outcomes):
+                if outcome.ok:
+                    history.values.append(value)
+                    history.context = outcome.body.get("context")
+                elif outcome.status != FAILED:
+                    raise Stuck(f"{op} of {history.key}: {outcome.body or outcome.why}")
+            left[:] = [write for write, outcome in zip(left, outcomes) if not outcome.ok]
+            return not left
+        self.wait(written, lambda: f"a write of {left[0][0].key}")
+
+    def wait_held(self, histories, purged=False):
+        """Waits until each running owner holds the last write, or has removed its tombstone."""
+        for node in self.cluster.up_nodes():
+            left = [history for history in histories if node in history.owners]
+
+            def held():
+                outcomes = self.ask_each([("peek", {"key": one.key}) for one in left], node)
+                for history, outcome in zip(left, outcomes):
+                    versions = [version for copy in outcome.body.get("copies", ())
+                                if not copy["hint_for"] for version in copy["versions"]]
+                    must_go = (purged and history.values[-1] is None
+                               and history.key.startswith(b"plain:"))
+                    if (outcome.ok and live_values(versions) == {history.values[-1]} - {None}
+                            and not (must_go and versions)):
+                        history.held[node] = history.last
+                left[:] = [one for one in left if one.held.get(node) != one.last]
+                return not left
+            self.wait(held, lambda: f"{node.name} holds {left[0].key}")
+
+    def note_hints(self, histories):
+        for node in self.cluster.up_nodes():
+            outcomes = self.ask_each([("peek", {"key": one.key}) for one in histories], node)
+            for history, outcome in zip(histories, outcomes):
+                if any(copy["hint_for"] and live_values(copy["versions"]) == {history.values[-1]}
+                       for copy in outcome.body.get("copies", ())):
+                    history.hints.add(node)
+                    self.covered["hints"] += 1
+
+    def restart_flushed(self, written):
+        """Moves all writes into the tables; returns the files as they are then."""
+        self.wait_held(written)
+        self.stop(self.nodes)
+        disks = {node: Disk(node) for node in self.nodes}
+        for history in self.keys.values():
+            history.flushed = history.last
+        self.start()
+        self.wait_healthy()
+        # Links between nodes come up later than `check` passes; a write's outcome must be known.
+        keys = {history.partition: history.key for history in written
+                if history.key.startswith(b"plain:")}
+        for node in self.nodes:
+            for key in keys.values():
+                self.ask(node, "get", key=key, r=self.plan.copies)
+        return disks
+
+    def fill(self):
+        """Returns the older copies of the files."""
+        plan, chance = self.plan, self.chance
+        self.cluster.form(self.nodes)
+        # Each changes the ring, which is refused while data moves.
+        for words in (("dyn-ring", "prefix", CONSISTENT.decode(), "--consistent"),
+                      ("dyn-lock", "--ttl", "5s", "campaign", "--", "true")):
+            self.wait(lambda: self.tool(*words).returncode == 0, " ".join(words))
+        ring = Ring(self.ask(self.nodes[0], "ring")["state"])
+        named = {node.name: node for node in self.nodes}
+        for key in (b"%s%d" % (prefix, n) for prefix, count in KEYS.items() for n in range(count)):
+            self.keys[key] = History(key, ring.partition_of(key),
+                                     [named[owner["name"]] for owner in ring.owners_of(key)])
+        everything = list(self.keys.values())
+        first, second, third = (chance.sample(everything, count) for count in (1200, 600, 300))
+        self.write(first)
+        older = self.restart_flushed(first)
+        self.write(second)
+        if plan.gc:
+            self.wait_held(second, purged=True)
+        if plan.stop == "clean":
+            self.wait_held(second)
+        else:
+            self.restart_flushed(second)  # or no page would differ from its older copy
+        for history in everything:
+            history.held = dict.fromkeys(history.owners, history.last)
+        self.wait(self.is_settled, "no hints are left")
+        if plan.down:
+            self.stop([chance.choice(self.nodes)], plan.stop == "clean")
+            if plan.copies == 1:  # other keys need their owner
+                third = [one for one in third if one.key.startswith((b"plain:", b"large:"))]
+        self.write(third)
+        self.wait_held(third)
+        if plan.down:
+            self.note_hints(third)
+        return older
+
+    # ----------------------------------------------------------------------------------- damage
+
+    def damage(self, older):
+        self.step = "damaging"
+        plan, chance, running = self.plan, self.chance, self.cluster.up_nodes()
+        if plan.stop == "running":
+            # Paused, so that the files are still as they were read when they are damaged.
+            for node in running:
+                node.pause()
+                os.waitid(os.P_PID, node.process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
+        else:
+            self.stop(running, plan.stop == "clean")
+        disks = {node: Disk(node, older[node]) for node in self.nodes}
+        self.judge = Judge(disks, plan.stop == "clean")
+        for history in self.keys.values():
+            for node, version in history.held.items():
+                if self.judge.clean and history.values[version]:
+                    assert history.key in disks[node].places, "the page reader misses a record"
+        target = chance.choice([history for history in self.keys.values() if history.last > 1])
+        victims = [chance.choice(self.nodes)] if plan.scope == "one node" else self.nodes
+        for node in victims if self.with_damage else ():
+            self.damage_node(node, disks[node], target)
+        for node in self.nodes:
+            if node.paused:
+                node.resume()
+
+    def damage_node(self, node, disk, target):
+        scope, chance = self.plan.scope, self.chance
+
+        def hit(path, ways=Disk.WAYS, page=None):
+            for way in chance.sample(ways, len(ways)):
+                if disk.may_damage(path) and (done := disk.damage(path, way, chance, page)):
+                    self.damages.append(f"{node.name} {path.relative_to(node.directory)}: {done}")
+                    self.covered.update((f"file: {kind_of(path)}", f"way: {way}"))
+                    return
+
+        files = collections.defaultdict(list)
+        for path in disk.before:
+            if not (node.paused and kind_of(path) in (*MIRRORED, "lock")):
+                files[kind_of(path)].append(path)
+        if scope == "one bit a file":
+            for path in disk.tables + files["log"]:
+                hit(path, ("bit",))
+        elif scope in ("one key", "one partition"):
+            places = sorted(disk.places.get(target.key, ()))
+            if scope == "one key" and places:
+                path, page = chance.choice(places)
+                hit(path, Disk.PAGE_WAYS, page)
+            for path in disk.tables if scope == "one partition" or not places else ():
+                if path.name.startswith(f"objects-{target.partition:04}."):
+                    hit(path)
+            if chance.random() < 0.4:
+                hit(chance.choice(files["log"]))
+        else:
+            kinds = {"caches": CACHES, "logs": ("log",)}.get(scope, files)
+            kinds = [kind for kind in kinds if kind in files]
+            for kind in chance.choices(kinds, [WEIGHTS.get(kind, 1) for kind in kinds],
+                                       k=chance.choice((1, 2, 4, 8))):
+                hit(chance.choice(files[kind]))
+
+    # ---------------------------------------------------------------------------------- verdict
+
+    def losses(self, node):
+        if not self.stats(node).get("partitions.lost"):
+            return []
+        return self.ask(node, "lost")["partitions"]
+
+    def lost_by_node(self):
+        return [{loss["partition"] for loss in self.losses(node)} for node in self.nodes]
+
+    def is_settled(self):
+        busy = any(stats[name] for stats in map(self.stats, self.nodes)
+                   for name in ("partitions.rebuilding", "repairs.in_progress", "hints.held"))
+        lost = self.lost_by_node()
+        return not busy and all(one == lost[0] for one in lost)
+
+    def read(self, histories, settled=True, accepted=None):
+        """Judges a get of each key. Only a cluster that has not settled may fail to answer."""
+        answers, left, errors = {}, list(histories), set()
+
+        def answered():
+            outcomes = self.ask_each([("get", {"key": one.key}) for one in left],
+                                     timeout_ms=5000 if settled else 300)
+            for history, outcome in zip(left, outcomes):
+                if outcome.ok or (outcome.why == LOST and accepted is None):
+                    answers[history] = outcome
+                else:
+                    errors.add(outcome.why)
+            left[:] = [history for history in left if history not in answers]
+            return not left or not settled
+        self.wait(answered, lambda: f"reads of {len(left)} keys, such as {left[0].key}: {errors}")
+        lost = set().union(*self.lost_by_node(), accepted or ())
+        broken = collections.defaultdict(list)
+        for history, outcome in answers.items():
+            if rule := self.judge.verdict(history, outcome, lost, settled, accepted is not None):
+                broken[rule].append(self.judge.describe(history, outcome))
+        for rule, keys in broken.items():
+            self.fail(f"{rule}: {len(keys)} keys, such as {keys[0]}")
+        return answers
+
+    def settle(self):
+        def settled():
+            self.read(random.sample(list(self.keys.values()), 2 * BATCH), settled=False)
+            return self.found or self.is_settled()
+        self.wait(settled, "the cluster settles")
+
+    def scrub(self):
+        """Returns how much damage was found."""
+        damaged = 0
+        for node in self.nodes:
+            # Releases that ignore `files` need a partition of their own.
+            owned = next(one.partition for one in self.keys.values() if node in one.owners)
+            reply = {"next": b""}
+            while "damaged" not in reply or reply["next"]:
+                reply = self.ask(node, "scrub", files=True, partition=owned, first=reply["next"])
+                damaged += reply["damaged"]
+        return damaged
+
+    def audit(self):
+        """Judges all keys and the tools; returns the lost partitions and the answers."""
+        answers = self.read(self.keys.values())
+        lost = set().union(*self.lost_by_node())
+        if lost:
+            self.expect(1, "dyn-ring", "check")
+            self.expect(7, "dyn-dump")
+            if self.plan.is_harmless() or not self.damages:
+                self.fail(f"partitions {sorted(lost)} are lost to harmless damage")
+        elif not self.found:
+            self.wait_healthy()
+            dump = self.expect(0, "dyn-dump")
+            dumped = {name.decode() for name in re.findall(rb"(?:plain|large):\d+#\d+ ", dump)}
+            live = {f"{key.decode()}#{history.last} " for key, history in self.keys.items()
+                    if history.values[-1] and key.startswith((b"plain:", b"large:"))}
+            if dumped != live:
+                self.fail(f"the dump lacks {sorted(live - dumped)[:3]}, and has "
+                          f"{sorted(dumped - live)[:3]}")
+        return lost, answers
+
+    def examine(self):
+        self.step = "while settling"
+        self.set_option("--purge-interval", "50ms")
+        self.start()
+        # Either a client or the scrub is the first to meet the damage.
+        if self.chance.random() < 0.6:
+            self.read(self.keys.values(), settled=False)
+        self.scrub()
+        self.settle()
+        self.step = "after the scrub"
+        lost, answers = self.audit()
+        if not self.found and self.scrub():
+            self.fail("a second scrub finds damage")
+        if not self.found and (lost or self.plan.stop == "running"):
+            self.step = "after a restart"
+            self.stop(self.nodes, self.chance.random() < 0.5)
+            self.start()
+            self.settle()
+            before, (lost, answers) = lost, self.audit()
+            if lost != before:
+                self.fail(f"partitions {sorted(lost)} are lost; before it, {sorted(before)}")
+        if lost:
+            self.covered["rounds with a reported loss"] += 1
+            self.covered["keys of lost partitions that had to survive"] += sum(
+                bool(one.partition in lost and one.values[-1] and self.judge.intact_on(one))
+                for one in self.keys.values())
+        if lost and not self.found:
+            self.accept(lost, answers)
+        if not self.found:
+            self.write_again([history for history, outcome in answers.items() if not outcome.ok])
+
+    def accept(self, lost, answers):
+        self.step = "after accept_loss"
+        node = self.chance.choice(self.nodes)
+        self.ask(node, "accept_loss", partitions=self.losses(node))
+        self.wait(lambda: not any(self.lost_by_node()), "no partition is lost")
+        self.wait_healthy()
+        self.expect(0, "dyn-dump")
+        for history, outcome in self.read(self.keys.values(), accepted=lost).items():
+            before = answers[history]
+            if before.ok and (live_values(before.body["versions"])
+                              != live_values(outcome.body["versions"])):
+                self.fail(f"changed: {self.judge.describe(history, outcome)}")
+
+    def write_again(self, missing):
+        self.step = "writing again"
+        for history in missing[:20] + self.chance.sample(list(self.keys.values()), 20):
+            if not history.key.startswith(b"counter:"):
+                node = self.chance.choice(self.nodes)
+                self.ask(node, "put", key=history.key, value=b"again", overwrite=True)
+                if live_values(self.ask(node, "get", key=history.key)["versions"]) != {b"again"}:
+                    self.fail(f"{history.key} does not read as it was written")
+        self.expect(0, "dyn-lock", "--wait", "30s", "campaign", "--", "true")
