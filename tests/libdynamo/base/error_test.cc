@@ -42,6 +42,7 @@ TEST(error, keeps_every_number_name_and_exit_code_for_ever) {
         {51, "storage_full", 8},
         {52, "corrupt", 8},
         {53, "internal", 8},
+        {54, "lost", 8},
         {60, "not_permitted", 9},
     };
     EXPECT_EQ(all_codes().size(), frozen.size());

@@ -92,6 +92,12 @@ class Owners {
         const std::lock_guard guard(mutex_);
         refusing_.insert(owner);
     }
+    /// This owner says that the partition is lost, and so does a get of the key.
+    void lose(std::size_t owner, const Bytes& key) {
+        const std::lock_guard guard(mutex_);
+        knows_loss_ = owner;
+        lost_key_ = key;
+    }
     void silence(std::size_t owner) { silent_ = owner; }
     [[nodiscard]] std::vector<Bytes> gets() {
         const std::lock_guard guard(mutex_);
@@ -124,12 +130,15 @@ class Owners {
             return wire::RingReply{wire::encode(ring_)};
         if (const auto* get = std::get_if<wire::GetRequest>(&request.body)) {
             gets_.push_back(get->key);
+            if (get->key == lost_key_) return wire::to_reply({Code::lost, "it is lost", "n"});
             return reads_[get->key];
         }
         const auto* keys = std::get_if<wire::KeysRequest>(&request.body);
         if (!keys || refusing_.contains(owner))
             return wire::to_reply({Code::storage, "its disk is gone", "n"});
-        return page(owner, *keys);
+        wire::KeysReply reply = page(owner, *keys);
+        reply.lost = knows_loss_ == owner;
+        return reply;
     }
 
     wire::KeysReply page(std::size_t owner, const wire::KeysRequest& request) {
@@ -157,6 +166,8 @@ class Owners {
     std::map<Bytes, wire::GetReply> reads_;
     std::map<std::size_t, std::size_t> most_;
     std::set<std::size_t> refusing_;
+    std::optional<std::size_t> knows_loss_;
+    Bytes lost_key_;
     std::atomic<std::size_t> silent_ = 3;  // none
     std::vector<Bytes> gets_;
     RingState ring_;
@@ -206,6 +217,25 @@ TEST(listing, joins_what_the_owners_hold) {
     EXPECT_TRUE(std::ranges::is_sorted(names_of(*page), {}, row_of));
     // Where all agree nothing more is asked; where one lacks it, R decides.
     EXPECT_THAT(owners.gets(), UnorderedElementsAre("b", "c"));
+}
+
+TEST(listing, is_lost_if_one_owner_or_one_read_says_so) {
+    // With W=1 a listing waits for all owners.
+    Owners owners(1, 1);
+    owners.hold_all("a");
+    owners.hold(0, "b");
+    auto client = owners.open();
+    constexpr std::size_t no_owner = 3;
+    for (const auto& [owner, key] : {std::pair<std::size_t, Bytes>{2, ""}, {no_owner, "b"}}) {
+        owners.lose(owner, key);
+        const auto refused = client.keys({});
+        ASSERT_FALSE(refused);
+        EXPECT_EQ(refused.error().code, Code::lost);
+        const auto page = client.keys({.allow_lost = true});
+        ASSERT_TRUE(page) << page.error().message;
+        EXPECT_TRUE(page->lost);
+        EXPECT_THAT(names_of(*page), UnorderedElementsAre("a"));
+    }
 }
 
 TEST(listing, leaves_out_a_row_that_is_too_short_to_have_a_key) {
