@@ -8,7 +8,8 @@ dynamo_layer(cli_common
     common/app.cc common/batch.cc common/complete.cc common/csv.cc common/csv_finder.cc
     common/csv_row.cc common/each_key.cc common/exit.cc
     common/files.cc common/filter.cc common/interrupt.cc common/json_item.cc common/key_io.cc
-    common/key_list.cc common/key_pages.cc common/line.cc common/lines.cc common/manual.cc common/object_finder.cc
+    common/key_list.cc common/key_pages.cc common/line.cc common/lines.cc common/losses.cc
+    common/manual.cc common/object_finder.cc
     common/options.cc common/output.cc common/output_file.cc common/pace.cc common/pair_line.cc
     common/parse.cc common/profile.cc common/progress.cc common/source.cc common/spec.cc common/terminal.cc
     common/text_decoder.cc common/text_finder.cc common/ttl.cc common/write_options.cc
@@ -63,7 +64,7 @@ dynamo_layer(cli_diff diff/dump_side.cc diff/file_sides.cc diff/pairs.cc diff/re
              LINKS cli_dump)
 target_link_libraries(dyn-merkle-diff PRIVATE cli_diff)
 dynamo_layer(cli_repair repair/gc.cc repair/jobs.cc repair/key_by_key.cc repair/key_run.cc
-             repair/restraint.cc repair/scrub.cc repair/upkeep.cc
+             repair/lost.cc repair/restraint.cc repair/scrub.cc repair/upkeep.cc
              LINKS cli_diff)
 target_link_libraries(dyn-repair PRIVATE cli_repair)
 dynamo_layer(cli_bench

@@ -70,7 +70,8 @@ Spec DelTool::spec() {
             with_failures({{exits::done, "deleted"},
                            {exits::no, "a key had no value"},
                            {exits::refused, "refused by a safety rule; --prefix needs --yes"},
-                           {exits::partial, "some keys of a batch or a prefix were not deleted"}}),
+                           {exits::partial,
+                            "some keys of a batch or a prefix were not deleted, or may be lost"}}),
     };
 }
 
@@ -258,7 +259,7 @@ int DelTool::delete_pages(Client& client, const std::string& prefix) {
             return exits::server;
         }
     }
-    return summarise_prefix();
+    return pages.conclude(reporter, summarise_prefix());
 }
 
 int DelTool::summarise_prefix() const {

@@ -10,6 +10,7 @@
 #include "cli/common/interrupt.h"
 #include "cli/common/key_list.h"
 #include "cli/common/key_pages.h"
+#include "cli/common/losses.h"
 #include "cli/common/options.h"
 #include "cli/common/output_file.h"
 #include "cli/common/progress.h"
@@ -75,7 +76,8 @@ Spec DumpTool::spec() {
                       "Copy all data to another cluster."}},
         .exits = with_failures(
             {{exits::done, "the dump is complete"},
-             {exits::partial, "some keys could not be read, or the dump was interrupted"}}),
+             {exits::partial,
+              "some keys could not be read, a partition is lost, or the dump was interrupted"}}),
     };
 }
 
@@ -160,6 +162,10 @@ Result<void> DumpTool::dump_partition(Client& client, const KeyQuery& query) {
         const auto page = next_page(client, *query.partition);
         if (!page) {
             return {};
+        }
+        if (page->lost) {
+            progress_.clear();
+            unread_.partition(*query.partition, lost_keys_error(), common_.reporter());
         }
         for (const KeyInfo& info : page->keys) {
             while (!window_.has_room()) {

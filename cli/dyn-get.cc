@@ -93,13 +93,13 @@ Spec GetTool::spec() {
                      {"dyn-get --replicas cart:7", "Show what each replica holds."},
                      {"dyn-get --wait-until present --wait-for 10s cart:7",
                       "Wait for a value and print it."}},
-        .exits = with_failures(
-            {{exits::done, "the value was printed"},
-             {exits::no, "the key has no value, or --wait-for has expired"},
-             {exits::conflict, "the key has several siblings; nothing was printed"},
-             {exits::partial,
-              "some keys of a batch or a prefix could not be read, or some nodes did not answer "
-              "--replicas"}}),
+        .exits =
+            with_failures({{exits::done, "the value was printed"},
+                           {exits::no, "the key has no value, or --wait-for has expired"},
+                           {exits::conflict, "the key has several siblings; nothing was printed"},
+                           {exits::partial,
+                            "some keys of a batch or a prefix could not be read or may be lost, or "
+                            "some nodes did not answer --replicas"}}),
     };
 }
 
@@ -439,7 +439,7 @@ int GetTool::run_prefix() {
         }
         is_whole = is_whole && *printed;
     }
-    return is_whole && pages.at_end() ? exits::done : exits::partial;
+    return pages.conclude(reporter, is_whole && pages.at_end() ? exits::done : exits::partial);
 }
 
 Outcome GetTool::outcome_of(const std::string& key, const Got& got) const {

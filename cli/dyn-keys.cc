@@ -57,9 +57,10 @@ Spec KeysTool::spec() {
                       "Take a page; its last line holds the cursor of the next page."},
                      {"dyn-keys -0 --rate 500 | dyn-get --batch - -0 >all.ndjson",
                       "Read all values slowly."}},
-        .exits = with_failures(
-            {{exits::done, "listed, up to --limit; the list may be empty"},
-             {exits::partial, "interrupted; standard error names the --cursor to continue with"}}),
+        .exits = with_failures({{exits::done, "listed, up to --limit; the list may be empty"},
+                                {exits::partial,
+                                 "a partition is lost, so keys may be missing; or interrupted, and "
+                                 "standard error names the --cursor to continue with"}}),
     };
 }
 
@@ -199,7 +200,7 @@ int KeysTool::run() {
             return exits::server;
         }
     }
-    return count_ ? print_count(counted, pages.at_end()) : finish(pages);
+    return pages.conclude(reporter, count_ ? print_count(counted, pages.at_end()) : finish(pages));
 }
 
 }  // namespace

@@ -195,7 +195,11 @@ Result<void> LoadTool::begin(Client& client, DumpRecord record, std::string root
     roots_.push_back(std::move(root));
     if (dry_run_) {
         auto take = reading_.open({record.number, record.key, std::move(record.state), {}});
-        client.state_async(std::move(record.key), 0, std::move(take));
+        client.state_async(
+            std::move(record.key), 0, [take = std::move(take)](Result<KeyState> state) {
+                // The cluster holds nothing of a lost key.
+                take(!state && state.error().code == Code::lost ? KeyState{} : std::move(state));
+            });
     } else {
         auto take = merging_.open({record.number, record.key, {}, {}});
         client.merge_async(std::move(record.key), std::move(record.state), w_, std::move(take));

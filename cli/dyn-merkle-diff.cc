@@ -12,6 +12,7 @@
 
 #include "cli/common/interrupt.h"
 #include "cli/common/key_list.h"
+#include "cli/common/losses.h"
 #include "cli/common/options.h"
 #include "cli/common/spec.h"
 #include "cli/diff/file_sides.h"
@@ -40,6 +41,7 @@ class MerkleDiff {
     void build(App& app);
     void build_output(App& app);
     int run();
+    [[nodiscard]] int conclude(int exit) const;
     [[nodiscard]] FileSides file_sides();
     [[nodiscard]] Result<std::string> prefix() const;
     [[nodiscard]] Result<std::vector<Pair>> pairs(const RingView& ring) const;
@@ -91,9 +93,11 @@ Spec MerkleDiff::spec() {
                       "Later, print the keys that may have changed since."},
                      {"dyn-merkle-diff n1 n2 --verify-tree --summary",
                       "Rebuild the trees of both nodes, then count the differences."}},
-        .exits = with_failures({{exits::done, "no differences"},
-                                {exits::no, "there are differences"},
-                                {exits::partial, "interrupted"}}),
+        .exits = with_failures(
+            {{exits::done, "no differences"},
+             {exits::no, "there are differences"},
+             {exits::partial,
+              "interrupted, or a partition is lost, so that keys may be missing on both sides"}}),
     };
 }
 
@@ -275,6 +279,18 @@ FileSides MerkleDiff::file_sides() {
              .style = style_}};
 }
 
+/// Equal copies of a lost partition can lack the same keys.
+int MerkleDiff::conclude(int exit) const {
+    auto admin = common_.open_admin();
+    if (!admin || (exit != exits::done && exit != exits::no)) {
+        return exit;
+    }
+    const bool is_lost = std::ranges::any_of(known_losses(*admin), [&](const PartitionLoss& loss) {
+        return partition_.value_or(loss.partition) == loss.partition;
+    });
+    return is_lost ? report_lost_keys(common_.reporter(), exit) : exit;
+}
+
 int MerkleDiff::run() {
     const Reporter reporter = common_.reporter();
     if (style_.values && common_.format() == Format::tsv) {
@@ -288,7 +304,7 @@ int MerkleDiff::run() {
             return reporter.usage(
                 Error{Code::bad_request, "a dump or a saved tree has no replicas"});
         }
-        return file_sides().compare();
+        return conclude(file_sides().compare());
     }
     if (all_replicas_ != (nodes_.size() == 1)) {
         return reporter.usage(
@@ -319,7 +335,7 @@ int MerkleDiff::run() {
     if (!style_.keys || !common_.json()) {
         remark_cost();
     }
-    return report_.keys() == 0 ? exits::done : exits::no;
+    return conclude(report_.keys() == 0 ? exits::done : exits::no);
 }
 
 }  // namespace

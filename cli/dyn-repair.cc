@@ -20,6 +20,7 @@
 #include "cli/repair/gc.h"
 #include "cli/repair/jobs.h"
 #include "cli/repair/key_run.h"
+#include "cli/repair/lost.h"
 #include "cli/repair/restraint.h"
 #include "cli/repair/scrub.h"
 #include "cli/repair/upkeep.h"
@@ -79,6 +80,7 @@ class RepairTool {
     Upkeep upkeep_{common_};
     Throttle throttle_{common_};
     Scrub scrub_{common_};
+    Lost lost_{common_};
     Gc gc_{common_};
     Jobs jobs_{common_};
 
@@ -97,7 +99,8 @@ Spec RepairTool::spec() {
             "is, and throttle limits its rate. run repairs all keys or some of them now. For whole "
             "partitions that is a job, which the nodes finish on their own, even after restarts; "
             "list, show, wait, pause, resume and cancel manage jobs. Comparing equal replicas "
-            "costs next to nothing. scrub finds damage on disks; gc removes tombstones.",
+            "costs next to nothing. scrub finds damage on disks; lost lists the partitions that "
+            "have lost data; gc removes tombstones.",
         .build = [this](App& app) { build(app); },
         .examples = {{"dyn-repair run", "Repair all differences between replicas."},
                      {"dyn-repair status || mail -s 'replicas are late' operator < /dev/null",
@@ -112,6 +115,7 @@ Spec RepairTool::spec() {
                       "Repair the keys in which two nodes differ."},
                      {"dyn-repair scrub --window 22:00-06:00 --pause-if 'p99>50ms'",
                       "Verify all stored data at night, while requests are fast."},
+                     {"dyn-repair lost", "List the partitions that have lost data."},
                      {"dyn-repair gc --dry-run", "Show why tombstones still exist."},
                      {"dyn-repair hints flush --wait 5m",
                       "Deliver all hints, before a node is removed."},
@@ -120,9 +124,11 @@ Spec RepairTool::spec() {
             {{exits::done, "replicas are equal, comparisons are in time, or the command is done"},
              {exits::no,
               "run --dry-run: keys differ; run and wait: the job was cancelled; pause, resume and "
-              "cancel: the job has ended; status: comparisons are late, or copies are being "
-              "rebuilt; scrub: damage was found; rebuild-tree --check: a tree was wrong; hints "
-              "flush: some hints are left; gc: something is kept"},
+              "cancel: the job has ended; status: comparisons or scrubs are late, or copies are "
+              "being rebuilt; scrub: damage was found; status, scrub and lost: a partition is "
+              "lost; rebuild-tree --check: a tree was wrong; hints flush: some hints are left; gc: "
+              "something is kept"},
+             {exits::refused, "refused by a safety rule; lost accept needs --yes"},
              {exits::partial,
               "some keys could not be repaired, some nodes did not answer, or the command was "
               "interrupted"}}),
@@ -156,6 +162,7 @@ void RepairTool::build(App& app) {
     upkeep_.build(app);
     throttle_.build(app);
     scrub_.build(app);
+    lost_.build(app);
     gc_.build(app);
     common_.declare(app, {.formats = {"human", "json", "ndjson", "tsv"}});
 }

@@ -58,6 +58,7 @@ class WatchTool {
     bool print_token_ = false;
     unsigned taken_ = 0;
     bool unresolved_ = false;  ///< CMD was not run for a conflict
+    bool lost_ = false;        ///< the state of some key is unknown
     std::string done_;         ///< where to continue after the last change that was taken
 };
 
@@ -89,7 +90,7 @@ Spec WatchTool::spec() {
                            {exits::conflict, "CMD was not run for a key with several siblings"},
                            {exits::partial,
                             "the changes since the token are not kept any more; the current "
-                            "state was printed instead"}}),
+                            "state was printed instead. Or a key may be lost"}}),
     };
 }
 
@@ -227,7 +228,7 @@ int WatchTool::run() {
         return reporter.error(kept.error());
     }
     const int exit = follow(*watch);
-    return is_late && (exit == exits::done || exit == exits::no) ? exits::partial : exit;
+    return (is_late || lost_) && (exit == exits::done || exit == exits::no) ? exits::partial : exit;
 }
 
 int WatchTool::follow(Watch& watch) {
@@ -244,6 +245,11 @@ int WatchTool::follow(Watch& watch) {
         }
         const auto left = std::chrono::ceil<std::chrono::milliseconds>(end - steady_clock::now());
         const auto change = watch.next(std::clamp(left, {}, step));
+        if (!change && change.error().code == Code::lost) {
+            lost_ = true;
+            common_.reporter().error(change.error());
+            continue;
+        }
         if (!change) {
             return common_.reporter().error(change.error(), {}, advice());
         }

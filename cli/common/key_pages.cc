@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "cli/common/interrupt.h"
+#include "cli/common/losses.h"
 
 namespace dynamo::cli {
 namespace {
@@ -22,6 +23,7 @@ void KeyPages::turn_to(KeyQuery query) {
 Result<KeyPage> KeyPages::next(Client& client, std::size_t most) {
     sleep_until(limit_.due());
     query_.limit = static_cast<unsigned>(std::min(most, limit_.at_once(largest_page)));
+    query_.allow_lost = true;
     const auto begun = RateLimit::Clock::now();
     auto page = client.keys(query_);
     if (!page) {
@@ -29,8 +31,13 @@ Result<KeyPage> KeyPages::next(Client& client, std::size_t most) {
     }
     query_.cursor = page->cursor;
     ended_ = page->cursor.empty();
+    lost_ = lost_ || page->lost;
     limit_.count(page->keys.size(), begun);
     return page;
+}
+
+int KeyPages::conclude(const Reporter& reporter, int exit) const {
+    return lost_ ? report_lost_keys(reporter, exit) : exit;
 }
 
 }  // namespace dynamo::cli

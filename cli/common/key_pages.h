@@ -1,4 +1,5 @@
-// Lists keys page by page at a limited rate, without holding the whole list.
+// Lists keys page by page at a limited rate, without holding the whole list. Of a lost partition it
+// lists what is left.
 //
 // Threads: one owner
 // Errors:  a page that cannot be read; cursor() is the place to continue
@@ -6,6 +7,7 @@
 
 #include <string>
 
+#include "cli/common/exit.h"
 #include "cli/common/rate_limit.h"
 #include "dynamo/client.h"
 
@@ -26,11 +28,14 @@ class KeyPages {
     [[nodiscard]] bool at_end() const { return ended_; }
     /// Returns the cursor of the next page.
     [[nodiscard]] const std::string& cursor() const { return query_.cursor; }
+    /// Returns `exit`; if a page was of a lost partition, reports that and returns 7 for a success.
+    [[nodiscard]] int conclude(const Reporter& reporter, int exit) const;
 
   private:
     KeyQuery query_;
     RateLimit limit_;
     bool ended_ = false;
+    bool lost_ = false;
 };
 
 }  // namespace dynamo::cli

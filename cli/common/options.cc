@@ -234,7 +234,7 @@ Candidates CommonOptions::live_keys(const std::string& begun) {
     const auto end = std::chrono::steady_clock::now() + std::chrono::milliseconds(400);
     Candidates candidates;
     auto client = for_completion().open_client();
-    KeyQuery query{.prefix = begun};
+    KeyQuery query{.prefix = begun, .allow_lost = true};
     bool is_whole = false;
     while (client && !is_whole && candidates.size() < most &&
            std::chrono::steady_clock::now() < end) {

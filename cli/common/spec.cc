@@ -143,7 +143,9 @@ std::vector<ExitRow> with_failures(std::vector<ExitRow> own) {
          "nothing was applied: no node was reachable, or the node is busy, has not joined a "
          "cluster, or sees too few healthy nodes"},
         {exits::refused, "refused by a safety rule; the message names it"},
-        {exits::server, "storage or a checksum failed at a node, or the output cannot be written"},
+        {exits::server,
+         "storage or a checksum failed at a node, the key may be lost (dyn-repair lost), or the "
+         "output cannot be written"},
     };
     for (const ExitRow& row : failures) {
         if (std::ranges::find(own, row.code, &ExitRow::code) == own.end()) {

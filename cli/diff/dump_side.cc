@@ -71,6 +71,9 @@ Result<void> DumpSide::advance(DumpInput& input) {
 Result<HeldCopy> DumpSide::held(const std::string& key) {
     if (!scope_.node) {
         const auto state = client_.state(key);
+        if (!state && state.error().code == Code::lost) {
+            return HeldCopy{};
+        }
         return state ? copy_of(ring_, key, *state) : std::unexpected(state.error());
     }
     auto held = admin_.peek_at(scope_.node->client_address, key);

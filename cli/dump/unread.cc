@@ -5,6 +5,9 @@
 namespace dynamo::cli {
 
 void Unread::partition(unsigned number, const Error& error, const Reporter& reporter) {
+    if (!partitions_.empty() && partitions_.back() == number) {
+        return;
+    }
     partitions_.push_back(number);
     if (partitions_.size() == 1) {
         static_cast<void>(reporter.error(error, fmt::format("partition {}", number)));

@@ -7,6 +7,7 @@
 #include <span>
 #include <thread>
 
+#include "cli/common/losses.h"
 #include "cli/get/replicas.h"
 #include "cli/ring/print.h"
 
@@ -59,6 +60,20 @@ class Living {
     std::map<std::string, bool> known_;
 };
 
+/// Marks the copies as lost if none holds a version of the key, and its partition is lost.
+bool mark_lost(std::vector<Replica>& replicas, unsigned partition,
+               const std::vector<PartitionLoss>& losses) {
+    if (std::ranges::count(losses, partition, &PartitionLoss::partition) == 0 ||
+        std::ranges::any_of(replicas,
+                            [](const Replica& one) { return !one.copy.versions.empty(); })) {
+        return false;
+    }
+    for (Replica& replica : replicas) {
+        replica.state = replica.state == "absent" ? "lost" : replica.state;
+    }
+    return true;
+}
+
 }  // namespace
 
 int print_replicas(const CommonOptions& common, const std::vector<std::string>& keys) {
@@ -67,14 +82,17 @@ int print_replicas(const CommonOptions& common, const std::vector<std::string>& 
     if (!with) {
         return reporter.error(with.error());
     }
+    const auto losses = known_losses(with->admin);
+    bool lost = false;
     bool silent = false;
     bool absent = false;
     for (std::size_t at = 0; at < keys.size(); at += keys_at_once) {
         const std::span some =
             std::span(keys).subspan(at, std::min(keys_at_once, keys.size() - at));
-        const auto all = replicas_of_each(common, *with, some);
+        auto all = replicas_of_each(common, *with, some);
         for (std::size_t next = 0; next < some.size(); ++next) {
-            const std::vector<Replica>& replicas = all[next];
+            std::vector<Replica>& replicas = all[next];
+            lost = mark_lost(replicas, with->ring.partition_of(some[next]), losses) || lost;
             const auto refused = std::ranges::find_if(replicas, [](const Replica& replica) {
                 return replica.error && replica.error->code == Code::not_permitted;
             });
@@ -99,6 +117,9 @@ int print_replicas(const CommonOptions& common, const std::vector<std::string>& 
                 }
             }
         }
+    }
+    if (lost) {
+        return reporter.error(lost_keys_error());
     }
     return silent ? exits::partial : absent ? exits::no : exits::done;
 }

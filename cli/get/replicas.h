@@ -18,9 +18,9 @@ namespace dynamo::cli {
 struct Replica {
     NodeInfo node;
     bool owner = false;
-    std::string
-        state;      ///< "value", "conflict", "deleted", "absent", "damaged", "rebuilding", "down"
-    HeldCopy copy;  ///< `hint_for` is the owner if the copy is a hint
+    std::string state;  ///< "value", "conflict", "deleted", "absent", "damaged", "rebuilding",
+                        ///< "down", "lost"
+    HeldCopy copy;      ///< `hint_for` is the owner if the copy is a hint
     std::optional<Error> error;  ///< if the node is down
 };
 

@@ -131,7 +131,7 @@ int Copy::run() {
     if (const auto synced = files_.sync(); !synced) {
         return reporter.error(synced.error());
     }
-    return summarise();
+    return pages.conclude(reporter, summarise());
 }
 
 }  // namespace

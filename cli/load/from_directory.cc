@@ -111,10 +111,11 @@ void Load::store(Client& client, const std::string& key, std::function<void(Resu
     client.get_async(key, {},
                      [this, &client, key, value = std::move(*value),
                       done = std::move(done)](const Result<Got>& got) mutable {
-                         if (!got) {
+                         const bool is_lost = !got && got.error().code == Code::lost;
+                         if (!got && !is_lost) {
                              return done(std::unexpected(got.error()));
                          }
-                         const auto values = got->values();
+                         const auto values = is_lost ? Values() : got->values();
                          if (values.size() > 1) {
                              return done(fail(Code::conflict, fmt::format("the key has {} siblings",
                                                                           values.size())));
@@ -123,8 +124,11 @@ void Load::store(Client& client, const std::string& key, std::function<void(Resu
                          if (is_same || wanted_.dry_run) {
                              return done(is_same ? Fate::same : Fate::changed);
                          }
-                         const PutOptions options{
-                             .mode = PutMode::context, .context = got->context, .w = wanted_.w};
+                         PutOptions options{.w = wanted_.w};
+                         if (!is_lost) {
+                             options.mode = PutMode::context;
+                             options.context = got->context;
+                         }
                          client.put_async(key, std::move(value), options,
                                           [done = std::move(done)](const Result<Stored>& stored) {
                                               done(stored ? Result<Fate>(Fate::changed)

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "cli/common/interrupt.h"
+#include "cli/common/losses.h"
 #include "cli/repair/upkeep.h"
 
 namespace dynamo::cli {
@@ -16,11 +17,19 @@ using std::chrono::milliseconds;
 using std::chrono::steady_clock;
 /// How long to wait for the repair of damaged records, which takes some round trips.
 constexpr auto repair_time = std::chrono::seconds(30);
+/// How long a node may be away, for example for a restart after it has met damage.
+constexpr auto away_timeout = std::chrono::seconds(10);
 constexpr auto between_counts = milliseconds(200);
 /// Trees that a node builds at the same time; this limits its memory.
 constexpr std::size_t trees_at_once = 16;
 constexpr auto first_try_after = milliseconds(2);
 constexpr auto longest_time_between_tries = milliseconds(100);
+
+/// Returns how many damaged files a node has met since its start.
+std::uint64_t damaged_files_in(Admin::Stats stats) {
+    return static_cast<std::uint64_t>(
+        std::max(stats["scrub.damaged_files"], stats["storage.salvaged_tables"]));
+}
 
 }  // namespace
 
@@ -29,7 +38,7 @@ void Scrub::build(App& app) {
     declare_node(scrub_verb, node_, "only this node");
     scrub_verb.option({.letter = "",
                        .name = "--partition",
-                       .help = "only this partition, without hints",
+                       .help = "only this partition, without files and hints",
                        .value = "N"},
                       partition_);
     restraint_.declare(scrub_verb, "most records to read");
@@ -64,6 +73,62 @@ std::vector<unsigned> Scrub::partitions_of(const RingView& ring, const NodeInfo&
 
 // ----------------------------------------------------------------------------------------- scrub
 
+auto Scrub::patiently(const NodeInfo& node, const auto& request) {
+    const auto end = steady_clock::now() + away_timeout;
+    for (;;) {
+        auto answer = request();
+        if (answer || exit_code_of(answer.error().code) == exits::server ||
+            !is_retryable(answer.error().code)) {
+            return answer;
+        }
+        if (away_.contains(node.id) || steady_clock::now() >= end ||
+            !sleep_until(steady_clock::now() + between_counts)) {
+            away_.insert(node.id);
+            return answer;
+        }
+    }
+}
+
+bool Scrub::scrub_files(Admin& admin, const RingView& ring, const NodeInfo& node) {
+    const std::string& address = node.client_address;
+    const auto stats = [&] { return patiently(node, [&] { return admin.stats_at(address); }); };
+    const auto before = stats();
+    if (!before) {
+        ++failed_;
+        progress_.clear();
+        common_.reporter().error(before.error(), node.name);
+        return false;
+    }
+    const auto begun = steady_clock::now();
+    Stretch files{node, {0, {}, {}, true}, 0};
+    failed_ += read(admin, ring, files) || interrupted() ? 0 : 1;
+
+    // The answer that told of damage is lost if it came late, or if the node has restarted.
+    const std::uint64_t after = damaged_files_in(stats().value_or(Admin::Stats()));
+    const auto elapsed = std::chrono::floor<milliseconds>(steady_clock::now() - begun);
+    const auto status = admin.status_at(address);
+    const bool restarted = status && status->uptime_ms < elapsed.count();
+    const std::uint64_t damaged = std::max(
+        files.damaged, restarted ? after : after - std::min(after, damaged_files_in(*before)));
+    if (damaged == 0) {
+        return true;
+    }
+    damaged_files_ += damaged;
+    progress_.clear();
+    common_.reporter().remark(
+        fmt::format("{}: {} damaged {}", node.name, damaged, damaged == 1 ? "file" : "files"));
+    // Before the next node is read: its copies may be needed for these rebuilds.
+    const auto end = steady_clock::now() + repair_time;
+    while (sleep_until(steady_clock::now() + between_counts) && steady_clock::now() < end) {
+        if (const auto now = admin.upkeep_at(address, false); now && now->rebuilding == 0) {
+            return true;
+        }
+    }
+    unrepaired_files_ += damaged;
+    common_.reporter().remark(node.name + " is still rebuilding; see dyn-repair status");
+    return true;
+}
+
 std::vector<Scrub::Stretch> Scrub::stretches(Admin& admin, const RingView& ring,
                                              const NodeInfo& node) {
     std::vector<Stretch> found;
@@ -73,7 +138,8 @@ std::vector<Scrub::Stretch> Scrub::stretches(Admin& admin, const RingView& ring,
     if (partition_) {
         return found;
     }
-    const auto status = admin.upkeep_at(node.client_address, false);
+    const auto status =
+        patiently(node, [&] { return admin.upkeep_at(node.client_address, false); });
     if (!status) {
         ++failed_;
         static_cast<void>(common_.reporter().error(status.error(), node.name));
@@ -91,10 +157,18 @@ bool Scrub::read(Admin& admin, const RingView& ring, Stretch& stretch) {
         if (!restraint_.wait(admin, ring, records_, common_.reporter())) {
             return false;
         }
-        const auto slice = admin.scrub_at(stretch.node.client_address, stretch.place);
+        const auto slice = patiently(stretch.node, [&] {
+            return admin.scrub_at(stretch.node.client_address, stretch.place);
+        });
         if (!slice) {
             progress_.clear();
-            const std::string what = stretch.place.hints_for.empty()
+            if (stretch.place.files && slice.error().code == Code::unknown_op) {
+                common_.reporter().remark(stretch.node.name +
+                                          " runs an older release, so only its records are read");
+                return true;
+            }
+            const std::string what = stretch.place.files ? "files"
+                                     : stretch.place.hints_for.empty()
                                          ? fmt::format("partition {}", stretch.place.partition)
                                          : "hints";
             static_cast<void>(common_.reporter().error(
@@ -102,7 +176,7 @@ bool Scrub::read(Admin& admin, const RingView& ring, Stretch& stretch) {
             return false;
         }
         records_ += slice->records;
-        bytes_ += slice->octets;
+        (stretch.place.files ? file_bytes_ : bytes_) += slice->octets;
         stretch.damaged += slice->damaged;
         if (slice->ended) {
             return true;
@@ -137,30 +211,42 @@ std::uint64_t Scrub::wait_for_repair(Admin& admin, const RingView& ring,
     return left;
 }
 
-int Scrub::report(std::uint64_t left) {
+int Scrub::report(std::uint64_t left, std::size_t lost) {
     progress_.clear();
+    const std::uint64_t damaged = damaged_ + damaged_files_;
+    // With a loss, the end of a repair does not show that the data is back.
+    const std::uint64_t mended =
+        lost > 0 ? 0 : damaged - std::min(damaged_, left) - unrepaired_files_;
     if (common_.json()) {
         static_cast<void>(write_out(dumped({{"schema", common_.reporter().schema()},
                                             {"records", records_},
                                             {"octets", bytes_},
-                                            {"damaged", damaged_},
-                                            {"mended", damaged_ - std::min(damaged_, left)},
+                                            {"damaged", damaged},
+                                            {"mended", mended},
                                             {"damaged_hints", damaged_hints_},
-                                            {"failed", failed_}}) +
+                                            {"failed", failed_},
+                                            {"file_bytes", file_bytes_},
+                                            {"damaged_files", damaged_files_},
+                                            {"lost", lost}}) +
                                     "\n"));
     } else {
         common_.reporter().remark(fmt::format(
-            "{} records read, {}; {} damaged, {} of them repaired{}", records_, bytes_text(bytes_),
-            damaged_, damaged_ - std::min(damaged_, left),
+            "{} records read, {}{}; {} damaged, {} of them repaired{}", records_,
+            bytes_text(bytes_),
+            file_bytes_ == 0 ? "" : fmt::format(", and {} of files", bytes_text(file_bytes_)),
+            damaged, mended,
             damaged_hints_ == 0
                 ? ""
                 : fmt::format("; {} damaged hints, whose owners get the writes from other replicas",
                               damaged_hints_)));
     }
+    if (lost > 0) {
+        common_.reporter().remark(lost_text(lost) + "; see dyn-repair lost");
+    }
     if (failed_ > 0 || interrupted()) {
         return exits::partial;
     }
-    return damaged_ + damaged_hints_ > 0 ? exits::no : exits::done;
+    return damaged + damaged_hints_ + lost > 0 ? exits::no : exits::done;
 }
 
 int Scrub::scrub() {
@@ -180,6 +266,10 @@ int Scrub::scrub() {
     catch_interrupt();
     std::vector<Stretch> all;
     for (const NodeInfo& node : *nodes) {
+        progress_.show(0, damaged_files_, std::nullopt);
+        if (interrupted() || (!partition_ && !scrub_files(with->admin, with->ring, node))) {
+            continue;
+        }
         const auto found = stretches(with->admin, with->ring, node);
         all.insert(all.end(), found.begin(), found.end());
     }
@@ -197,7 +287,12 @@ int Scrub::scrub() {
             damaged.push_back(stretch);
         }
     }
-    return report(wait_for_repair(with->admin, with->ring, std::move(damaged)));
+    const std::uint64_t left = wait_for_repair(with->admin, with->ring, std::move(damaged));
+    auto losses = known_losses(with->admin);
+    std::erase_if(losses, [&](const PartitionLoss& loss) {
+        return partition_ && *partition_ != loss.partition;
+    });
+    return report(left, losses.size());
 }
 
 // ----------------------------------------------------------------------------------------- trees

@@ -4,7 +4,7 @@
 // start at any partition. Trees are built by the node, which is asked until they are complete.
 //
 // Threads: one owner
-// Errors:  a node that does not answer is reported, and the others are read (exit 7)
+// Errors:  a node that does not answer for 10 s is reported, and the others are read (exit 7)
 #pragma once
 
 #include <optional>
@@ -34,12 +34,17 @@ class Scrub {
     int trees();
     [[nodiscard]] std::vector<Stretch> stretches(Admin& admin, const RingView& ring,
                                                  const NodeInfo& node);
+    /// Repeats a request while the node is away for a short time, as when it restarts.
+    [[nodiscard]] auto patiently(const NodeInfo& node, const auto& request);
+    /// Makes the node read its files, and waits for the rebuilds that follow from damage. Returns
+    /// false if it does not answer at all.
+    [[nodiscard]] bool scrub_files(Admin& admin, const RingView& ring, const NodeInfo& node);
     /// Reads all of it. Returns false after an error or Ctrl-C.
     [[nodiscard]] bool read(Admin& admin, const RingView& ring, Stretch& stretch);
     /// Reads damaged records again until they are repaired. Returns the number that is left.
     [[nodiscard]] std::uint64_t wait_for_repair(Admin& admin, const RingView& ring,
                                                 std::vector<Stretch> damaged);
-    [[nodiscard]] int report(std::uint64_t left);
+    [[nodiscard]] int report(std::uint64_t left, std::size_t lost);
     [[nodiscard]] std::vector<unsigned> partitions_of(const RingView& ring,
                                                       const NodeInfo& node) const;
     /// Makes the node build the trees of some partitions. Returns false if it could not.
@@ -58,6 +63,10 @@ class Scrub {
     std::uint64_t bytes_ = 0;
     std::uint64_t damaged_ = 0;
     std::uint64_t damaged_hints_ = 0;
+    std::uint64_t file_bytes_ = 0;
+    std::uint64_t damaged_files_ = 0;
+    std::uint64_t unrepaired_files_ = 0;  ///< damaged files of nodes that are still rebuilding
+    std::set<std::string> away_;          ///< ids of the nodes that are not waited for any more
     std::uint64_t failed_ = 0;
     std::uint64_t made_ = 0;
     std::uint64_t wrong_ = 0;

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "cli/common/interrupt.h"
+#include "cli/common/losses.h"
 #include "cli/common/pace.h"
 #include "cli/diff/pairs.h"
 
@@ -23,6 +24,19 @@ std::uint64_t hints_of(const UpkeepStatus& status) {
         sum += held.hints;
     }
     return sum;
+}
+
+/// Whether the last complete scrub is older than two intervals. If there was none, the time counts
+/// from the start of the daemon.
+bool is_scrub_late(Admin& admin, const NodeInfo& node, const UpkeepStatus& status) {
+    if (status.scrub_interval_ms == 0) {
+        return false;
+    }
+    const std::int64_t age_ms =
+        status.scrub_age_ms >= 0
+            ? status.scrub_age_ms
+            : admin.status_at(node.client_address).value_or(NodeStatus()).uptime_ms;
+    return std::cmp_greater(age_ms, 2 * status.scrub_interval_ms);
 }
 
 }  // namespace
@@ -129,6 +143,9 @@ int Upkeep::show_status() {
     if (!all) {
         return common_.reporter().error(all.error());
     }
+    for (NodeReport& report : reports) {
+        report.is_scrub_late = is_scrub_late(with->admin, report.node, report.status);
+    }
     return print_status(with->ring, reports, *all);
 }
 
@@ -146,7 +163,9 @@ Table nodes_table() {
                   {"DAMAGED", true},
                   {"MENDED", true},
                   {"HINTS", true},
-                  {"PACE", true}});
+                  {"PACE", true},
+                  {"SCRUBBED", true},
+                  {"LOST", true}});
 }
 
 std::vector<std::string> row_of(const std::string& name, const UpkeepStatus& status) {
@@ -162,7 +181,9 @@ std::vector<std::string> row_of(const std::string& name, const UpkeepStatus& sta
             text(status.damaged),
             text(status.mended),
             text(hints_of(status)),
-            pace_text(status.pace)};
+            pace_text(status.pace),
+            status.scrub_age_ms < 0 ? "never" : age_text(status.scrub_age_ms),
+            text(status.lost)};
 }
 
 nlohmann::ordered_json json_of(const std::string& name, const UpkeepStatus& status) {
@@ -181,7 +202,11 @@ nlohmann::ordered_json json_of(const std::string& name, const UpkeepStatus& stat
             {"mended", status.mended},
             {"hints", hints_of(status)},
             {"hints_delivered", status.hints_delivered},
-            {"pace", pace_json(status.pace)}};
+            {"pace", pace_json(status.pace)},
+            {"scrub_age_ms", status.scrub_age_ms < 0 ? nlohmann::ordered_json()
+                                                     : nlohmann::ordered_json(status.scrub_age_ms)},
+            {"scrub_interval_ms", status.scrub_interval_ms},
+            {"lost", status.lost}};
 }
 
 }  // namespace
@@ -224,15 +249,21 @@ int Upkeep::print_status(const RingView& ring, const std::vector<NodeReport>& re
     std::uint64_t late = 0;
     std::uint64_t rebuilding = 0;
     std::uint64_t bound_ms = 0;
+    std::uint64_t lost = 0;
+    std::vector<std::string> unscrubbed;
     Listing nodes{nodes_table(), nlohmann::ordered_json::array()};
     for (const NodeReport& report : reports) {
         late += report.status.late;
         rebuilding += report.status.rebuilding;
         bound_ms = std::max(bound_ms, report.status.pass_bound_ms);
+        lost = std::max(lost, report.status.lost);
+        if (report.is_scrub_late) {
+            unscrubbed.push_back(report.node.name);
+        }
         nodes.table.add(row_of(report.node.name, report.status));
         nodes.json.push_back(json_of(report.node.name, report.status));
     }
-    const bool healthy = late == 0 && rebuilding == 0;
+    const bool healthy = late == 0 && rebuilding == 0 && lost == 0 && unscrubbed.empty();
     const Listing pairs = pairs_of_all(ring, reports);
     if (common_.json()) {
         nlohmann::ordered_json object = {{"schema", common_.reporter().schema()},
@@ -253,6 +284,13 @@ int Upkeep::print_status(const RingView& ring, const std::vector<NodeReport>& re
     if (rebuilding > 0) {
         static_cast<void>(common_.reporter().no(
             fmt::format("{} copies of partitions are being rebuilt", rebuilding)));
+    }
+    if (!unscrubbed.empty()) {
+        common_.reporter().remark(fmt::format("the scrub is overdue on {}; run dyn-repair scrub",
+                                              fmt::join(unscrubbed, ", ")));
+    }
+    if (lost > 0) {
+        common_.reporter().remark(lost_text(lost) + "; see dyn-repair lost");
     }
     return !healthy ? exits::no : all_answered ? exits::done : exits::partial;
 }

@@ -30,6 +30,7 @@ class Upkeep {
     struct NodeReport {
         NodeInfo node;
         UpkeepStatus status;
+        bool is_scrub_late = false;
     };
     /// The same rows as a table and as JSON.
     struct Listing {

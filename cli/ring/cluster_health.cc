@@ -8,6 +8,7 @@
 #include <tuple>
 #include <utility>
 
+#include "cli/common/losses.h"
 #include "cli/common/output.h"
 
 namespace dynamo::cli {
@@ -200,7 +201,8 @@ Work work_of(const Admin::Stats& stats) {
         .offers = number_in(stats, "exchange.offers") + number_in(stats, "exchange.tree_offers"),
         .comparisons = number_in(stats, "exchange.passes") + number_in(stats, "exchange.abandoned"),
         .hints = number_in(stats, "hints.held"),
-        .held_at = number_in(stats, "background.fixed")};
+        .held_at = number_in(stats, "background.fixed"),
+        .lost = static_cast<unsigned>(number_in(stats, "partitions.lost"))};
 }
 
 /// Members, and where they are asked.
@@ -354,6 +356,7 @@ ClusterHealth assess_health(RingView ring, std::vector<Result<NodeStatus>> repor
         const MemberReport& member = survey.members.back();
         if (member.status && !member.is_stranger()) {
             survey.newest_ring = std::max(survey.newest_ring, member.status->ring);
+            survey.lost = std::max(survey.lost, member.work.lost);
         }
     }
     for (std::size_t at = 0; at < survey.ring.leaving.size(); ++at) {
@@ -362,6 +365,9 @@ ClusterHealth assess_health(RingView ring, std::vector<Result<NodeStatus>> repor
     survey.open_vote = open_vote_of(survey);
     count_shares(survey.ring, survey.members);
     note_silences(survey.members, survey.leaving);
+    if (survey.lost > 0) {
+        survey.add_reason(lost_text(survey.lost) + ": keys may be missing", "dyn-repair lost");
+    }
     // Nodes that are gone come first: most of the rest follows from that.
     for (const MemberReport& member : survey.members) {
         if (!member.status) {

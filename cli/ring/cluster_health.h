@@ -28,6 +28,7 @@ struct Work {
     std::uint64_t comparisons = 0;  ///< of a whole partition, that have ended in any way
     std::uint64_t hints = 0;        ///< copies that it keeps for others
     std::uint64_t held_at = 0;      ///< bytes a second that an operator has set; 0: none
+    unsigned lost = 0;              ///< partitions of the whole cluster
     bool operator==(const Work&) const = default;
 };
 
@@ -67,6 +68,7 @@ struct ClusterHealth {
     std::vector<MemberReport> leaving;  ///< in the order of ring.leaving
     std::uint64_t newest_ring = 0;      ///< that any member knows
     std::uint64_t open_vote = 0;        ///< on the ring of that number; 0: there is none
+    unsigned lost = 0;                  ///< partitions with a loss that is not accepted
     std::vector<std::string> reasons;   ///< why it is degraded; none: healthy
     /// For each reason, what to do about it. A command in it begins with dyn- and ends before a
     /// comma or a semicolon.

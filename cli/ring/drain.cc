@@ -176,7 +176,9 @@ std::optional<Unfinished> unfinished(const Group& group, const std::vector<Drain
 }
 
 std::string way_out(const Group& group) {
-    return group.survey.healthy() && group.places.size() > 1
+    // Waiting does not end a loss, and a loss does not keep a node from stopping.
+    const bool is_sound = group.survey.reasons.size() == (group.survey.lost > 0 ? 1U : 0U);
+    return is_sound && group.places.size() > 1
                ? "stop fewer nodes at a time, or add --accept-outage"
                : "wait until dyn-ring check prints healthy, or add --accept-outage";
 }

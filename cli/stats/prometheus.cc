@@ -93,6 +93,11 @@ Place place_of(const std::string& name, const std::map<std::string, double>& all
             if (name == "background.fixed") {
                 return {metric_name(name) + "_total", "untyped", name + " as it is now", "", "", 1};
             }
+            if (name.ends_with("_ms")) {
+                const std::string stem = name.substr(0, name.rfind('_'));
+                return {
+                    metric_name(stem) + "_seconds", "gauge", stem + " in seconds", "", "", 1e-3};
+            }
             return {metric_name(name), "gauge", name + " as it is now", "", "", 1};
         case StatKind::counter:
             break;
