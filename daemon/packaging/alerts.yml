@@ -9,6 +9,12 @@ groups:
         annotations:
           summary: '{{ $labels.node }} does not answer'
           next: 'dyn-ring check names the reason and the next step'
+      - alert: DynamoPartitionsLost
+        expr: max(dynamo_partitions_lost) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $value }} partitions have lost data on too many nodes'
+          next: 'dyn-repair lost lists them, and the way back'
       - alert: DynamoStatisticsMissing
         expr: absent(dynamo_up)
         for: 10m
@@ -45,6 +51,23 @@ groups:
         annotations:
           summary: 'the disk of {{ $labels.node }} has damaged data'
           next: 'RECOVER A DISK in dynamo-operations(7)'
+      - alert: DynamoTablesSalvaged
+        # For a day after each salvage. increase() would miss the first one, which creates the counter.
+        expr: >-
+          dynamo_storage_salvaged_tables_total > 0
+          unless dynamo_storage_salvaged_tables_total == dynamo_storage_salvaged_tables_total offset 1d
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.node }} has salvaged damaged tables'
+          next: 'check its disk; dyn-repair status shows the rebuilds'
+      - alert: DynamoScrubOverdue
+        # Twice the default interval. A node that has never been scrubbed has no age.
+        expr: dynamo_partitions_lost unless dynamo_scrub_age_seconds < 86400
+        for: 1d
+        labels: {severity: warning}
+        annotations:
+          summary: 'the files of {{ $labels.node }} have not been scrubbed in time'
+          next: 'run dyn-repair scrub'
       - alert: DynamoSlowWrites
         expr: dynamo_put_latency_seconds{quantile="0.99"} > 0.5
         for: 10m
