@@ -19,6 +19,10 @@ struct Finding {
 Finding finding_of(std::uint64_t key, const Result<Got>& got, const Ledger& ledger,
                    const Values& values, std::uint64_t run) {
     Finding finding{.key = key};
+    if (!got && got.error().code == Code::lost) {
+        finding.verdict = ledger.judge(key, {});
+        return finding;
+    }
     if (!got) {
         finding.error = got.error();
         return finding;

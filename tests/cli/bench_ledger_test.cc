@@ -221,6 +221,11 @@ TEST_F(Checked, finds_a_lost_write) {
     EXPECT_THAT(found.lost, ElementsAre(5));
 }
 
+TEST_F(Checked, counts_a_key_that_the_store_calls_lost_as_a_lost_write) {
+    store.answers[5] = {fail(Code::lost, "it may have existed")};
+    EXPECT_THAT(run(std::chrono::milliseconds(0)).lost, ElementsAre(5));
+}
+
 TEST_F(Checked, finds_a_write_of_another_run_in_place_of_a_lost_one) {
     Dice dice(1);
     Got other;

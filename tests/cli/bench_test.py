@@ -274,6 +274,7 @@ class BenchmarksOfFailures(Bench):
         self.assertLess(report["errors"], 64 * (report["seconds"] * 100 + 1))
 
     def test_lost_writes_are_found_and_named(self):
+        self.addCleanup(self.tool, "dyn-repair", "lost", "accept", "--yes")
         # Nothing is put once all keys are: the gets only pass the time until the interrupt.
         process = subprocess.Popen(
             ["dyn-bench", "run", "--prefix", "lost:", "--load", "--keys", "50", "--reads", "100",
@@ -286,7 +287,7 @@ class BenchmarksOfFailures(Bench):
             for verb in ("kill", "wipe", "restart"):
                 for node in ("n1", "n2", "n3"):
                     self.ok("dyn-cluster", verb, node)
-            self.eventually(lambda: self.tool("dyn-get", "lost:0").returncode == 1, "a cluster")
+            self.eventually(lambda: self.tool("dyn-get", "lost:0").returncode == 8, "a cluster")
             process.send_signal(signal.SIGINT)
             out, errors = process.communicate(timeout=120)
         finally:
