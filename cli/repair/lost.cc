@@ -199,10 +199,11 @@ int Lost::accept(Admin& admin) {
     if (partition_ ? left.contains(*partition_) : !left.empty()) {
         return exits::no;
     }
-    return failed_ == 0 ? exits::done
-                        : reporter.partial(
-                              "the members that did not answer learn it from the others; run "
-                              "dyn-repair lost when they are back");
+    return failed_ == 0
+               ? exits::done
+               : reporter.partial(
+                     "some members did not answer; they learn from the others what is accepted, "
+                     "but may know of more losses: run dyn-repair lost when they are back");
 }
 
 }  // namespace dynamo::cli
