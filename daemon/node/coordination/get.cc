@@ -126,7 +126,8 @@ void Get::advance() {
         held_ = services_.read_turns.hold(origin_.client, round_->largest_answer());
     if (!replied_ && services_.runtime.fence.out_of_date())
         return give_up(OperationServices::put_back());
-    if (!replied_ && round_->met() && round_->is_unknown()) {
+    const bool has_state = wants_state_ && !round_->merged().empty();
+    if (!replied_ && round_->met() && !has_state && round_->is_unknown()) {
         // Until anti-entropy has spread it, a key may be left on one owner alone.
         if (!round_->all_settled()) return;
         return give_up(lost_key_error(services_.runtime.routes.partition_of(position_)));

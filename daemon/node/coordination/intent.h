@@ -42,11 +42,11 @@ struct WriteIntent {
 
     /// Returns the name of the operation, as in a request.
     [[nodiscard]] std::string_view op() const;
-    /// Returns whether other copies are read before the write.
     /// Returns whether it does something else if the key is absent.
     [[nodiscard]] bool depends_on_absence() const {
         return if_absent || (kind == Kind::remove && mode == PutMode::observe);
     }
+    /// Returns whether other copies are read before the write.
     [[nodiscard]] bool looks_first() const { return mode == PutMode::observe || if_absent; }
 };
 

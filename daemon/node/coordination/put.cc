@@ -120,8 +120,8 @@ Error Put::too_few_read() const {
 void Put::decide(const Object& seen, bool enough) {
     const std::size_t values = values_shown(services_.runtime, intent_.key, seen);
     existed_ = values > 0;
-    const bool is_unknown = round_ ? round_->is_unknown()
-                                   : seen.empty() && services_.runtime.losses.is_lost(partition_);
+    const bool is_unknown =
+        round_ ? round_->is_unknown() : !existed_ && services_.runtime.losses.is_lost(partition_);
     if (is_unknown && intent_.depends_on_absence()) return give_up(lost_key_error(partition_));
     if (intent_.if_absent && existed_)
         return give_up({Code::exists, "the key already has a value; nothing was written"});

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "daemon/node/local/shown.h"
 #include "libdynamo/wire/state_codec.h"
 
 namespace dynamo {
@@ -178,6 +179,11 @@ bool ReadRound::own_answer_stands() const {
     if (!own_) return true;
     const auto state = services_.objects.state_of(slot_);
     return state && mark_of(state->view()) == *own_;
+}
+
+bool ReadRound::is_unknown() const {
+    return services_.runtime.losses.is_lost(slot_.partition, lost_ms_) &&
+           values_shown(services_.runtime, key_, merged_) == 0;
 }
 
 bool ReadRound::met() const { return quorum_.met() && owner_answered_; }

@@ -62,10 +62,9 @@ class ReadRound {
     [[nodiscard]] NodeId first_owner() const {
         return answers_.empty() ? NodeId{} : answers_.front().first;
     }
-    /// Returns whether nothing was found, in a partition that may have lost writes.
-    [[nodiscard]] bool is_unknown() const {
-        return merged_.empty() && services_.runtime.losses.is_lost(slot_.partition, lost_ms_);
-    }
+    /// Returns whether no value was found, in a partition that may have lost writes. A tombstone
+    /// proves nothing there: a later write may be lost.
+    [[nodiscard]] bool is_unknown() const;
     /// Returns whether every owner has said that its copy is damaged or incomplete.
     [[nodiscard]] bool are_all_incomplete() const {
         return incomplete_ == services_.runtime.routes.serving(slot_.partition).size();
