@@ -12,6 +12,9 @@ namespace {
 constexpr std::string_view losses_row = "losses";
 /// Within this time a scrub finds damage, and anti-entropy replaces a copy.
 constexpr WallMs same_incident_ms = WallMs{24} * 3'600'000;
+/// The remainder of `hints_ms` by this number names the fallback, so that one fallback that reports
+/// twice is not taken for two.
+constexpr WallMs fallback_tags = 256;
 
 bool is_same_incident(WallMs one, WallMs other) {
     return one > 0 && other > 0 && std::abs(one - other) <= same_incident_ms;
@@ -19,16 +22,18 @@ bool is_same_incident(WallMs one, WallMs other) {
 
 }  // namespace
 
-WallMs Losses::since(std::uint16_t partition) const {
+wire::Loss Losses::find(std::uint16_t partition) const {
     const auto at = partitions_.find(partition);
-    if (at == partitions_.end() || at->second.lost_ms <= at->second.accepted_ms) return 0;
-    return at->second.lost_ms;
+    return at == partitions_.end() ? wire::Loss{partition} : at->second;
+}
+
+WallMs Losses::since(std::uint16_t partition) const {
+    return is_lost(partition) ? find(partition).lost_ms : 0;
 }
 
 bool Losses::is_lost(std::uint16_t partition, WallMs heard_ms) const {
-    const auto at = partitions_.find(partition);
-    if (at == partitions_.end()) return heard_ms > 0;
-    return std::max(at->second.lost_ms, heard_ms) > at->second.accepted_ms;
+    const wire::Loss known = find(partition);
+    return std::max(known.lost_ms, heard_ms) > known.accepted_ms;
 }
 
 std::vector<wire::LostPartition> Losses::lost() const {
@@ -39,17 +44,26 @@ std::vector<wire::LostPartition> Losses::lost() const {
 }
 
 bool Losses::lose(std::uint16_t partition, WallMs now) {
-    if (is_lost(partition)) return false;
+    const wire::Loss known = find(partition);
     // A clock that is behind must not make the loss look accepted.
-    const auto at = partitions_.find(partition);
-    const WallMs accepted = at == partitions_.end() ? 0 : at->second.accepted_ms;
-    merge({.partition = partition, .lost_ms = std::max(now, accepted + 1)});
-    return true;
+    merge({partition, std::max({now, known.lost_ms + 1, known.accepted_ms + 1})});
+    return known.lost_ms <= known.accepted_ms;
+}
+
+void Losses::lose_hints(std::uint16_t partition, WallMs now, std::size_t member) {
+    const wire::Loss known = find(partition);
+    const WallMs after = std::max({now, known.hints_ms, known.lost_ms, known.accepted_ms});
+    const WallMs tag = static_cast<WallMs>(member) % fallback_tags;
+    merge({.partition = partition, .hints_ms = (after / fallback_tags + 1) * fallback_tags + tag});
+}
+
+void Losses::accept(const wire::LostPartition& loss, WallMs now) {
+    const WallMs latest = std::max(now, find(loss.partition).lost_ms);
+    merge({.partition = loss.partition, .accepted_ms = std::min(loss.since_ms, latest)});
 }
 
 void Losses::merge(const wire::Loss& other) {
-    const auto at = partitions_.find(other.partition);
-    const wire::Loss before = at == partitions_.end() ? wire::Loss{other.partition} : at->second;
+    const wire::Loss before = find(other.partition);
     const auto later = [&](WallMs wire::Loss::* field) {
         constexpr auto max_ms = static_cast<WallMs>(wire::max_client_number);
         return std::max(before.*field, std::min(other.*field, max_ms));
@@ -57,7 +71,8 @@ void Losses::merge(const wire::Loss& other) {
     wire::Loss after{other.partition, later(&wire::Loss::lost_ms), later(&wire::Loss::accepted_ms),
                      later(&wire::Loss::copy_ms), later(&wire::Loss::hints_ms)};
     // Hints on two fallbacks are two copies.
-    if (before.hints_ms != other.hints_ms && is_same_incident(before.hints_ms, other.hints_ms))
+    if (before.hints_ms % fallback_tags != other.hints_ms % fallback_tags &&
+        is_same_incident(before.hints_ms, other.hints_ms))
         after.copy_ms = std::max(after.copy_ms, std::min(before.hints_ms, other.hints_ms));
     if (is_same_incident(after.copy_ms, after.hints_ms) && after.hints_ms > after.accepted_ms)
         after.lost_ms = std::max({after.lost_ms, after.copy_ms, after.hints_ms});
@@ -91,6 +106,8 @@ Result<void> Losses::read(Storage& storage) {
 }
 
 Result<void> Losses::store(Storage& storage, std::uint64_t commit) {
+    // It may have been unreadable at the start.
+    if (auto merged = read(storage); !merged) return merged;
     if (!lost().empty())
         if (auto locked = storage.lock_out_older_releases(format_with_losses); !locked)
             return locked;

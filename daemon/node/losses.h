@@ -31,8 +31,13 @@ class Losses {
     [[nodiscard]] bool is_lost(std::uint16_t partition, WallMs heard_ms = 0) const;
     [[nodiscard]] std::vector<wire::LostPartition> lost() const;
 
-    /// Too few owners have a whole copy. Returns false if the partition is lost already.
+    /// Too few owners have a whole copy. Returns false if the partition is lost already; accepting
+    /// that earlier loss does not accept this one.
     bool lose(std::uint16_t partition, WallMs now);
+    /// A fallback has lost hints. `member` is its place in the ring's list of nodes.
+    void lose_hints(std::uint16_t partition, WallMs now, std::size_t member);
+    /// Accepts the loss, and none that is found later.
+    void accept(const wire::LostPartition& loss, WallMs now);
     void merge(const wire::Loss& other);
 
     [[nodiscard]] wire::LossTable table() const;
@@ -48,12 +53,15 @@ class Losses {
     [[nodiscard]] bool is_durable(std::uint64_t commit) const {
         return !is_changed_ && commit >= durable_from_;
     }
-    void rolled_back() { is_changed_ = !partitions_.empty(); }
+    /// The transaction of that number has failed.
+    void rolled_back(std::uint64_t commit) { is_changed_ = !is_durable(commit); }
     [[nodiscard]] bool has_news() const { return !news_.empty(); }
     /// Returns the partitions that were lost or accepted since the last call.
     [[nodiscard]] std::vector<std::uint16_t> take_news();
 
   private:
+    [[nodiscard]] wire::Loss find(std::uint16_t partition) const;
+
     std::map<std::uint16_t, wire::Loss> partitions_;
     std::vector<std::uint16_t> news_;
     bool is_changed_ = false;

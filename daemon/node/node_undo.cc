@@ -51,7 +51,7 @@ void Node::commit_failed(const Error& error) {
         parts.report(shard->store.count_hints());
         shard->handoff.rolled_back();
     }
-    parts.runtime.losses.rolled_back();
+    parts.runtime.losses.rolled_back(outbox.commits);
     parts.salvages.rolled_back();
     parts.jobs.rolled_back();
     parts.anti_entropy.rolled_back();

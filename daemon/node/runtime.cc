@@ -93,8 +93,12 @@ void NodeRuntime::note_restored(std::uint16_t partition, bool is_covered) {
 }
 
 void NodeRuntime::note_lost_hints(std::uint16_t partition) {
-    if (!routes.serves(self(), partition))
-        losses.merge({.partition = partition, .hints_ms = time()});
+    // An owner's hints do not count towards W.
+    if (!options.reports_losses || routes.serves(self(), partition)) return;
+    if (settings.write_quorum == 1) return note_restored(partition, false);
+    const auto& peers = routes.peers();
+    const auto place = std::ranges::find(peers, self(), &Member::id) - peers.begin();
+    losses.lose_hints(partition, time(), static_cast<std::size_t>(place));
 }
 
 Result<void> NodeRuntime::store_losses() {

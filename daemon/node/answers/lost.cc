@@ -44,7 +44,7 @@ Result<wire::AcceptLossReply> answer(const NodeView& node, const wire::AcceptLos
             return fail(Code::bad_request,
                         "there is no partition " + std::to_string(lost.partition));
     for (const wire::LostPartition& lost : request.partitions)
-        runtime.losses.merge({.partition = lost.partition, .accepted_ms = lost.since_ms});
+        runtime.losses.accept(lost, runtime.time());
     if (auto stored = runtime.store_losses(); !stored) return std::unexpected(stored.error());
     return wire::AcceptLossReply{runtime.losses.lost()};
 }

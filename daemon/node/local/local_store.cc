@@ -127,8 +127,8 @@ Result<LocalStore::Changing> LocalStore::read_to_change(const RecordLocation& sl
         return changing;
     }
     if (stored.error().code != Code::corrupt) return std::unexpected(stored.error());
-    // A damaged hint cannot be fetched from another node: it starts empty.
-    changing.record.partial = slot.hint_for.is_none();
+    // A hint stays partial: it cannot be fetched from another node, and its delivery reports that.
+    changing.record.partial = true;
     changing.reducible = true;
     return changing;
 }

@@ -74,6 +74,11 @@ void RegisterCopies::follow() {
 // ------------------------------------------------------------------------------------------- work
 
 void RegisterCopies::tick() {
+    // What was copied so far may be among the lost rows.
+    if (runtime_.storage.is_incomplete(Table::notes())) {
+        jobs_.clear();
+        return follow();
+    }
     if (followed_ != lost_.noted()) follow();
     for (const auto& [key, done] : turns_.take_carried()) {
         const auto at = jobs_.find(runtime_.routes.partition_of(position_of(key)));
@@ -236,7 +241,9 @@ bool RegisterCopies::has_each_value(std::span<const NodeId> owners, const Job& j
 Instant RegisterCopies::wake_at() const {
     if (!carried_.empty() || followed_ != lost_.noted()) return runtime_.now.instant;
     Instant wake = Instant::max();
-    if (runtime_.fence.out_of_date() || runtime_.fence.unsure()) return wake;
+    if (runtime_.fence.out_of_date() || runtime_.fence.unsure() ||
+        runtime_.storage.is_incomplete(Table::notes()))
+        return wake;
     std::size_t looked = 0;
     for (const auto& [partition, job] : jobs_) {
         if (++looked > most_jobs) break;

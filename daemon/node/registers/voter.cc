@@ -273,7 +273,8 @@ wire::RegisterRowsReply RegisterVoter::rows(const wire::RegisterRowsAsk& ask) {
     });
     const auto floor = this->floor(ask.partition);
     if (floor) reply.floor = *floor;
-    if (!scanned)
+    // A doubt ends soon, and must not be taken for a loss.
+    if (!scanned || runtime_.fence.unsure() || !objects_.lost_registers().is_known())
         reply.status = PeerStatusCode::storage;
     else if (damaged || !floor || !may_vote(ask.partition))
         reply.status = PeerStatusCode::not_ready;

@@ -14,6 +14,7 @@ namespace {
 constexpr std::size_t max_bytes_offered = 256u << 10;
 /// The longest pause that a partner can ask for.
 constexpr Duration longest_rest = std::chrono::seconds(10);
+constexpr Duration until_salvaged = std::chrono::milliseconds(5);
 
 std::size_t bytes_of(const std::vector<wire::ExchangeState>& states) {
     std::size_t bytes = 0;
@@ -38,6 +39,11 @@ AntiEntropy::AntiEntropy(NodeRuntime& runtime, LocalStores& stores,
 // ----------------------------------------------------------- a comparison, as the node that offers
 
 void AntiEntropy::start(const Turn& turn) {
+    // Until the engine's note is erased, it would not tell of more damage.
+    if (stores_.of(turn.partition).storage().salvaged().contains(Table::objects(turn.partition))) {
+        next_turn_ = transfers_rest_until_ = runtime_.now.instant + until_salvaged;
+        return jobs_.rest_until(next_turn_);
+    }
     pass_ = Pass{turn};
     const KeyScope* keys = jobs_.keys_of(turn.job);
     const bool moves = turn.purpose == Purpose::gain || turn.purpose == Purpose::leave;
@@ -378,6 +384,9 @@ void AntiEntropy::on(const NodeId& from, std::uint64_t ring, const wire::Exchang
     reply.status = takes_part(from, ring, offer.partition);
     if (reply.status != wire::PeerStatusCode::ok) {
         // The reply below carries the status.
+    } else if (rebuilds_.notes_unread()) {
+        // It is unknown whether this copy is complete.
+        reply.status = wire::PeerStatusCode::storage;
     } else if (offer.hands_over && runtime_.load.refuse_writes) {
         // This holds while a copy is being rebuilt here too: nothing is stored, so the sender must
         // not drop anything.

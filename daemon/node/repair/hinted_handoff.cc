@@ -176,10 +176,10 @@ bool HintedHandoff::all_healthy(const std::vector<NodeId>& nodes) const {
 
 void HintedHandoff::deliver(Found found) {
     const auto object = object_bytes(found.slot.row, found.record);
+    if ((!object || is_partial(found.record)) && !report_loss(found.slot)) return;
     if (!object) {
         // A damaged hint is of no use, and would keep all tombstones from being removed.
         runtime_.counters.add("hints.damaged");
-        runtime_.note_lost_hints(found.slot.partition);
         if (!std::exchange(damage_told_, true))
             runtime_.log(Severity::error, "a hint for " + runtime_.name_of(found.slot.hint_for) +
                                               " is damaged and was dropped (" +
@@ -213,6 +213,14 @@ void HintedHandoff::deliver(Found found) {
     in_flight_.insert(delivery.slot.storage_key());
     bytes_in_flight_ += delivery.bytes;
     deliveries_.emplace(id, std::move(delivery));
+}
+
+/// The loss must be on the disk before the hint is erased, which is the only trace of it.
+bool HintedHandoff::report_loss(const RecordLocation& hint) {
+    if (reported_.insert(hint.storage_key()).second) runtime_.note_lost_hints(hint.partition);
+    if (!runtime_.losses.is_durable(runtime_.node_commits())) return false;
+    reported_.erase(hint.storage_key());
+    return true;
 }
 
 /// Merges a hint into this node's own record, because it has become an owner of the key. If no

@@ -67,6 +67,8 @@ class HintedHandoff {
     void look(const NodeId& owner, Look& present);
     [[nodiscard]] Result<std::vector<Found>> find(const NodeId& owner, Look& present);
     void deliver(Found found);
+    /// Notes that the hint has lost versions; returns whether that is stored.
+    [[nodiscard]] bool report_loss(const RecordLocation& hint);
     [[nodiscard]] bool take_over(const RecordLocation& hint, BytesView object);
     void expire();
     void open_looks();
@@ -82,8 +84,9 @@ class HintedHandoff {
     std::size_t bytes_in_flight_ = 0;
     std::map<NodeId, Look> looks_;
     NodeId last_served_;
-    Instant paid_for_;    ///< rate limit: no hints are read before
-    Instant next_count_;  ///< when counting the hints is tried again
+    Instant paid_for_;          ///< rate limit: no hints are read before
+    Instant next_count_;        ///< when counting the hints is tried again
+    std::set<Bytes> reported_;  ///< storage keys of hints that wait in report_loss()
     bool damage_told_ = false;
 };
 

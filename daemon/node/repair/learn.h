@@ -50,7 +50,7 @@ enum class OwnCopy : std::uint8_t { lost, kept };
 }
 
 /// Returns whether the whole copies alone are enough. If not, an acknowledged write may have been
-/// only on copies that are lost.
+/// only on copies that are lost. With W=1 they never are.
 [[nodiscard]] inline bool is_covered(const NodeRuntime& runtime, std::uint16_t partition,
                                      const auto& has_copied) {
     const auto enough = [&](std::span<const NodeId> owners) {
@@ -58,9 +58,7 @@ enum class OwnCopy : std::uint8_t { lost, kept };
             static_cast<std::size_t>(std::ranges::count_if(owners, [&](const NodeId& owner) {
                 return owner != runtime.self() && has_copied(owner);
             }));
-        return whole > 0 &&
-               whole >= owners_to_learn_from(owners.size(), runtime.settings.write_quorum,
-                                             OwnCopy::lost);
+        return whole >= owners_that_meet(runtime.settings.write_quorum, owners.size());
     };
     const auto& lists = runtime.routes.lists(partition);
     if (lists.empty()) return enough(runtime.routes.owners(partition));

@@ -9,8 +9,18 @@ namespace dynamo {
 namespace {
 
 constexpr std::string_view rebuilding_row = "rebuilding";
+/// The rebuilding partitions with OwnCopy::kept, whose end reports no loss.
+constexpr std::string_view kept_row = "rebuilding-kept";
 /// Notes that could not be read or written are tried again after this time.
 constexpr Duration notes_again = std::chrono::seconds(1);
+
+OwnCopy noted_own_copy(NodeRuntime& runtime, std::uint16_t partition) {
+    const Bytes kept =
+        runtime.storage.get(Table::notes(), kept_row).value_or(std::nullopt).value_or(Bytes{});
+    return kept.size() == set_bytes(runtime.routes.partitions()) && is_in(kept, partition)
+               ? OwnCopy::kept
+               : OwnCopy::lost;
+}
 
 }  // namespace
 
@@ -66,9 +76,9 @@ Result<void> Rebuilds::read_notes() {
     const bool lost = !formed->has_value() || (noted->has_value() && (*noted)->size() != size);
     for (const std::uint16_t partition : runtime_.routes.served_by(runtime_.self()))
         if (lost || (noted->has_value() && is_in(**noted, partition)))
-            rebuilds_[partition] = Rebuild{};
+            add(partition, lost ? OwnCopy::lost : noted_own_copy(runtime_, partition));
     if (!lost) return {};
-    if (!formed->has_value()) lose_registers();
+    if (!formed->has_value()) lose_registers_and_hints();
     notes_due_ = true;
     runtime_.counters.add("storage.losses");
     std::string told =
@@ -80,7 +90,9 @@ Result<void> Rebuilds::read_notes() {
     return {};
 }
 
-void Rebuilds::lose_registers() {
+void Rebuilds::lose_registers_and_hints() {
+    for (std::uint16_t partition = 0; partition < runtime_.routes.partitions(); ++partition)
+        runtime_.note_lost_hints(partition);
     for (const std::uint16_t partition : runtime_.routes.served_by(runtime_.self()))
         stores_.of(partition).lost_registers().add(partition);
 }
@@ -93,6 +105,13 @@ Result<void> Rebuilds::write_notes() {
                                    : runtime_.node_notes().put(
                                          Table::notes(), rebuilding_row,
                                          set_of_keys(rebuilds_, runtime_.routes.partitions()));
+    auto kept = rebuilds_;
+    std::erase_if(kept, [](const auto& entry) { return entry.second.own == OwnCopy::lost; });
+    if (noted)
+        noted = kept.empty()
+                    ? runtime_.node_notes().erase(Table::notes(), kept_row)
+                    : runtime_.node_notes().put(Table::notes(), kept_row,
+                                                set_of_keys(kept, runtime_.routes.partitions()));
     if (noted) noted = stores_.note_lost_registers();
     // Last, because the next start takes it to mean that all losses are noted.
     if (noted) noted = runtime_.node_notes().put(Table::notes(), formed_row, "1");
@@ -123,6 +142,7 @@ void Rebuilds::start_over(Rebuild& rebuild) const {
 
 void Rebuilds::add(std::uint16_t partition, OwnCopy own) {
     const auto [at, is_new] = rebuilds_.try_emplace(partition, Rebuild{.own = own});
+    if (own == OwnCopy::lost) at->second.own = own;
     if (is_new) start_over(at->second);
 }
 
@@ -171,7 +191,7 @@ void Rebuilds::rolled_back() {
         !noted->has_value() || (*noted)->size() == set_bytes(runtime_.routes.partitions());
     for (const std::uint16_t partition : runtime_.routes.served_by(runtime_.self()))
         if (!whole || (noted->has_value() && is_in(**noted, partition)))
-            add(partition, OwnCopy::lost);
+            add(partition, whole ? noted_own_copy(runtime_, partition) : OwnCopy::lost);
     // If there is no owner to copy from, there is nothing to wait for.
     (void)end_rebuilds();
     // What this step began to rebuild is not noted, and the new ring may not be either.
@@ -180,7 +200,7 @@ void Rebuilds::rolled_back() {
 }
 
 Result<void> Rebuilds::given_up() {
-    lose_registers();
+    lose_registers_and_hints();
     rebuilds_.clear();
     for (const std::uint16_t partition : runtime_.routes.served_by(runtime_.self()))
         add(partition, OwnCopy::lost);

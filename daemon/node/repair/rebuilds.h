@@ -83,7 +83,7 @@ class Rebuilds {
     [[nodiscard]] Result<void> read_notes();
     [[nodiscard]] Result<void> write_notes();
     void wait_for_notes();
-    void lose_registers();
+    void lose_registers_and_hints();
     void add(std::uint16_t partition, OwnCopy own);
     void start_over(Rebuild& rebuild) const;
     /// Ends rebuilds that are done or not needed any more; returns whether there were any.

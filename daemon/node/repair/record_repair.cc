@@ -12,6 +12,8 @@ namespace dynamo {
 namespace {
 
 constexpr std::size_t max_jobs = 64;
+/// A job that waits for the table of losses looks so often: shards cannot ask side by side.
+constexpr Duration report_interval = std::chrono::milliseconds(20);
 
 }  // namespace
 
@@ -44,9 +46,8 @@ Instant RecordRepair::wake_at() const {
     if (store_.has_damage_noted() && jobs_.size() < max_jobs) return {};
     Instant wake = Instant::max();
     for (const auto& [id, job] : jobs_) {
-        const bool is_due =
-            job.is_reported ? runtime_.losses.is_durable(runtime_.node_commits()) : is_enough(job);
-        wake = std::min(wake, is_due ? Instant{} : job.asked + runtime_.options.asks_again_after());
+        wake = std::min(wake, is_enough(job) ? job.reports_at
+                                             : job.asked + runtime_.options.asks_again_after());
     }
     return wake;
 }
@@ -54,14 +55,11 @@ Instant RecordRepair::wake_at() const {
 /// A loss must be on the disk before the record changes: after a crash the key would be absent.
 bool RecordRepair::report(Job& job) {
     const std::uint16_t partition = job.slot.partition;
-    if (!std::exchange(job.is_reported, true)) {
-        // With W=1 the damaged record may have been the only copy of its key.
-        const bool was_alone = job.joined.empty() && runtime_.settings.write_quorum == 1;
+    if (std::exchange(job.reports_at, runtime_.now.instant + report_interval) == Instant{}) {
         runtime_.losses.merge({partition, job.lost_ms});
-        runtime_.note_restored(
-            partition, !was_alone && is_covered(runtime_, partition, [&](const NodeId& owner) {
-                return job.whole.contains(owner);
-            }));
+        runtime_.note_restored(partition, is_covered(runtime_, partition, [&](const NodeId& owner) {
+                                   return job.whole.contains(owner);
+                               }));
     }
     return !runtime_.losses.is_lost(partition) ||
            runtime_.losses.is_durable(runtime_.node_commits());

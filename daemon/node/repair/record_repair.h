@@ -46,7 +46,7 @@ class RecordRepair {
         std::uint64_t stamp = UINT64_MAX;  ///< the lowest fence number at which any part was read
         Instant asked;
         WallMs lost_ms = 0;  ///< as other owners report it
-        bool is_reported = false;
+        Instant reports_at;  ///< when it looks again whether a loss is stored; zero: not reported
     };
     void begin(RecordLocation slot);
     void ask(std::uint64_t id, Job& job);

@@ -27,25 +27,38 @@ void Salvages::tick() {
 
 Result<void> Salvages::handle_all() {
     if (anti_entropy_.notes_unread()) return fail(Code::storage, "the notes cannot be read");
+    if (auto noted = note_losses(); !noted) return noted;
+    for (LocalStore* store : stores_.all()) {
+        // A copy, because each step below changes the notes.
+        for (const auto& [table, salvage] : std::map(store->storage().salvaged())) {
+            Result<void> done;
+            if (table == Table::reducible())
+                done = list_reducible(*store);
+            else if (const auto commit = noted_in(*store, table, salvage);
+                     commit && *commit < runtime_.outbox.commits)
+                done = finish(*store, table);
+            if (!done) return done;
+        }
+    }
+    return {};
+}
+
+std::optional<std::uint64_t> Salvages::noted_in(const LocalStore& store, Table table,
+                                                Salvage salvage) const {
+    const auto known = handled_.find({&store, table});
+    if (known == handled_.end() || known->second.first != salvage) return std::nullopt;
+    return known->second.second;
+}
+
+Result<void> Salvages::note_losses() {
     std::set<std::uint16_t> incomplete;
     decltype(handled_) fresh;
     for (LocalStore* store : stores_.all()) {
-        // A copy, because each step below may change the notes.
         for (const auto& [table, salvage] : std::map(store->storage().salvaged())) {
-            if (table == Table::reducible()) {
-                if (auto listed = list_reducible(*store); !listed) return listed;
-                continue;
-            }
-            const auto known = handled_.find({store, table});
-            if (known == handled_.end() || known->second.first != salvage) {
-                if (auto done = handle(*store, table, salvage, incomplete); !done) return done;
-                fresh[{store, table}] = {salvage, runtime_.outbox.commits};
-            } else if (known->second.second < runtime_.outbox.commits) {
-                if (auto erased = store->storage().erase(Table::notes(), salvaged_key(table));
-                    !erased)
-                    return erased;
-                handled_.erase(known);
-            }
+            if (table == Table::reducible() || noted_in(*store, table, salvage)) continue;
+            fresh[{store, table}] = {salvage, runtime_.outbox.commits};
+            if (salvage != Salvage::incomplete) continue;
+            if (auto noted = note_loss(*store, table, incomplete); !noted) return noted;
         }
     }
     if (fresh.empty()) return {};
@@ -58,30 +71,36 @@ Result<void> Salvages::handle_all() {
     return {};
 }
 
-Result<void> Salvages::handle(LocalStore& store, Table table, Salvage salvage,
-                              std::set<std::uint16_t>& incomplete) {
-    runtime_.counters.add("storage.salvaged_tables");
-    const bool is_incomplete = salvage == Salvage::incomplete;
-    const std::uint16_t partitions = runtime_.routes.partitions();
-    switch (table.kind) {
-        case Table::Kind::objects:
-            if (table.partition >= partitions) return {};
-            if (is_incomplete && runtime_.routes.serves(runtime_.self(), table.partition))
-                incomplete.insert(table.partition);
-            return stores_.of(table.partition).review(table.partition);
-        case Table::Kind::notes:
-            if (is_incomplete) lose_registers();
-            return {};
-        case Table::Kind::hints:
-            for (std::uint16_t partition = 0; is_incomplete && partition < partitions; ++partition)
-                if (&stores_.of(partition) == &store) runtime_.note_lost_hints(partition);
-            return store.count_hints();
-        case Table::Kind::trees:
-            return store.trees().drop_all();
-        case Table::Kind::reducible:
-        case Table::Kind::journal:
-            break;
+Result<void> Salvages::note_loss(LocalStore& store, Table table,
+                                 std::set<std::uint16_t>& incomplete) {
+    const Routes& routes = runtime_.routes;
+    if (table == Table::notes()) {
+        lose_registers();
+        // The notes of earlier losses may be among the lost rows.
+        return store.lost_registers().read(store.storage());
     }
+    for (std::uint16_t partition = 0; partition < routes.partitions(); ++partition) {
+        if (table == Table::hints() && &stores_.of(partition) == &store)
+            runtime_.note_lost_hints(partition);
+        if (table == Table::objects(partition) && routes.serves(runtime_.self(), partition))
+            incomplete.insert(partition);
+    }
+    return {};
+}
+
+/// What is derived from the rows is made last: the note looks the same after a second salvage.
+Result<void> Salvages::finish(LocalStore& store, Table table) {
+    Result<void> done;
+    if (table == Table::hints())
+        done = store.count_hints();
+    else if (table == Table::trees())
+        done = store.trees().drop_all();
+    else if (table.kind == Table::Kind::objects && table.partition < runtime_.routes.partitions())
+        done = stores_.of(table.partition).review(table.partition);
+    if (done) done = store.storage().erase(Table::notes(), salvaged_key(table));
+    if (!done) return done;
+    handled_.erase({&store, table});
+    runtime_.counters.add("storage.salvaged_tables");
     return {};
 }
 

@@ -13,6 +13,7 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <set>
 
 #include "daemon/node/local/local_stores.h"
@@ -34,10 +35,15 @@ class Salvages {
 
   private:
     [[nodiscard]] Result<void> handle_all();
+    /// Returns the number of the commit that stores what follows from the salvage.
+    [[nodiscard]] std::optional<std::uint64_t> noted_in(const LocalStore& store, Table table,
+                                                        Salvage salvage) const;
+    [[nodiscard]] Result<void> note_losses();
     /// Adds the partition to `incomplete` if it has to be rebuilt.
-    [[nodiscard]] Result<void> handle(LocalStore& store, Table table, Salvage salvage,
-                                      std::set<std::uint16_t>& incomplete);
-
+    [[nodiscard]] Result<void> note_loss(LocalStore& store, Table table,
+                                         std::set<std::uint16_t>& incomplete);
+    /// Erases the engine's note.
+    [[nodiscard]] Result<void> finish(LocalStore& store, Table table);
     [[nodiscard]] Result<void> list_reducible(LocalStore& store);
     void lose_registers();
 

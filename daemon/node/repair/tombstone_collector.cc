@@ -41,8 +41,13 @@ TombstoneCollector::TombstoneCollector(NodeRuntime& runtime, LocalStores& stores
 Result<void> TombstoneCollector::start() {
     if (auto read = runtime_.fence.read(runtime_.storage); !read) return read;
     ring_came_at_ = std::max(ring_came_at_, runtime_.fence.number());
+    note_if_left();
     if (is_alone()) be_sure(runtime_.fence.number());
     return {};
+}
+
+void TombstoneCollector::note_if_left() {
+    has_left_ |= runtime_.routes.number() != 0 && !runtime_.routes.find(runtime_.self());
 }
 
 void TombstoneCollector::stop_round() {
@@ -55,6 +60,7 @@ bool TombstoneCollector::is_alone() const {
 }
 
 void TombstoneCollector::on_ring() {
+    note_if_left();
     asked_.clear();
     heard_.clear();
     reached_.clear();
@@ -68,6 +74,7 @@ void TombstoneCollector::on_ring() {
 }
 
 void TombstoneCollector::on_peers() {
+    note_if_left();
     const auto is_gone = [this](const auto& entry) { return !runtime_.routes.find(entry.first); };
     std::erase_if(asked_, is_gone);
     std::erase_if(reached_, is_gone);
@@ -137,6 +144,7 @@ void TombstoneCollector::on(const NodeId& from, const wire::FenceReply& reply, b
     if (runtime_.fence.out_of_date()) return decide_if_out_of_date();
     const std::size_t others = runtime_.routes.peers().size() - 1;
     if (!settled_ && heard_.size() == others) settled_ = true;
+    if (settled_) has_left_ = false;
     if (all_answered()) advance();
 }
 
@@ -169,8 +177,9 @@ void TombstoneCollector::decide_if_out_of_date() {
 }
 
 void TombstoneCollector::give_up_all(std::uint64_t number) {
-    // No other node has removed tombstones of keys that only this node holds.
-    if (runtime_.settings.copies == 1) {
+    // No other node has removed tombstones of keys that only this node holds. And the number has
+    // risen without a node whose removal is taken back: it has lost nothing.
+    if (runtime_.settings.copies == 1 || (has_left_ && !stores_.holds_data().value_or(true))) {
         if (take_over(number)) runtime_.fence.out_of_date(false);
         return;
     }

@@ -137,6 +137,7 @@ class TombstoneCollector {
     void reduce(const wire::PurgeOrder& order);
     /// Ends a round early; the next one goes on behind the last record.
     void stop_round();
+    void note_if_left();
     void raise(std::uint64_t number);
     [[nodiscard]] Result<bool> may_raise();
     void give_up_all(std::uint64_t number);
@@ -156,6 +157,7 @@ class TombstoneCollector {
     std::uint64_t unreadable_ = 0;             ///< in the last round
     bool settled_ = false;
     bool given_up_ = false;
+    bool has_left_ = false;  ///< it was out of the ring, and has not heard all members since
     std::optional<std::uint64_t> given_up_in_;    ///< commit that dropped all data
     std::optional<std::uint64_t> raised_in_;      ///< the commit with the latest fence number
     std::optional<std::uint64_t> raisable_ring_;  ///< only own records under this ring

@@ -320,6 +320,8 @@ void Transfer::drop_confirmed() {
 
 /// Makes the commit of this step wait for the disk, even if it contains nothing else.
 bool Transfer::put_down() {
+    // A copy that counts as complete answers "absent" unless its loss is stored.
+    if (!runtime_.store_losses()) return false;
     Bytes number;
     append_number(number, runtime_.routes.number());
     if (!runtime_.node_notes().put(Table::notes(), sealed_row, number)) return false;

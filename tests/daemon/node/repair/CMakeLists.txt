@@ -6,3 +6,4 @@ dynamo_test(throttle_test ../background_throttle_test.cc ../expected_keys_test.c
 dynamo_test(jobs_test jobs_test.cc LINKS dynamo_rig LABELS unit)
 dynamo_test(purge_test tombstone_collector_test.cc LINKS dynamo_rig LABELS unit)
 dynamo_test(transfer_test transfer_test.cc leave_test.cc departure_test.cc LINKS dynamo_rig LABELS unit)
+dynamo_test(losses_test losses_test.cc scrubber_test.cc LINKS dynamo_rig LABELS unit)

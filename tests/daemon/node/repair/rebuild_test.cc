@@ -49,7 +49,7 @@ TEST(exchange, rebuilds_a_copy_that_it_owns_and_never_had) {
     for (unsigned i = 0; i < 100; ++i)
         for (const unsigned node : {0u, 1u}) group.at(node).keep(key(i), object(key(i)));
     Replica& late = group.at(2);
-    EXPECT_TRUE(late.exchange.rebuild({1, 2}).has_value());
+    EXPECT_TRUE(late.exchange.rebuild({1, 2}, OwnCopy::kept).has_value());
     EXPECT_EQ(late.runtime.rebuilding, (std::set<std::uint16_t>{1, 2}));
     EXPECT_TRUE(late.exchange.on_ring(RingAdoption::at_start).has_value());
     EXPECT_EQ(late.runtime.rebuilding.size(), 2u) << "a restart goes on with it";
@@ -66,7 +66,7 @@ TEST(exchange, needs_one_owner_for_a_copy_that_it_never_had) {
     for (unsigned i = 0; i < 50; ++i) group.at(0).keep(key(i), object(key(i)));
     Replica& late = group.at(2);
     late.failure_detector.unreachable(node_id(1));
-    EXPECT_TRUE(late.exchange.rebuild({0, 1, 2, 3}).has_value());
+    EXPECT_TRUE(late.exchange.rebuild({0, 1, 2, 3}, OwnCopy::kept).has_value());
     EXPECT_EQ(late.logged("4 partitions are being rebuilt"), 1u);
     group.pass(10ms);
     EXPECT_EQ(late.runtime.rebuilding.size(), 0u) << "what it has acknowledged itself it has";

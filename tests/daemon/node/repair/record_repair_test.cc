@@ -27,6 +27,11 @@ RingState ring_without_the_first() {
     return ring;
 }
 
+void commit_losses(NodeFixture& node) {
+    ASSERT_TRUE(node.runtime.store_losses());
+    node.runtime.outbox.clear();
+}
+
 /// One owner of three (N=3, W=2), whose record of the key is damaged.
 struct DamagedOwner : NodeFixture {
     DamagedOwner() : NodeFixture(0, ring_of(3)), repair(runtime, objects, failure_detector) {
@@ -47,8 +52,10 @@ struct DamagedOwner : NodeFixture {
     bool answer(const Outbox::ToPeer& question, PeerStatusCode status, const Object& state) {
         const auto& asked = std::get<ReadRequest>(question.message);
         EXPECT_EQ(asked.key, cart);
-        return repair.on(question.node,
-                         {asked.id, status, state.empty() ? Bytes{} : wire::encode(state)});
+        const bool is_taken = repair.on(
+            question.node, {asked.id, status, state.empty() ? Bytes{} : wire::encode(state)});
+        repair.tick();
+        return is_taken;
     }
     [[nodiscard]] bool answers_reads() { return objects.read_bytes(slot(cart)).has_value(); }
 
@@ -114,6 +121,10 @@ TEST(record_repair, is_done_when_the_others_have_lost_theirs_too) {
     const auto asked = owner.find();
     owner.answer(asked[0], PeerStatusCode::not_ready, {});
     owner.answer(asked[1], PeerStatusCode::ok, object("milk"));
+    EXPECT_TRUE(owner.runtime.losses.is_lost(owner.slot(cart).partition));
+    EXPECT_FALSE(owner.answers_reads()) << "the loss is not stored yet";
+    commit_losses(owner);
+    owner.repair.tick();
     EXPECT_TRUE(owner.answers_reads()) << "there is nobody left to ask";
     EXPECT_EQ(owner.kept(cart), object("milk"));
 }
@@ -137,7 +148,7 @@ TEST(record_repair, leaves_nothing_where_nobody_holds_anything) {
     EXPECT_EQ(owner.objects.read_bytes(owner.slot(cart)), Bytes{});
 }
 
-TEST(record_repair, of_the_only_copy_there_is_waits_for_a_put) {
+TEST(record_repair, of_the_only_copy_there_is_reports_a_loss) {
     NodeFixture only(0, ring_of(1));
     RecordRepair repair(only.runtime, only.objects, only.failure_detector);
     ASSERT_TRUE(
@@ -147,10 +158,10 @@ TEST(record_repair, of_the_only_copy_there_is_waits_for_a_put) {
         << "never as absent, however often it is asked";
     repair.tick();
     EXPECT_EQ(only.objects.read_bytes(only.slot(cart)).error().code, Code::corrupt);
-    ASSERT_TRUE(only.objects.write(only.slot(cart), {}, {{}, false, 0, "new"}));
-    (void)only.objects.read_bytes(only.slot(cart));
+    commit_losses(only);
     repair.tick();
-    EXPECT_TRUE(only.objects.read_bytes(only.slot(cart)).has_value());
+    EXPECT_EQ(only.objects.read_bytes(only.slot(cart)), Bytes{});
+    EXPECT_TRUE(only.runtime.losses.is_lost(only.slot(cart).partition));
 }
 
 }  // namespace
