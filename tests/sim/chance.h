@@ -31,6 +31,7 @@ enum class Stream : std::uint64_t {
     counting = 15,
     watch = 16,
     contest = 17,
+    wreck = 18,
 };
 
 class Chance {

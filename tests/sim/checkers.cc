@@ -98,7 +98,8 @@ void check_nothing_lost(Scene& scene, const Bytes& key, const Object& final) {
     const auto& writes = scene.world.ledger.writes(key);
     WriteSet missing;
     for (std::size_t i = 0; i < writes.size(); ++i)
-        if (writes[i].acknowledged && !final.clock.covers(writes[i].dot)) missing.add(i);
+        if (writes[i].acknowledged && !writes[i].is_destroyed && !final.clock.covers(writes[i].dot))
+            missing.add(i);
     missing.remove(scene.world.ledger.purged(key));
     if (!missing.empty())
         scene.world.verdict.fail(rule::lost, key,
@@ -107,9 +108,10 @@ void check_nothing_lost(Scene& scene, const Bytes& key, const Object& final) {
 
 void check_nothing_returned(Scene& scene, const Bytes& key, const Object& final) {
     const auto& writes = scene.world.ledger.writes(key);
+    const bool was_lost = scene.world.ever_lost.contains(scene.cluster.partition_of_key(key));
     WriteSet superseded;
     for (const Write& write : writes)
-        if (write.acknowledged) superseded.add(write.past);
+        if (write.acknowledged && !(write.is_destroyed && was_lost)) superseded.add(write.past);
     WriteSet back;
     for (const std::size_t number : scene.world.ledger.read(key, final).siblings.members())
         if (superseded.has(number)) back.add(number);
@@ -226,7 +228,7 @@ void check_final_gets(Scene& scene, const Bytes& key, const Object& final) {
 }
 
 void check_gets_without_an_owner(Scene& scene, const Bytes& key) {
-    if (scene.alive.size() < scene.cluster.size() ||
+    if (scene.alive.size() < scene.cluster.size() || scene.world.setup.copies == 1 ||
         scene.cluster.size() == scene.world.setup.copies || scene.world.setup.ring_changes > 0)
         return;
     const std::vector<unsigned> owners = scene.owners(key);

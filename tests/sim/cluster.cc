@@ -1,6 +1,7 @@
 #include "tests/sim/cluster.h"
 
 #include <algorithm>
+#include <bit>
 #include <utility>
 
 #include "daemon/node/local/local_store.h"
@@ -61,6 +62,8 @@ NodeOptions Cluster::options_of(unsigned index) const {
     options.exchange_interval = world_.setup.exchange_every;
     options.kept_rings = world_.setup.kept_rings;
     options.scrub_every = world_.setup.scrub_every;
+    if (world_.setup.has(Fault::bad_page) || world_.setup.has(Fault::wreck))
+        options.scrub_interval = seconds(8);
     options.purge_interval = world_.setup.purge_every;
     options.keep_trees_every = world_.setup.keep_trees_every;
     if (world_.setup.one_compares && index > 0) {
@@ -297,7 +300,7 @@ bool is_giving_up(const Disk::Change& change) {
 
 void Cluster::announced(unsigned node, const std::vector<Disk::Change>& changes) {
     for (const Disk::Change& change : changes) {
-        if (!holds_records(change.table) || !change.after) continue;
+        if (!holds_records(change.table) || !change.after || change.is_salvage) continue;
         const Row row = read_row(change);
         if (row.is_sound && is_in_ledger(row.key))
             world_.ledger.announced({node, processes_[node]->id(), !row.hint_for.is_none()},
@@ -310,8 +313,15 @@ void Cluster::committed(unsigned node, const std::vector<Disk::Change>& changes)
     const bool gives_up = std::ranges::any_of(changes, is_giving_up) ||
                           std::ranges::any_of(processes_[node]->disk().changes(), is_giving_up);
     if (gives_up) world_.marks.hit(Mark::gave_up);
-    for (const Disk::Change& change : changes)
-        if (holds_records(change.table) && (change.after || !gives_up)) committed_row(node, change);
+    bool erases = false;
+    for (const Disk::Change& change : changes) {
+        if (salvaged_table(change.key) && !change.after) world_.marks.hit(Mark::table_salvaged);
+        if (!holds_records(change.table)) continue;
+        erases = erases || !change.after || change.is_salvage;
+        if (!change.is_salvage && (change.after || !gives_up)) committed_row(node, change);
+    }
+    // The copy that was handed over may have been destroyed since.
+    if (erases && world_.setup.has(Fault::wreck)) note_destroyed();
 }
 
 void Cluster::committed_row(unsigned node, const Disk::Change& change) {
@@ -408,7 +418,7 @@ bool Cluster::has_lost_registers(unsigned node) const {
 bool Cluster::is_whole(unsigned node) const {
     // Without its first note it has lost everything; with the second it has not all of it back.
     const Disk& disk = processes_[node]->disk();
-    if (processes_[node]->log_is_short() || processes_[node]->is_doubtful()) return false;
+    if (disk.has_damage() || processes_[node]->is_doubtful()) return false;
     return !disk.is_broken() && disk.peek(Table::notes(), "formed") &&
            !disk.peek(Table::notes(), "rebuilding");
 }
@@ -435,6 +445,33 @@ bool Cluster::is_unsound(unsigned node, const Bytes& key) {
 Bytes Cluster::stored_bytes(unsigned node, const Bytes& key) {
     const auto object = stored(node, key);
     return object ? wire::encode(*object) : Bytes{};
+}
+
+WriteSet Cluster::intact(unsigned node, const Bytes& key) {
+    const Disk& disk = processes_[node]->disk();
+    WriteSet covered;
+    const auto take = [&](const NodeId& hint_for) {
+        const RecordLocation slot = RecordLocation::of(routes_, key, hint_for);
+        if (disk.is_on_damaged_page(slot.table(), slot.storage_key())) return;
+        if (const auto object = stored(node, key, hint_for))
+            covered.add(world_.ledger.covered(key, object->clock));
+    };
+    take({});
+    for (const auto& owner : processes_) take(owner->id());
+    return covered;
+}
+
+void Cluster::note_destroyed() {
+    for (const Bytes& key : world_.ledger.keys()) {
+        auto& writes = world_.ledger.writes(key);
+        std::vector<unsigned> copies(writes.size());
+        for (unsigned node = 0; node < size(); ++node)
+            for (const std::size_t number : intact(node, key).members()) ++copies[number];
+        for (std::size_t i = 0; i < writes.size(); ++i) {
+            writes[i].is_destroyed = copies[i] == 0;
+            writes[i].was_last_copy |= copies[i] == 1 && std::popcount(writes[i].held) > 1;
+        }
+    }
 }
 
 std::size_t Cluster::hints(unsigned holder, unsigned owner) {

@@ -53,6 +53,9 @@ class Cluster final : public Surroundings {
     [[nodiscard]] std::vector<OwnerList> lists_at(unsigned node, const Bytes& key) const;
     [[nodiscard]] const RingState& known_ring() const { return *known_ring_; }
     [[nodiscard]] const ClusterId& id() const { return cluster_; }
+    [[nodiscard]] std::uint16_t partition_of_key(const Bytes& key) const {
+        return routes_.partition_of(position_of(key));
+    }
     [[nodiscard]] unsigned index_of(const NodeId& id) const;
     /// The owners of a key, most preferred first, then those who would stand in.
     [[nodiscard]] std::vector<unsigned> owners(const Bytes& key) const;
@@ -78,6 +81,10 @@ class Cluster final : public Surroundings {
     [[nodiscard]] bool is_unsound(unsigned node, const Bytes& key);
     /// The canonical bytes of the same; empty when absent.
     [[nodiscard]] Bytes stored_bytes(unsigned node, const Bytes& key);
+    /// Returns the writes of a key that the node's intact records cover, hints included.
+    [[nodiscard]] WriteSet intact(unsigned node, const Bytes& key);
+    /// Notes in the ledger which writes no disk has any more.
+    void note_destroyed();
     /// Hints that a node holds for another.
     [[nodiscard]] std::size_t hints(unsigned holder, unsigned owner);
 

@@ -146,6 +146,10 @@ void Contest::read_all(const Scene& scene) {
 void Contest::check(const Scene& scene) {
     if (deeds_.empty()) return;
     read_all(scene);
+    // What a lost partition had promised is lost with it.
+    std::erase_if(deeds_, [&](const auto& entry) {
+        return world_.ever_lost.contains(cluster_.partition_of_key(entry.second.key));
+    });
     for (const auto& [number, deed] : deeds_) {
         if (deed.told != Told::yes) continue;
         check_value(deed);

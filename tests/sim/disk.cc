@@ -15,7 +15,7 @@ namespace {
 constexpr std::size_t log_kept = 64;
 
 std::unexpected<Error> engine_broken() {
-    return fail(Code::corrupt, "the simulated engine met a damaged page and gave up");
+    return fail(Code::corrupt, "the simulated engine has given up");
 }
 
 }  // namespace
@@ -33,17 +33,15 @@ class Disk::Shard final : public Storage {
         return disk_.put(table, key, value);
     }
     Result<void> erase(Table table, BytesView key) override {
+        if (table == Table::notes() && salvaged_table(key)) table = salvage_notes(number_);
         DYN_CHECK(holds(table, key));
         return disk_.erase(table, key);
     }
     Result<void> scan(Table table, BytesView first, const Visit& visit) override {
-        return disk_.scan(table, first, [&](BytesView key, BytesView value) {
-            return !holds(table, key) || visit(key, value);
-        });
+        return disk_.scan(number_, table, first, visit);
     }
     Result<void> drop(Table table) override {
-        for (const auto& [key, value] : Rows(disk_.image_[table]))
-            if (holds(table, key)) disk_.change(table, key, std::nullopt);
+        disk_.drop(number_, table);
         return {};
     }
     Result<void> commit(Durability durability) override {
@@ -52,8 +50,12 @@ class Disk::Shard final : public Storage {
     [[nodiscard]] bool has_changes() const override {
         return std::ranges::find(disk_.present_, number_, &Change::shard) != disk_.present_.end();
     }
-    void rollback() override { undo(disk_.image_, disk_.take_present(number_)); }
+    void rollback() override { disk_.take_back(number_, disk_.take_present(number_)); }
     Result<Usage> usage() override { return disk_.usage(); }
+    Result<Scrubbed> scrub(BytesView /*first*/) override { return disk_.scrub_shard(number_); }
+    [[nodiscard]] const std::map<Table, Salvage>& salvaged() const override {
+        return disk_.salvaged_in(number_);
+    }
 
   private:
     [[nodiscard]] bool holds(Table table, BytesView key) const {
@@ -77,6 +79,7 @@ std::vector<Storage*> Disk::divide(unsigned shards, std::uint16_t partitions) {
 
 unsigned Disk::shard_of(Table table, BytesView key) const {
     if (shards_.empty()) return 0;
+    if (table.kind == Table::Kind::journal) return table.partition;
     return home_of(table, key, partitions_, static_cast<unsigned>(shards_.size()));
 }
 
@@ -84,7 +87,9 @@ Result<void> Disk::unharmed(const std::function<Result<void>()>& work) {
     const double failing_reads = std::exchange(failing_reads_, 0);
     const Full full = std::exchange(full_, Full::no);
     const bool sync_fails = std::exchange(sync_fails_, false);
+    is_unharmed_ = true;
     auto done = work();
+    is_unharmed_ = false;
     failing_reads_ = failing_reads;
     full_ = full;
     sync_fails_ = sync_fails;
@@ -100,6 +105,7 @@ Result<void> Disk::check_read() {
 
 Result<std::optional<Bytes>> Disk::get(Table table, BytesView key) {
     if (const auto read = check_read(); !read) return std::unexpected(read.error());
+    meet(table, key);
     const Bytes* row = peek(table, key);
     return row ? std::optional<Bytes>(*row) : std::nullopt;
 }
@@ -146,31 +152,42 @@ void Disk::undo(Image& image, const std::vector<Change>& changes) {
 Result<void> Disk::put(Table table, BytesView key, BytesView value) {
     if (broken_) return engine_broken();
     if (full_ == Full::at_put) return fail(Code::storage_full, "the simulated disk is full");
+    meet(table, key);
     change(table, key, Bytes(value));
     return {};
 }
 
 Result<void> Disk::erase(Table table, BytesView key) {
+    if (table == Table::notes() && salvaged_table(key)) table = salvage_notes(0);
+    meet(table, key);
     if (peek(table, key)) change(table, key, std::nullopt);
     return {};
 }
 
 Result<void> Disk::scan(Table table, BytesView first, const Visit& visit) {
+    return scan(0, table, first, visit);
+}
+
+Result<void> Disk::scan(unsigned shard, Table table, BytesView first, const Visit& visit) {
     if (auto read = check_read(); !read) return read;
+    if (meet([&](const Damage& one) { return one.shard == shard && one.table == table; }) > 0)
+        return fail(Code::storage, "the simulated table was damaged, and is salvaged");
     const auto rows = image_.find(table);
     if (rows == image_.end()) return {};
     for (auto row = rows->second.lower_bound(first); row != rows->second.end(); ++row)
-        if (!visit(row->first, row->second)) break;
+        if (shard_of(table, row->first) == shard && !visit(row->first, row->second)) break;
     return {};
 }
 
 Result<void> Disk::drop(Table table) {
-    const auto rows = image_.find(table);
-    if (rows == image_.end()) return {};
-    std::vector<Bytes> keys;
-    for (const auto& [key, value] : rows->second) keys.push_back(key);
-    for (const Bytes& key : keys) change(table, key, std::nullopt);
+    drop(0, table);
     return {};
+}
+
+void Disk::drop(unsigned shard, Table table) {
+    meet([&](const Damage& one) { return one.shard == shard && one.table == table; });
+    for (const auto& [key, value] : Rows(image_[table]))
+        if (shard_of(table, key) == shard) change(table, key, std::nullopt);
 }
 
 std::vector<Disk::Change> Disk::take_present(unsigned shard) {
@@ -184,19 +201,29 @@ std::vector<Disk::Change> Disk::take_present(unsigned shard) {
 Result<void> Disk::commit(Durability durability) { return commit(0, durability); }
 
 Result<void> Disk::commit(unsigned shard, Durability durability) {
+    if (std::ranges::find(present_, shard, &Change::shard) == present_.end()) return {};
+    meet([&](const Damage& damage) { return damage.shard == shard && damage.is_met_by_commit; });
     std::vector<Change> changes = take_present(shard);
-    if (changes.empty()) return {};
     // The last of several shards still has room in its log.
     const bool has_room = full_ != Full::at_commit || (shard > 0 && shard + 1 == shards_.size());
     if (!has_room || broken_ || commits_left_ == 0) {
-        undo(image_, changes);
+        take_back(shard, changes);
         return has_room ? engine_broken() : fail(Code::storage_full, "the simulated disk is full");
     }
     --commits_left_;
     const bool fails_now = std::exchange(sync_fails_, false);
     sync_failed_ = sync_failed_ || fails_now;
+    const auto is_over = [&](const Damage& one) { return one.shard == shard && one.is_salvaged; };
+    const bool salvages = std::ranges::any_of(damage_, is_over);
+    if (salvages && sync_failed_) {
+        take_back(shard, changes);
+        return fail(Code::storage, "the simulated disk cannot sync");
+    }
+    std::erase_if(damage_, is_over);
     if (watcher_ && !fails_now) watcher_(changes);
     log_.push_back({std::move(changes)});
+    // Nothing brings back the rows of a file that was replaced.
+    if (salvages) log_.clear();
     if (durability == Durability::sync && !sync_failed_)
         for (Commit& commit : log_) commit.is_synced |= commit.changes.front().shard == shard;
     while (log_.size() > log_kept && log_.front().is_synced) log_.pop_front();
@@ -221,7 +248,15 @@ void Disk::kill() {
         rollback();
 }
 
-void Disk::rollback() { undo(image_, std::exchange(present_, {})); }
+void Disk::rollback() {
+    for (unsigned shard = 0; shard < shard_count(); ++shard) take_back(shard, take_present(shard));
+}
+
+void Disk::take_back(unsigned shard, const std::vector<Change>& changes) {
+    undo(image_, changes);
+    for (Damage& damage : damage_)
+        if (damage.shard == shard) damage.is_salvaged = false;
+}
 
 Disk::Image Disk::committed_image() const {
     Image image = image_;
@@ -255,9 +290,25 @@ void Disk::lose_power(std::size_t kept) {
     flush();
 }
 
-void Disk::shorten_log(std::size_t lost) {
+void Disk::shorten_log(std::size_t lost, bool is_noticed) {
     rollback();
-    for (; lost > 0 && !log_.empty(); --lost, log_.pop_back()) undo(image_, log_.back().changes);
+    was_harmed_ = true;
+    std::set<unsigned> shards;
+    for (; lost > 0 && !log_.empty(); --lost, log_.pop_back()) {
+        undo(image_, log_.back().changes);
+        if (is_noticed) shards.insert(log_.back().changes.front().shard);
+    }
+    for (const unsigned shard : shards) {
+        for (const Table table :
+             {Table::hints(), Table::notes(), Table::reducible(), Table::trees()})
+            note_salvage(table, shard, Salvage::incomplete);
+        for (std::uint16_t partition = 0; partition < partitions_; ++partition)
+            if (shard_of(Table::objects(partition), {}) == shard)
+                note_salvage(Table::objects(partition), shard, Salvage::incomplete);
+    }
+    // Recovery ends with a checkpoint.
+    present_.clear();
+    log_.clear();
 }
 
 std::optional<std::pair<Table, Bytes>> Disk::choose(Random& chosen) const {
@@ -277,11 +328,13 @@ std::optional<Bytes> Disk::record_at(Random chosen) const {
 void Disk::damage(Random chosen) {
     const auto row = choose(chosen);
     if (!row) return;
+    was_harmed_ = true;
     flip(image_[row->first].find(row->second)->second, chosen);
 }
 
 void Disk::damage(const Bytes& key, Random chosen) {
     constexpr std::size_t position_bytes = 8;
+    was_harmed_ = true;
     for (auto& [table, content] : image_)
         if (table.kind == Table::Kind::objects)
             for (auto& [row, record] : content)
@@ -298,6 +351,8 @@ void Disk::wipe() { restore({}); }
 void Disk::restore(Image image) {
     present_.clear();
     log_.clear();
+    damage_.clear();
+    was_harmed_ = true;
     broken_ = sync_fails_ = sync_failed_ = false;
     image_ = std::move(image);
 }

@@ -10,18 +10,21 @@
 // syncs only its own commits, so power loss keeps a prefix of each.
 //
 // Its faults are those that Berkeley DB was seen to have: a record with flipped bits; a damaged
-// page, after which every call fails; a log that ends early, which recovery does not notice; an
-// fsync that fails, after which the library says that all is well.
+// page, whose table is salvaged when a call meets it (daemon/storage/storage.h); a log that ends
+// early; an engine whose calls all fail; an fsync that fails, after which the library says that all
+// is well.
 //
 // Threads: one
 // Errors:  those it is told to make: reads that fail, a disk that is full, an engine that is broken
 #pragma once
 
+#include <algorithm>
 #include <deque>
 #include <functional>
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -42,6 +45,7 @@ class Disk final : public Storage {
         std::optional<Bytes> before;
         std::optional<Bytes> after;
         unsigned shard = 0;
+        bool is_salvage = false;  ///< the engine made it, not the node
     };
     /// Told of each transaction when it has been committed.
     using Watcher = std::function<void(const std::vector<Change>&)>;
@@ -63,6 +67,15 @@ class Disk final : public Storage {
     [[nodiscard]] bool has_changes() const override { return !present_.empty(); }
     void rollback() override;
     [[nodiscard]] Result<Usage> usage() override;
+    [[nodiscard]] Result<Scrubbed> scrub(BytesView /*first*/) override { return scrub_shard(0); }
+    [[nodiscard]] const std::map<Table, Salvage>& salvaged() const override {
+        return salvaged_in(0);
+    }
+
+    /// A process starts: a broken engine works again.
+    void open() { broken_ = false; }
+    /// Reads all files, as a start may.
+    void check();
 
     /// The process died: what was committed stays, unless a sync has failed before.
     void kill();
@@ -82,8 +95,16 @@ class Disk final : public Storage {
     [[nodiscard]] Image committed_image() const;
     /// How many transactions, synced ones too, the log still has to lose.
     [[nodiscard]] std::size_t log_size() const { return log_.size(); }
-    /// The last transactions are gone from the log, synced or not.
-    void shorten_log(std::size_t lost);
+    /// The last transactions are gone from the log, synced or not. `is_noticed`: all tables of
+    /// their shards are incomplete.
+    void shorten_log(std::size_t lost, bool is_noticed);
+    /// Damages the pages that hold this share of a table's rows. Small notes have a second copy.
+    void damage_pages(Table table, Salvage salvage, double share, Random random);
+    [[nodiscard]] bool is_on_damaged_page(Table table, BytesView key) const;
+    /// Returns whether a page is damaged, or the node has not acted on a salvage.
+    [[nodiscard]] bool has_damage() const;
+    /// Returns whether it has ever lost anything that was synced.
+    [[nodiscard]] bool was_harmed() const { return was_harmed_; }
     /// Flips a bit in a record of the main tables; `chosen` says which. Nothing when there is none.
     void damage(Random chosen);
     /// The same in the record of a key.
@@ -99,7 +120,7 @@ class Disk final : public Storage {
 
     /// Each read fails with this probability; 0 ends it.
     void fail_reads(double probability, Random random);
-    /// A damaged page is met: from now on every call fails, until the disk is wiped or restored.
+    /// Every call fails until the next start.
     void break_engine() { broken_ = true; }
     [[nodiscard]] bool is_broken() const { return broken_; }
     /// The next sync fails: what it was to sync is on no disk, whatever is said later.
@@ -117,6 +138,35 @@ class Disk final : public Storage {
         bool is_synced = false;
     };
 
+    /// The damaged pages of one table in one shard.
+    struct Damage {
+        Table table;
+        unsigned shard = 0;
+        Salvage salvage = Salvage::incomplete;
+        std::set<Bytes, std::less<>> keys;
+        bool is_met_by_commit = false;  ///< which writes pages back
+        bool is_salvaged = false;       ///< in the present transaction
+    };
+    /// The notes of salvages are kept apart, because each shard has the same keys.
+    [[nodiscard]] static Table salvage_notes(unsigned shard) {
+        return Table::journal(static_cast<std::uint16_t>(shard));
+    }
+    /// Salvages the tables whose damage `is_met`; returns how many.
+    std::size_t meet(const std::function<bool(const Damage&)>& is_met);
+    void meet(Table table, BytesView key);
+    void salvage(Table table, unsigned shard);
+    void note_salvage(Table table, unsigned shard, Salvage salvage);
+    [[nodiscard]] Result<Scrubbed> scrub_shard(unsigned shard);
+    [[nodiscard]] const std::map<Table, Salvage>& salvaged_in(unsigned shard) const;
+    [[nodiscard]] Result<void> scan(unsigned shard, Table table, BytesView first,
+                                    const Visit& visit);
+    void drop(unsigned shard, Table table);
+    /// Undoes changes of the present transaction; what they have salvaged is damaged again.
+    void take_back(unsigned shard, const std::vector<Change>& changes);
+    [[nodiscard]] unsigned shard_count() const {
+        return std::max(static_cast<unsigned>(shards_.size()), 1u);
+    }
+
     [[nodiscard]] unsigned shard_of(Table table, BytesView key) const;
     [[nodiscard]] std::vector<Change> take_present(unsigned shard);
     [[nodiscard]] Result<void> commit(unsigned shard, Durability durability);
@@ -132,6 +182,10 @@ class Disk final : public Storage {
     std::vector<std::unique_ptr<Storage>> shards_;  ///< none if it is not divided
     std::uint16_t partitions_ = 0;
     std::size_t commits_left_ = SIZE_MAX;
+    std::vector<Damage> damage_;
+    mutable std::map<unsigned, std::map<Table, Salvage>> salvaged_;  ///< for salvaged_in()
+    bool was_harmed_ = false;
+    bool is_unharmed_ = false;  ///< in unharmed()
     Watcher watcher_;
     double failing_reads_ = 0;
     Random random_{0};

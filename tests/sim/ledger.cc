@@ -179,8 +179,10 @@ void Ledger::committed(unsigned node, const NodeId& id, const Bytes& key, const 
     announced({node, id, hint}, key, before, after);
     const Seen seen = read(key, after);
     const Seen was = read(key, before);
-    for (const std::size_t number : seen.covered.members())
+    for (const std::size_t number : seen.covered.members()) {
         keys_[key].writes[number].held |= std::uint64_t{1} << node;
+        keys_[key].writes[number].is_destroyed = false;
+    }
     Key& entry = keys_[key];
     if (entry.commits++ % 7 == 0 && entry.states.size() < 5) entry.states.push_back(after);
     counts_.three_siblings += seen.siblings.size() >= 3;

@@ -47,8 +47,11 @@ struct Write {
     std::uint64_t held_for = 0;  ///< owners for which a hint with such a state was ever committed
     unsigned minted_by = 0;      ///< a node
     bool acknowledged = false;
-    bool strict = false;  ///< and then W owners of each live list held it
-    unsigned owners = 0;  ///< that held it for certain when it was acknowledged
+    bool is_destroyed = false;   ///< no disk has an intact record that covers it
+    bool was_last_copy = false;  ///< damage has left one such disk
+    bool is_forgiven = false;    ///< it was short of copies when a loss was accepted
+    bool strict = false;         ///< and then W owners of each live list held it
+    unsigned owners = 0;         ///< that held it for certain when it was acknowledged
     WallMs wall_ms = 0;
     WallMs ends_ms = 0;
     Instant minted_at;

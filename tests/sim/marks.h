@@ -30,7 +30,7 @@ enum class Mark : std::uint8_t {
     record_damaged,
     record_repaired,
     engine_broke,
-    set_aside,
+    table_salvaged,
     log_shortened,
     sync_failed,
     cornered,
@@ -59,6 +59,11 @@ enum class Mark : std::uint8_t {
     contest_won,
     contest_lost,
     shard_stepped,
+    last_copy_spread,
+    write_destroyed,
+    absence_unknown,
+    loss_accepted,
+    single_damage_unreported,
     count_,
 };
 
@@ -82,8 +87,8 @@ inline constexpr std::array<std::string_view, static_cast<std::size_t>(Mark::cou
     "all owners of a key died at once",
     "a record was damaged",
     "a damaged record was repaired",
-    "engine broke on a damaged page",
-    "damaged files were set aside",
+    "engine broke",
+    "a table was salvaged",
     "log lost its end",
     "a sync failed",
     "the only holders of a write were cornered",
@@ -112,6 +117,11 @@ inline constexpr std::array<std::string_view, static_cast<std::size_t>(Mark::cou
     "a key with one winner was changed",
     "a change came too late to win",
     "a shard took a step by itself",
+    "the last intact copy of a write was spread",
+    "an acknowledged write was destroyed everywhere",
+    "a get failed because of a loss",
+    "a loss was accepted",
+    "damage to one node was no loss",
 };
 
 class Marks {

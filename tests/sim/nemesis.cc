@@ -4,6 +4,8 @@
 #include <array>
 #include <span>
 
+#include "tests/sim/wrecker.h"
+
 namespace dynamo::sim {
 namespace {
 
@@ -32,19 +34,26 @@ std::vector<Strike> plan_strikes(const Setup& setup) {
     for (std::size_t i = 0; i < static_cast<std::size_t>(Fault::drain); ++i)
         if (setup.faults[i]) on.push_back(static_cast<Fault>(i));
     std::vector<Strike> plan;
-    if (on.empty()) return plan;
     const Chance chance(setup.seed);
     const auto chaos = static_cast<std::uint64_t>(setup.chaos.count());
     // On top of the others, so that what only this seed meets it still meets.
-    const unsigned drains = setup.strikes + (setup.has(Fault::drain) ? 4 : 0);
+    const unsigned strikes = on.empty() ? 0 : setup.strikes;
+    const unsigned drains = strikes + (setup.has(Fault::drain) ? 4 : 0);
     const unsigned moves = drains + (setup.has(Fault::move) ? 2 : 0);
-    for (unsigned number = 0; number < moves; ++number) {
+    const unsigned wrecks =
+        moves + (setup.has(Fault::wreck)
+                     ? 1 + static_cast<unsigned>(chance.at(Stream::wreck).below(4))
+                     : 0);
+    const unsigned accepts = wrecks + (setup.has(Fault::accept) ? 4 : 0);
+    for (unsigned number = 0; number < accepts; ++number) {
         Random random = chance.at(Stream::nemesis, number);
         Strike strike;
         strike.number = number;
-        strike.fault = number < setup.strikes ? on[random.below(on.size())]
-                       : number < drains      ? Fault::drain
-                                              : Fault::move;
+        strike.fault = number < strikes  ? on[random.below(on.size())]
+                       : number < drains ? Fault::drain
+                       : number < moves  ? Fault::move
+                       : number < wrecks ? Fault::wreck
+                                         : Fault::accept;
         strike.at = Duration(static_cast<std::int64_t>(random.below(chaos)));
         strike.lasts =
             milliseconds(50 + static_cast<int>(random.below(random.chance(0.3) ? 8000 : 2500)));
@@ -135,6 +144,10 @@ void Nemesis::strike(const Strike& strike) {
     } else if (strike.fault == Fault::clog) {
         const auto other = static_cast<unsigned>(strike.detail % cluster_.size());
         cluster_.network().clog(strike.node, other, world_.timeline.now() + strike.lasts);
+    } else if (strike.fault == Fault::wreck) {
+        wreck(world_, cluster_, Random(strike.detail));
+    } else if (strike.fault == Fault::accept) {
+        accept_losses(world_, cluster_, strike.node, strike.lasts);
     } else if (is_of_disk(strike.fault)) {
         strike_disk(strike);
     } else if (is_of_copies(strike.fault)) {
@@ -335,10 +348,17 @@ void Nemesis::strike_copies(const Strike& strike) {
     if (strike.node == dead_) return;
     if (strike.fault == Fault::damage) return damage_records(strike);
     if (!atlas_.may_lose(strike.node)) return;
-    if (strike.fault == Fault::roll_back && !atlas_.may_put_back(strike.node)) return;
+    if ((strike.fault == Fault::roll_back || strike.fault == Fault::short_log) &&
+        !atlas_.may_put_back(strike.node))
+        return;
     if (strike.fault == Fault::bad_page) {
         wiped_.insert(strike.node);
-        return disk.break_engine();
+        Random random(strike.detail);
+        damage_any_pages(cluster_, strike.node,
+                         "k" + std::to_string(random.below(world_.setup.keys)),
+                         Random(random.bits()));
+        if (random.chance(0.2)) disk.break_engine();
+        return;
     }
     process.kill();
     if (strike.fault == Fault::lose_shard) {
@@ -348,7 +368,6 @@ void Nemesis::strike_copies(const Strike& strike) {
         if (disk.log_size() == 0) return down_for(strike.node, strike.lasts);
         process.shorten_log(1 + strike.detail % disk.log_size());
         wiped_.insert(strike.node);
-        world_.marks.hit(Mark::log_shortened);
     } else {
         disk.restore(images_[strike.number]);
         process.put_back();

@@ -2,7 +2,7 @@
 //
 // A strike is planned from the seed alone, so that one can be left out. Faults that destroy copies
 // (lost shards, damage, rolled back images, power loss with unsynced commits, a node that stays
-// dead) ask the atlas first.
+// dead) ask the atlas first; the wrecker does not (wrecker.h).
 //
 // Threads: one
 #pragma once

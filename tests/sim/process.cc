@@ -41,12 +41,8 @@ LoadSample Process::load() const {
     return sample;
 }
 
-void Process::set_aside_what_is_damaged() {
-    const bool is_short = std::exchange(log_is_short_, false) && !has_bug(Bug::short_log_accepted);
-    if (!is_short && !disk_.is_broken()) return;
-    world_.marks.hit(Mark::set_aside);
-    if (world_.trace.wordy()) world_.say(options_.self.name + " sets its damaged files aside");
-    disk_.wipe();
+std::vector<wire::LostPartition> Process::lost() const {
+    return node_ ? node_->shard(0).runtime.losses.lost() : std::vector<wire::LostPartition>{};
 }
 
 void Process::die_of(const char* cause) {
@@ -57,14 +53,14 @@ void Process::die_of(const char* cause) {
 
 void Process::shorten_log(std::size_t lost) {
     kill();
-    disk_.shorten_log(lost);
-    log_is_short_ = true;
+    disk_.shorten_log(lost, !has_bug(Bug::short_log_accepted));
+    put_back();
+    world_.marks.hit(Mark::log_shortened);
 }
 
 void Process::start() {
     if (node_ || retired_) return;
     ++runs_;
-    set_aside_what_is_damaged();
     world_.trace.fold(folded::start, index_, runs_);
     if (world_.trace.wordy()) world_.say(options_.self.name + " starts");
     std::optional<RingState> ring;
@@ -78,7 +74,10 @@ void Process::start() {
         ring = std::move(*decoded);
     }
     Random random(world_.chance.at(Stream::node, index_, runs_).bits());
+    const bool was_broken = disk_.is_broken();
+    disk_.open();
     if (!open_shards()) return;
+    if (was_broken || world_.chance.at(Stream::wreck, index_, runs_).chance(0.5)) disk_.check();
     node_ = std::make_unique<Node>(options_, std::move(ring), shards_->shards(), random, now());
     node_->recall(vote_);
     node_->on_load(load());
@@ -353,6 +352,7 @@ void Process::keep_exactly_w(std::vector<Outbox::ToPeer>& peers) {
 
 void Process::settle(Part part) {
     ++turns_;
+    for (const wire::LostPartition& loss : lost()) world_.ever_lost.insert(loss.partition);
     const bool wrote = has_changes(part);
     const Boundary crash_at = crash_in(part);
     wire::PeerEnvelope envelope = node_->envelope();

@@ -11,8 +11,7 @@
 // of the whole node follows if anything is left for it.
 //
 // What the daemon does about its storage is done here too: an engine that is broken or a sync that
-// failed ends the process; a log that ends before the high-water mark, or an engine that was broken
-// in the last run, has the files set aside, and the node starts with none.
+// failed ends the process.
 //
 // Threads: one
 #pragma once
@@ -91,8 +90,8 @@ class Process {
     void slow_until(Instant until) { slow_until_ = until; }
     /// Of its log the last transactions are gone; recovery will not notice, the mark will.
     void shorten_log(std::size_t lost);
-    /// The next start will find it so.
-    [[nodiscard]] bool log_is_short() const { return log_is_short_; }
+    /// Returns the partitions that it knows to be lost; none while it is down.
+    [[nodiscard]] std::vector<wire::LostPartition> lost() const;
     /// What it holds may be older than what it held: it may have to give it up, until it has heard
     /// from all members.
     [[nodiscard]] bool is_doubtful() {
@@ -162,7 +161,6 @@ class Process {
     void stop();
     /// The storage is of no use any more: ends, and starts again a little later.
     void die_of(const char* cause);
-    void set_aside_what_is_damaged();
     [[nodiscard]] LoadSample load() const;
 
     World& world_;
@@ -192,7 +190,6 @@ class Process {
     std::int64_t wall_offset_ = 0;
     Duration ahead_{0};  ///< of the timeline: the time of the latest step is never taken back
     Instant slow_until_;
-    bool log_is_short_ = false;
     bool is_doubtful_ = false;
     bool was_put_back_ = false;
     std::map<std::uint64_t, std::set<NodeId>> asked_;  ///< for keep_exactly_w(), by request

@@ -13,7 +13,9 @@
 #include "tests/sim/checkers.h"
 #include "tests/sim/contest.h"
 #include "tests/sim/forger.h"
+#include "tests/sim/loss_checks.h"
 #include "tests/sim/ring_changes.h"
+#include "tests/sim/wrecker.h"
 
 namespace dynamo::sim {
 namespace {
@@ -44,6 +46,7 @@ class Story {
     std::string options_of(const Words& words, Operation& operation) const;
     std::string concluded(std::uint64_t number, const Words& expected);
     std::string fault(const Words& words);
+    std::string damage(const Words& words);
     std::string network(const Words& words);
     std::string ring(const Words& words, const Words& expected);
     [[nodiscard]] std::optional<wire::ClientRequest> ring_request(const std::string& verb,
@@ -252,6 +255,7 @@ std::string Story::fault(const Words& words) {
         struck.kill();
         struck.disk().wipe();
     }
+    if (words[0] == "wipe" || words[0] == "damage") cluster_->note_destroyed();
     if (words[0] != "crash") return violated();
     static const std::map<std::string, Boundary> boundaries = {
         {"before-commit", Boundary::before_commit},
@@ -264,6 +268,40 @@ std::string Story::fault(const Words& words) {
     if (at == boundaries.end()) return "crash where?";
     struck.arm(at->second, std::chrono::hours(24));
     return {};
+}
+
+std::string Story::damage(const Words& words) {
+    const auto index = words.size() > 1 ? node(words[1]) : std::nullopt;
+    if (!index) return "which node?";
+    const std::string what = words.size() > 2 ? words[2] : "rows";
+    if (words[0] == "accept") {
+        const std::chrono::seconds delay(number_in(setting(what, "after").value_or("0")));
+        accept_losses(*world_, *cluster_, *index, delay);
+    } else if (words[0] == "hole") {
+        process(*index).shorten_log(number_in(what));
+    } else if (words[0] == "scrub") {
+        wire::ScrubRequest request{.files = true};
+        do {
+            const auto answer = cluster_->ask_and_wait(*index, request, std::chrono::seconds(2));
+            const auto* read = answer ? std::get_if<wire::ScrubReply>(&*answer) : nullptr;
+            if (!read) return "the scrub fails";
+            request.first = read->next;
+        } while (!request.first.empty());
+    } else {
+        const Table objects = Table::objects(cluster_->partition_of_key(key_));
+        const std::map<std::string, Table> tables = {{"rows", objects},
+                                                     {"records", objects},
+                                                     {"hints", Table::hints()},
+                                                     {"hint-records", Table::hints()},
+                                                     {"notes", Table::notes()},
+                                                     {"trees", Table::trees()},
+                                                     {"reducible", Table::reducible()}};
+        if (!tables.contains(what)) return "there is no table " + what;
+        const Salvage salvage = what.ends_with("records") ? Salvage::all_keys : Salvage::incomplete;
+        process(*index).disk().damage_pages(tables.at(what), salvage, 1, Random(1));
+    }
+    cluster_->note_destroyed();
+    return violated();
 }
 
 void Story::cut(unsigned from, unsigned to) {
@@ -378,6 +416,12 @@ std::string Story::expect(const Words& words) {
     }
     const auto index = words.size() > 2 ? node(words[2]) : std::nullopt;
     if (!index) return "which node?";
+    if (words[1] == "lost" || words[1] == "whole") {
+        const auto lost = process(*index).lost();
+        const bool is_lost = std::ranges::count(lost, cluster_->partition_of_key(key_),
+                                                &wire::LostPartition::partition) > 0;
+        return is_lost == (words[1] == "lost") ? std::string{} : "it says otherwise";
+    }
     if (words[1] == "replica") {
         const auto object = cluster_->stored(*index, key_);
         const Words values(words.begin() + 3, words.end());
@@ -432,7 +476,12 @@ std::string Story::finish() {
         scene.alive.push_back(i);
     }
     world_->run_for(std::chrono::seconds(5));
+    for (unsigned i = 0; i < cluster_->size(); ++i)
+        if (process(i).disk().has_damage()) (void)damage({"scrub", "n" + std::to_string(i + 1)});
     settle(scene, *workload_);
+    if (!world_->verdict.failed()) check_losses_reported(scene);
+    if (!world_->verdict.failed()) accept_all_losses(scene);
+    if (!world_->verdict.failed()) check_no_false_alarm(scene);
     if (watch_ && !world_->verdict.failed()) watch_->finish(scene);
     if (!world_->verdict.failed()) judge(scene);
     if (!world_->verdict.failed()) contest_->check(scene);
@@ -478,6 +527,8 @@ std::string Story::line(const Words& words) {
         return contest_->change(*via, words[0] == "release") ? violated() : "it failed";
     if (words[0] == "finish") return finish();
     if (words[0] == "watch") return watch(words);
+    for (const char* known : {"page", "hole", "scrub", "accept"})
+        if (words[0] == known) return damage(words);
     for (const char* known :
          {"kill", "power", "start", "pause", "resume", "flush", "wipe", "crash", "fill", "room",
           "unreadable", "readable", "damage", "break", "move", "copy", "ahead", "back"})

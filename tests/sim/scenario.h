@@ -19,7 +19,13 @@
 //     fill o1 | room o1                       its commits find no room, and it has not noticed
 //     unreadable o1 | readable o1             every read of its disk fails
 //     damage o1                               a bit of its record of the key flips
-//     break o1                                its engine meets a damaged page and gives up
+//     page o1 | page o1 records               the pages of the key's partition are damaged: its
+//                                             rows are lost, or only their keys are left
+//     page s1 hints | page s1 hint-records    the same for hints; "notes", "trees", "reducible"
+//     hole o1 5                               it is killed, and its log loses so many commits
+//     scrub o1                                an operator has it read all files
+//     accept o1 | accept o1 after=3           the losses that it lists now, so many seconds later
+//     break o1                                its engine gives up, and the process ends
 //     flush o1                                what it has committed is on its disk
 //     crash o1 at before-send                 at its next turn with something to store or to say
 //                                             (before-commit, before-send, mid-send, after-send)
@@ -33,6 +39,7 @@
 //     run 5s                                  or 300ms
 //     expect replica o1 milk bread            what its record shows; "none"
 //     expect hints s1 o1 1                    how many it holds for whom
+//     expect lost o1 | expect whole o1        whether it reports the key's partition as lost
 //     expect converged
 //     expect rest                             one ring everywhere, nothing moves or is to be moved
 //     expect moving 4                         partitions with more than one live list

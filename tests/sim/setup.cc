@@ -10,7 +10,8 @@ constexpr std::array<std::string_view, fault_count> fault_names = {
     "one-way",   "bridge",     "flap",      "isolate",     "clog",        "bad-reads",
     "disk-full", "lose-shard", "roll-back", "restart-all", "owners-down", "dead-for-good",
     "stranger",  "ring",       "damage",    "bad-page",    "short-log",   "failed-sync",
-    "slow-disk", "corner",     "ambush",    "drain",       "move"};
+    "slow-disk", "corner",     "ambush",    "drain",       "move",        "wreck",
+    "accept"};
 
 struct Quorums {
     unsigned r;
@@ -213,6 +214,29 @@ Setup draw_without_drains(std::uint64_t seed) {
     return setup;
 }
 
+/// The wrecker takes the place of the faults that ask the atlas. Off is also what loses writes by
+/// design and says nothing: a smaller W, and commits that are not synced.
+void allow_wrecks(Setup& setup, Random& random) {
+    const auto set = [&](Fault fault, bool is) {
+        setup.faults[static_cast<std::size_t>(fault)] = is;
+    };
+    for (const Fault fault :
+         {Fault::lose_shard, Fault::roll_back, Fault::dead_for_good, Fault::stranger, Fault::damage,
+          Fault::bad_page, Fault::short_log, Fault::corner, Fault::ambush})
+        set(fault, false);
+    set(Fault::wreck, true);
+    set(Fault::accept, !setup.has(Fault::clock) && random.chance(0.4));
+    if (setup.has(Fault::power)) setup.durability = Durability::sync;
+    setup.vary_quorums = setup.one_compares = setup.watches = false;
+    setup.jobs = setup.additions = 0;
+    setup.scrub_every = 2;
+    setup.keys += static_cast<unsigned>(random.below(3));
+    if (random.chance(0.85)) return;
+    setup.copies = setup.r = setup.w = 1;
+    if (setup.ring_changes > 0 || random.chance(0.5)) return;
+    setup.nodes = 1;
+}
+
 }  // namespace
 
 Setup draw_setup(std::uint64_t seed) {
@@ -235,6 +259,8 @@ Setup draw_setup(std::uint64_t seed) {
     if (contests.chance(0.6)) setup.contests = 20 + static_cast<unsigned>(contests.below(80));
     Random loops = Chance(seed).at(Stream::setup, 13);
     if (loops.chance(0.3)) setup.loops = 2 + static_cast<unsigned>(loops.below(3));
+    if (Random wrecks = Chance(seed).at(Stream::setup, 14); wrecks.chance(0.25))
+        allow_wrecks(setup, wrecks);
     return setup;
 }
 

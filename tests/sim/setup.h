@@ -39,7 +39,7 @@ enum class Fault : std::uint8_t {
     stranger,       ///< the same, and a new daemon without its data waits at its address
     ring,           ///< each node hears its two neighbours only
     damage,         ///< a bit flips in some records
-    bad_page,       ///< the engine meets a damaged page and gives up
+    bad_page,       ///< pages of a table are damaged; the engine may give up
     short_log,      ///< the log loses its end while the process is down
     failed_sync,    ///< an fsync fails
     slow_disk,      ///< commits take up to two seconds
@@ -47,6 +47,8 @@ enum class Fault : std::uint8_t {
     ambush,         ///< while a ring changes, who missed it and who has just come are left alone
     drain,          ///< an operator drains a node, and stops it, or lets it go on, or forgets it
     move,           ///< a node starts again at an address that the ring does not name
+    wreck,          ///< any damage to any number of copies at once, whatever the atlas says
+    accept,         ///< an operator accepts the losses that a node has listed a while ago
     count_,
 };
 inline constexpr std::size_t fault_count = static_cast<std::size_t>(Fault::count_);

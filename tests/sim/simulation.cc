@@ -8,6 +8,7 @@
 #include "tests/sim/counting.h"
 #include "tests/sim/forger.h"
 #include "tests/sim/job_watch.h"
+#include "tests/sim/loss_checks.h"
 #include "tests/sim/nemesis.h"
 #include "tests/sim/ring_changes.h"
 
@@ -72,12 +73,16 @@ class Run {
         if (!world_.verdict.failed()) check_available(scene, workload, "probe1", PutMode::observe);
         settle(scene, workload);
         convergence_ = world_.timeline.now() - healed;
+        if (!world_.verdict.failed()) check_losses_reported(scene);
+        if (!world_.verdict.failed()) accept_all_losses(scene);
         // The next puts would tell the watcher of everything that it has missed.
         if (!world_.verdict.failed()) watch_.finish(scene);
         for (const Bytes& key : scene.keys)
             if (!world_.verdict.failed()) check_available(scene, workload, key);
         settle(scene, workload);
         if (!world_.verdict.failed()) jobs_.finish(scene);
+        if (!world_.verdict.failed()) accept_all_losses(scene);
+        if (!world_.verdict.failed()) check_no_false_alarm(scene);
         if (world_.verdict.failed()) return;
         judge(scene);
         if (!world_.verdict.failed()) counting_.check(scene);
@@ -87,7 +92,8 @@ class Run {
                 if (nemesis.wiped().contains(owner) && cluster_.stored(owner, key))
                     world_.marks.hit(Mark::anti_entropy_repaired_wiped);
         if (!world_.verdict.failed() && scene.alive.size() == cluster_.size() &&
-            !world_.setup.last_write_wins && world_.chance.at(Stream::heal, 2).chance(0.2))
+            world_.setup.copies > 1 && !world_.setup.last_write_wins &&
+            world_.chance.at(Stream::heal, 2).chance(0.2))
             Forger(world_, cluster_).strike_at_random();
         if (!world_.verdict.failed() && !scene.keys.empty() &&
             world_.chance.at(Stream::heal, 0).chance(0.2))

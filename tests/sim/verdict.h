@@ -50,6 +50,9 @@ inline constexpr const char* ended = "15 a value is shown until its end, and not
 inline constexpr const char* counted = "16 every acknowledged addition counts once";
 inline constexpr const char* watch = "17 a watcher misses no acknowledged write";
 inline constexpr const char* winner = "18 of several changes that replace one value, one succeeds";
+inline constexpr const char* intact = "19 one intact copy is enough";
+inline constexpr const char* unknown = "20 unknown is never absent";
+inline constexpr const char* alarm = "21 damage to one node is no loss, and an accepted loss ends";
 inline constexpr const char* answered = "every request to a living node is answered";
 inline constexpr const char* forms = "the ring forms";
 }  // namespace rule

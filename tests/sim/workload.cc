@@ -271,6 +271,12 @@ void Workload::check_across_change(const LogEntry& entry) {
 /// knows nothing of that, and power loss takes what `os` has not synced.
 void Workload::check_session(const LogEntry& entry, const wire::GetReply& reply) {
     const Setup& setup = world_.setup;
+    // A lost partition serves what is left, but says "absent" only after the loss was accepted.
+    const std::uint16_t partition = cluster_.partition_of_key(entry.operation.key);
+    if (world_.ever_accepted.contains(partition) ||
+        (world_.ever_lost.contains(partition) &&
+         !std::ranges::all_of(reply.versions, &wire::VersionReply::tombstone)))
+        return;
     if (setup.ring_changes > 0) return check_across_change(entry);
     if (setup.has(Fault::roll_back) ||
         (setup.has(Fault::power) && setup.durability == Durability::os))

@@ -3,6 +3,8 @@
 // Threads: one
 #pragma once
 
+#include <set>
+
 #include "tests/sim/chance.h"
 #include "tests/sim/ledger.h"
 #include "tests/sim/marks.h"
@@ -20,7 +22,9 @@ struct World {
     }
 
     Setup setup;
-    bool rings_spread_slowly = false;  ///< to some nodes, while the faults last
+    bool rings_spread_slowly = false;       ///< to some nodes, while the faults last
+    std::set<std::uint16_t> ever_lost;      ///< partitions that a node has reported as lost
+    std::set<std::uint16_t> ever_accepted;  ///< those whose loss the operator has accepted
     Chance chance;
     Timeline timeline;
     Verdict verdict;
