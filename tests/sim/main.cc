@@ -210,7 +210,7 @@ bool find_by_seeds(const PlantedBug& bug, const Arguments& arguments, Range seed
 /// True when the planted bug is found: soon by a seed, or by one of the scenarios, which says how,
 /// or by many seeds.
 bool find_planted(const PlantedBug& bug, const Arguments& arguments) {
-    constexpr std::uint64_t few_seeds = 200;
+    constexpr std::uint64_t few_seeds = 40;
     const bool found = find_by_seeds(bug, arguments, {1, few_seeds}) ||
                        std::ranges::any_of(arguments.scenarios,
                                            [&](const auto& file) {
