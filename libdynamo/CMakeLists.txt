@@ -27,10 +27,10 @@ if(DYNAMO_SHARED)
     # another library could replace, which would make the daemon slower.
     #
     # A release that programs have to be compiled again for gets the next SOVERSION, and the package
-    # libdynamo1 that number in its name.
+    # libdynamo2 that number in its name.
     add_library(dynamo_shared SHARED)
     set_target_properties(dynamo_shared PROPERTIES
-                          OUTPUT_NAME dynamo EXPORT_NAME dynamo VERSION ${PROJECT_VERSION} SOVERSION 1
+                          OUTPUT_NAME dynamo EXPORT_NAME dynamo VERSION ${PROJECT_VERSION} SOVERSION 2
                           LINK_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/exports.map)
     target_link_options(dynamo_shared PRIVATE
                         -Wl,--version-script=${CMAKE_CURRENT_SOURCE_DIR}/exports.map -Wl,--no-undefined)

@@ -26,7 +26,7 @@ string(APPEND version "${committed}")
 # A new package replaces the file of the older one: of two, apt would install the last that it is given.
 execute_process(COMMAND dpkg --print-architecture OUTPUT_VARIABLE architecture ERROR_QUIET
                 OUTPUT_STRIP_TRAILING_WHITESPACE)
-foreach(package dynamod dynamo-tools libdynamo1 libdynamo-dev)
+foreach(package dynamod dynamo-tools libdynamo2 libdynamo-dev)
     string(TOUPPER ${package} upper)
     set(ending _${PROJECT_VERSION}_${architecture}.deb)
     set(CPACK_DEBIAN_${upper}_FILE_NAME ${package}${ending})
@@ -76,17 +76,17 @@ manual.")
 
 # Only a build with the shared library has all that these two consist of.
 if(DYNAMO_SHARED)
-    install(FILES lintian-overrides RENAME libdynamo1 DESTINATION share/lintian/overrides
+    install(FILES lintian-overrides RENAME libdynamo2 DESTINATION share/lintian/overrides
             COMPONENT shared EXCLUDE_FROM_ALL)
     list(APPEND CPACK_COMPONENTS_ALL shared library)
-    set(CPACK_COMPONENT_SHARED_GROUP libdynamo1)
-    set(CPACK_DEBIAN_LIBDYNAMO1_PACKAGE_NAME libdynamo1)
-    set(CPACK_DEBIAN_LIBDYNAMO1_PACKAGE_SECTION libs)
+    set(CPACK_COMPONENT_SHARED_GROUP libdynamo2)
+    set(CPACK_DEBIAN_LIBDYNAMO2_PACKAGE_NAME libdynamo2)
+    set(CPACK_DEBIAN_LIBDYNAMO2_PACKAGE_SECTION libs)
     file(WRITE ${CMAKE_CURRENT_BINARY_DIR}/shlibs
-         "libdynamo 1 libdynamo1 (>= ${version})\n")
-    set(CPACK_DEBIAN_LIBDYNAMO1_PACKAGE_CONTROL_EXTRA ${CMAKE_CURRENT_BINARY_DIR}/shlibs
+         "libdynamo 2 libdynamo2 (>= ${version})\n")
+    set(CPACK_DEBIAN_LIBDYNAMO2_PACKAGE_CONTROL_EXTRA ${CMAKE_CURRENT_BINARY_DIR}/shlibs
                                                       ${here}/triggers)
-    set(CPACK_DEBIAN_LIBDYNAMO1_DESCRIPTION "client library of Dynamo
+    set(CPACK_DEBIAN_LIBDYNAMO2_DESCRIPTION "client library of Dynamo
 The library finds the nodes that own a key, tries others when one fails, and
 administers clusters.
 .
@@ -97,7 +97,7 @@ This package has the shared library for C++ programs.")
     set(CPACK_DEBIAN_LIBDYNAMO-DEV_PACKAGE_SECTION libdevel)
     # Beside the library itself, what programs need that link the archive.
     set(CPACK_DEBIAN_LIBDYNAMO-DEV_PACKAGE_DEPENDS
-        "libdynamo1 (= ${version}), libmd-dev, libxxhash-dev, libzmq3-dev")
+        "libdynamo2 (= ${version}), libmd-dev, libxxhash-dev, libzmq3-dev")
     set(CPACK_DEBIAN_LIBDYNAMO-DEV_DESCRIPTION "client library of Dynamo, development files
 The library finds the nodes that own a key, tries others when one fails, and
 administers clusters.
@@ -107,7 +107,7 @@ files for CMake and pkg-config.")
 endif()
 
 # finish.cmake moves the debug symbols of a package to the folder of its symbols.
-foreach(package dynamod dynamo-tools libdynamo1)
+foreach(package dynamod dynamo-tools libdynamo2)
     string(TOUPPER ${package} upper)
     if(DEFINED CPACK_DEBIAN_${upper}_PACKAGE_NAME)
         list(APPEND CPACK_COMPONENTS_ALL ${package}-symbols)

@@ -158,7 +158,7 @@ class Packages(unittest.TestCase):
         self.inside("g++", "/run/project/user.cc", *flags, "-o", "/run/project/user")
         for program in ("/run/project/build/user", "/run/project/user"):
             self.assertEqual(self.inside(program, "127.0.0.1:7100"), "hello\n")
-            self.assertIn("libdynamo.so.1 => /lib", self.inside("ldd", program))
+            self.assertIn("libdynamo.so.2 => /lib", self.inside("ldd", program))
 
     def test_6_a_removal_keeps_the_data_and_a_purge_deletes_it(self):
         self.stop()
