@@ -1,6 +1,7 @@
 add_subdirectory(storage)
 add_subdirectory(node)
 add_subdirectory(shell)
+dynamo_layer(dynamo_salvage salvage/directory.cc LINKS dynamo_node dynamo_storage_salvage)
 
 find_path(CLI11_INCLUDE_DIR CLI/CLI.hpp REQUIRED)
 find_path(TOMLPLUSPLUS_INCLUDE_DIR toml++/toml.h REQUIRED)

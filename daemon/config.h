@@ -69,6 +69,7 @@ struct Config {
     Duration handback_interval{};
     Duration exchange_interval{};
     Duration exchange_pass{};
+    Duration scrub_interval = std::chrono::hours(24);  ///< 0: only on request
     Duration purge_interval{};
     Duration background_p99{};                         ///< 0: measured by the node
     Duration stall_timeout = std::chrono::minutes(2);  ///< 0: never

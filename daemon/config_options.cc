@@ -242,10 +242,10 @@ std::string show_background_p99(const Config& config) {
     return config.background_p99 == Duration{0} ? toml_string("auto")
                                                 : show_duration<&Config::background_p99>(config);
 }
-template <auto member>
+template <auto member, int... max_hours>
 Result<void> set_duration_or_off(PartialConfig& draft, const std::string& text) {
     const bool is_off = trimmed(text) == "0" || parse_duration(text) == Duration{0};
-    if (!is_off) return set_duration<member>(draft, text);
+    if (!is_off) return set_duration<member, max_hours...>(draft, text);
     draft.config.*member = Duration{0};
     return {};
 }
@@ -294,8 +294,8 @@ std::vector<Option> make_options() {
          "default 64MiB",
          set_size<&Config::min_free_bytes, 0, 1024 * tebi>, show_number<&Config::min_free_bytes>},
         {"", "set-aside-limit", "NUMBER",
-         "Damaged shards per hour that are quarantined and copied again from other nodes; 0: none, "
-         "the daemon exits instead; default 2",
+         "Damaged shards per hour that are quarantined and rebuilt from what is left; 0: none, the "
+         "daemon exits instead; default 2",
          set_number<&Config::set_aside_limit, 0, 1'000'000>, show_number<&Config::set_aside_limit>},
 
         {"Addresses", "listen", "HOST[:PORT]",
@@ -405,6 +405,11 @@ std::vector<Option> make_options() {
          "Request latency (p99) above which background work slows down; default auto: 1.5 times "
          "the p99 without background work",
          set_background_p99, show_background_p99},
+        {"", "scrub-interval", "TIME",
+         "Time between two reads of all files, which find and repair damage; default 24h, 0: only "
+         "by dyn-repair scrub",
+         set_duration_or_off<&Config::scrub_interval, 8760>,
+         show_duration<&Config::scrub_interval>},
         {"", "stall-timeout", "TIME",
          "End the process when a loop makes no progress for this long; 0: never; default 2m",
          set_duration_or_off<&Config::stall_timeout>, show_duration<&Config::stall_timeout>},

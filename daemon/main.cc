@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "daemon/config.h"
+#include "daemon/node/local/row_rules.h"
 #include "daemon/shell/data_directory.h"
 #include "daemon/shell/keyed_tags.h"
 #include "daemon/shell/log.h"
@@ -63,7 +64,8 @@ Result<void> compare_with_ring(const Config& config, const RingState& ring, Log&
     return {};
 }
 
-StorageOptions storage_options(const Config& config, std::uint16_t partitions, Log& log) {
+StorageOptions storage_options(const Config& config, std::uint16_t partitions,
+                               const RowRules& rules, Log& log) {
     StorageOptions options;
     options.engine = config.engine;
     // A page holds dozens of rows, and mostly only one of them is needed. So most is for rows.
@@ -71,6 +73,7 @@ StorageOptions storage_options(const Config& config, std::uint16_t partitions, L
     options.cache_bytes = std::max(config.cache_bytes - options.buffer_bytes, least_cache_bytes);
     options.page_bytes = static_cast<std::uint32_t>(config.page_bytes);
     options.partitions = partitions;
+    options.rules = &rules;
     options.log = [&log](StorageNotice notice, const std::string& text) {
         const auto severity = notice == StorageNotice::info      ? Severity::info
                               : notice == StorageNotice::warning ? Severity::warning
@@ -109,6 +112,8 @@ NodeOptions node_options(const Config& config, const NodeId& id, const Transport
     options.exchange_interval = config.exchange_interval;
     options.exchange_pass = config.exchange_pass;
     options.purge_interval = config.purge_interval;
+    options.scrub_interval = config.scrub_interval;
+    options.reports_losses = config.engine != "memory";
     options.background_p99 = config.background_p99;
     options.slow = config.slow;
     options.strict_contexts = config.strict_contexts;
@@ -172,7 +177,8 @@ void announce(const Config& config, const DataDirectory& directory,
                             "option when all nodes have one");
 }
 
-Result<void> serve(const Config& config, int signals, Log& log) {
+/// Sets `restarts` if it ends because of damage that the next start repairs.
+Result<void> serve(const Config& config, int signals, Log& log, bool& restarts) {
     auto directory = DataDirectory::open(config.data_directory);
     if (!directory) return std::unexpected(directory.error());
     auto ring = directory->load_ring();
@@ -191,10 +197,10 @@ Result<void> serve(const Config& config, int signals, Log& log) {
     // Lives until the storage is closed, because the last checkpoint can take long.
     std::optional<LongStep> step(std::in_place, LongStep::Kind::start, signals, log);
     ShardDirectories shards(config.data_directory, static_cast<unsigned>(config.loops),
-                            {open_storage, check_storage}, log);
-    auto storage =
-        shards.open(storage_options(config, partitions, log), replicas_of(*ring, directory->node()),
-                    config.set_aside_limit, now_of_system().wall_ms);
+                            {open_storage, rebuild_storage}, log);
+    const NodeRowRules rules(ring->has_value() ? partitions : 0);
+    auto storage = shards.open(storage_options(config, partitions, rules, log),
+                               config.set_aside_limit, now_of_system().wall_ms);
     if (!storage) return std::unexpected(storage.error());
 
     std::optional<Access> access;
@@ -247,8 +253,8 @@ Result<void> serve(const Config& config, int signals, Log& log) {
         notify_stopping();
     }
     step.emplace(LongStep::Kind::stop, signals, log);
-    if (!ended && ended.error().code == Code::corrupt)
-        return std::unexpected(shards.suspect(ended.error(), now_of_system().wall_ms));
+    restarts = !ended && ended.error().code == Code::corrupt;
+    if (restarts) return std::unexpected(shards.suspect(ended.error(), now_of_system().wall_ms));
     return ended;
 }
 
@@ -265,8 +271,11 @@ int run(const std::vector<std::string>& arguments) {
     raise_descriptor_limit();
     const auto signals = take_signals();
     Log log(line.config->log_level);
-    if (const auto served = serve(*line.config, signals.get(), log); !served) {
+    bool restarts = false;
+    if (const auto served = serve(*line.config, signals.get(), log, restarts); !served) {
         log.write(Severity::error, served.error().message);
+        // The library does not free what it holds when it has given up.
+        if (restarts) execute_again(arguments);
         return exit_code_of(served.error().code);
     }
     log.write(Severity::info, "stopped");

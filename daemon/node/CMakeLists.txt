@@ -12,7 +12,7 @@ dynamo_layer(dynamo_node
     coordination/replica.cc coordination/trace.cc coordination/watches.cc coordination/write_rules.cc
     local/change_feed.cc local/given_state.cc local/local_store.cc local/lost_registers.cc
     local/local_store_hints.cc local/record.cc local/reducible.cc local/shown.cc local/stored_trees.cc local/subtotals.cc local/tree.cc
-    local/local_store_salvage.cc local/notes.cc
+    local/local_store_salvage.cc local/notes.cc local/row_rules.cc
     local/trees.cc local/local_stores.cc local/shard_set.cc local/shard_set_moves.cc
     membership/announcer.cc membership/change.cc membership/failure_detector.cc membership/identity.cc
     membership/membership.cc membership/rule_change.cc membership/seeds.cc membership/vote.cc membership/whereabouts.cc

@@ -5,12 +5,6 @@
 #include "libdynamo/base/numbers.h"
 
 namespace dynamo {
-namespace {
-
-constexpr std::string_view fence_row = "fence";
-
-}  // namespace
-
 Result<void> Fence::read(Storage& storage) {
     is_known_ = false;
     const auto noted = storage.get(Table::notes(), fence_row);

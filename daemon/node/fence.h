@@ -25,6 +25,8 @@
 
 namespace dynamo {
 
+inline constexpr std::string_view fence_row = "fence";
+
 class Fence {
   public:
     [[nodiscard]] std::uint64_t number() const { return number_; }

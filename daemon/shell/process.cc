@@ -64,6 +64,17 @@ FileHandle take_signals() {
     return FileHandle(signalfd(-1, &signals, SFD_NONBLOCK | SFD_CLOEXEC));
 }
 
+void execute_again(const std::vector<std::string>& arguments) {
+    std::vector<std::string> words{program_invocation_name};
+    words.insert(words.end(), arguments.begin(), arguments.end());
+    std::vector<char*> argv;
+    for (std::string& word : words) argv.push_back(word.data());
+    argv.push_back(nullptr);
+    // By its own path, the process keeps its name.
+    std::error_code failed;
+    ::execv(std::filesystem::read_symlink("/proc/self/exe", failed).c_str(), argv.data());
+}
+
 void raise_descriptor_limit() {
     rlimit limit{};
     if (getrlimit(RLIMIT_NOFILE, &limit) != 0) return;

@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <string>
+#include <vector>
 
 #include "daemon/storage/files.h"
 #include "libdynamo/base/bytes.h"
@@ -28,6 +29,9 @@ namespace dynamo {
 /// Blocks SIGTERM, SIGINT and SIGHUP and returns a non-blocking signalfd to read them from; ignores
 /// SIGPIPE. Call it before any thread starts, so that all threads inherit this.
 [[nodiscard]] FileHandle take_signals();
+
+/// Replaces this process by a new run of its program. Returns only if that fails.
+void execute_again(const std::vector<std::string>& arguments);
 
 /// Raises the limit of descriptors as far as the system allows: each client needs one, and each
 /// partition has a file.

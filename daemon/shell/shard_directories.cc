@@ -26,8 +26,11 @@ constexpr std::string_view damaged_infix = ".damaged-";
 constexpr std::size_t shard_name_bytes = 9;
 /// The name of a shard while it is removed.
 constexpr std::string_view unused_name = "shard-unused";
+/// The names of a shard's replacement, while it is made and when it is complete.
+constexpr std::string_view making_suffix = ".salvage";
+constexpr std::string_view made_suffix = ".salvaged";
 constexpr WallMs hour = 3'600'000;
-/// How long a shard must serve after a complete check before it is trusted again.
+/// How long a shard must serve after its engine broke before it is trusted again.
 constexpr auto watch_time = std::chrono::hours(1);
 
 /// "20260131T235959Z": sorts by time, and needs no quoting.
@@ -47,7 +50,8 @@ Result<std::set<std::string>> stamps_aside(const std::filesystem::path& director
     if (!names) return std::unexpected(names.error());
     std::set<std::string> stamps;
     for (const std::string& name : *names)
-        if (name.starts_with("shard-") && name.find(damaged_infix) == shard_name_bytes)
+        if (name.starts_with("shard-") && name.find(damaged_infix) == shard_name_bytes &&
+            !name.ends_with(damaged_files_suffix))
             stamps.insert(name.substr(shard_name_bytes + damaged_infix.size()));
     return stamps;
 }
@@ -75,18 +79,23 @@ bool is_there(const std::filesystem::path& path) {
     return std::filesystem::exists(std::filesystem::symlink_status(path, unknown));
 }
 
-/// Returns whether other members have the data of this node.
-bool are_elsewhere(const Replicas& replicas) { return replicas.members > 1 && replicas.copies > 1; }
+Result<void> rename_durably(const std::filesystem::path& from, const std::filesystem::path& to) {
+    if (std::rename(from.c_str(), to.c_str()) != 0)
+        return std::unexpected(system_error("rename", from, errno));
+    return sync_directory(to.parent_path());
+}
+
+/// Leaves only what the new shard does not have: a file that both share goes on changing.
+void remove_shared_files(const std::filesystem::path& directory) {
+    for (const std::string& name : names_in(directory).value_or(std::vector<std::string>{})) {
+        std::error_code failed;
+        if (name == "ballast" ||
+            (std::filesystem::hard_link_count(directory / name, failed) > 1 && !failed))
+            std::filesystem::remove(directory / name, failed);
+    }
+}
 
 }  // namespace
-
-Replicas replicas_of(const std::optional<RingState>& ring, const NodeId& self) {
-    if (!ring) return {};
-    const auto& head = ring->head();
-    // If the node is no member any more, no other node would send its data again.
-    if (std::ranges::find(head.members, self, &Member::id) == head.members.end()) return {};
-    return {head.members.size(), head.copies};
-}
 
 ShardDirectories::ShardDirectories(std::filesystem::path directory, unsigned count,
                                    const StorageDoor& door, Log& log)
@@ -109,11 +118,6 @@ unsigned ShardDirectories::present() const {
     return count;
 }
 
-std::string ShardDirectories::paths() const {
-    const unsigned count = present();
-    return path(0).string() + (count == 1 ? "" : " to " + path(count - 1).filename().string());
-}
-
 /// The shards together need no more memory than one, and recover no longer.
 StorageOptions ShardDirectories::options_of(unsigned shard, StorageOptions all) const {
     constexpr std::uint64_t least_between_checkpoints = 64u << 20;
@@ -133,22 +137,28 @@ StorageOptions ShardDirectories::options_of(unsigned shard, StorageOptions all) 
     return all;
 }
 
-Result<void> ShardDirectories::check_all(const StorageOptions& options) const {
-    for (unsigned shard = 0, count = present(); shard < count; ++shard)
-        if (auto whole = door_.check(options_of(shard, options)); !whole) return whole;
-    return {};
-}
-
-Result<OpenShards> ShardDirectories::open_all(const StorageOptions& options) const {
+Result<OpenShards> ShardDirectories::open_all(const StorageOptions& options,
+                                              const Recovery& recovery) {
     std::vector<std::unique_ptr<Storage>> storages;
     std::vector<Storage*> shards;
     for (unsigned shard = 0, count = present(); shard < count; ++shard) {
-        auto opened = door_.open(options_of(shard, options));
+        auto opened = open_one(options_of(shard, options), recovery);
         if (!opened) return std::unexpected(opened.error());
         shards.push_back(storages.emplace_back(std::move(*opened)).get());
     }
     ShardSet set(std::move(shards));
-    if (auto fit = set.open(options.partitions); !fit) {
+    auto fit = set.open(options.partitions);
+    const bool is_misfit = !fit && fit.error().code == Code::corrupt && !set.broken();
+    if (is_misfit)
+        log_.write(Severity::error,
+                   fit.error().message + "; its partitions are compared with their other owners");
+    const auto was_salvaged = [](const Storage* shard) {
+        return shard->is_incomplete(Table::notes());
+    };
+    if (is_misfit ||
+        (fit && storages.size() > 1 && std::ranges::any_of(set.shards(), was_salvaged)))
+        fit = set.rejoin(options.partitions);
+    if (!fit) {
         if (fit.error().code == Code::refused)
             fit.error().message += fmt::format(
                 "; they are from different times: move all shards but {} away, or restore all "
@@ -159,14 +169,28 @@ Result<OpenShards> ShardDirectories::open_all(const StorageOptions& options) con
     return OpenShards{std::move(storages), std::move(set)};
 }
 
-Result<OpenShards> ShardDirectories::open(const StorageOptions& options, const Replicas& replicas,
-                                          std::uint64_t limit, WallMs now) {
+Result<OpenShards> ShardDirectories::open(const StorageOptions& options, std::uint64_t limit,
+                                          WallMs now) {
     std::error_code ignored;
     std::filesystem::remove_all(directory_ / unused_name, ignored);
+    // A replacement may have been interrupted.
+    for (unsigned shard = 0; shard < most_shards; ++shard) {
+        const std::string made = path(shard).string() + std::string(made_suffix);
+        if (is_there(made) && is_missing(path(shard)))
+            if (auto renamed = rename_durably(made, path(shard)); !renamed)
+                return std::unexpected(renamed.error());
+        for (const std::string_view suffix : {making_suffix, made_suffix})
+            std::filesystem::remove_all(path(shard).string() + std::string(suffix), ignored);
+    }
+    const auto trust = look_at_notes();
+    if (!trust) return std::unexpected(trust.error());
     std::vector<unsigned> added;
     for (unsigned shard = 0, count = present(); shard < count; ++shard)
         if (is_missing(path(shard))) added.push_back(shard);
-    auto shards = open_undamaged(options, replicas, limit, now);
+    auto shards = open_all(options, {limit, now, *trust == Trust::lost});
+    if (shards && *trust >= Trust::suspected)
+        if (auto noted = *trust == Trust::lost ? forget() : watch(); !noted)
+            return std::unexpected(noted.error());
     if (shards)
         if (auto room = check_room(shards->set, options); !room)
             shards = std::unexpected(room.error());
@@ -177,7 +201,7 @@ Result<OpenShards> ShardDirectories::open(const StorageOptions& options, const R
             shards.error().message += "; or start with as many --loops as before";
         return shards;
     }
-    auto divided = divide(std::move(*shards), options);
+    auto divided = divide(std::move(*shards), options, {limit, now});
     if (!divided && divided.error().code == Code::corrupt)
         return std::unexpected(suspect(divided.error(), now));
     return divided;
@@ -199,7 +223,8 @@ Result<void> ShardDirectories::check_room(const ShardSet& set,
                             count_, needed - usage->free_bytes, directory_.string()));
 }
 
-Result<OpenShards> ShardDirectories::divide(OpenShards shards, const StorageOptions& options) {
+Result<OpenShards> ShardDirectories::divide(OpenShards shards, const StorageOptions& options,
+                                            const Recovery& recovery) {
     if (!shards.set.is_divided_into(count_)) {
         log_.write(Severity::info,
                    fmt::format("divides the data into {} for --loops; if this is interrupted, the "
@@ -216,7 +241,7 @@ Result<OpenShards> ShardDirectories::divide(OpenShards shards, const StorageOpti
     shards.storages.clear();
     for (unsigned shard = opened; shard-- > count_;)
         if (auto removed = remove_empty(shard); !removed) return std::unexpected(removed.error());
-    return open_all(options);
+    return open_all(options, recovery);
 }
 
 /// It gets another name first: a shard without some of its files would count as damaged.
@@ -232,114 +257,89 @@ Result<void> ShardDirectories::remove_empty(unsigned shard) const {
 
 // --------------------------------------------------------------------------------------- damage
 
-Result<OpenShards> ShardDirectories::open_undamaged(const StorageOptions& options,
-                                                    const Replicas& replicas, std::uint64_t limit,
-                                                    WallMs now) {
-    const auto trust = look_at_notes();
-    if (!trust) return std::unexpected(trust.error());
-    auto opened = open_checked(options, *trust);
-    if (opened || opened.error().code != Code::corrupt) return opened;
-    const Error damage = opened.error();
-    if (const auto reason = reason_to_keep(replicas, limit, now); !reason.empty()) {
-        if (*trust != Trust::lost && !are_elsewhere(replicas)) {
-            opened = open_only_copy(options, damage);
-            if (opened || opened.error().code != Code::corrupt) return opened;
+Result<std::unique_ptr<Storage>> ShardDirectories::open_one(const StorageOptions& options,
+                                                            const Recovery& recovery) {
+    Result<std::unique_ptr<Storage>> opened =
+        fail(Code::corrupt, "the storage engine has broken twice within an hour");
+    const bool rewrites_all = recovery.rewrites_all && is_there(options.directory);
+    if (!rewrites_all) opened = door_.open(options);
+    for (const Rebuild how : {Rebuild::damaged_files, Rebuild::all_files}) {
+        if (opened || opened.error().code != Code::corrupt) break;
+        if (rewrites_all && how == Rebuild::damaged_files) continue;
+        if (auto replaced = replace(options, opened.error(), how, recovery); !replaced) {
+            // A file that was to be linked may be what is damaged.
+            if (replaced.error().code == Code::corrupt && how == Rebuild::damaged_files &&
+                reason_to_keep(recovery).empty())
+                continue;
+            return std::unexpected(replaced.error());
         }
-        return fail(Code::corrupt, damage.message + "; " + reason);
+        opened = door_.open(options);
     }
-    const auto aside = move_aside(now);
-    if (!aside) return std::unexpected(aside.error());
+    return opened;
+}
+
+Result<void> ShardDirectories::replace(const StorageOptions& options, const Error& damage,
+                                       Rebuild how, const Recovery& recovery) {
+    const std::string shard = options.directory.string();
+    const auto stays = [&](Code code, const std::string& why) {
+        return fail(
+            code,
+            fmt::format(
+                "{}; {}. The shard is unchanged: dyn-repair salvage {} -o FILE saves its records "
+                "for dyn-load, and the daemon starts without them if it is moved away",
+                damage.message, why, shard));
+    };
+    if (const auto reason = reason_to_keep(recovery); !reason.empty())
+        return stays(Code::corrupt, reason);
+    log_.write(Severity::warning,
+               fmt::format("{}; {} is rebuilt from what is left", damage.message, shard));
+    const std::string making = shard + std::string(making_suffix);
+    const std::string made = shard + std::string(made_suffix);
+    std::error_code ignored;
+    const auto rebuilt = door_.rebuild(options, making, how);
+    if (!rebuilt) {
+        std::filesystem::remove_all(making, ignored);
+        return stays(rebuilt.error().code, rebuilt.error().message);
+    }
+    const std::string first = shard + std::string(damaged_infix) + stamp_of(recovery.now);
+    std::string aside = first;
+    for (int number = 2; is_there(aside); ++number) aside = fmt::format("{}-{}", first, number);
+    auto renamed = rename_durably(making, made);
+    if (renamed) renamed = rename_durably(shard, aside);
+    if (renamed) renamed = rename_durably(made, shard);
+    if (!renamed) return renamed;
+
+    const bool has_lost = rebuilt->incomplete_tables > 0 || rebuilt->damaged_rows > 0;
+    if (!has_lost && how == Rebuild::damaged_files) {
+        std::filesystem::remove_all(aside, ignored);
+        log_.write(Severity::warning, shard + " is rebuilt, and nothing is lost");
+        return {};
+    }
+    remove_shared_files(aside);
+    has_set_aside_ = true;
     log_.write(
         Severity::error,
-        fmt::format("the shard is damaged: {}; all data of this node, hints included, was set "
-                    "aside as {} and is now copied from the other replicas; remove that "
-                    "when they are in good order",
-                    damage.message, aside->string()));
-    if (const auto forgotten = forget(); !forgotten) return std::unexpected(forgotten.error());
-    return open_all(options);
-}
-
-Result<OpenShards> ShardDirectories::open_checked(const StorageOptions& options, Trust trust) {
-    if (trust == Trust::lost)
-        return fail(Code::corrupt,
-                    fmt::format("it broke again after a complete check had found no damage "
-                                "(without {} it is checked once more)",
-                                watch_note_.string()));
-    if (trust == Trust::suspected) {
-        log_.write(Severity::warning,
-                   "recovers the shard, and reads all of it before it continues");
-        if (const auto whole = check_all(options); !whole) return std::unexpected(whole.error());
-    }
-    auto opened = open_all(options);
-    if (!opened || trust != Trust::suspected) return opened;
-    if (const auto watched = watch(); !watched) return std::unexpected(watched.error());
-    log_.write(Severity::warning,
-               "the shard was read completely and has no damage, so it stays in use; if it breaks "
-               "again within an hour, it is set aside");
-    return opened;
-}
-
-Result<OpenShards> ShardDirectories::open_only_copy(const StorageOptions& options,
-                                                    const Error& damage) {
-    log_.write(
-        Severity::warning,
-        fmt::format("{}; no other member has the data, so what the disk has is recovered and "
-                    "checked",
-                    damage.message));
-    // The kernel reports lost writes once, when a shard is opened. Further shards may not have
-    // been.
-    for (unsigned shard = 1, count = present(); shard < count; ++shard)
-        (void)door_.open(options_of(shard, options));
-    if (const auto whole = check_all(options); !whole) return std::unexpected(whole.error());
-    auto opened = open_all(options);
-    if (opened)
-        log_.write(Severity::warning,
-                   "the shard was read completely and has no damage, so it stays in use");
-    return opened;
-}
-
-std::string ShardDirectories::reason_to_keep(const Replicas& replicas, std::uint64_t limit,
-                                             WallMs now) const {
-    const auto advice = fmt::format(
-        "restore {} from a copy, or move it aside and start without it: the other "
-        "replicas send the data again",
-        paths());
-    // If no other node has the data, an operator must know what is lost before it is.
-    const auto alone = [&](std::string_view why) {
-        return fmt::format(
-            "{}, so the shard is kept as it is; restore {} from a copy, or move it "
-            "aside to start without its data",
-            why, paths());
-    };
-    if (replicas.members == 0) return alone("this node is no member of a ring");
-    if (replicas.members == 1) return alone("no other member has the data");
-    if (replicas.copies < 2) return alone("no key has a second copy");
-    if (limit == 0) return "--set-aside-limit is 0; " + advice;
-    // If the clock was set back, older shards look recent, which is the safe side.
-    const auto recent = set_aside_since(now - hour);
-    if (!recent) return recent.error().message + "; " + advice;
-    if (*recent >= limit)
-        return fmt::format(
-            "{} damaged shards were set aside within an hour, and --set-aside-limit is {}: the "
-            "disk under {} is failing; replace it, or remove {}{}* and {}",
-            *recent, limit, directory_.string(), (directory_ / "shard-*").string(), damaged_infix,
-            advice);
+        fmt::format(
+            "{} is rebuilt: {} tables may lack rows, and {} rows are damaged; they are compared "
+            "with "
+            "their other owners. The old files are kept in {}; remove that when dyn-ring check "
+            "prints healthy",
+            shard, rebuilt->incomplete_tables, rebuilt->damaged_rows, aside));
     return {};
 }
 
-Result<std::filesystem::path> ShardDirectories::move_aside(WallMs now) const {
-    const auto all = (present() == 1 ? path(0) : directory_ / "shard-*").string();
-    const auto first = std::string(damaged_infix) + stamp_of(now);
-    auto suffix = first;
-    const auto aside = [&](unsigned shard) { return path(shard).string() + suffix; };
-    for (int number = 2; is_there(aside(0)); ++number) suffix = first + fmt::format("-{}", number);
-    // If only some are moved, the next start finds the others damaged.
-    for (unsigned shard = 0, count = present(); shard < count; ++shard)
-        if (std::rename(path(shard).c_str(), aside(shard).c_str()) != 0 && errno != ENOENT)
-            return std::unexpected(system_error("set aside", path(shard), errno));
-    if (const auto synced = sync_directory(directory_); !synced)
-        return std::unexpected(synced.error());
-    return all + suffix;
+std::string ShardDirectories::reason_to_keep(const Recovery& recovery) const {
+    if (recovery.limit == 0) return "--set-aside-limit is 0";
+    // If the clock was set back, older shards look recent, which is the safe side. The shards of
+    // this start count once.
+    const auto recent = set_aside_since(recovery.now - hour);
+    if (!recent) return recent.error().message;
+    if (*recent - (has_set_aside_ ? 1 : 0) < recovery.limit) return {};
+    return fmt::format(
+        "{} damaged shards were set aside within an hour, and --set-aside-limit is {}: the "
+        "disk under {} is failing; replace it, or remove {}{}*",
+        *recent, recovery.limit, directory_.string(), (directory_ / "shard-*").string(),
+        damaged_infix);
 }
 
 Result<std::size_t> ShardDirectories::set_aside_since(WallMs first) const {
@@ -364,11 +364,10 @@ Error ShardDirectories::suspect(Error error, WallMs now) {
         if (file.is_open()) noted = sync_directory(directory_);
     }
     error.message = "the storage engine is broken: " + error.message;
-    error.message +=
-        noted ? fmt::format("; the next start {}, because of {}",
-                            is_watched_ ? "sets the shard aside" : "recovers and reads everything",
-                            suspect_note_.string())
-              : "; the next start will not know that: " + noted.error().message;
+    error.message += noted ? fmt::format("; the next start {}, because of {}",
+                                         is_watched_ ? "writes all files anew" : "recovers",
+                                         suspect_note_.string())
+                           : "; the next start will not know that: " + noted.error().message;
     return error;
 }
 

@@ -1,37 +1,25 @@
 // A shard is a directory of the storage engine: DIR/shard-000, and one more for each further loop.
-// This class opens them, divides the rows anew if their number changes, and decides what happens
-// when the disk has damaged one. All shards share that fate, because the first one's notes are
-// about all of them (daemon/node/local/shard_set.h).
+// This class opens them, divides the rows anew if their number changes, and replaces a shard that
+// is too damaged to open. Damage in single tables does not get here: the engine salvages those.
 //
-//     runs ── the engine breaks ──▶ suspect(): noted in DIR/shard-suspect; the process ends
-//      ▲                                  │ next start
-//      │                                  ▼
-//      │   open():  recover; if it is suspected, read everything
-//      │               │ no damage              │ damaged, or its log is too short, or it broke
-//      │               ▼                        ▼ again soon after a check without findings
-//      └── the note becomes               set aside as DIR/shard-000.damaged-TIME, an empty one
-//          DIR/shard-watched              opened: the node fills it from the other replicas
+//     shard-000 ──► what is left goes into shard-000.salvage ──► renamed to shard-000.salvaged
+//         └──► renamed to shard-000.damaged-TIME, and kept if rows are lost    └──► to shard-000
 //
-// Reading cannot find all damage that writing finds, so a check is trusted only once. If a shard
-// breaks while it is watched it is set aside without another check. Otherwise the daemon could
-// start and break in an endless loop. The watch ends when one process has run on the shard for an
-// hour; changes of the wall clock do not count. The notes are file names, and one becomes the other
-// by a rename, because this works even on a full disk.
+// An engine that breaks while it runs leaves the note DIR/shard-suspect, and the next start makes
+// it DIR/shard-watched. If the engine breaks again within an hour, the damage is of a kind that no
+// check finds, and all its files are written anew. Otherwise the daemon could start and break in an
+// endless loop. Changes of the wall clock do not count. The notes are file names, and one becomes
+// the other by a rename, because this works even on a full disk.
 //
-// Damage also means that written data is missing on the disk (daemon/storage/durable.h). The log
-// should still contain everything that was acknowledged, but this relies on the faulty disk; the
-// other replicas are certain to have it.
-//
-// No data is ever deleted. A shard is set aside only if other nodes have its data: the node is one
-// of several members, and each key has more than one copy. A node that is alone recovers what the
-// disk has, reads all of it, and continues if there is no damage. The number of shards set aside is
-// limited, because a disk that damages one shard after another must be replaced and not filled up.
+// The number of shards that are kept within an hour is limited, because a disk that damages one
+// shard after another must be replaced and not filled up.
 //
 // Threads: one owner at a time
 // Errors:  corrupt if the shard is damaged and stays where it is, with what an operator can do;
 //          otherwise those of the engine
 #pragma once
 
+#include <atomic>
 #include <filesystem>
 #include <memory>
 #include <optional>
@@ -44,21 +32,14 @@
 #include "daemon/storage/storage.h"
 #include "libdynamo/base/id.h"
 #include "libdynamo/base/time.h"
-#include "libdynamo/ring/ring.h"
 
 namespace dynamo {
 
-/// Says whether other nodes can replace the data of a damaged shard, as far as this node knows.
-struct Replicas {
-    std::size_t members = 0;  ///< of the ring; 0: no ring, or this node is no member of it
-    std::size_t copies = 0;   ///< of each key
-};
-[[nodiscard]] Replicas replicas_of(const std::optional<RingState>& ring, const NodeId& self);
-
-/// The two functions that open and check an engine, as daemon/storage/open.h defines them.
+/// The two functions that open and rebuild an engine, as daemon/storage/open.h defines them.
 struct StorageDoor {
     Result<std::unique_ptr<Storage>> (*open)(const StorageOptions& options) = nullptr;
-    Result<void> (*check)(const StorageOptions& options) = nullptr;
+    Result<Rebuilt> (*rebuild)(const StorageOptions& options, const std::filesystem::path& target,
+                               Rebuild how) = nullptr;
 };
 
 struct OpenShards {
@@ -72,16 +53,13 @@ class ShardDirectories {
     ShardDirectories(std::filesystem::path directory, unsigned count, const StorageDoor& door,
                      Log& log);
 
-    /// Opens `count` shards, which share the memory of `options`. Sets damaged ones aside, unless
-    /// that was done `limit` times within the hour before `now`, or `replicas` cannot replace the
-    /// data.
-    [[nodiscard]] Result<OpenShards> open(const StorageOptions& options, const Replicas& replicas,
-                                          std::uint64_t limit, WallMs now);
-
-    /// The engine broke while it ran: makes the next open() check everything. Returns the error to
-    /// end with.
+    /// Opens `count` shards, which share the memory of `options`. Replaces damaged ones, unless
+    /// `limit` of them were kept within the hour before `now`.
+    [[nodiscard]] Result<OpenShards> open(const StorageOptions& options, std::uint64_t limit,
+                                          WallMs now);
+    /// The engine broke while it ran: tells the next open(). Returns the error to end with.
+    /// Thread-safe.
     [[nodiscard]] Error suspect(Error error, WallMs now);
-
     /// Ends the watch after an hour. Call it regularly while the engine runs.
     void still_runs(Instant now);
 
@@ -95,29 +73,28 @@ class ShardDirectories {
 
     /// Returns how many shards are to be opened: more than `count_` if there are more.
     [[nodiscard]] unsigned present() const;
-    /// Returns the directories, for a message.
-    [[nodiscard]] std::string paths() const;
     [[nodiscard]] StorageOptions options_of(unsigned shard, StorageOptions all) const;
-    [[nodiscard]] Result<void> check_all(const StorageOptions& options) const;
-    [[nodiscard]] Result<OpenShards> open_all(const StorageOptions& options) const;
+    /// What an open may do about damage.
+    struct Recovery {
+        std::uint64_t limit = 0;
+        WallMs now = 0;
+        bool rewrites_all = false;
+    };
+    [[nodiscard]] Result<OpenShards> open_all(const StorageOptions& options,
+                                              const Recovery& recovery);
+    [[nodiscard]] Result<std::unique_ptr<Storage>> open_one(const StorageOptions& options,
+                                                            const Recovery& recovery);
+    [[nodiscard]] Result<void> replace(const StorageOptions& options, const Error& damage,
+                                       Rebuild how, const Recovery& recovery);
     [[nodiscard]] Result<void> check_room(const ShardSet& set, const StorageOptions& options) const;
-    [[nodiscard]] Result<OpenShards> divide(OpenShards shards, const StorageOptions& options);
+    [[nodiscard]] Result<OpenShards> divide(OpenShards shards, const StorageOptions& options,
+                                            const Recovery& recovery);
     [[nodiscard]] Result<void> remove_empty(unsigned shard) const;
-    [[nodiscard]] Result<OpenShards> open_undamaged(const StorageOptions& options,
-                                                    const Replicas& replicas, std::uint64_t limit,
-                                                    WallMs now);
-    [[nodiscard]] Result<OpenShards> open_checked(const StorageOptions& options, Trust trust);
-    /// Opens a damaged shard again if no other node has its data: the damage may have been in
-    /// memory only.
-    [[nodiscard]] Result<OpenShards> open_only_copy(const StorageOptions& options,
-                                                    const Error& damage);
     [[nodiscard]] Result<Trust> look_at_notes();
     [[nodiscard]] Result<void> watch();
     [[nodiscard]] Result<void> forget();
-    /// Returns why a damaged shard must stay where it is; empty if it can be set aside.
-    [[nodiscard]] std::string reason_to_keep(const Replicas& replicas, std::uint64_t limit,
-                                             WallMs now) const;
-    [[nodiscard]] Result<std::filesystem::path> move_aside(WallMs now) const;
+    /// Returns why a damaged shard must stay where it is; empty if it can be replaced.
+    [[nodiscard]] std::string reason_to_keep(const Recovery& recovery) const;
     [[nodiscard]] Result<std::size_t> set_aside_since(WallMs first) const;
 
     std::filesystem::path directory_;
@@ -125,7 +102,8 @@ class ShardDirectories {
     std::filesystem::path suspect_note_;
     std::filesystem::path watch_note_;
     StorageDoor door_;
-    bool is_watched_ = false;
+    std::atomic<bool> is_watched_ = false;
+    bool has_set_aside_ = false;
     std::optional<Instant> runs_since_;
     Log& log_;
 };

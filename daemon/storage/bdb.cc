@@ -1,6 +1,7 @@
 #include "daemon/storage/bdb.h"
 
 #include <db_cxx.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <bit>
@@ -9,133 +10,48 @@
 #include <utility>
 
 #include "daemon/storage/bdb_dbt.h"
-#include "daemon/storage/bdb_environment.h"
-#include "daemon/storage/bdb_format.h"
-#include "daemon/storage/bdb_helper.h"
-#include "daemon/storage/bdb_journal.h"
-#include "daemon/storage/bdb_log_syncer.h"
 #include "daemon/storage/bdb_process.h"
-#include "daemon/storage/bdb_read_ahead.h"
-#include "daemon/storage/bdb_repack.h"
+#include "daemon/storage/bdb_storage.h"
 #include "daemon/storage/bdb_system.h"
-#include "daemon/storage/bdb_tables.h"
 #include "daemon/storage/files.h"
-#include "daemon/storage/high_water.h"
 
 namespace dynamo {
-namespace {
-
-// Most rows fit into this. A larger one is found again, and read into memory of its size: to copy
-// it from here would take longer.
-constexpr std::size_t usual_value_bytes = 64u << 10;
-
-class BdbStorage final : public Storage {
-  public:
-    explicit BdbStorage(std::unique_ptr<BdbEnvironment> environment)
-        : environment_(std::move(environment)),
-          tables_(*environment_),
-          journal_(*environment_, tables_),
-          repack_(*environment_, tables_),
-          read_ahead_(environment_->options().slow_read) {}
-    BdbStorage(const BdbStorage&) = delete;
-    BdbStorage& operator=(const BdbStorage&) = delete;
-    ~BdbStorage() override;
-
-    /// Compares what recovery found with the high-water mark; the helper runs after that.
-    [[nodiscard]] Result<void> start();
-
-    [[nodiscard]] Result<std::optional<Bytes>> get(Table table, BytesView key) override;
-    void expect(Table table, std::uint64_t position) override;
-    void read_expected() override { read_ahead_.read(); }
-    [[nodiscard]] bool waits_for_disk() const override { return read_ahead_.is_useful(); }
-    [[nodiscard]] Result<void> put(Table table, BytesView key, BytesView value) override;
-    [[nodiscard]] Result<void> erase(Table table, BytesView key) override;
-    [[nodiscard]] Result<void> scan(Table table, BytesView first, const Visit& visit) override;
-    [[nodiscard]] Result<void> drop(Table table) override;
-    [[nodiscard]] Result<void> commit(Durability durability) override;
-    [[nodiscard]] bool has_changes() const override { return transaction_ != nullptr; }
-    void rollback() override;
-    [[nodiscard]] Result<Usage> usage() override;
-    [[nodiscard]] Result<bool> tidy(const Upkeep& upkeep) override;
-    [[nodiscard]] Result<void> lock_out_older_releases(unsigned format) override {
-        return journal_.lock_out_older_releases(format);
-    }
-    [[nodiscard]] std::optional<Error> broken() const override { return environment_->broken(); }
-
-    /// Finds damage that only a later read would meet; no other call may follow.
-    [[nodiscard]] Result<void> read_everything();
-
-  private:
-    [[nodiscard]] Result<void> begin();
-    [[nodiscard]] std::unexpected<Error> poison(Error error);
-    /// Visits the rows that are in the table's own file.
-    [[nodiscard]] Result<void> scan_file(Table table, BytesView first, const Visit& visit);
-    [[nodiscard]] int seek(Db& db, Table table, BytesView key, Dbt& value);
-    void forget_position();
-    /// The present transaction was rolled back.
-    void undone();
-    [[nodiscard]] Error error(int code, std::string_view doing, Table table) const;
-
-    std::unique_ptr<BdbEnvironment> environment_;
-    BdbTables tables_;
-    BdbJournal journal_;
-    BdbRepack repack_;
-    std::unique_ptr<HighWater> high_water_;
-    std::optional<BdbHelper> helper_;
-    std::optional<BdbLogSyncer> log_syncer_;
-    std::uint64_t commits_ = 0;
-    DbTxn* transaction_ = nullptr;  // begins with the first write after a commit
-    std::optional<Error> poison_;   // why the present transaction cannot be committed
-
-    // Cursor position of the last read in the present transaction. Nearly every write is of the row
-    // that was read just before it; at the cursor it needs no second search in the tree.
-    struct Position {
-        Dbc* cursor = nullptr;
-        Table table;
-        bool stands = false;  // on a row, whose key is `key`
-        Bytes key;
-    };
-    Position position_;
-    Bytes value_ = Bytes(usual_value_bytes, '\0');
-    BdbReadAhead read_ahead_;
-};
-
-Result<void> BdbStorage::read_everything() {
-    const auto all = [](BytesView, BytesView) { return true; };
-    const auto journals = static_cast<std::uint16_t>(tables_.log_starts().size());
-    for (std::uint16_t journal = 0; journal < journals; ++journal)
-        if (auto read = journal_.scan(journal, {}, commits_, all); !read) return read;
-    return tables_.read_everything();
-}
 
 Result<void> BdbStorage::start() {
     if (auto opened = tables_.open(); !opened) return opened;
     commits_ = tables_.commits();
     journal_.open();
     const std::string& place = environment_->place();
-    auto mark = HighWater::open(environment_->options().directory / "high-water", boot_name());
+    const auto mark_file = environment_->options().directory / high_water_file;
+    // The log has been checked against the note of the checkpoint instead.
+    if (environment_->options().rules != nullptr && !HighWater::read(mark_file, {}))
+        (void)::unlink(mark_file.c_str());
+    auto mark = HighWater::open(mark_file, boot_name());
     if (!mark) return std::unexpected(mark.error());
     const std::uint64_t least = (*mark)->must_reach();
     if (commits_ < least)
         return fail(Code::corrupt, "data was lost: the log in " + place + " ends at commit " +
                                        std::to_string(commits_) + ", but commit " +
-                                       std::to_string(least) +
-                                       " was acknowledged (remove the file high-water to open it "
-                                       "with what is left)");
+                                       std::to_string(least) + " was acknowledged");
     if (auto begun = (*mark)->begin(commits_); !begun) return begun;
     high_water_ = std::move(*mark);
-    helper_.emplace(*environment_, *high_water_, journal_);
+    helper_.emplace(*environment_, *high_water_, journal_, notes_, tables_);
     helper_->note(commits_);
-    helper_->start();
     log_syncer_.emplace(*environment_);
+    if (auto repaired = repair_at_start(); !repaired) return repaired;
+    is_started_ = true;
+    // Its note has to be there before the first crash. If that fails, the helper tries again.
+    (void)helper_->checkpoint();
+    helper_->start();
     return {};
 }
 
 BdbStorage::~BdbStorage() {
     rollback();
-    if (!helper_) return;
     log_syncer_.reset();
+    if (!is_started_) return;
     helper_->stop();
+    helper_->hurry();
     auto ended = helper_->checkpoint();
     if (ended) ended = journal_.close();
     if (!ended) environment_->notice(StorageNotice::warning, ended.error().message);
@@ -156,6 +72,10 @@ void BdbStorage::expect(Table table, std::uint64_t position) {
 }
 
 Result<std::optional<Bytes>> BdbStorage::get(Table table, BytesView key) {
+    return retrying(table, [&] { return get_once(table, key); });
+}
+
+Result<std::optional<Bytes>> BdbStorage::get_once(Table table, BytesView key) {
     BdbReadAhead::Watch watch(read_ahead_);
     const auto db = tables_.to_read(table);
     if (!db) return std::unexpected(db.error());
@@ -216,6 +136,25 @@ Result<void> BdbStorage::begin() {
 
 Result<void> BdbStorage::put(Table table, BytesView key, BytesView value) {
     if (auto fits = check_row(key, value); !fits) return fits;
+    const auto done = retrying(table, [&] { return put_once(table, key, value); });
+    return done ? repeat(table, Entry::put, key, value) : done;
+}
+
+Result<void> BdbStorage::repeat(Table table, Entry change, BytesView key, BytesView value) {
+    const PutOffLogSync writing;
+    if (auto logged = journal_.repeat(commits_ + 1, table, change, key, value); !logged)
+        return poison(logged.error());
+    if (table != Table::notes()) return {};
+    if (change == Entry::put)
+        notes_.put(key, value);
+    else if (change == Entry::erase)
+        notes_.erase(key);
+    else
+        notes_.clear();
+    return {};
+}
+
+Result<void> BdbStorage::put_once(Table table, BytesView key, BytesView value) {
     const PutOffLogSync writing;
     if (auto begun = begin(); !begun) return begun;
     if (table.kind == Table::Kind::journal) {
@@ -239,6 +178,11 @@ Result<void> BdbStorage::put(Table table, BytesView key, BytesView value) {
 }
 
 Result<void> BdbStorage::erase(Table table, BytesView key) {
+    const auto done = retrying(table, [&] { return erase_once(table, key); });
+    return done ? repeat(table, Entry::erase, key, {}) : done;
+}
+
+Result<void> BdbStorage::erase_once(Table table, BytesView key) {
     const PutOffLogSync writing;
     if (auto begun = begin(); !begun) return begun;
     forget_position();
@@ -253,7 +197,23 @@ Result<void> BdbStorage::erase(Table table, BytesView key) {
 }
 
 Result<void> BdbStorage::scan(Table table, BytesView first, const Visit& visit) {
-    if (table.kind != Table::Kind::journal) return scan_file(table, first, visit);
+    if (table.kind != Table::Kind::journal) {
+        bool is_repeated = false;
+        Bytes next(first);
+        return retrying(table, [&]() -> Result<void> {
+            // The caller would take the rows that are left for all.
+            if (std::exchange(is_repeated, true) && is_incomplete(table))
+                return fail(Code::storage,
+                            name_of(table) + " was damaged, and has just been salvaged; try again");
+            ++scans_;
+            auto scanned = scan_file(table, Bytes(next), [&](BytesView key, BytesView value) {
+                next.assign(key).push_back('\0');
+                return visit(key, value);
+            });
+            --scans_;
+            return scanned;
+        });
+    }
     // What format 1 wrote is older.
     bool goes_on = true;
     auto scanned = scan_file(
@@ -287,7 +247,7 @@ Result<void> BdbStorage::drop(Table table) {
             return poison(dropped.error());
     if (auto dropped = tables_.drop(transaction_, table); !dropped) return poison(dropped.error());
     repack_.dropped(table);
-    return {};
+    return repeat(table, Entry::drop, {}, {});
 }
 
 Result<void> BdbStorage::commit(Durability durability) {
@@ -323,11 +283,13 @@ Result<void> BdbStorage::commit(Durability durability) {
     }
     commits_ = number;
     (void)high_water_->note(number, durability);
-    helper_->note(number);
     log_syncer_->committed(durability);
     tables_.committed();
     repack_.committed();
     journal_.committed();
+    notes_.commit(number);
+    // Last, because the note of a checkpoint says that the journals have this commit.
+    helper_->note(number);
     return {};
 }
 
@@ -345,6 +307,7 @@ void BdbStorage::undone() {
     tables_.rolled_back();
     repack_.rolled_back();
     journal_.rolled_back();
+    notes_.rollback();
 }
 
 Result<Usage> BdbStorage::usage() {
@@ -359,6 +322,19 @@ Result<Usage> BdbStorage::usage() {
 }
 
 Result<bool> BdbStorage::tidy(const Upkeep& upkeep) {
+    const auto repaired = repair_noted();
+    if (!repaired || *repaired) return repaired;
+    auto more = repack(upkeep);
+    // The next call repairs the file.
+    if (!more && !environment_->is_stopped() && environment_->options().rules != nullptr &&
+        !environment_->versions().damaged().empty()) {
+        environment_->forget_damage();
+        return true;
+    }
+    return more;
+}
+
+Result<bool> BdbStorage::repack(const Upkeep& upkeep) {
     const auto now = usage();
     if (!now) return std::unexpected(now.error());
     helper_->note_short(upkeep.is_short);
@@ -373,6 +349,8 @@ Result<bool> BdbStorage::tidy(const Upkeep& upkeep) {
     return true;
 }
 
+namespace {
+
 Result<void> check_options(const StorageOptions& options) {
     const auto page = options.page_bytes;
     if (!std::has_single_bit(page) || page < 512 || page > 65536)
@@ -384,8 +362,16 @@ Result<void> check_options(const StorageOptions& options) {
     return {};
 }
 
-Result<void> make_environment(const StorageOptions& options) {
+}  // namespace
+
+Result<void> make_environment(const StorageOptions& options, std::uint32_t first_log_file,
+                              std::span<const TableFile> adopted) {
     if (auto begun = begin_making(options.directory); !begun) return begun;
+    if (first_log_file > 1)
+        if (auto made = replace_file(options.directory / log_file_name(first_log_file),
+                                     BdbEnvironment::first_log_file(options.directory));
+            !made)
+            return made;
     {
         const WithoutSync nothing_to_lose_yet;
         auto environment = BdbEnvironment::open(options);
@@ -393,6 +379,8 @@ Result<void> make_environment(const StorageOptions& options) {
         BdbTables tables(**environment);
         if (auto opened = tables.open(); !opened) return opened;
         if (auto made = tables.make_all(); !made) return made;
+        for (const TableFile& file : adopted)
+            if (auto named = tables.adopt(file.table, file.generation); !named) return named;
         // The first real open then has nothing to replay.
         if (const int code = (*environment)->handle().txn_checkpoint(0, 0, DB_FORCE))
             return std::unexpected((*environment)->error(code, "take the first checkpoint"));
@@ -400,31 +388,20 @@ Result<void> make_environment(const StorageOptions& options) {
     return finish_making(options.directory);
 }
 
-Result<std::unique_ptr<BdbStorage>> open_any(const StorageOptions& options) {
+Result<std::unique_ptr<Storage>> open_bdb(const StorageOptions& options) {
     if (auto sound = check_options(options); !sound) return std::unexpected(sound.error());
     if (auto ready = prepare_directory(options.directory); !ready)
         return std::unexpected(ready.error());
     const auto format = look_at_format(options.directory);
     if (!format) return std::unexpected(format.error());
     if (*format == BdbFormat::to_be_made)
-        if (auto made = make_environment(options); !made) return std::unexpected(made.error());
+        if (auto made = make_environment(options, 1, {}); !made)
+            return std::unexpected(made.error());
     auto environment = BdbEnvironment::open(options);
     if (!environment) return std::unexpected(environment.error());
     auto storage = std::make_unique<BdbStorage>(std::move(*environment));
     if (auto started = storage->start(); !started) return std::unexpected(started.error());
     return storage;
-}
-
-}  // namespace
-
-Result<std::unique_ptr<Storage>> open_bdb(const StorageOptions& options) {
-    return open_any(options);
-}
-
-Result<void> check_bdb(const StorageOptions& options) {
-    const auto storage = open_any(options);
-    if (!storage) return std::unexpected(storage.error());
-    return (*storage)->read_everything();
 }
 
 }  // namespace dynamo

@@ -11,6 +11,8 @@
 //               journal-0.db      and journal-1.db: what format 1 had in its journals
 //               catalog.db        number of commits, and the file of each table
 //               high-water        how far the log must reach (high_water.h)
+//               checkpoint        a second copy of what is vital (salvage/checkpoint_note.h)
+//               page-versions     the LSN of each page (salvage/page_versions.h)
 //               pages-in-flight   table pages that are being written (bdb_page_guard.h)
 //               ballast           space for a recovery on a full disk (ballast.h)
 //
@@ -26,8 +28,9 @@
 
 namespace dynamo {
 
-/// Like open_storage() and check_storage(), which all other code calls instead.
+/// Like open_storage() and rebuild_storage(), which all other code calls instead.
 [[nodiscard]] Result<std::unique_ptr<Storage>> open_bdb(const StorageOptions& options);
-[[nodiscard]] Result<void> check_bdb(const StorageOptions& options);
+[[nodiscard]] Result<Rebuilt> rebuild_bdb(const StorageOptions& options,
+                                          const std::filesystem::path& target, Rebuild how);
 
 }  // namespace dynamo

@@ -7,6 +7,7 @@
 #include "daemon/storage/ballast.h"
 #include "daemon/storage/bdb_error.h"
 #include "daemon/storage/bdb_format.h"
+#include "daemon/storage/bdb_inspection.h"
 #include "daemon/storage/bdb_memory.h"
 #include "daemon/storage/bdb_system.h"
 #include "daemon/storage/descriptors.h"
@@ -31,7 +32,9 @@ void take_error(const DbEnv* env, const char* /*prefix*/, const char* text) {
     // Its error code for a page that is newer than the end of the log is only EINVAL.
     if (std::string_view(text).starts_with("BDB2506")) environment->note_short_log();
     // After a panic there is a line for every page that is no longer written.
-    if (!environment->is_stopped()) environment->notice(StorageNotice::error, text);
+    // A damaged page gets one line, when its file is salvaged.
+    if (!environment->is_stopped() && environment->versions().damaged().empty())
+        environment->notice(StorageNotice::error, text);
 }
 
 void take_message(const DbEnv* env, const char* text) {
@@ -92,6 +95,10 @@ void BdbEnvironment::lay_ballast() const {
     Ballast(options_.directory, ballast_bytes(options_)).lay();
 }
 
+Bytes BdbEnvironment::first_log_file(const std::filesystem::path& directory) {
+    return empty_log_file(static_cast<std::uint32_t>(log_file_bytes(directory)));
+}
+
 Result<void> BdbEnvironment::open_once() {
     page_guard_.reset();
     auto guard = BdbPageGuard::open(options_.directory, boot_name());
@@ -108,10 +115,32 @@ Result<void> BdbEnvironment::open_once() {
                                            " did not take all that some program wrote to it; "
                                            "nothing of " +
                                            place_ + " was lost");
-    const int code = recover();
-    if (code == 0) return {};
-    // Recovery fails for few reasons that are not damage; the library has error codes for those.
-    return std::unexpected(error_of_file(code, "recover the log"));
+    PageVersions& versions = page_guard_->versions();
+    (void)versions.load(options_.directory, options_.rules);
+    // A directory that is being made has no format yet, and nothing to lose.
+    if (format_of(options_.directory) != 0) {
+        const auto horizon = check_log(options_.directory);
+        if (!horizon) return std::unexpected(horizon.error());
+        versions.compare_horizon(recovered_from_ = *horizon);
+        if (auto checked = check_table_files(options_.directory, versions); !checked)
+            return checked;
+    }
+    if (auto recovered = recover_intact_files(); !recovered) return recovered;
+    return settle_table_files(options_.directory, versions);
+}
+
+/// The library takes a file that it does not find for deleted.
+Result<void> BdbEnvironment::recover_intact_files() {
+    for (int code = 0;;) {
+        const auto hidden =
+            options_.rules ? hide_damaged_files(options_.directory, versions()) : false;
+        if (!hidden) return std::unexpected(hidden.error());
+        // Recovery fails for few reasons that are not damage; the library has error codes for
+        // those.
+        if (code != 0 && !*hidden) return std::unexpected(error_of_file(code, "recover the log"));
+        code = recover();
+        if (code == 0) return {};
+    }
 }
 
 void BdbEnvironment::make_handle() {
@@ -138,6 +167,7 @@ int BdbEnvironment::configure() {
 }
 
 int BdbEnvironment::recover() {
+    is_log_short_ = false;
     make_handle();
     int code = configure();
     // Always through recovery: an environment opened without it after a kill shows rows that were
@@ -167,7 +197,10 @@ Error BdbEnvironment::error(int code, std::string_view doing) const {
         error.code = Code::corrupt;
         error.message += "; the log ends before the last change of the tables";
     }
-    if (error.code == Code::corrupt) note_damage(error);
+    if (error.code != Code::corrupt) return error;
+    if (const auto files = page_guard_->versions().damaged(); !files.empty())
+        error.message += " (" + files.begin()->first + ": " + files.begin()->second + ")";
+    note_damage(error);
     return error;
 }
 
@@ -183,6 +216,11 @@ Error BdbEnvironment::error_of_file(int code, std::string_view doing) const {
 void BdbEnvironment::note_damage(const Error& error) const {
     const std::lock_guard guard(damage_lock_);
     if (!damage_) damage_ = error;
+}
+
+void BdbEnvironment::forget_damage() {
+    const std::lock_guard guard(damage_lock_);
+    damage_.reset();
 }
 
 std::optional<Error> BdbEnvironment::broken() const {

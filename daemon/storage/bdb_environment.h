@@ -41,6 +41,14 @@ class BdbEnvironment {
     [[nodiscard]] Error error_of_file(int code, std::string_view doing) const;
     /// As Storage::broken().
     [[nodiscard]] std::optional<Error> broken() const;
+    /// The damage that calls have met is repaired, or will be.
+    void forget_damage();
+    [[nodiscard]] PageVersions& versions() { return page_guard_->versions(); }
+    /// Returns where the recovery of this open began.
+    [[nodiscard]] Lsn recovered_from() const { return recovered_from_; }
+    [[nodiscard]] BdbPageGuard& page_guard() { return *page_guard_; }
+    /// Returns the content of a log file with which a new environment can begin, at any number.
+    [[nodiscard]] static Bytes first_log_file(const std::filesystem::path& directory);
     /// Creates the ballast for the next recovery when it is missing and there is room. Thread-safe.
     void lay_ballast() const;
     /// Writes a line to the daemon's log. Thread-safe.
@@ -57,12 +65,14 @@ class BdbEnvironment {
     explicit BdbEnvironment(const StorageOptions& options);
     [[nodiscard]] int configure();
     [[nodiscard]] Result<void> open_once();
+    [[nodiscard]] Result<void> recover_intact_files();
     [[nodiscard]] int recover();
     void make_handle();
     void note_damage(const Error& error) const;
 
     StorageOptions options_;
     std::string place_;
+    Lsn recovered_from_ = 0;
     std::mutex notice_lock_;
     std::atomic<int> panic_cause_ = 0;
     std::atomic<bool> is_log_short_ = false;

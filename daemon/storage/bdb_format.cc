@@ -12,15 +12,15 @@
 
 #include "daemon/storage/durable.h"
 #include "daemon/storage/files.h"
+#include "daemon/storage/high_water.h"
+#include "daemon/storage/salvage/checkpoint_note.h"
 #include "libdynamo/base/hash.h"
 
 namespace dynamo {
 namespace {
 
 constexpr std::string_view format_name = "dynamo storage bdb ";
-constexpr unsigned newest_format = format_with_shards;
 
-constexpr std::string_view format_file = "format";
 constexpr std::string_view making_file = "being-made";
 
 // Recognizes the names that Berkeley DB and the tables give to their files.
@@ -56,11 +56,14 @@ unsigned version_in(BytesView text) {
     return version;
 }
 
+bool is_whole(BytesView text) {
+    // The earliest directories have no checksum.
+    return text == format_line(version_in(text)) || text == std::string(format_name) + "1\n";
+}
+
 Result<void> check_version(const std::filesystem::path& directory, BytesView text) {
     const unsigned version = version_in(text);
-    // The earliest directories have no checksum.
-    const bool whole = text == format_line(version) || text == std::string(format_name) + "1\n";
-    if (!whole || version == 0)
+    if (!is_whole(text) || version == 0)
         return fail(Code::corrupt,
                     (directory / format_file).string() + " does not name a storage format");
     if (version > newest_format)
@@ -89,7 +92,8 @@ Result<BdbFormat> look_at_format(const std::filesystem::path& directory) {
     const auto files = library_files(directory);
     if (!files) return std::unexpected(files.error());
     std::error_code unknown;
-    if (!*making && std::filesystem::exists(directory / "high-water", unknown))
+    if (!*making && (std::filesystem::exists(directory / high_water_file, unknown) ||
+                     std::filesystem::exists(directory / checkpoint_note_file, unknown)))
         return fail(Code::corrupt, (directory / format_file).string() + " is missing");
     if (!*making && !files->empty())
         return fail(Code::refused, directory.string() + " has " +
@@ -103,7 +107,7 @@ Result<BdbFormat> look_at_format(const std::filesystem::path& directory) {
 
 unsigned format_of(const std::filesystem::path& directory) {
     const auto content = read_small_file(directory / format_file);
-    return content && *content ? version_in(**content) : 0;
+    return content && *content && is_whole(**content) ? version_in(**content) : 0;
 }
 
 Result<void> set_format(const std::filesystem::path& directory, unsigned version) {

@@ -15,16 +15,18 @@
 #include <string_view>
 
 #include "daemon/storage/storage.h"
-#include "dynamo/error.h"
 
 namespace dynamo {
+
+inline constexpr std::string_view format_file = "format";
 
 enum class BdbFormat { ready, to_be_made };
 
 /// Version of a directory whose log has no journal: what releases before journals in the log read.
 inline constexpr unsigned format_without_journals = 1;
 inline constexpr unsigned format_with_journals = 2;
-/// Returns the directory's version; 0 if it has none.
+inline constexpr unsigned newest_format = format_with_losses;
+/// Returns the directory's version; 0 if it has none, or the file is damaged.
 [[nodiscard]] unsigned format_of(const std::filesystem::path& directory);
 /// Replaces the version; returns when that is on the disk.
 [[nodiscard]] Result<void> set_format(const std::filesystem::path& directory, unsigned version);

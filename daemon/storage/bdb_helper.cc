@@ -1,17 +1,19 @@
 #include "daemon/storage/bdb_helper.h"
 
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include <algorithm>
-#include <charconv>
 #include <chrono>
 #include <filesystem>
 #include <string_view>
 
+#include "daemon/storage/bdb_dbt.h"
 #include "daemon/storage/bdb_memory.h"
 #include "daemon/storage/bdb_system.h"
 #include "daemon/storage/descriptors.h"
 #include "daemon/storage/files.h"
+#include "daemon/storage/salvage/log_reader.h"
 
 namespace dynamo {
 namespace {
@@ -29,10 +31,18 @@ constexpr std::chrono::microseconds longest_pause{4000};
 // Meanwhile the load may rise, and this thread does not watch the disk.
 constexpr std::chrono::microseconds all_pauses = std::chrono::seconds(5);
 
+// The versions of pages add at most one part in so many to what is written.
+constexpr std::uint64_t versions_share = 16;
+
 }  // namespace
 
-BdbHelper::BdbHelper(BdbEnvironment& environment, HighWater& high_water, const BdbJournal& journal)
-    : environment_(environment), high_water_(high_water), journal_(journal) {}
+BdbHelper::BdbHelper(BdbEnvironment& environment, HighWater& high_water, const BdbJournal& journal,
+                     const BdbNotes& notes, const BdbTables& tables)
+    : environment_(environment),
+      high_water_(high_water),
+      journal_(journal),
+      notes_(notes),
+      tables_(tables) {}
 
 BdbHelper::~BdbHelper() { stop(); }
 
@@ -80,7 +90,7 @@ std::uint64_t BdbHelper::pending_bytes() {
 
 bool BdbHelper::is_checkpoint_due() {
     const std::uint64_t written = pending_bytes();
-    if (written >= environment_.options().checkpoint_bytes) return true;
+    if (is_hurried() || written >= environment_.options().checkpoint_bytes) return true;
     if (written < little_log_bytes) return false;
     const auto free = free_bytes_at(environment_.options().directory);
     return is_short_ || (free && written >= *free / 2 / environment_.options().stores);
@@ -127,7 +137,8 @@ Result<void> BdbHelper::checkpoint(std::chrono::microseconds pause) {
     ++checkpoints_;
     // Read before the checkpoint: it makes durable what was committed when it began.
     const std::uint64_t commits = commits_.load(std::memory_order_acquire);
-    const std::uint32_t needed = journal_.oldest_file();
+    const std::uint64_t hurries = hurries_;
+    const Lsn journals = journal_.oldest();
     const std::uint64_t logged = environment_.log_bytes();
     const CheckpointScope scope(environment_.options().directory, pause.count() == 0);
     set_pause(pause);
@@ -137,19 +148,52 @@ Result<void> BdbHelper::checkpoint(std::chrono::microseconds pause) {
     covered_bytes_ = logged;
     // The library lets threads share a sync of the log, and the owner may have postponed it.
     sync_late_logs();
-    remove_log_files(needed);
+    if (const auto saved = save_note({.commits = commits, .journals = journals}); !saved) {
+        // The old note would name log files that are deleted now.
+        (void)::unlink((environment_.options().directory / checkpoint_note_file).c_str());
+        environment_.notice(StorageNotice::warning, saved.error().message);
+    }
+    remove_log_files(log_file_of(journals));
+    hurries_done_ = hurries;
     return high_water_.save(commits);
+}
+
+Result<void> BdbHelper::save_note(CheckpointNote note) {
+    DbEnv& env = environment_.handle();
+    note.vital = notes_.committed();
+    note.tables = tables_.committed_tables();
+    DB_TXN_STAT* status = nullptr;
+    DbLsn place;
+    int code = env.log_flush(nullptr);
+    if (code == 0) code = env.txn_stat(&status, 0);
+    if (code == 0) static_cast<DB_LSN&>(place) = status->st_last_ckp;
+    free_from_bdb(status);
+    LogCursor cursor(env);
+    Dbt record;
+    if (code == 0) code = cursor.get(place, record, DB_SET);
+    if (code != 0)
+        return fail(Code::storage, "cannot read the last checkpoint in " + environment_.place());
+    sync_late_logs();
+    horizon_ = note.horizon = horizon_in(view_of(record));
+
+    const std::filesystem::path& directory = environment_.options().directory;
+    // The list of a large store is longer than the log between two checkpoints.
+    const std::uint64_t logged = environment_.log_bytes();
+    if (is_hurried() ||
+        environment_.versions().bytes() * versions_share <= logged - versions_saved_at_) {
+        if (auto saved = environment_.versions().save(directory, note.horizon); !saved)
+            return saved;
+        versions_saved_at_ = logged;
+    }
+    return note.save(directory);
 }
 
 void BdbHelper::remove_log_files(std::uint32_t needed) {
     char** names = nullptr;
     if (environment_.handle().log_archive(&names, 0) != 0 || names == nullptr) return;
     for (char** name = names; *name != nullptr; ++name) {
-        // "log.0000000017"
-        const std::string_view digits = std::string_view(*name).substr(4);
-        std::uint32_t number = 0;
-        (void)std::from_chars(digits.data(), digits.data() + digits.size(), number);
-        if (number < needed) remove_log_file(environment_.options().directory / *name);
+        if (parse_log_name(*name).value_or(needed) < needed)
+            remove_closed_file(environment_.options().directory / *name);
     }
     free_from_bdb(static_cast<void*>(names));
 }

@@ -18,13 +18,15 @@
 
 #include "daemon/storage/bdb_environment.h"
 #include "daemon/storage/bdb_journal.h"
+#include "daemon/storage/bdb_notes.h"
 #include "daemon/storage/high_water.h"
 
 namespace dynamo {
 
 class BdbHelper {
   public:
-    BdbHelper(BdbEnvironment& environment, HighWater& high_water, const BdbJournal& journal);
+    BdbHelper(BdbEnvironment& environment, HighWater& high_water, const BdbJournal& journal,
+              const BdbNotes& notes, const BdbTables& tables);
     BdbHelper(const BdbHelper&) = delete;
     BdbHelper& operator=(const BdbHelper&) = delete;
     ~BdbHelper();
@@ -38,6 +40,11 @@ class BdbHelper {
     /// Takes a checkpoint now; returns when it is on the disk. It pauses so long after every few
     /// pages.
     [[nodiscard]] Result<void> checkpoint(std::chrono::microseconds pause = {});
+    /// The next checkpoint is due at once, and saves the versions of pages.
+    void hurry() { ++hurries_; }
+    [[nodiscard]] bool is_hurried() const { return hurries_ != hurries_done_; }
+    /// Returns where a recovery would begin.
+    [[nodiscard]] Lsn horizon() const { return horizon_; }
     /// Size of the files when last measured, at most a second ago.
     [[nodiscard]] std::uint64_t stored_bytes() const { return stored_bytes_.load(); }
     /// How many have begun.
@@ -52,17 +59,25 @@ class BdbHelper {
     [[nodiscard]] std::chrono::microseconds affordable_pause();
     void set_pause(std::chrono::microseconds pause);
     void measure();
+    /// Saves what a salvage needs to know of the checkpoint that has just been taken.
+    [[nodiscard]] Result<void> save_note(CheckpointNote note);
     /// Deletes the log files before number `needed` that no recovery needs.
     void remove_log_files(std::uint32_t needed);
 
     BdbEnvironment& environment_;
     HighWater& high_water_;
     const BdbJournal& journal_;
+    const BdbNotes& notes_;
+    const BdbTables& tables_;
     std::atomic<std::uint64_t> commits_ = 0;
     std::atomic<std::uint64_t> stored_bytes_ = 0;
     std::atomic<std::uint64_t> checkpoints_ = 0;
     std::atomic<std::uint64_t> covered_bytes_ = 0;  ///< of the log, by the last checkpoint
     std::atomic<bool> is_short_ = false;
+    std::atomic<std::uint64_t> hurries_ = 1;
+    std::atomic<std::uint64_t> hurries_done_ = 0;
+    std::atomic<Lsn> horizon_ = 0;
+    std::uint64_t versions_saved_at_ = 0;  ///< bytes of log
     std::chrono::steady_clock::time_point last_checkpoint_ = std::chrono::steady_clock::now();
     std::mutex lock_;  // guards what follows
     std::condition_variable wake_;

@@ -8,6 +8,7 @@
 //
 // Recovery passes over the records, and scan() returns those of commits that were made. After a
 // failed commit the next one has the same number; its first record makes the earlier ones void.
+// Each commit has a record, so the log shows by itself where it ends.
 //
 // The catalog names the record where each journal begins, and the last one. The helper thread
 // deletes log files, but none from there on (bdb_helper.h). Releases that know only format 1 would
@@ -15,7 +16,7 @@
 // both journals are empty, and an older release can open the directory, unless it has rows that
 // such a release would misread: then it keeps format 3.
 //
-// Threads: one owner at a time; oldest_file() is thread-safe
+// Threads: one owner at a time; oldest() is thread-safe
 // Errors:  as storage.h; corrupt when the log has a damaged record or a file of it is missing
 #pragma once
 
@@ -26,10 +27,32 @@
 #include <cstdint>
 
 #include "daemon/storage/bdb_environment.h"
+#include "daemon/storage/bdb_format.h"
 #include "daemon/storage/bdb_tables.h"
+#include "daemon/storage/journal_entries.h"
 #include "daemon/storage/storage.h"
+#include "daemon/storage/table_files.h"
 
 namespace dynamo {
+
+/// Closes a log cursor.
+class LogCursor {
+  public:
+    explicit LogCursor(DbEnv& environment) : code_(environment.log_cursor(&cursor_, 0)) {}
+    LogCursor(const LogCursor&) = delete;
+    LogCursor& operator=(const LogCursor&) = delete;
+    ~LogCursor() {
+        if (code_ == 0) (void)cursor_->close(0);
+    }
+    /// Returns the library's code; the record is valid until the next call.
+    [[nodiscard]] int get(DbLsn& place, Dbt& record, u_int32_t flags) {
+        return code_ == 0 ? cursor_->get(&place, &record, flags) : code_;
+    }
+
+  private:
+    DbLogc* cursor_ = nullptr;
+    int code_;
+};
 
 class BdbJournal {
   public:
@@ -41,11 +64,22 @@ class BdbJournal {
     /// Called after the last checkpoint.
     [[nodiscard]] Result<void> close();
     [[nodiscard]] Result<void> lock_out_older_releases(unsigned format);
+    /// Returns the format that the directory has to have now.
+    [[nodiscard]] unsigned format() const {
+        return kept_format_ != 0 ? kept_format_
+               : has_marked_     ? format_with_journals
+                                 : format_without_journals;
+    }
 
     /// `commit` is the number that the present transaction will get.
     [[nodiscard]] Result<void> put(DbTxn* transaction, std::uint64_t commit, std::uint16_t journal,
                                    BytesView key, BytesView value);
     [[nodiscard]] Result<void> drop(DbTxn* transaction, std::uint16_t journal);
+    /// Logs a change of hints or notes once more, so that a salvage can read it without the table.
+    [[nodiscard]] Result<void> repeat(std::uint64_t commit, Table table, Entry change,
+                                      BytesView key, BytesView value);
+    /// Writes records without content until the log has left the file of that number.
+    [[nodiscard]] Result<void> fill_file(std::uint64_t commit, std::uint32_t number);
     /// Visits the rows of the commits up to `last`, in the order in which they were written.
     [[nodiscard]] Result<void> scan(std::uint16_t journal, BytesView first, std::uint64_t last,
                                     const Storage::Visit& visit) const;
@@ -57,14 +91,17 @@ class BdbJournal {
     void committed();
     void rolled_back();
 
-    /// Returns the number of the first log file that a journal needs; the largest number if none
-    /// does.
-    [[nodiscard]] std::uint32_t oldest_file() const { return oldest_file_; }
+    /// Returns the first place in the log that a journal needs; the largest number if none does.
+    [[nodiscard]] Lsn oldest() const { return oldest_; }
+    /// Returns the place of a record that is committed, and in its file; 0 if none is known.
+    [[nodiscard]] Lsn last() const {
+        return committed_.end ? make_lsn(committed_.end->file, committed_.end->offset) : 0;
+    }
 
   private:
     [[nodiscard]] Result<DbLsn> write(std::uint64_t commit, std::uint16_t journal, BytesView key,
                                       BytesView value);
-    void note_oldest_file();
+    void note_oldest();
 
     BdbEnvironment& environment_;
     BdbTables& tables_;
@@ -75,12 +112,10 @@ class BdbJournal {
     };
     Extent extent_;     ///< as the present transaction sees it
     Extent committed_;  ///< as of the last commit
-    std::atomic<std::uint32_t> oldest_file_ = 0;
+    std::atomic<Lsn> oldest_ = 0;
     std::uint32_t written_ = 0;  ///< records of the present transaction
-    /// The log may have records of a transaction with the next number that was not committed.
-    bool must_void_ = true;
-    bool has_marked_ = false;   ///< set the directory's format
-    unsigned kept_format_ = 0;  ///< if the format does not depend on the journals: the format
+    bool has_marked_ = false;    ///< set the directory's format
+    unsigned kept_format_ = 0;   ///< if the format does not depend on the journals: the format
     Bytes record_;
 };
 

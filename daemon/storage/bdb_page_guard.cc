@@ -217,6 +217,7 @@ ssize_t BdbPageGuard::write(int descriptor, const std::string& file, BytesView p
     std::shared_lock writing(length_lock_);
     const bool written = write_all(descriptor, page, offset, &taken);
     const int number = written ? 0 : errno;
+    if (written) versions_.wrote(file, static_cast<std::uint64_t>(offset), page);
     writing.unlock();
     last_failure_ = number;
     const bool is_whole_or_gone = written || (taken > 0 && take_back(descriptor, offset, taken));
@@ -255,6 +256,7 @@ ssize_t BdbPageGuard::write_log(int descriptor, BytesView bytes, off_t offset) {
 }
 
 void BdbPageGuard::forget(const std::string& file, off_t from) {
+    versions_.truncated(file, static_cast<std::uint64_t>(from));
     const std::lock_guard hold(lock_);
     for (std::size_t index = 0; index < slot_count; ++index)
         if (!busy_[index] && slots_[index].is_marked() && slots_[index].file_name() == file &&

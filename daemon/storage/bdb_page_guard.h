@@ -37,6 +37,7 @@
 #include <string>
 
 #include "daemon/storage/files.h"
+#include "daemon/storage/salvage/page_versions.h"
 
 namespace dynamo {
 
@@ -67,6 +68,13 @@ class BdbPageGuard {
     [[nodiscard]] std::uint64_t log_bytes() const { return log_bytes_; }
     /// Recovery is done: from here on, commits are acknowledged.
     void set_serving() { serving_ = true; }
+    /// Is told of each page that is written.
+    [[nodiscard]] PageVersions& versions() { return versions_; }
+    /// No page is written while the result exists.
+    [[nodiscard]] std::unique_lock<std::shared_mutex> hold_writes() {
+        return std::unique_lock(length_lock_);
+    }
+
     /// The file was deleted, or ends at `from`: removes the marks of pages in flight to that part.
     void forget(const std::string& file, off_t from = 0);
 
@@ -94,6 +102,7 @@ class BdbPageGuard {
     std::filesystem::path directory_;
     FileHandle file_;
     std::unique_ptr<Slot[]> slots_;  // as in the file
+    PageVersions versions_;
     std::atomic<int> last_failure_ = 0;
     std::atomic<std::uint64_t> log_bytes_ = 0;
     std::atomic<bool> serving_ = false;

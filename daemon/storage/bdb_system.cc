@@ -326,6 +326,27 @@ ssize_t guarded_write(int descriptor, const void* bytes, size_t size, off_t offs
     return written;
 }
 
+/// The library would end the environment at a wrong checksum, and take other wrong pages for right.
+ssize_t guarded_read(int descriptor, void* bytes, size_t size, off_t offset) {
+    ssize_t count = 0;
+    const int number =
+        error_of([&] { return (count = ::pread(descriptor, bytes, size, offset)) < 0; });
+    const FilePointer file = registry().find(descriptor);
+    if (file == nullptr || file->is_log || size < min_page_bytes) return count;
+    PageVersions& versions = file->guard->versions();
+    const auto at = static_cast<std::uint64_t>(offset);
+    const std::string_view fault =
+        number != 0
+            ? "cannot be read"
+            : versions.check(file->name, at, size,
+                             {static_cast<const char*>(bytes), static_cast<std::size_t>(count)});
+    if (fault.empty()) return count;
+    versions.note_damage(file->name,
+                         "page " + std::to_string(at / size) + " " + std::string(fault));
+    write_failure = errno = EIO;
+    return -1;
+}
+
 /// Syncs the file system once instead of many files. When that fails, each file is synced by
 /// itself.
 void flush_many(int descriptor, const BdbPageGuard* guard) {
@@ -384,10 +405,11 @@ void use_guarded_system() {
     (void)db_env_set_func_ftruncate(&guarded_truncate);
     (void)db_env_set_func_seek(&guarded_seek);
     (void)db_env_set_func_pwrite(&guarded_write);
+    (void)db_env_set_func_pread(&guarded_read);
     (void)db_env_set_func_fsync(&guarded_sync);
 }
 
-void remove_log_file(const std::filesystem::path& path) { (void)guarded_unlink(path.c_str()); }
+void remove_closed_file(const std::filesystem::path& path) { (void)guarded_unlink(path.c_str()); }
 
 void guard_directory(const std::filesystem::path& directory, BdbPageGuard& guard) {
     registry().add(directory, guard);

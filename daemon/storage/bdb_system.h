@@ -6,8 +6,9 @@
 //
 //     open     is not interrupted, is closed on exec, and opens the log when no descriptor is left
 //     pwrite   goes through the directory's page guard
-//     lseek    reports why a pwrite failed: otherwise the library would write again with write(2),
-//              which is not guarded
+//     pread    checks each page of a table (salvage/page_versions.h)
+//     lseek    reports why a pwrite or pread failed: otherwise the library would try again with
+//              write(2) or read(2), which are not guarded
 //     fsync    does nothing for a file that was not written since the last sync; for hundreds of
 //              files it syncs the file system once, and asks for each file whether that succeeded;
 //              it also syncs the directory if a file was created or renamed since its last sync
@@ -29,8 +30,8 @@ class BdbPageGuard;
 /// Makes the library use these functions. Further calls change nothing.
 void use_guarded_system();
 
-/// Deletes a log file that the library has closed.
-void remove_log_file(const std::filesystem::path& path);
+/// Deletes a file that the library has closed.
+void remove_closed_file(const std::filesystem::path& path);
 
 /// Writes the tables and the log in `directory` through `guard`, until leave_directory().
 /// Everything in the directory has to be durable before.

@@ -3,10 +3,7 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <array>
 #include <cerrno>
-#include <charconv>
-#include <cstdio>
 #include <filesystem>
 #include <memory>
 #include <optional>
@@ -14,19 +11,14 @@
 #include <system_error>
 
 #include "daemon/storage/bdb_dbt.h"
-#include "daemon/storage/bdb_memory.h"
 #include "daemon/storage/bdb_system.h"
+#include "daemon/storage/salvage/page.h"
+#include "daemon/storage/table_files.h"
 
 namespace dynamo {
 namespace {
 
 constexpr std::size_t most_open = 512;
-constexpr std::string_view catalog_file = "catalog.db";
-constexpr std::string_view commits_row = "commits";
-constexpr std::string_view log_prefix = "log-";
-constexpr std::string_view empty_suffix = " empty";
-constexpr std::string_view objects_prefix = "objects-";
-constexpr std::string_view journal_prefix = "journal-";
 /// Indexes in the list of files before those of the partitions.
 constexpr std::size_t hints_index = 0;
 constexpr std::size_t notes_index = 1;
@@ -35,60 +27,18 @@ constexpr std::size_t trees_index = 3;
 constexpr std::size_t first_journal_index = 4;
 constexpr std::size_t first_objects_index = 6;
 
-std::string name_of(Table table) {
-    if (table.kind == Table::Kind::hints) return "hints";
-    if (table.kind == Table::Kind::notes) return "notes";
-    if (table.kind == Table::Kind::reducible) return "reducible";
-    if (table.kind == Table::Kind::trees) return "trees";
-    if (table.kind == Table::Kind::journal)
-        return std::string(journal_prefix) + std::to_string(table.partition);
-    std::array<char, 24> text{};
-    (void)std::snprintf(text.data(), text.size(), "objects-%04u", unsigned{table.partition});
-    return text.data();
-}
-
-std::string file_name(Table table, std::uint32_t generation) {
-    const std::string name = name_of(table);
-    return generation == 0 ? name + ".db" : name + "." + std::to_string(generation) + ".db";
-}
-
-template <typename Number>
-std::optional<Number> number_from(BytesView text) {
-    Number number{};
-    const char* const end = std::to_address(text.end());
-    const auto [stop, failed] = std::from_chars(std::to_address(text.begin()), end, number);
-    if (failed != std::errc() || stop != end) return std::nullopt;
-    return number;
-}
-
 /// "3/5120"
 std::string text_of(const DbLsn& place) {
     return std::to_string(place.file) + "/" + std::to_string(place.offset);
 }
 
 std::optional<DbLsn> place_from(BytesView text) {
-    const auto slash = text.find('/');
-    if (slash == BytesView::npos) return std::nullopt;
-    const auto file = number_from<u_int32_t>(text.substr(0, slash));
-    const auto offset = number_from<u_int32_t>(text.substr(slash + 1));
-    if (!file || !offset) return std::nullopt;
+    const auto lsn = parse_lsn(text);
+    if (!lsn) return std::nullopt;
     DbLsn place;
-    place.file = *file;
-    place.offset = *offset;
+    place.file = log_file_of(*lsn);
+    place.offset = static_cast<u_int32_t>(*lsn);
     return place;
-}
-
-std::optional<Table> table_named(BytesView name) {
-    if (name == "hints") return Table::hints();
-    if (name == "notes") return Table::notes();
-    if (name == "reducible") return Table::reducible();
-    if (name == "trees") return Table::trees();
-    if (name == "journal-0") return Table::journal(0);
-    if (name == "journal-1") return Table::journal(1);
-    if (!name.starts_with(objects_prefix)) return std::nullopt;
-    const auto partition = number_from<std::uint16_t>(name.substr(objects_prefix.size()));
-    if (!partition) return std::nullopt;
-    return Table::objects(*partition);
 }
 
 std::size_t index_of(Table table) {
@@ -168,8 +118,8 @@ Result<void> BdbTables::read_row(BytesView name, BytesView value) {
             commits_ = *commits;
             return {};
         }
-    } else if (name.starts_with(log_prefix)) {
-        const auto journal = number_from<std::uint16_t>(name.substr(log_prefix.size()));
+    } else if (name.starts_with(log_row_prefix)) {
+        const auto journal = number_from<std::uint16_t>(name.substr(log_row_prefix.size()));
         const auto place = place_from(value);
         if (journal && *journal < log_starts_.size() && place) {
             log_starts_.at(*journal) = place;
@@ -181,6 +131,7 @@ Result<void> BdbTables::read_row(BytesView name, BytesView value) {
         if (const auto generation = number_from<std::uint32_t>(value)) {
             file(*table).generation = file(*table).newest = *generation;
             file(*table).filled = !empty;
+            if (!empty) filled_.insert(*table);
             return {};
         }
     }
@@ -199,49 +150,6 @@ Result<void> BdbTables::make_all() {
     return {};
 }
 
-Result<void> BdbTables::read_everything() {
-    if (auto read = read_pages(*catalog_, std::string(catalog_file)); !read) return read;
-    catalog_.reset();
-    if (auto sound = verify(std::string(catalog_file)); !sound) return sound;
-    for (std::size_t index = 0; index < files_.size(); ++index) {
-        const Table table = table_at(index);
-        const std::string name = file_of(table);
-        const auto db = to_read(table);
-        if (!db) return std::unexpected(db.error());
-        if (*db != nullptr) {
-            if (auto read = read_pages(**db, name); !read) return read;
-        }
-        // This does not need thousands of open files.
-        files_[index].handle.reset();
-        // The file of a table without rows may be missing.
-        std::error_code unknown;
-        if (*db == nullptr &&
-            !std::filesystem::exists(environment_.options().directory / name, unknown))
-            continue;
-        if (auto sound = verify(name); !sound) return sound;
-    }
-    return {};
-}
-
-Result<void> BdbTables::read_pages(Db& db, const std::string& name) const {
-    // To count a tree the library reads all of it, including inner pages and pages of large rows,
-    // which reading row after row would miss. It checks each page's checksum on the way.
-    DB_BTREE_STAT* stat = nullptr;
-    const int code = db.stat(nullptr, static_cast<void*>(&stat), 0);
-    free_from_bdb(stat);
-    if (code == 0) return {};
-    return std::unexpected(environment_.error_of_file(code, "read all of " + name));
-}
-
-Result<void> BdbTables::verify(const std::string& name) const {
-    // Each problem is reported by the environment's error callback, page by page. The call always
-    // frees the handle.
-    Db db(&environment_.handle(), 0);
-    const int code = db.verify(name.c_str(), nullptr, nullptr, DB_NOORDERCHK);
-    if (code == 0) return {};
-    return std::unexpected(environment_.error_of_file(code, "verify " + name));
-}
-
 void BdbTables::remove_leftovers() {
     const auto names = names_in(environment_.options().directory);
     if (!names) return environment_.notice(StorageNotice::warning, names.error().message);
@@ -253,10 +161,12 @@ void BdbTables::remove_leftovers() {
 }
 
 void BdbTables::remove_file(const std::string& name) {
+    // The library would give up on a damaged first page, or on the placeholder that a kill during
+    // a removal can leave.
+    const auto path = environment_.options().directory / name;
+    if (!read_meta_page(path)) return remove_closed_file(path);
     const int code = environment_.handle().dbremove(nullptr, name.c_str(), nullptr, DB_AUTO_COMMIT);
     if (code == 0) return;
-    // A kill during a removal can leave a placeholder under the name, which the library itself no
-    // longer accepts as a database (ENOENT, EINVAL).
     const bool removed = ::unlink((environment_.options().directory / name).c_str()) == 0;
     if (!removed && errno != ENOENT)
         environment_.notice(StorageNotice::warning,
@@ -281,7 +191,7 @@ Result<void> BdbTables::set_commits(DbTxn* transaction, std::uint64_t commits,
 
 Result<void> BdbTables::set_log_start(DbTxn* transaction, std::uint16_t journal,
                                       std::optional<DbLsn> start) {
-    const std::string name = std::string(log_prefix) + std::to_string(journal);
+    const std::string name = std::string(log_row_prefix) + std::to_string(journal);
     if (start) return write_row(transaction, name, text_of(*start));
     Dbt name_dbt = dbt_of(name);
     if (const int code = catalog_->del(transaction, &name_dbt, 0); code != 0 && code != DB_NOTFOUND)
@@ -315,6 +225,11 @@ int BdbTables::try_to_open(const std::string& name, bool create, DbHandle& db) {
 
 Result<BdbTables::DbHandle> BdbTables::open_file(const std::string& name, bool create) {
     if (open_ >= most_open) (void)close_idle();
+    const auto path = environment_.options().directory / name;
+    if (std::error_code unknown;
+        std::filesystem::file_size(path, unknown) > 0 && !unknown && !read_meta_page(path))
+        return std::unexpected(
+            environment_.error_of_file(EINVAL, "read the first page of " + name));
     for (;;) {
         DbHandle db;
         const int code = try_to_open(name, create, db);
@@ -399,6 +314,10 @@ Result<void> BdbTables::drop(DbTxn* transaction, Table table) {
     return {};
 }
 
+Result<void> BdbTables::adopt(Table table, std::uint32_t generation) {
+    return write_row(nullptr, name_of(table), std::to_string(generation));
+}
+
 Result<BdbTables::NewFile> BdbTables::make_file(Table table) {
     File& present = file(table);
     auto handle = open_file(file_name(table, present.newest + 1), true);
@@ -441,9 +360,21 @@ std::optional<std::pair<Table, std::size_t>> BdbTables::filled_from(std::size_t 
 
 bool BdbTables::deletes_files() const { return std::ranges::any_of(changes_, &Change::dropped); }
 
+std::set<Table> BdbTables::committed_tables() const {
+    const std::lock_guard hold(filled_lock_);
+    return filled_;
+}
+
 void BdbTables::committed() {
     settled();
     for (Change& change : changes_) {
+        {
+            const std::lock_guard hold(filled_lock_);
+            if (file(change.table).filled)
+                filled_.insert(change.table);
+            else
+                filled_.erase(change.table);
+        }
         if (!change.dropped) continue;
         change.before.handle.reset();
         remove_file(file_name(change.table, change.before.generation));

@@ -26,7 +26,9 @@
 #include <chrono>
 #include <cstdint>
 #include <memory>
+#include <mutex>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -53,10 +55,6 @@ class BdbTables {
     /// Creates the files of all tables, including those of the expected partitions.
     [[nodiscard]] Result<void> make_all();
 
-    /// Reads every page of every file and checks the structure, including free pages and files
-    /// without rows, which only a write would reach. Closes all tables.
-    [[nodiscard]] Result<void> read_everything();
-
     /// Number of commits that recovery found.
     [[nodiscard]] std::uint64_t commits() const { return commits_; }
     /// Place of the last row that a journal has in the log, as recovery found it.
@@ -78,6 +76,9 @@ class BdbTables {
     /// Returns the table's file, and creates it if necessary.
     [[nodiscard]] Result<Db*> to_write(DbTxn* transaction, Table table);
     [[nodiscard]] Result<void> drop(DbTxn* transaction, Table table);
+
+    /// The table has its rows in a file that is put there before the next open.
+    [[nodiscard]] Result<void> adopt(Table table, std::uint32_t generation);
 
     /// A file that is not the table's yet.
     struct NewFile {
@@ -103,12 +104,17 @@ class BdbTables {
     /// Whether the present transaction dropped a table whose file is deleted after the commit.
     [[nodiscard]] bool deletes_files() const;
 
+    /// Returns the tables that have rows as of the last commit. Thread-safe.
+    [[nodiscard]] std::set<Table> committed_tables() const;
     /// Called after the owner's transaction was committed or rolled back.
     void committed();
     void rolled_back();
     /// Called when no transaction and no scan is running: tables that were used may be closed.
     void settled() { ++turn_; }
 
+    /// Returns the table's file if it is open.
+    [[nodiscard]] Db* if_open(Table table) { return file(table).handle.get(); }
+    [[nodiscard]] bool is_filled(Table table) { return file(table).filled; }
     /// "objects-0017.db", for messages.
     [[nodiscard]] std::string file_of(Table table) const;
 
@@ -141,8 +147,6 @@ class BdbTables {
     [[nodiscard]] Result<void> read_catalog();
     [[nodiscard]] Result<void> read_row(BytesView name, BytesView value);
     [[nodiscard]] Result<void> write_row(DbTxn* transaction, BytesView name, BytesView value);
-    [[nodiscard]] Result<void> read_pages(Db& db, const std::string& name) const;
-    [[nodiscard]] Result<void> verify(const std::string& name) const;
     void remove_leftovers();
     void remove_file(const std::string& name);
 
@@ -154,6 +158,8 @@ class BdbTables {
     std::optional<DbLsn> log_end_;
     std::vector<File> files_;  ///< hints first, then objects by partition
     std::vector<Change> changes_;
+    mutable std::mutex filled_lock_;
+    std::set<Table> filled_;  ///< as of the last commit
     std::uint64_t turn_ = 1;
     std::size_t closed_last_ = 0;  ///< where the search for an idle table continues
 };

@@ -5,7 +5,7 @@
 #include <ranges>
 #include <utility>
 
-#include "libdynamo/base/hash.h"
+#include "daemon/storage/journal_entries.h"
 #include "libdynamo/base/numbers.h"
 
 namespace dynamo {
@@ -13,28 +13,6 @@ namespace {
 
 /// A journal row is completed beyond this size, even in the middle of a transaction.
 constexpr std::size_t most_entries = 256u << 10;
-constexpr std::size_t checksum_bytes = 8;
-
-/// A change of a row or of a table, as a journal records it.
-enum class Entry : std::uint8_t {
-    put = 1,
-    erase = 2,
-    direct = 3,  ///< written to the engine's table: earlier changes of this row are void
-    drop = 4,
-};
-
-/// byte entry | u16 partition | u16 key size | u32 value size | key | value
-constexpr std::size_t head_bytes = 1 + 2 + 2 + 4;
-static_assert(max_row_key_bytes <= UINT16_MAX);
-
-void append_entry(Bytes& out, Entry entry, std::uint16_t partition, BytesView key,
-                  BytesView value) {
-    const auto sizes = std::uint64_t{partition} | key.size() << 16U | value.size() << 32U;
-    out += static_cast<char>(entry);
-    append_number(out, sizes);
-    out += key;
-    out += value;
-}
 
 constexpr std::array<std::uint16_t, 2> journals{0, 1};
 
@@ -101,37 +79,19 @@ Result<void> Buffer::recover() {
 }
 
 Result<void> Buffer::replay(BytesView entries) {
-    if (entries.size() < checksum_bytes) return damaged();
-    const std::size_t end = entries.size() - checksum_bytes;
-    if (number_at(entries, end) != checksum(entries.substr(0, end))) return damaged();
-    for (std::size_t at = 0; at < end;) {
-        if (end - at < head_bytes) return damaged();
-        const auto entry = static_cast<Entry>(entries[at]);
-        const std::uint64_t sizes = number_at(entries, at + 1);
-        const auto partition = static_cast<std::uint16_t>(sizes);
-        const std::size_t key_size = sizes >> 16U & UINT16_MAX;
-        const std::size_t value_size = sizes >> 32U;
-        at += head_bytes;
-        if (key_size > end - at || value_size > end - at - key_size) return damaged();
-        const BytesView key = entries.substr(at, key_size);
-        const BytesView value = entries.substr(at + key_size, value_size);
-        at += key_size + value_size;
-        switch (entry) {
-            case Entry::put:
-            case Entry::erase:
-                change(partition, key, value, entry == Entry::erase);
-                break;
-            case Entry::direct:
-                evict(partition, key);
-                break;
-            case Entry::drop:
-                evict(partition);
-                break;
-            default:
-                return damaged();
-        }
+    auto left = without_seal(entries);
+    while (left && !left->empty()) {
+        const auto entry = first_entry(*left);
+        if (!entry) return damaged();
+        left->remove_prefix(entry->bytes());
+        if (entry->kind == Entry::drop)
+            evict(entry->partition);
+        else if (entry->kind == Entry::direct)
+            evict(entry->partition, entry->key);
+        else
+            change(entry->partition, entry->key, entry->value, entry->kind == Entry::erase);
     }
-    return {};
+    return left ? Result<void>{} : damaged();
 }
 
 // ------------------------------------------------------------------------------------------- rows
@@ -278,9 +238,16 @@ void Buffer::read_expected() {
     engine_->read_expected();
 }
 
-Result<void> Buffer::went_direct(Table table, BytesView key, Result<void> done) {
+Result<void> Buffer::went_direct(Table table, BytesView key, std::optional<BytesView> value,
+                                 Result<void> done) {
     if (!done) return done;
-    append_entry(entries_, Entry::direct, table.partition, key, {});
+    // The engine logs a large value whole, but of a small one only the bytes that differ.
+    Bytes change;
+    if (!value)
+        change = static_cast<char>(Entry::erase);
+    else if (value->size() <= options_.largest_row)
+        change.append(1, static_cast<char>(Entry::put)).append(*value);
+    append_entry(entries_, Entry::direct, table.partition, key, change);
     evict(table.partition, key);
     return done;
 }
@@ -290,7 +257,7 @@ Result<void> Buffer::put(Table table, BytesView key, BytesView value) {
     if (auto fits = check_row(key, value); !fits) return fits;
     if (value.size() > options_.largest_row || replaces_large(table.partition, key) ||
         !has_room(table.partition, key))
-        return went_direct(table, key, engine_->put(table, key, value));
+        return went_direct(table, key, value, engine_->put(table, key, value));
     append_entry(entries_, Entry::put, table.partition, key, value);
     change(table.partition, key, value, false);
     return entries_.size() < most_entries ? Result<void>{} : write_journal();
@@ -299,7 +266,7 @@ Result<void> Buffer::put(Table table, BytesView key, BytesView value) {
 Result<void> Buffer::erase(Table table, BytesView key) {
     if (table.kind != Table::Kind::objects) return engine_->erase(table, key);
     if (replaces_large(table.partition, key))
-        return went_direct(table, key, engine_->erase(table, key));
+        return went_direct(table, key, std::nullopt, engine_->erase(table, key));
     append_entry(entries_, Entry::erase, table.partition, key, {});
     change(table.partition, key, {}, true);
     return {};
@@ -347,7 +314,7 @@ Result<void> Buffer::commit(Durability durability) {
     Result<void> done;
     if (!entries_.empty()) {
         const std::uint64_t added =
-            progress_.octets - committed_.octets + entries_.size() + checksum_bytes + shrunk_bytes_;
+            progress_.octets - committed_.octets + entries_.size() + seal_bytes + shrunk_bytes_;
         if (!progress_.in_round && progress_.octets >= options_.journal_bytes / 2) begin_round();
         if (progress_.in_round) done = write_back(step_due(added));
         if (done) done = write_journal();
@@ -361,7 +328,26 @@ Result<void> Buffer::commit(Durability durability) {
     merged_rows_ += written_back_.size();
     written_back_.clear();
     committed_ = progress_;
+    forget_salvaged();
     return done;
+}
+
+/// A row that the engine has lost would look stored, and never be written again.
+void Buffer::forget_salvaged() {
+    for (const auto& [table, salvage] : engine_->salvaged()) {
+        if (table.kind != Table::Kind::objects) continue;
+        rows_of(table.partition).erase_if([&](Row& row) {
+            if (row.journal == Row::unchanged) discount(row);
+            return row.journal == Row::unchanged;
+        });
+    }
+}
+
+/// The damage may be in the log, under both journals.
+Result<Scrubbed> Buffer::scrub(BytesView first) {
+    auto read = engine_->scrub(first);
+    if (read && read->damaged_files > 0) rounds_owed_ = journals.size();
+    return read;
 }
 
 void Buffer::rollback() {
@@ -383,7 +369,7 @@ Result<Usage> Buffer::usage() {
 }
 
 Result<void> Buffer::write_journal() {
-    append_number(entries_, checksum(entries_));
+    append_seal(entries_);
     auto put = engine_->put(Table::journal(progress_.journal), journal_key(progress_.number + 1),
                             entries_);
     if (!put) return put;

@@ -61,6 +61,10 @@ class Buffer final : public Storage {
     void rollback() override;
     [[nodiscard]] Result<Usage> usage() override;
     [[nodiscard]] Result<bool> tidy(const Upkeep& upkeep) override;
+    [[nodiscard]] Result<Scrubbed> scrub(BytesView first) override;
+    [[nodiscard]] const std::map<Table, Salvage>& salvaged() const override {
+        return engine_->salvaged();
+    }
     [[nodiscard]] Result<void> lock_out_older_releases(unsigned format) override {
         return engine_->lock_out_older_releases(format);
     }
@@ -114,7 +118,9 @@ class Buffer final : public Storage {
     /// Whether the row was read last, and is large in the engine.
     [[nodiscard]] bool replaces_large(std::uint16_t partition, BytesView key) const;
     /// The engine's table got the row's last change: those in the journals are void.
-    [[nodiscard]] Result<void> went_direct(Table table, BytesView key, Result<void> done);
+    [[nodiscard]] Result<void> went_direct(Table table, BytesView key,
+                                           std::optional<BytesView> value, Result<void> done);
+    void forget_salvaged();
     /// Returns the buffered row; null if there is none.
     [[nodiscard]] Row* find(std::uint16_t partition, BytesView key);
     void count(const Row& row);
@@ -157,6 +163,7 @@ class Buffer final : public Storage {
     std::vector<Undo> undo_;
     std::vector<Row*> written_back_;
 
+    std::size_t rounds_owed_ = 0;   ///< that begin as soon as they can
     bool is_engines_turn_ = false;  ///< to tidy up, before another round begins
     std::chrono::steady_clock::time_point round_began_ = std::chrono::steady_clock::now();
     Progress progress_;

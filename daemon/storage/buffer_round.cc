@@ -27,6 +27,7 @@ Buffer::Step Buffer::step_due(std::uint64_t added_bytes) const {
 }
 
 void Buffer::begin_round() {
+    if (rounds_owed_ > 0) --rounds_owed_;
     progress_.journal = other(progress_.journal);
     progress_.octets = 0;
     progress_.in_round = true;
@@ -89,14 +90,15 @@ bool Buffer::has_free(std::uint64_t bytes) {
 }
 
 Result<bool> Buffer::tidy(const Upkeep& upkeep) {
-    const bool is_due =
-        upkeep.is_short || std::chrono::steady_clock::now() - round_began_ >= options_.longest_wait;
+    const bool is_due = upkeep.is_short || rounds_owed_ > 0 ||
+                        std::chrono::steady_clock::now() - round_began_ >= options_.longest_wait;
     const auto tidy_engine = [&] {
         auto more = engine_->tidy(upkeep);
         is_engines_turn_ = more && *more;
         return more;
     };
     if (!progress_.in_round) {
+        if (progress_.octets == 0) rounds_owed_ = 0;
         if (!is_due || progress_.octets == 0 || is_engines_turn_) return tidy_engine();
         begin_round();
     }

@@ -66,6 +66,11 @@ Result<std::unique_ptr<HighWater>> HighWater::open(std::filesystem::path file, B
     return mark;
 }
 
+std::optional<std::uint64_t> HighWater::read(const std::filesystem::path& file, Bytes boot) {
+    HighWater mark(file, std::move(boot), FileHandle());
+    return mark.load() && mark.sequence_ > 0 ? std::optional(mark.must_reach_) : std::nullopt;
+}
+
 Result<void> HighWater::load() {
     auto content = read_small_file(file_);
     if (!content) return std::unexpected(content.error());
@@ -96,6 +101,15 @@ Result<void> HighWater::begin(std::uint64_t commit) {
         if (!write_slot()) return std::unexpected(system_error("write", file_, errno));
     }
     return sync_file();
+}
+
+Result<void> HighWater::renew() {
+    const FileHandle fresh(::open(file_.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600));
+    // The number stays, because the helper thread may be syncing it.
+    if (!fresh.is_open() || ::dup3(fresh.get(), handle_.get(), O_CLOEXEC) < 0)
+        return std::unexpected(system_error("open", file_, errno));
+    const auto saved = save(0);
+    return saved ? sync_directory(file_.parent_path()) : saved;
 }
 
 bool HighWater::note(std::uint64_t commit, Durability durability) {

@@ -20,11 +20,14 @@
 #include <filesystem>
 #include <memory>
 #include <mutex>
+#include <optional>
 
 #include "daemon/storage/files.h"
 #include "daemon/storage/storage.h"
 
 namespace dynamo {
+
+inline constexpr std::string_view high_water_file = "high-water";
 
 class HighWater {
   public:
@@ -40,12 +43,18 @@ class HighWater {
     [[nodiscard]] static Result<std::unique_ptr<HighWater>> open(std::filesystem::path file,
                                                                  Bytes boot);
 
+    /// Returns must_reach() without changing the file; none if it is missing or damaged.
+    [[nodiscard]] static std::optional<std::uint64_t> read(const std::filesystem::path& file,
+                                                           Bytes boot);
+
     /// The number of commits that a recovery must reach; 0 when the file is new.
     [[nodiscard]] std::uint64_t must_reach() const { return must_reach_; }
 
     /// Called when recovery has reached `commit` and that is on the disk; further commits are
     /// counted from there. Returns when the mark is on the disk.
     [[nodiscard]] Result<void> begin(std::uint64_t commit);
+    /// Writes the file anew, after it was damaged or deleted.
+    [[nodiscard]] Result<void> renew();
     /// Records commit number `commit` with its durability. Returns false when it could not be
     /// written.
     bool note(std::uint64_t commit, Durability durability);

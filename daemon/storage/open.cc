@@ -13,17 +13,14 @@ namespace {
 struct Engine {
     std::string_view name;
     Result<std::unique_ptr<Storage>> (*open)(const StorageOptions&);
-    Result<void> (*check)(const StorageOptions&);
 };
 
 Result<std::unique_ptr<Storage>> open_memory(const StorageOptions& /*options*/) {
     return std::make_unique<MemoryStorage>();
 }
 
-Result<void> check_memory(const StorageOptions& /*options*/) { return {}; }
-
 // All engines: a new one needs a line here and a line in the contract test.
-constexpr Engine engines[] = {{"bdb", open_bdb, check_bdb}, {"memory", open_memory, check_memory}};
+constexpr Engine engines[] = {{"bdb", open_bdb}, {"memory", open_memory}};
 
 Result<Engine> engine_named(const std::string& name) {
     std::string known;
@@ -56,10 +53,10 @@ Result<std::unique_ptr<Storage>> open_storage(const StorageOptions& options) {
                                              .journal_bytes = journal_bytes(options)});
 }
 
-Result<void> check_storage(const StorageOptions& options) {
-    const auto engine = engine_named(options.engine);
-    if (!engine) return std::unexpected(engine.error());
-    return engine->check(options);
+/// No other engine has files.
+Result<Rebuilt> rebuild_storage(const StorageOptions& options, const std::filesystem::path& target,
+                                Rebuild how) {
+    return rebuild_bdb(options, target, how);
 }
 
 }  // namespace dynamo

@@ -1,4 +1,4 @@
-// Opens a storage engine by its name, and checks a store that may be damaged.
+// Opens a storage engine by its name, and rebuilds a store that is too damaged to open.
 //
 // Threads: thread-safe; the result has one owner at a time
 // Errors:  bad_request (no such engine, an option out of its range), refused (a newer format, files
@@ -16,8 +16,9 @@ namespace dynamo {
 /// Recovers what the last process left, and returns when every committed row can be read.
 [[nodiscard]] Result<std::unique_ptr<Storage>> open_storage(const StorageOptions& options);
 
-/// Opens the store, reads every page of every table, and closes it again. Returns corrupt when a
-/// page is damaged or missing. Takes as long as reading all files.
-[[nodiscard]] Result<void> check_storage(const StorageOptions& options);
+/// Makes a new store in `target` from all that is left of one that open_storage() has found
+/// damaged. The old one is not changed, but they may share files. Requires `options.rules`.
+[[nodiscard]] Result<Rebuilt> rebuild_storage(const StorageOptions& options,
+                                              const std::filesystem::path& target, Rebuild how);
 
 }  // namespace dynamo

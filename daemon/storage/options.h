@@ -12,10 +12,23 @@
 
 namespace dynamo {
 
+/// Added to the name of a store's directory: damaged files that cost rows are kept there.
+inline constexpr std::string_view damaged_files_suffix = ".damaged-files";
+
+class RowRules;
+
 inline constexpr std::uint64_t least_cache_bytes = 1u << 20;
 
 /// Severity of an engine's message.
 enum class StorageNotice : std::uint8_t { info, warning, error };
+
+/// Which files a rebuild of a store writes anew; it links the others.
+enum class Rebuild : std::uint8_t { damaged_files, all_files };
+struct Rebuilt {
+    std::size_t rewritten_tables = 0;
+    std::size_t incomplete_tables = 0;
+    std::size_t damaged_rows = 0;
+};
 
 struct StorageOptions {
     std::string engine = "bdb";       ///< "bdb" or "memory"
@@ -39,6 +52,8 @@ struct StorageOptions {
     std::chrono::microseconds slow_read{50};
     /// A table that has not been written for so long is stored without gaps.
     std::chrono::seconds at_rest_after{3600};
+    /// Lives longer than the engine; null: damage is an error, and nothing is salvaged.
+    const RowRules* rules = nullptr;
     /// Receives one line for the daemon's log; empty: messages are dropped.
     std::function<void(StorageNotice, std::string)> log;
 };

@@ -8,7 +8,7 @@ option(DYNAMO_FUZZ "Build the libFuzzer targets (clang only)" OFF)
 option(DYNAMO_FUZZ_FAST "Without sanitizers: many more executions, broken promises only" OFF)
 
 set(entries entries.cc tree.cc mutate.cc wire_entries.cc node_entries.cc session.cc
-            file_entries.cc)
+            file_entries.cc salvage_entries.cc)
 set(places DYNAMO_GOLDEN_DIR="${PROJECT_SOURCE_DIR}/tests/golden/wire"
            DYNAMO_CORPUS_DIR="${CMAKE_CURRENT_SOURCE_DIR}/corpus")
 
@@ -30,7 +30,7 @@ if(DYNAMO_FUZZ)
     endif()
     add_library(dynamo_fuzzed STATIC EXCLUDE_FROM_ALL ../libdynamo/wire/samples.cc ${entries})
     foreach(layer dynamo_base dynamo_version dynamo_ring dynamo_wire dynamo_storage_memory
-                  dynamo_node dynamo_config)
+                  dynamo_storage_salvage dynamo_node dynamo_config)
         get_target_property(folder ${layer} SOURCE_DIR)
         get_target_property(sources ${layer} SOURCES)
         list(TRANSFORM sources PREPEND ${folder}/)
@@ -45,14 +45,9 @@ if(DYNAMO_FUZZ)
         ${PROJECT_SOURCE_DIR}/daemon/shell/access.cc
         ${PROJECT_SOURCE_DIR}/daemon/shell/control_group.cc
         ${PROJECT_SOURCE_DIR}/daemon/shell/data_directory.cc
-        ${PROJECT_SOURCE_DIR}/daemon/shell/key_limit.cc
+        ${PROJECT_SOURCE_DIR}/daemon/shell/key_limit.cc ${PROJECT_SOURCE_DIR}/daemon/shell/mirrored_file.cc
         ${PROJECT_SOURCE_DIR}/daemon/shell/log.cc ${PROJECT_SOURCE_DIR}/daemon/shell/process.cc
-        ${PROJECT_SOURCE_DIR}/daemon/storage/ballast.cc
-        ${PROJECT_SOURCE_DIR}/daemon/storage/descriptors.cc
-        ${PROJECT_SOURCE_DIR}/daemon/storage/durable.cc
-        ${PROJECT_SOURCE_DIR}/daemon/storage/files.cc
-        ${PROJECT_SOURCE_DIR}/daemon/storage/high_water.cc
-        ${PROJECT_SOURCE_DIR}/daemon/storage/bdb_format.cc)
+        ${PROJECT_SOURCE_DIR}/daemon/storage/ballast.cc)
     target_link_libraries(dynamo_fuzzed PUBLIC dynamo_flags md xxhash zmq fmt::fmt)
     target_include_directories(dynamo_fuzzed SYSTEM PRIVATE
         ${MSGPACK_INCLUDE_DIR} ${CLI11_INCLUDE_DIR} ${TOMLPLUSPLUS_INCLUDE_DIR})
@@ -101,7 +96,7 @@ if(DYNAMO_FUZZ_CLANG AND NOT DYNAMO_FUZZ AND NOT DYNAMO_SANITIZE)
     # As many executions as take a few seconds.
     foreach(one requests:20000 replies:20000 peer:20000 message:20000 context:20000 object:20000
                 epoch:20000 ring:5000 gossip:4000 text:40000 dump:20000 record:20000 session:1000 config:2000 access:2000
-                identity:3000 ring_file:20000 mark:20000 format:20000)
+                identity:3000 ring_file:20000 mark:20000 format:20000 table:5000 log:1000)
         string(REPLACE ":" ";" one ${one})
         list(GET one 0 entry)
         list(GET one 1 runs)

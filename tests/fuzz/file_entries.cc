@@ -15,6 +15,7 @@
 #include "libdynamo/wire/state_codec.h"
 #include "tests/daemon/shell/temporary_directory.h"
 #include "tests/fuzz/entries.h"
+#include "tests/fuzz/salvage_entries.h"
 #include "tests/libdynamo/wire/samples.h"
 
 namespace dynamo::fuzz {
@@ -244,6 +245,8 @@ const std::vector<Entry>& file_entries() {
         {"ring_file", ring_file_seeds, run_ring_file},
         {"mark", mark_seeds, run_mark},
         {"format", format_seeds, run_format},
+        {"table", table_seeds, run_table},
+        {"log", log_seeds, run_log},
     };
     return all;
 }

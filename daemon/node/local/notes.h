@@ -10,6 +10,8 @@
 
 namespace dynamo {
 
+/// The partitions whose copy is incomplete (daemon/node/repair/rebuilds.h).
+inline constexpr std::string_view rebuilding_row = "rebuilding";
 /// Followed by the row of a record. See daemon/node/registers/voter.h.
 inline constexpr BytesView register_prefix = "register/";
 /// Followed by the row of a record that is damaged on all owners: only its key is left.

@@ -4,6 +4,7 @@
 #include <ranges>
 #include <string>
 
+#include "daemon/node/runtime.h"
 #include "libdynamo/base/numbers.h"
 
 namespace dynamo {
@@ -13,6 +14,8 @@ constexpr std::size_t note_bytes = 3uz * 8;
 
 /// With its number in the key, a shard is not taken for another one.
 Bytes note_key(unsigned shard) { return Bytes(shard_note_prefix) + static_cast<char>(shard); }
+
+Bytes fence_key(unsigned shard) { return Bytes(shard_fence_prefix) + static_cast<char>(shard); }
 
 std::unexpected<Error> misfit(std::size_t shard, const std::string& what) {
     return fail(Code::corrupt, "shard " + std::to_string(shard) + " " + what);
@@ -56,6 +59,70 @@ Result<void> ShardSet::open(std::uint16_t partitions) {
     return {};
 }
 
+Result<void> ShardSet::rejoin(std::uint16_t partitions) {
+    std::vector<std::optional<Note>> notes;
+    Note newest;
+    for (unsigned shard = 0; shard < shards_.size(); ++shard) {
+        const auto note = read_note(shard);
+        if (!note && note.error().code != Code::corrupt) return std::unexpected(note.error());
+        notes.push_back(note.value_or(std::nullopt));
+        if (notes.back() && notes.back()->seal > newest.seal) newest = *notes.back();
+    }
+    const auto fence = oldest_fence(notes);
+    if (!fence) return std::unexpected(fence.error());
+    Storage& first = *shards_.front();
+    if (Bytes number; *fence) {
+        append_number(number, **fence);
+        if (auto put = first.put(Table::notes(), fence_row, number); !put)
+            return undone(put.error());
+    }
+    // The first shard says which copies are complete. If it is behind, that is unknown of all.
+    const bool is_first_behind = !notes.front() || notes.front()->seal + 1 < newest.seal;
+    for (unsigned shard = 0; shard < newest.count; ++shard) {
+        const bool fits = !is_first_behind && shard < notes.size() && notes[shard] &&
+                          notes[shard]->seal >= notes.front()->seal;
+        if (fits) continue;
+        const bool is_anywhere = newest.is_moving || newest.count == 1;
+        if (auto noted = note_incomplete(is_anywhere ? 0 : shard, is_anywhere ? 1 : newest.count,
+                                         partitions);
+            !noted)
+            return undone(noted.error());
+    }
+    note_.seal = newest.seal;
+    const auto count = static_cast<unsigned>(shards_.size());
+    return seal(count, newest.is_moving || newest.count != count);
+}
+
+Result<std::optional<std::uint64_t>> ShardSet::oldest_fence(
+    const std::vector<std::optional<Note>>& notes) const {
+    std::optional<std::uint64_t> oldest;
+    for (unsigned shard = 0; shard < shards_.size(); ++shard) {
+        const auto stored =
+            shards_[shard]->get(Table::notes(), shard == 0 ? Bytes(fence_row) : fence_key(shard));
+        if (!stored) return std::unexpected(stored.error());
+        if (*stored && (*stored)->size() == sizeof(std::uint64_t)) {
+            oldest = std::min(oldest.value_or(UINT64_MAX), number_at(**stored, 0));
+        } else if (oldest && notes[shard] && notes.front() &&
+                   notes.front()->seal > notes[shard]->seal) {
+            // An older release kept no copy. Each rise of the fence has a seal.
+            *oldest -= std::min(*oldest, notes.front()->seal - notes[shard]->seal);
+        }
+    }
+    return oldest;
+}
+
+Result<void> ShardSet::note_incomplete(unsigned shard, std::uint64_t count,
+                                       std::uint16_t partitions) {
+    Storage& first = *shards_.front();
+    const Bytes incomplete(1, static_cast<char>(Salvage::incomplete));
+    auto noted = first.lock_out_older_releases(format_with_losses);
+    if (noted) noted = first.put(Table::notes(), salvaged_key(Table::notes()), incomplete);
+    for (std::uint16_t partition = 0; noted && partition < partitions; ++partition)
+        if (shard_of(partition, partitions, static_cast<unsigned>(count)) == shard)
+            noted = first.put(Table::notes(), salvaged_key(Table::objects(partition)), incomplete);
+    return noted;
+}
+
 Result<void> ShardSet::commit(Durability durability, bool has_node_notes) {
     if (!has_node_notes || shards_.size() == 1) return commit_each(durability);
     return seal(static_cast<unsigned>(shards_.size()), false);
@@ -67,8 +134,13 @@ Result<void> ShardSet::seal(unsigned count, bool is_moving) {
     Bytes note;
     for (const std::uint64_t number : {next.seal, next.count, std::uint64_t{next.is_moving}})
         append_number(note, number);
+    const auto fence = shards_.front()->get(Table::notes(), fence_row);
     for (unsigned shard = 0; shard < count; ++shard) {
         Storage& storage = *shards_[shard];
+        // Without the copy the shard only seems older than it is.
+        if (shard > 0 && fence && *fence)
+            if (auto put = storage.put(Table::notes(), fence_key(shard), **fence); !put)
+                return undone(put.error());
         const auto put = count == 1 ? storage.erase(Table::notes(), note_key(shard))
                                     : storage.put(Table::notes(), note_key(shard), note);
         if (!put) return undone(put.error());

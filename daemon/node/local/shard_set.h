@@ -8,9 +8,10 @@
 //     the last shard ──sync──► ... ──sync──► the first shard, with the notes ──sync──► done
 //
 // It also counts a *seal* up in every shard. A shard whose seal does not fit the first one's is
-// missing, or comes from another backup, and the set counts as damaged.
+// missing, or comes from another time. rejoin() then has its partitions rebuilt.
 //
 //     notes "shard/" u8 number   u64 seal, u64 number of shards, u64 whether rows are being moved
+//           "shard/fence" u8 number   the fence number (daemon/node/fence.h) at that seal
 //
 // A node with one shard has no such note. Rows are moved between shards before the node starts.
 // Each is synced at its new place before it is erased at the old one, so after a crash the move can
@@ -43,6 +44,10 @@ class ShardSet {
     /// Reads the notes. There may be more storages than they name, if those hold nothing. Required
     /// before anything else, unless there is one shard and never were more.
     [[nodiscard]] Result<void> open(std::uint16_t partitions);
+    /// Makes shards that open() has refused, or that were salvaged, one set again. Those that are
+    /// behind count as incomplete, and the node as no newer than the oldest of them.
+    [[nodiscard]] Result<void> rejoin(std::uint16_t partitions);
+
     /// Returns whether all rows are where they belong with so many shards.
     [[nodiscard]] bool is_divided_into(unsigned count) const {
         return note_.count == count && !note_.is_moving;
@@ -68,6 +73,11 @@ class ShardSet {
     [[nodiscard]] Result<std::optional<Note>> read_note(unsigned shard) const;
     /// Commits all shards, and notes in the first `count` how many there are.
     [[nodiscard]] Result<void> seal(unsigned count, bool is_moving);
+    [[nodiscard]] Result<void> note_incomplete(unsigned shard, std::uint64_t count,
+                                               std::uint16_t partitions);
+    /// Returns the fence number that all shards have reached; none if none has a number.
+    [[nodiscard]] Result<std::optional<std::uint64_t>> oldest_fence(
+        const std::vector<std::optional<Note>>& notes) const;
     [[nodiscard]] Result<void> commit_each(Durability durability);
     [[nodiscard]] std::unexpected<Error> undone(Error error);
     [[nodiscard]] Result<bool> holds_rows(unsigned shard, std::uint16_t partitions) const;
@@ -81,5 +91,6 @@ class ShardSet {
 
 /// The beginning of the key of a shard's note.
 inline constexpr BytesView shard_note_prefix = "shard/";
+inline constexpr BytesView shard_fence_prefix = "shard/fence";
 
 }  // namespace dynamo

@@ -56,7 +56,8 @@ Result<bool> ShardSet::holds_rows(unsigned shard, std::uint16_t partitions) cons
     bool found = false;
     for (const Table table : all_tables(partitions)) {
         const auto scanned = shards_[shard]->scan(table, {}, [&](BytesView key, BytesView) {
-            found = !is_shard_note(table, key);
+            // A salvage leaves a note even in a store that holds nothing.
+            found = !is_shard_note(table, key) && !(table == Table::notes() && salvaged_table(key));
             return !found;
         });
         if (!scanned) return std::unexpected(scanned.error());

@@ -3,12 +3,12 @@
 #include <algorithm>
 #include <utility>
 
+#include "daemon/node/local/notes.h"
 #include "libdynamo/ring/partition_set.h"
 
 namespace dynamo {
 namespace {
 
-constexpr std::string_view rebuilding_row = "rebuilding";
 /// The rebuilding partitions with OwnCopy::kept, whose end reports no loss.
 constexpr std::string_view kept_row = "rebuilding-kept";
 /// Notes that could not be read or written are tried again after this time.

@@ -166,29 +166,20 @@ class FlippedBits(DamageTest):
         self.fill(nodes[0])
         node = nodes[1]
         chance = random.Random(1)
-        # What is damaged, how the node ended before, and whether that must cost the shard.
-        kinds = [("objects-*.db", "stop", True), ("objects-*.db", "kill", None),
-                 ("log.*", "kill", None), ("catalog.db", "stop", True), ("format", "kill", True),
-                 ("notes.db", "stop", None), ("hints.db", "stop", None),
-                 ("high-water", "kill", True), ("pages-in-flight", "kill", False)]
-        for pattern, end, costs in kinds:
+        for pattern, end in (("objects-*.db", "stop"), ("objects-*.db", "kill"), ("log.*", "kill"),
+                             ("catalog.db", "stop"), ("format", "kill"), ("notes*.db", "stop"),
+                             ("hints*.db", "stop"), ("high-water", "kill"),
+                             ("pages-in-flight", "kill")):
             with self.subTest(file=pattern, end=end):
                 getattr(node, end)()
-                before = node.aside()
                 for path in node.files(pattern):
                     flip(path, chance, [9, 521] if pattern == "high-water" else None)
                 self.becomes_whole(node)
-                aside = [path for path in node.aside() if path not in before]
-                if costs is not None:
-                    self.assertEqual(len(aside), int(costs), node.log())
-                for path in aside:
-                    self.assertTrue(os.path.exists(os.path.join(path, "catalog.db")))
-                    self.assertIn(path, node.log())
-        self.assertEqual(set(node.ends) - {0, -signal.SIGKILL}, {8}, node.log())
+        self.assertEqual(set(node.ends) - {0, -signal.SIGKILL}, set(), node.log())
         client = self.client(node)
         self.assertEqual(client.stats()["storage.set_aside"], len(node.aside()))
 
-    def test_met_while_only_reads_come_end_the_process_and_leave_a_note(self):
+    def test_met_while_only_reads_come_do_not_end_the_process(self):
         nodes = self.form()
         self.fill(nodes[0])
         node = nodes[1]
@@ -196,61 +187,45 @@ class FlippedBits(DamageTest):
         for path in node.files("objects-*.db"):
             flip(path, random.Random(2))
         node.start()
-        # Nobody writes, and the comparing of copies reads.
-        self.assertEqual(node.process.wait(PATIENCE), 8)
-        self.assertTrue(os.path.exists(node.note))
-        with open(node.note, encoding="utf-8") as note:
-            self.assertRegex(note.read(), r"^\d{8}T\d{6}Z cannot .*objects-\d{4}\.db in ")
-        self.assertEqual(node.log().count("the storage engine is broken: "), 1)
-        self.assertEqual(node.aside(), [])
-        node.start()
-        self.assertEqual(len(node.aside()), 1)
-        self.assertIn("the shard is damaged: ", node.log())
         self.becomes_whole(node)
-        # In memory the damage was, this time: the shard is read, found whole and kept.
-        node.stop()
-        with open(node.note, "wb"):
-            pass
-        node.start()
-        self.assertIn("the shard was read completely and has no damage", node.log())
-        self.assertEqual(len(node.aside()), 1)
-        self.becomes_whole(node)
+        self.assertRegex(node.log(), r"objects-\d{4}\.db is damaged .*rows were salvaged")
+        self.assertNotIn("the storage engine is broken", node.log())
+        self.assertEqual((node.aside(), node.ends), ([], []))
 
-    def test_that_only_a_write_meets_do_not_end_it_for_ever(self):
+    def test_in_the_catalog_make_the_daemon_start_itself_again(self):
+        nodes = self.form()
+        self.fill(nodes[0])
+        node = nodes[1]
+        starts = node.log().count("ready: ")
+        flip(node.files("catalog.db")[0], random.Random(3), [8192 + 8000])
+        client = self.client(node)
+        client.send_batch([("scrub", {"files": True, "partition": 0, "first": b""})])
+        wait_until(lambda: node.log().count("ready: ") > starts, "the second start")
+        self.becomes_whole(node)
+        self.assertIn("the storage engine is broken", node.log())
+        self.assertEqual((node.aside(), node.ends), ([], []))
+
+    def test_that_only_a_write_meets_do_not_end_it(self):
         nodes = self.form(copies=2)
         self.fill(nodes[0], w=2)
         node, lost = nodes[1], nodes[2]
         node.stop()
         os.truncate(os.path.join(node.shard, "hints.db"), 1557)
         node.start()
-        self.assertEqual(node.aside(), [])
         # What the lost node owns is kept for it by the others, as hints.
         lost.kill()
-        client = self.client(nodes[0])
+        client, held = self.client(nodes[0]), self.client(node)
 
-        def put(i):
-            try:
-                once_quorum(lambda: client.ask("put", key=b"k%d" % i, value=value_of(i), w=1))
-            except Failure as failure:
-                # It ended while it coordinated.
-                if not str(failure).startswith("timed_out: the coordinator n2 "):
-                    raise
-
-        def meets_it():
+        def holds_a_hint():
             for i in range(KEYS):
-                put(i)
-            return node.process.poll() is not None
+                once_quorum(lambda: client.ask("put", key=b"k%d" % i, value=value_of(i), w=1))
+            return held.ask("status")["hints_held"] > 0
 
-        wait_until(meets_it, "a hint")
-        self.assertEqual(node.process.wait(), 8, node.log())
-        node.start()
-        self.assertEqual(len(node.aside()), 1, node.log())
-        held = self.client(node)
-        wait_until(lambda: meets_it() or held.ask("status")["hints_held"] > 0, "a hint again")
+        wait_until(holds_a_hint, "a hint")
         self.assertIsNone(node.process.poll(), node.log())
-        self.assertEqual(len(node.aside()), 1)
+        self.assertEqual(node.aside(), [])
 
-    def test_and_kills_while_the_shard_is_filled_again(self):
+    def test_and_kills_while_the_shard_is_rebuilt(self):
         nodes = self.form("--set-aside-limit", "1000")
         self.fill(nodes[0])
         node = nodes[1]
@@ -262,7 +237,7 @@ class FlippedBits(DamageTest):
             time.sleep(chance.random() * 0.05)
             node.kill()
         self.becomes_whole(node)
-        self.assertEqual(len(node.aside()), 1)
+        self.assertEqual(node.aside(), [])
         # The others may lose theirs now: what was rebuilt is as good as what was not.
         for other in (nodes[0], nodes[2]):
             other.kill()
@@ -272,29 +247,15 @@ class FlippedBits(DamageTest):
 
 class Refused(DamageTest):
     def damage(self, node):
+        """Loses the end of the log, so that the shard needs a rebuild."""
         node.kill()
-        flip(node.files("catalog.db")[0], random.Random(5))
-
-    def test_to_set_aside_the_only_copy(self):
-        node = self.daemon("n1", "--copies", "1").start()
-        self.client(node).ask("put", key=b"k", value=b"v")
-        self.damage(node)
-        said = self.refusal(node, 8)
-        self.assertIn("no other member has the data", said)
-        self.assertIn("from a copy", said)
-        self.assertEqual(node.aside(), [])
-
-    def test_to_set_aside_where_a_key_has_one_copy(self):
-        nodes = self.form(copies=1)
-        self.damage(nodes[1])
-        self.assertIn("no key has a second copy", self.refusal(nodes[1], 8))
-        self.assertEqual(nodes[1].aside(), [])
+        os.truncate(node.files("log.*")[-1], 100)
 
     def test_to_set_aside_when_told_not_to(self):
         nodes = self.form("--set-aside-limit", "0")
         self.fill(nodes[0], 0, 5)
         self.damage(nodes[1])
-        self.assertIn("--set-aside-limit is 0", self.refusal(nodes[1], 8))
+        self.assertRegex(self.refusal(nodes[1], 8), "--set-aside-limit is 0.*dyn-repair salvage")
         self.assertEqual(nodes[1].aside(), [])
         # The way out that the message names.
         shutil.move(nodes[1].shard, nodes[1].directory + "-moved")
@@ -432,9 +393,7 @@ class LostWrites(DamageTest):
         self.lose_writes(node, put)
         client.close()
         node.start()
-        self.assertIn("no other member has the data, so what the disk has is recovered", node.log())
-        self.assertIn("the shard was read completely and has no damage, so it stays in use",
-                      node.log())
+        self.assertIn("is rebuilt, and nothing is lost", node.log())
         self.assertEqual(node.aside(), [])
         client = self.client(node)
         for i in acknowledged:

@@ -9,6 +9,7 @@ dynamo_test(storage_bdb_read_ahead_test bdb_read_ahead_test.cc LINKS dynamo_stor
 dynamo_test(storage_bdb_repack_test bdb_repack_test.cc LINKS dynamo_storage TIMEOUT 900)
 dynamo_test(storage_bdb_journal_test bdb_journal_test.cc LINKS dynamo_storage)
 dynamo_test(storage_bdb_system_test bdb_system_test.cc system_faults.cc LINKS dynamo_storage)
+dynamo_test(storage_salvage_test salvage_test.cc LINKS dynamo_storage)
 dynamo_test(storage_bdb_kill_test bdb_kill_test.cc LINKS dynamo_storage TIMEOUT 900)
 dynamo_test(storage_bdb_fault_test bdb_fault_test.cc LINKS dynamo_storage TIMEOUT 900)
 set_tests_properties(storage_bdb_fault_test storage_bdb_kill_test storage_bdb_repack_test PROPERTIES

@@ -147,8 +147,8 @@ TEST_F(bdb_fault, a_check_finds_every_page_that_is_damaged_and_none_that_is_not)
         return write_rows(storage, 0, rows, Durability::os) && storage.drop(Table::objects(1)) &&
                storage.commit(Durability::os) && write_rows(storage, 0, rows / 10, Durability::os);
     });
-    ASSERT_TRUE(check_storage(options_)) << notices_;
-    ASSERT_TRUE(check_storage(options_)) << "the second time";
+    ASSERT_TRUE(check()) << notices_;
+    ASSERT_TRUE(check()) << "the second time";
     const auto saved = scratch_.path() / "saved";
     std::filesystem::copy(options_.directory, saved, std::filesystem::copy_options::recursive);
     const auto table = file("objects-0001.1.db");
@@ -158,16 +158,16 @@ TEST_F(bdb_fault, a_check_finds_every_page_that_is_damaged_and_none_that_is_not)
     for (std::uint64_t page = 0; page < pages; page += page < 10 ? 1 : 7) {
         SCOPED_TRACE("page " + std::to_string(page));
         flip_bit(table, page * options_.page_bytes + random.below(options_.page_bytes));
-        const auto checked = check_storage(options_);
+        const auto checked = check();
         ASSERT_FALSE(checked);
         EXPECT_EQ(checked.error().code, Code::corrupt) << checked.error().message;
         std::filesystem::remove_all(options_.directory);
         std::filesystem::copy(saved, options_.directory, std::filesystem::copy_options::recursive);
     }
     std::filesystem::resize_file(table, pages / 2 * options_.page_bytes);
-    EXPECT_EQ(check_storage(options_).error().code, Code::corrupt) << "a shortened table";
+    EXPECT_EQ(check().error().code, Code::corrupt) << "a shortened table";
     std::filesystem::remove(table);
-    EXPECT_EQ(check_storage(options_).error().code, Code::corrupt) << "a lost table";
+    EXPECT_EQ(check().error().code, Code::corrupt) << "a lost table";
 }
 
 TEST_F(bdb_fault, a_check_finds_what_only_a_write_would_meet) {
@@ -179,14 +179,14 @@ TEST_F(bdb_fault, a_check_finds_what_only_a_write_would_meet) {
         ASSERT_TRUE(storage_->erase(Table::objects(1), std::to_string(row)));
     commit();
     close();
-    ASSERT_TRUE(check_storage(options_)) << notices_;
+    ASSERT_TRUE(check()) << notices_;
     const auto saved = scratch_.path() / "saved";
     std::filesystem::copy(options_.directory, saved, std::filesystem::copy_options::recursive);
     const auto damaged = [&](const std::string& name, std::uint64_t cut, std::uint64_t extended) {
         SCOPED_TRACE(name + " of " + std::to_string(cut) + " bytes");
         std::filesystem::resize_file(file(name), cut);
         std::filesystem::resize_file(file(name), extended);
-        const auto checked = check_storage(options_);
+        const auto checked = check();
         ASSERT_FALSE(checked);
         EXPECT_EQ(checked.error().code, Code::corrupt) << checked.error().message;
         EXPECT_TRUE(mentions(checked.error(), name)) << checked.error().message;

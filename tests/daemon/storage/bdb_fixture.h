@@ -56,6 +56,19 @@ class BdbTest : public testing::Test {
         return opened ? Error{Code::ok, ""} : opened.error();
     }
 
+    /// Opens the closed store and reads all its files. Without rules, damage is an error.
+    Result<void> check() {
+        const auto opened = open_storage(options_);
+        if (!opened) return std::unexpected(opened.error());
+        Bytes next;
+        do {
+            auto read = (*opened)->scrub(next);
+            if (!read) return std::unexpected(read.error());
+            next = std::move(read->next);
+        } while (!next.empty());
+        return {};
+    }
+
     void put(Table table, BytesView key, BytesView value) {
         const auto stored = storage_->put(table, key, value);
         ASSERT_TRUE(stored) << stored.error().message;

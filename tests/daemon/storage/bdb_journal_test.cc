@@ -141,7 +141,7 @@ TEST_F(bdb_journal, says_when_the_log_is_damaged_or_missing) {
     const auto saved = scratch_.path() / "saved";
     std::filesystem::copy(options_.directory, saved, std::filesystem::copy_options::recursive);
     flip_bit(file("log.0000000001"), 500'000);
-    const auto checked = check_storage(options_);
+    const auto checked = check();
     ASSERT_FALSE(checked);
     EXPECT_EQ(checked.error().code, Code::corrupt) << checked.error().message;
     options_.buffer_bytes = 1u << 20;

@@ -88,7 +88,7 @@ TEST_F(bdb_repack, gives_back_what_erased_rows_have_left) {
     EXPECT_EQ(files_with("objects-0001").size(), 1u);
     EXPECT_EQ(stored(), model_);
     close();
-    const auto checked = check_storage(options_);
+    const auto checked = check();
     EXPECT_TRUE(checked) << checked.error().message;
 }
 
@@ -218,7 +218,7 @@ TEST_F(bdb_repack, sees_every_change_that_is_made_meanwhile) {
         EXPECT_TRUE(stored() == model_);
         EXPECT_LE(files_with("objects-0001").size(), 1u) << notices_;
         close();
-        const auto checked = check_storage(options_);
+        const auto checked = check();
         EXPECT_TRUE(checked) << checked.error().message << "\n" << notices_;
     }
 }
@@ -249,7 +249,7 @@ TEST_F(bdb_repack, loses_nothing_when_killed) {
             found, [&](const auto& row) { return value && row.second == *value; }));
         EXPECT_LE(files_with("objects-0001").size(), 1u) << notices_;
         close();
-        const auto checked = check_storage(options_);
+        const auto checked = check();
         ASSERT_TRUE(checked) << checked.error().message << "\n" << notices_;
     }
 }

@@ -1,0 +1,220 @@
+#include "daemon/salvage/directory.h"
+
+#include <fcntl.h>
+#include <sys/file.h>
+
+#include <bit>
+#include <cerrno>
+#include <charconv>
+#include <chrono>
+
+#include "daemon/node/local/notes.h"
+#include "daemon/node/local/record.h"
+#include "daemon/node/local/row_rules.h"
+#include "daemon/node/losses.h"
+#include "daemon/storage/bdb_format.h"
+#include "daemon/storage/descriptors.h"
+#include "daemon/storage/files.h"
+#include "daemon/storage/memory.h"
+#include "daemon/storage/salvage/survey.h"
+#include "libdynamo/base/hash.h"
+#include "libdynamo/base/numbers.h"
+#include "libdynamo/ring/partition_set.h"
+#include "libdynamo/wire/state_codec.h"
+
+namespace dynamo {
+namespace {
+
+constexpr std::size_t shard_name_bytes = std::string_view("shard-000").size();
+
+/// Returns the directory itself if it is a shard, otherwise the shards that its daemon would open.
+Result<std::vector<std::filesystem::path>> find_shards(const std::filesystem::path& directory,
+                                                       const SalvageOutput& output) {
+    auto names = names_in(directory);
+    if (!names) return fail(Code::bad_request, names.error().message);
+    std::ranges::sort(*names);
+    std::vector<std::filesystem::path> shards;
+    for (const std::string& name : *names) {
+        if (parse_file_name(name) || parse_log_name(name)) return std::vector{directory};
+        if (!name.starts_with("shard-") || !std::filesystem::is_directory(directory / name))
+            continue;
+        if (name.size() == shard_name_bytes)
+            shards.push_back(directory / name);
+        else
+            output.remark((directory / name).string() + " is left out; name it to salvage it");
+    }
+    if (!shards.empty()) return shards;
+    return fail(
+        Code::bad_request,
+        directory.string() +
+            " holds no shard; name a daemon's --data-dir, or a directory in it such as shard-000");
+}
+
+/// Keeps a daemon from starting meanwhile.
+Result<FileHandle> lock(const std::filesystem::path& shard) {
+    const auto data = shard.parent_path();
+    FileHandle file(shard.filename().string().size() == shard_name_bytes
+                        ? open_file(data / "lock", O_RDONLY)
+                        : -1);
+    if (file.is_open() && ::flock(file.get(), LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK)
+        return fail(Code::refused,
+                    "a daemon runs on " + data.string() + "; stop it first, or use dyn-dump");
+    return file;
+}
+
+/// The first line of the file ends with the checksum of the rest.
+std::optional<RingState> read_ring(const std::filesystem::path& data) {
+    for (const char* const name : {"ring", "ring.copy"}) {
+        const Bytes file = read_small_file(data / name).value_or(std::nullopt).value_or(Bytes{});
+        const std::size_t end = file.find('\n');
+        if (end == Bytes::npos || end < 16) continue;
+        const BytesView content = BytesView(file).substr(end + 1);
+        std::uint64_t sum = 0;
+        std::from_chars(&file[end - 16], &file[end], sum, 16);
+        if (auto ring = wire::decode_ring(content); ring && sum == checksum(content))
+            return std::move(*ring);
+    }
+    return std::nullopt;
+}
+
+class DirectorySalvage {
+  public:
+    DirectorySalvage(const std::vector<Survey>& shards, unsigned partitions,
+                     const SalvageOutput& output)
+        : shards_(shards), partitions_(partitions), output_(output) {}
+
+    [[nodiscard]] Result<void> run() {
+        for (const Survey& shard : shards_) {
+            if (auto read = read_notes(shard); !read) return read;
+            const auto has_all = add_rows(shard, Table::hints(), hints_);
+            if (!has_all) return std::unexpected(has_all.error());
+            if (!*has_all) output_.remark("hints for other nodes may be missing");
+        }
+        for (unsigned partition = 0; partition < partitions_; ++partition) {
+            auto done = output_.progress(static_cast<double>(partition) / partitions_);
+            if (done) done = write_partition(static_cast<std::uint16_t>(partition));
+            if (!done) return done;
+        }
+        return {};
+    }
+
+  private:
+    struct Key {
+        Object object;
+        bool is_damaged = false;
+    };
+    using Keys = std::map<Bytes, Key>;  ///< by row
+
+    /// The node may have known that its copy was not complete.
+    [[nodiscard]] Result<void> read_notes(const Survey& shard) {
+        if (!shard.tables().contains(Table::notes())) return {};
+        const auto notes = shard.salvage(Table::notes());
+        if (!notes) return std::unexpected(notes.error());
+        MemoryStorage storage;
+        for (const auto& [key, value] : notes->rows) {
+            const auto table = salvaged_table(key);
+            if (table && table->kind == Table::Kind::objects &&
+                value.starts_with(static_cast<char>(Salvage::incomplete)))
+                incomplete_.insert(table->partition);
+            if (!key.starts_with(register_prefix)) (void)storage.put(Table::notes(), key, value);
+        }
+        const Bytes rebuilding = storage.get(Table::notes(), rebuilding_row)->value_or(Bytes{});
+        Losses losses;
+        (void)losses.read(storage);
+        for (std::uint16_t partition = 0; partition < partitions_; ++partition)
+            if (losses.is_lost(partition) ||
+                (partition / 8u < rebuilding.size() && is_in(rebuilding, partition)))
+                incomplete_.insert(partition);
+        return {};
+    }
+
+    /// Returns whether the table is complete.
+    [[nodiscard]] static Result<bool> add_rows(const Survey& shard, Table table, Keys& keys) {
+        if (!shard.tables().contains(table)) return true;
+        const auto salvaged = shard.salvage(table);
+        if (!salvaged) return std::unexpected(salvaged.error());
+        for (const auto& [stored_key, value] : salvaged->rows) {
+            const BytesView row = record_row(table, stored_key);
+            if (row.size() <= position_bytes) continue;
+            const auto record = decode_record(row, value);
+            Key& key = keys[Bytes(row)];
+            if (record) merge(key.object, record->object);
+            key.is_damaged = key.is_damaged || !record || record->partial;
+        }
+        return salvaged->is_complete;
+    }
+
+    [[nodiscard]] Result<void> write_partition(std::uint16_t partition) {
+        Keys keys;
+        const auto is_due = [&](BytesView row) {
+            return partition_of(Position{.high = big_endian_at(row, 0)},
+                                static_cast<std::uint16_t>(partitions_)) <= partition;
+        };
+        while (!hints_.empty() && is_due(hints_.begin()->first))
+            keys.insert(hints_.extract(hints_.begin()));
+        std::string why = incomplete_.contains(partition) ? "the node's copy was not complete" : "";
+        for (const Survey& shard : shards_) {
+            const auto has_all = add_rows(shard, Table::objects(partition), keys);
+            if (!has_all) return std::unexpected(has_all.error());
+            if (!*has_all || shard.has_gap())
+                why = shard.has_gap() ? "a part of the log is lost"
+                                      : "its file is missing, or pages of it are lost";
+        }
+        if (!why.empty()) output_.incomplete_partition(partition, why);
+        for (const auto& [row, key] : keys) {
+            const BytesView name = BytesView(row).substr(position_bytes);
+            if (key.is_damaged)
+                output_.damaged_key(name, key.object.empty() ? "its record is damaged"
+                                                             : "one of its records is damaged");
+            if (key.object.empty()) continue;
+            if (auto written = output_.record(name, {wire::encode(key.object)}); !written)
+                return written;
+        }
+        return {};
+    }
+
+    const std::vector<Survey>& shards_;
+    unsigned partitions_;
+    const SalvageOutput& output_;
+    Keys hints_;
+    std::set<std::uint16_t> incomplete_;
+};
+
+}  // namespace
+
+Result<void> salvage_directory(const std::filesystem::path& directory,
+                               const SalvageOutput& output) {
+    const auto paths = find_shards(directory, output);
+    if (!paths) return std::unexpected(paths.error());
+    std::error_code ignored;
+    const auto first = std::filesystem::canonical(paths->front(), ignored);
+    const auto locked = lock(first);
+    if (!locked) return std::unexpected(locked.error());
+    const auto ring = read_ring(first.parent_path());
+    const NodeRowRules rules(ring ? ring->settings.partitions : 0);
+    unsigned partitions = ring ? ring->settings.partitions : 1;
+    std::vector<Survey> shards;
+    for (const auto& path : *paths) {
+        if (format_of(path) > newest_format)
+            return fail(Code::refused, path.string() + " has storage format " +
+                                           std::to_string(format_of(path)) +
+                                           "; use a newer dyn-repair");
+        auto survey = Survey::open(path, rules);
+        if (!survey) return std::unexpected(survey.error());
+        for (const auto& [table, source] : survey->tables())
+            if (!ring && table.kind == Table::Kind::objects && table.partition < max_partitions)
+                partitions = std::max(partitions, std::bit_ceil(table.partition + 1u));
+        shards.push_back(std::move(*survey));
+    }
+    const auto now = std::chrono::system_clock::now().time_since_epoch();
+    if (auto begun = output.head(
+            {.cluster = ring ? ring->settings.name : "",
+             .cluster_id = to_hex((ring ? ring->cluster : ClusterId{}).bytes()),
+             .wall_ms = std::chrono::duration_cast<std::chrono::milliseconds>(now).count(),
+             .partitions = partitions});
+        !begun)
+        return begun;
+    return DirectorySalvage(shards, partitions, output).run();
+}
+
+}  // namespace dynamo

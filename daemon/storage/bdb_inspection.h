@@ -1,0 +1,28 @@
+// Looks at a store's files around the library's recovery, which would destroy what a salvage needs,
+// or pass over damage without a word.
+//
+// Threads: one owner at a time
+// Errors:  corrupt if recovery must not run; storage
+#pragma once
+
+#include "daemon/storage/salvage/log_reader.h"
+#include "daemon/storage/salvage/page_versions.h"
+
+namespace dynamo {
+
+/// Fails unless the library can read the log up to the last commit that was acknowledged. Returns
+/// where recovery will begin.
+[[nodiscard]] Result<Lsn> check_log(const std::filesystem::path& directory);
+
+/// Notes the files as damaged that are cut, or whose first page is.
+[[nodiscard]] Result<void> check_table_files(const std::filesystem::path& directory,
+                                             PageVersions& versions);
+/// Renames the files that are noted as damaged, so that recovery passes over them. Returns whether
+/// there were any.
+[[nodiscard]] Result<bool> hide_damaged_files(const std::filesystem::path& directory,
+                                              const PageVersions& versions);
+/// After recovery: every page of every file has to stay there.
+[[nodiscard]] Result<void> settle_table_files(const std::filesystem::path& directory,
+                                              PageVersions& versions);
+
+}  // namespace dynamo

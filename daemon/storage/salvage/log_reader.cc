@@ -1,0 +1,197 @@
+#include "daemon/storage/salvage/log_reader.h"
+
+#include <fcntl.h>
+
+#include <algorithm>
+#include <cerrno>
+
+#include "daemon/storage/bdb_checksum.h"
+#include "daemon/storage/descriptors.h"
+#include "daemon/storage/files.h"
+#include "daemon/storage/journal_entries.h"
+#include "daemon/storage/log_record.h"
+#include "daemon/storage/salvage/page.h"
+
+namespace dynamo {
+namespace {
+
+constexpr std::size_t record_head_bytes = 12;
+constexpr std::size_t min_record_bytes = record_head_bytes + LogRecord::library_bytes;
+constexpr std::uint32_t log_magic = 0x040988;
+constexpr std::uint32_t log_version = 19;
+
+bool fits(BytesView file, std::size_t at, std::size_t size) {
+    return size >= min_record_bytes && size <= file.size() - at;
+}
+
+BytesView body_of(BytesView file, std::size_t at, std::size_t size) {
+    return file.substr(at + record_head_bytes, size - record_head_bytes);
+}
+
+bool verifies(BytesView file, std::size_t at) {
+    const std::uint32_t size = native_at(file, at + 4);
+    return fits(file, at, size) && (bdb_checksum(body_of(file, at, size)) ^ native_at(file, at) ^
+                                    size) == native_at(file, at + 8);
+}
+
+/// Returns the offset of the first record after `from` that verifies; the end if there is none.
+std::size_t next_record(BytesView file, std::size_t from) {
+    for (std::size_t at = from + 1; at + min_record_bytes <= file.size(); ++at) {
+        // Recovery fills the rest of a file with zeros.
+        if (native_at<std::uint64_t>(file, at) == 0 && native_at(file, at + 8) == 0) {
+            at = std::min(file.find_first_not_of('\0', at), file.size()) - 8;
+            continue;
+        }
+        const std::size_t before = native_at(file, at);
+        if (before >= from && before < at && verifies(file, at)) return at;
+    }
+    return file.size();
+}
+
+/// Returns the record as it was written, if one byte of it is wrong and it can be told which.
+std::optional<Bytes> correct(BytesView body, std::uint32_t sum, std::uint64_t commit) {
+    constexpr std::uint32_t max_library_type = 200;
+    constexpr std::uint32_t max_records = 1u << 20;
+    auto candidates = corrections(body, sum);
+    std::erase_if(candidates, [&](BytesView one) {
+        const auto own = LogRecord::parse(one);
+        if (!own) return native_at(one, 0) > max_library_type && native_at(one, 0) != log_magic;
+        const bool is_next = commit == 0 || (own->commit >= commit && own->commit <= commit + 1);
+        const bool has_entries = own->journal <= LogRecord::of_notes && without_seal(own->value);
+        return !is_next || own->which > max_records ||
+               !(has_entries || own->journal == LogRecord::no_journal);
+    });
+    if (candidates.empty()) return std::nullopt;
+    // The others differ in bytes that nobody reads, unless the record has rows or names.
+    const auto type = LogType{native_at(candidates.front(), 0)};
+    const bool is_read = type == LogType::register_file || type == LogType::checkpoint ||
+                         type == LogType::add_or_remove || type == LogType::overflow ||
+                         type == LogType::split;
+    if (candidates.size() > 1 && is_read) return std::nullopt;
+    return std::move(candidates.front());
+}
+
+}  // namespace
+
+LogType LogPiece::type() const { return LogType{is_record() ? native_at(bytes, 0) : 0}; }
+
+Result<std::vector<std::uint32_t>> log_files(const std::filesystem::path& directory) {
+    const auto names = names_in(directory);
+    if (!names) return std::unexpected(names.error());
+    std::vector<std::uint32_t> numbers;
+    for (const std::string& name : *names)
+        if (const auto number = parse_log_name(name)) numbers.push_back(*number);
+    std::ranges::sort(numbers);
+    return numbers;
+}
+
+std::optional<std::uint32_t> read_log_file(BytesView content, std::uint32_t number, bool is_last,
+                                           const VisitLog& visit) {
+    std::uint32_t before = native_at(content, 0);
+    std::uint64_t commit = 0;
+    std::size_t at = 0;
+    const auto show = [&](LogPiece::Kind kind, std::size_t end, BytesView bytes) {
+        const LogPiece piece{kind, make_lsn(number, static_cast<std::uint32_t>(at)),
+                             make_lsn(number, static_cast<std::uint32_t>(end)), bytes};
+        const auto own = piece.is_record() ? LogRecord::parse(bytes) : std::nullopt;
+        if (own || !piece.is_record()) commit = own ? own->commit : 0;
+        visit(piece);
+        before = piece.is_record() ? static_cast<std::uint32_t>(at) : native_at(content, end);
+        at = end;
+    };
+    while (at < content.size()) {
+        std::size_t size = native_at(content, at + 4);
+        if (native_at(content, at) == before && verifies(content, at)) {
+            show(LogPiece::Kind::record, at + size, body_of(content, at, size));
+            continue;
+        }
+        if (content.find_first_not_of('\0', at) == BytesView::npos) break;
+        const std::size_t next = next_record(content, at);
+        // The wrong byte may be in the size.
+        if (next < content.size()) size = native_at(content, next) == at ? next - at : 0;
+        const auto sum = native_at(content, at + 8) ^ before ^ static_cast<std::uint32_t>(size);
+        const auto right = fits(content, at, size)
+                               ? correct(body_of(content, at, size), sum, commit)
+                               : std::nullopt;
+        if (right) {
+            show(LogPiece::Kind::corrected, at + size, *right);
+            continue;
+        }
+        const bool is_end = next == content.size();
+        show(is_end && is_last ? LogPiece::Kind::torn : LogPiece::Kind::gap, next,
+             content.substr(at, next - at));
+        if (is_end) return std::nullopt;
+    }
+    return before;
+}
+
+Result<void> read_log(const std::filesystem::path& directory, const VisitLog& visit) {
+    const auto numbers = log_files(directory);
+    if (!numbers) return std::unexpected(numbers.error());
+    std::optional<std::uint32_t> last;
+    std::uint32_t previous = 0;
+    for (const std::uint32_t number : *numbers) {
+        const auto path = directory / log_file_name(number);
+        const FileHandle file(open_needed_file(path, O_RDONLY));
+        // A checkpoint may have deleted it since.
+        if (!file.is_open() && errno == ENOENT) continue;
+        std::error_code failed;
+        const auto size = std::filesystem::file_size(path, failed);
+        if (!file.is_open()) return std::unexpected(system_error("read", path, errno));
+        const Bytes content = read_or_zeros(file.get(), 0, failed ? 0 : size);
+        // The first record names the last one of the file before.
+        const bool follows = !last || !verifies(content, 0) || native_at(content, 0) == *last;
+        if (previous != 0 && (number != previous + 1 || !follows))
+            visit({LogPiece::Kind::gap,
+                   make_lsn(previous, last.value_or(0)),
+                   make_lsn(number, 0),
+                   {}});
+        last = read_log_file(content, number, number == numbers->back(), visit);
+        previous = number;
+    }
+    return {};
+}
+
+Lsn horizon_in(BytesView checkpoint) {
+    return make_lsn(native_at(checkpoint, LogRecord::library_bytes),
+                    native_at(checkpoint, LogRecord::library_bytes + 4));
+}
+
+Result<LogSummary> summarize_log(const std::filesystem::path& directory) {
+    LogSummary log;
+    std::uint64_t begun = 0;
+    Lsn last_change = 0;
+    const auto read = read_log(directory, [&](const LogPiece& piece) {
+        const bool is_counted = log.commits || piece.kind != LogPiece::Kind::torn;
+        if (piece.kind != LogPiece::Kind::record && is_counted && !log.max_commits_before_damage)
+            log.max_commits_before_damage = log.max_commits;
+        if (!piece.is_record() || piece.type() == LogType::end_transaction) last_change = piece.lsn;
+        if (!piece.is_record()) return;
+        log.first = std::min(log.first, piece.lsn);
+        log.end = piece.end;
+        if (const auto own = LogRecord::parse(piece.bytes); own && own->commit > 0) {
+            begun = own->commit;
+            log.commits = log.max_commits = begun - 1;
+        } else if (piece.type() == LogType::end_transaction && log.commits) {
+            log.commits = begun;
+            ++log.max_commits;
+        } else if (piece.type() == LogType::checkpoint) {
+            log.horizon = horizon_in(piece.bytes);
+        }
+    });
+    if (!read) return std::unexpected(read.error());
+    log.is_at_checkpoint = last_change < log.horizon;
+    return log;
+}
+
+Bytes empty_log_file(std::uint32_t file_bytes) {
+    const auto bytes_of = [](std::initializer_list<std::uint32_t> numbers) {
+        return Bytes(reinterpret_cast<const char*>(numbers.begin()),
+                     numbers.size() * sizeof(std::uint32_t));
+    };
+    const Bytes body = bytes_of({log_magic, log_version, file_bytes, 0});
+    const auto size = static_cast<std::uint32_t>(record_head_bytes + body.size());
+    return bytes_of({0, size, bdb_checksum(body) ^ size}) + body;
+}
+
+}  // namespace dynamo

@@ -1,0 +1,250 @@
+#include "daemon/storage/salvage/log_rows.h"
+
+#include <utility>
+
+#include "daemon/storage/journal_entries.h"
+#include "daemon/storage/log_record.h"
+#include "daemon/storage/salvage/page.h"
+
+namespace dynamo {
+namespace {
+
+using Change = LoggedTable::Change;
+
+/// Returns a field that begins with its size, and moves `at` past it.
+BytesView sized_field(BytesView record, std::size_t& at) {
+    const std::size_t begin = std::min(at + 4, record.size());
+    const BytesView field = record.substr(begin, native_at(record, at));
+    at = begin + field.size();
+    return field;
+}
+
+void add_entry(LoggedTable& table, const JournalEntry& entry, Lsn lsn, Lsn begun) {
+    table.changed = lsn;
+    if (entry.kind == Entry::drop) {
+        table.changes.clear();
+        table.dropped = lsn;
+        return;
+    }
+    Change change{Change::Kind::large, {}, lsn, begun};
+    const bool is_direct = entry.kind == Entry::direct;
+    if (!is_direct || !entry.value.empty()) {
+        const Entry kind = is_direct ? static_cast<Entry>(entry.value.front()) : entry.kind;
+        change.kind = kind == Entry::put ? Change::Kind::put : Change::Kind::erase;
+        change.value = entry.value.substr(is_direct ? 1 : 0);
+    }
+    table.changes.insert_or_assign(Bytes(entry.key), std::move(change));
+}
+
+class Collector {
+  public:
+    Collector(const LogQuery& query, const RowRules& rules, LogRows& rows)
+        : query_(query), rules_(rules), rows_(rows) {}
+
+    void take(const LogPiece& piece);
+    void finish();
+
+  private:
+    struct Pending {
+        Table table;
+        Lsn lsn = 0;
+        Bytes entry;
+    };
+    void take_own(const LogRecord& record, Lsn lsn);
+    void commit();
+    void follow_note(const JournalEntry& entry);
+    void take_gap(const LogPiece& piece);
+    void carve(const LogPiece& piece);
+    void register_file(BytesView record);
+    void take_page_change(BytesView record, Lsn lsn);
+    void take_item(LoggedTable& table, BytesView record, Lsn lsn);
+    [[nodiscard]] bool wants(Table table) const { return !query_.only || table == *query_.only; }
+
+    const LogQuery& query_;
+    const RowRules& rules_;
+    LogRows& rows_;
+    std::uint64_t commit_ = 0;
+    std::vector<Pending> pending_;  ///< of that commit
+    Lsn begun_ = 0;
+    Lsn last_own_ = 0;
+    std::map<std::uint32_t, TableFile> files_;  ///< by the library's number
+    /// Records about files whose names come later: a checkpoint names all open files.
+    std::map<std::uint32_t, std::vector<std::pair<Lsn, Bytes>>> unnamed_;
+    Bytes overflow_;  ///< of the next item
+    Bytes key_;       ///< of the next value
+};
+
+void Collector::take(const LogPiece& piece) {
+    if (!piece.is_record()) {
+        if (piece.kind == LogPiece::Kind::gap || query_.is_short) take_gap(piece);
+        return;
+    }
+    if (const auto own = LogRecord::parse(piece.bytes)) return take_own(*own, piece.lsn);
+    if (piece.type() == LogType::register_file) return register_file(piece.bytes);
+    if (piece.lsn >= query_.horizon) take_page_change(piece.bytes, piece.lsn);
+}
+
+/// The rule of BdbJournal::scan().
+void Collector::take_own(const LogRecord& record, Lsn lsn) {
+    if (record.commit != commit_) {
+        commit();
+        begun_ = last_own_;
+    } else if (record.which == 0) {
+        pending_.clear();
+    }
+    commit_ = record.commit;
+    last_own_ = lsn;
+    if (record.journal > LogRecord::of_notes || record.value.size() < seal_bytes) return;
+    BytesView left = record.value.substr(0, record.value.size() - seal_bytes);
+    while (const auto entry = first_entry(left)) {
+        const Table table = record.journal == LogRecord::of_notes ? Table::notes()
+                            : record.journal == LogRecord::of_hints
+                                ? Table::hints()
+                                : Table::objects(entry->partition);
+        if (wants(table)) pending_.push_back({table, lsn, Bytes(left.substr(0, entry->bytes()))});
+        left.remove_prefix(entry->bytes());
+    }
+}
+
+void Collector::commit() {
+    for (const Pending& one : std::exchange(pending_, {})) {
+        if (commit_ > query_.commits) break;
+        const JournalEntry entry = *first_entry(one.entry);
+        add_entry(rows_.tables[one.table], entry, one.lsn, begun_);
+        if (one.table == Table::notes()) follow_note(entry);
+    }
+}
+
+void Collector::follow_note(const JournalEntry& entry) {
+    if (!rows_.vital || commit_ <= query_.vital->commits || !rules_.is_vital(entry.key)) return;
+    auto& notes = rows_.vital->rows;
+    const auto known = notes.find(entry.key);
+    if (entry.kind == Entry::drop)
+        notes.clear();
+    else if (entry.kind == Entry::erase)
+        notes.erase(Bytes(entry.key));
+    else if (rows_.gap == 0 || known == notes.end())
+        notes[Bytes(entry.key)] = entry.value;
+    else
+        known->second = rules_.merge(Table::notes(), entry.key, known->second, entry.value);
+}
+
+void Collector::take_gap(const LogPiece& piece) {
+    commit();
+    overflow_.clear();
+    key_.clear();
+    if (piece.end > query_.start) {
+        rows_.gap = piece.end;
+        return carve(piece);
+    }
+    // The tables have what was in the gap, so all earlier records may be outdated.
+    rows_.tables.clear();
+    if (piece.end > query_.horizon) rows_.horizon = UINT64_MAX;
+}
+
+/// One record of a journal may have hundreds of rows, and most of them are still intact.
+void Collector::carve(const LogPiece& piece) {
+    for (BytesView left = piece.bytes; !left.empty();) {
+        const auto entry = first_entry(left);
+        const Table table = Table::objects(entry ? entry->partition : 0);
+        const bool is_row =
+            entry && entry->kind == Entry::put && entry->key.size() <= max_row_key_bytes &&
+            rules_.may_hold(table, entry->key) &&
+            rules_.check(table, entry->key, entry->value) == RowRules::Verdict::intact;
+        left.remove_prefix(is_row ? entry->bytes() : 1);
+        if (!is_row || !wants(table)) continue;
+        // The bytes may come from an earlier part of the log.
+        LoggedTable& logged = rows_.tables[table];
+        const auto known = logged.changes.find(entry->key);
+        const Bytes value = known != logged.changes.end() && known->second.kind == Change::Kind::put
+                                ? rules_.merge(table, entry->key, known->second.value, entry->value)
+                                : Bytes(entry->value);
+        add_entry(logged, {Entry::put, table.partition, entry->key, value}, piece.lsn, piece.lsn);
+    }
+}
+
+/// u32 operation | name | unique id | u32 number
+void Collector::register_file(BytesView record) {
+    std::size_t at = LogRecord::library_bytes + 4;
+    const BytesView name = sized_field(record, at);
+    (void)sized_field(record, at);
+    const std::uint32_t number = native_at(record, at);
+    const auto file = parse_file_name(name.substr(0, name.find('\0')));
+    files_[number] = file.value_or(TableFile{Table::trees(), 0});
+    for (const auto& [lsn, earlier] : std::exchange(unnamed_[number], {}))
+        take_page_change(earlier, lsn);
+}
+
+void Collector::take_page_change(BytesView record, Lsn lsn) {
+    constexpr std::size_t fields = LogRecord::library_bytes;
+    const auto type = LogType{native_at(record, 0)};
+    if (type != LogType::split && type != LogType::overflow && type != LogType::add_or_remove)
+        return;
+    const std::uint32_t number = native_at(record, type == LogType::split ? fields : fields + 4);
+    const auto file = files_.find(number);
+    if (file == files_.end()) return (void)unnamed_[number].emplace_back(lsn, record);
+    const auto [table, generation] = file->second;
+    if (!wants(table) || table == Table::trees()) return;
+    LoggedTable& logged = rows_.tables[table];
+    logged.changed = lsn;
+    if (type != LogType::split) return take_item(logged, record, lsn);
+    // u32 file, flags | left page, LSN | right page, LSN | index | next, LSN | parent, LSN, index
+    std::size_t at = fields + 64;
+    const BytesView page = sized_field(record, at);
+    if (Page(page).type() != Page::Type::leaf) return;
+    logged.split_pages.emplace_back(page);
+    for (const std::uint32_t target :
+         {native_at(record, fields + 8), native_at(record, fields + 20), Page(page).number()})
+        logged.split_targets.emplace(generation, target);
+}
+
+/// u32 operation << 8 | type of page, u32 file, page | ...
+void Collector::take_item(LoggedTable& table, BytesView record, Lsn lsn) {
+    constexpr std::size_t fields = LogRecord::library_bytes;
+    constexpr std::uint32_t add_to_leaf = 0x0105;
+    constexpr std::uint32_t add_overflow_page = 0x0307;
+    const std::uint32_t operation = native_at(record, fields);
+    std::size_t at = fields + 20;
+    if (operation == add_overflow_page) {
+        // ... u32 previous page, next page | bytes
+        if (native_at(record, fields + 12) == 0) overflow_.clear();
+        overflow_ += sized_field(record, at);
+    } else if (operation == add_to_leaf) {
+        // ... u32 index, size | head | bytes, unless they are on overflow pages
+        const BytesView head = sized_field(record, at);
+        const BytesView bytes = sized_field(record, at);
+        Bytes item = bytes.empty() && head.size() > 3 ? std::exchange(overflow_, {}) : Bytes(bytes);
+        if (native_at(record, fields + 12) % 2 == 0)
+            key_ = std::move(item);
+        else
+            table.inserts.push_back({lsn, std::exchange(key_, {}), std::move(item)});
+    }
+}
+
+void Collector::finish() {
+    commit();
+    if (query_.is_short) take_gap({LogPiece::Kind::gap, UINT64_MAX, UINT64_MAX, {}});
+}
+
+}  // namespace
+
+void LogRows::add(BytesView entries, Lsn lsn) {
+    BytesView left = without_seal(entries).value_or(BytesView{});
+    while (const auto entry = first_entry(left)) {
+        add_entry(tables[Table::objects(entry->partition)], *entry, lsn, lsn);
+        left.remove_prefix(entry->bytes());
+    }
+}
+
+Result<void> read_log_rows(const std::filesystem::path& directory, const LogQuery& query,
+                           const RowRules& rules, LogRows& rows) {
+    rows.start = query.start;
+    rows.horizon = query.horizon;
+    rows.vital = query.vital;
+    Collector collector(query, rules, rows);
+    auto read = read_log(directory, [&](const LogPiece& piece) { collector.take(piece); });
+    collector.finish();
+    return read;
+}
+
+}  // namespace dynamo

@@ -1,0 +1,131 @@
+#include "daemon/storage/salvage/survey.h"
+
+#include "daemon/storage/bdb_format.h"
+#include "daemon/storage/files.h"
+#include "daemon/storage/high_water.h"
+
+namespace dynamo {
+namespace {
+
+/// Reads a file whose rows have no checksums, and that the log does not repeat.
+Result<SalvagedTable> read_plain(const std::filesystem::path& path, const RowRules& rules) {
+    const LogRows none{.horizon = UINT64_MAX};
+    return salvage_table({.file = {Table::journal(0)}, .path = path, .is_recovered = true}, rules,
+                         [&] { return &none; });
+}
+
+}  // namespace
+
+Result<Survey> Survey::open(const std::filesystem::path& directory, const RowRules& rules) {
+    Survey survey(directory, rules);
+    if (auto found = survey.find_files(); !found) return std::unexpected(found.error());
+    const auto log = summarize_log(directory);
+    if (!log) return std::unexpected(log.error());
+    auto note = CheckpointNote::load(directory);
+    // An older release has taken checkpoints since.
+    if (note && log->horizon > note->horizon && log->first > note->start()) note.reset();
+    const bool has_note = note.has_value();
+    bool knows_tables = true;
+    if (!has_note)
+        knows_tables = survey.read_catalog(note.emplace(CheckpointNote{.horizon = log->horizon}));
+    if (auto read = survey.read_log(*log, *note, has_note); !read)
+        return std::unexpected(read.error());
+    if (!knows_tables) survey.log_.gap = std::max<Lsn>(survey.log_.gap, 1);
+
+    for (const Table table : note->tables)
+        survey.tables_.try_emplace(table, TableSource{.file = {table}});
+    for (const auto& [table, logged] : survey.log_.tables)
+        if (!survey.is_clean_) survey.tables_.try_emplace(table, TableSource{.file = {table}});
+    PageVersions versions;
+    (void)versions.load(directory, &rules);
+    versions.compare_horizon(note->horizon);
+    for (auto& [table, source] : survey.tables_) {
+        if (!source.path.empty())
+            source.expected = versions.expected(file_name(table, source.file.generation));
+        if (survey.is_clean_) source.expected.horizon = UINT64_MAX;
+        source.is_recovered = survey.is_clean_;
+        source.is_new = knows_tables && !note->tables.contains(table);
+    }
+    survey.end_ = std::max(log->end, note->horizon);
+    return survey;
+}
+
+/// A later generation is a copy that was not finished, until the earlier one is deleted.
+Result<void> Survey::find_files() {
+    const auto names = names_in(directory_);
+    if (!names) return std::unexpected(names.error());
+    for (std::string_view name : *names) {
+        const auto path = directory_ / name;
+        const bool is_hidden = name.ends_with(hidden_suffix);
+        const auto file =
+            parse_file_name(name.substr(0, name.size() - (is_hidden ? hidden_suffix.size() : 0)));
+        if (!file) continue;
+        const auto [known, is_first] = tables_.try_emplace(file->table, TableSource{*file, path});
+        if (!is_first &&
+            std::pair(file->generation, is_hidden) < std::pair(known->second.file.generation, true))
+            known->second = {*file, path};
+    }
+    return {};
+}
+
+bool Survey::read_catalog(CheckpointNote& note) const {
+    const auto catalog = read_plain(directory_ / catalog_file, *rules_);
+    if (!catalog || !catalog->is_complete) return false;
+    for (const auto& [name, value] : catalog->rows) {
+        if (const auto table = table_named(name)) {
+            if (!value.ends_with(empty_suffix)) note.tables.insert(*table);
+        } else if (name.starts_with(log_row_prefix)) {
+            note.journals = std::min(note.journals, parse_lsn(value).value_or(0));
+        } else if (name == commits_row) {
+            note.commits = number_from<std::uint64_t>(value.substr(0, value.find(' '))).value_or(0);
+        }
+    }
+    return true;
+}
+
+Result<void> Survey::read_log(const LogSummary& log, const CheckpointNote& note, bool has_note) {
+    const auto mark = HighWater::read(directory_ / high_water_file, boot_name());
+    const std::uint64_t logged = has_note ? log.commits.value_or(note.commits) : log.max_commits;
+    const std::uint64_t commits =
+        std::max({mark.value_or(0), log.commits.value_or(0), note.vital.commits});
+    const bool ends_early = log.end <= note.horizon || (!mark && log.max_commits_before_damage);
+    const bool is_short = ends_early || ((has_note || log.commits) && logged < commits);
+    // Without a note, the catalog may be newer than the other files.
+    const bool is_checkpointed =
+        has_note || format_of(directory_) == format_without_journals || log.is_at_checkpoint;
+    is_clean_ = is_checkpointed && note.journals == UINT64_MAX && note.commits >= commits &&
+                (mark || !ends_early);
+    if (!is_clean_) {
+        if (log.first > note.start()) log_.gap = log.first;
+        if (auto read = read_old_journals(); !read) return read;
+    }
+    const LogQuery query{.horizon = note.horizon,
+                         .start = is_clean_  ? UINT64_MAX
+                                  : has_note ? note.start()
+                                             : 0,
+                         .commits = std::max(commits, log.max_commits),
+                         .is_short = is_short,
+                         .vital = has_note ? std::optional(note.vital) : std::nullopt};
+    return read_log_rows(directory_, query, *rules_, log_);
+}
+
+/// Format 1 kept its journals in tables.
+Result<void> Survey::read_old_journals() {
+    std::map<Bytes, Bytes, std::less<>> rows;
+    for (const Table journal : {Table::journal(0), Table::journal(1)}) {
+        const auto source = tables_.extract(journal);
+        if (!source) continue;
+        auto read = read_plain(source.mapped().path, *rules_);
+        if (!read) return std::unexpected(read.error());
+        if (!read->is_complete && !read->rows.empty()) log_.gap = 1;
+        rows.merge(read->rows);
+    }
+    for (const auto& [number, entries] : rows) log_.add(entries, 1);
+    return {};
+}
+
+Result<SalvagedTable> Survey::salvage(Table table) const {
+    return salvage_table(tables_.at(table), *rules_, [&] { return &log_; });
+}
+
+}  // namespace dynamo
