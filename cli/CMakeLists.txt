@@ -64,8 +64,8 @@ dynamo_layer(cli_diff diff/dump_side.cc diff/file_sides.cc diff/pairs.cc diff/re
              LINKS cli_dump)
 target_link_libraries(dyn-merkle-diff PRIVATE cli_diff)
 dynamo_layer(cli_repair repair/gc.cc repair/jobs.cc repair/key_by_key.cc repair/key_run.cc
-             repair/lost.cc repair/restraint.cc repair/scrub.cc repair/upkeep.cc
-             LINKS cli_diff)
+             repair/lost.cc repair/restraint.cc repair/salvage.cc repair/scrub.cc repair/upkeep.cc
+             LINKS cli_diff dynamo_salvage)
 target_link_libraries(dyn-repair PRIVATE cli_repair)
 dynamo_layer(cli_bench
     bench/ledger.cc bench/live.cc bench/options.cc bench/report.cc bench/runner.cc bench/slo.cc

@@ -22,6 +22,7 @@
 #include "cli/repair/key_run.h"
 #include "cli/repair/lost.h"
 #include "cli/repair/restraint.h"
+#include "cli/repair/salvage.h"
 #include "cli/repair/scrub.h"
 #include "cli/repair/upkeep.h"
 
@@ -81,6 +82,7 @@ class RepairTool {
     Throttle throttle_{common_};
     Scrub scrub_{common_};
     Lost lost_{common_};
+    SalvageCommand salvage_{common_};
     Gc gc_{common_};
     Jobs jobs_{common_};
 
@@ -100,7 +102,7 @@ Spec RepairTool::spec() {
             "partitions that is a job, which the nodes finish on their own, even after restarts; "
             "list, show, wait, pause, resume and cancel manage jobs. Comparing equal replicas "
             "costs next to nothing. scrub finds damage on disks; lost lists the partitions that "
-            "have lost data; gc removes tombstones.",
+            "have lost data; salvage saves the records of a stopped node; gc removes tombstones.",
         .build = [this](App& app) { build(app); },
         .examples = {{"dyn-repair run", "Repair all differences between replicas."},
                      {"dyn-repair status || mail -s 'replicas are late' operator < /dev/null",
@@ -116,6 +118,8 @@ Spec RepairTool::spec() {
                      {"dyn-repair scrub --window 22:00-06:00 --pause-if 'p99>50ms'",
                       "Verify all stored data at night, while requests are fast."},
                      {"dyn-repair lost", "List the partitions that have lost data."},
+                     {"dyn-repair salvage /var/lib/dynamo -o saved.dump",
+                      "Save what is left on a damaged disk, for dyn-load."},
                      {"dyn-repair gc --dry-run", "Show why tombstones still exist."},
                      {"dyn-repair hints flush --wait 5m",
                       "Deliver all hints, before a node is removed."},
@@ -130,8 +134,8 @@ Spec RepairTool::spec() {
               "something is kept"},
              {exits::refused, "refused by a safety rule; lost accept needs --yes"},
              {exits::partial,
-              "some keys could not be repaired, some nodes did not answer, or the command was "
-              "interrupted"}}),
+              "some keys could not be repaired or salvaged, some nodes did not answer, or the "
+              "command was interrupted"}}),
     };
 }
 
@@ -163,6 +167,7 @@ void RepairTool::build(App& app) {
     throttle_.build(app);
     scrub_.build(app);
     lost_.build(app);
+    salvage_.build(app);
     gc_.build(app);
     common_.declare(app, {.formats = {"human", "json", "ndjson", "tsv"}});
 }
