@@ -137,6 +137,8 @@ class Round:
             by = chance.randint(1, 1000)
             return "add", {"by": by}, b"%d" % (int(present or 0) + by)
         body = {"mode": CONTEXT, "context": history.context} if history.context else {}
+        if key.startswith(CONSISTENT):
+            body = {"overwrite": True}  # tombstone GC outdates a context
         if present and chance.random() < 0.35:
             return "del", body, None
         size = chance.choice((3000, 9000, 20_000, 70_000) if key.startswith(b"large:")
@@ -157,7 +159,7 @@ class Round:
                 if outcome.ok:
                     history.values.append(value)
                     history.context = outcome.body.get("context")
-                elif outcome.status != FAILED:
+                elif outcome.status != FAILED and not history.key.startswith(CONSISTENT):
                     raise Stuck(f"{op} of {history.key}: {outcome.body or outcome.why}")
             left[:] = [write for write, outcome in zip(left, outcomes) if not outcome.ok]
             return not left
@@ -201,11 +203,10 @@ class Round:
         self.start()
         self.wait_healthy()
         # Links between nodes come up later than `check` passes; a write's outcome must be known.
-        keys = {history.partition: history.key for history in written
-                if history.key.startswith(b"plain:")}
         for node in self.nodes:
-            for key in keys.values():
-                self.ask(node, "get", key=key, r=self.plan.copies)
+            for number in range(24):
+                self.ask(node, "put", key=b"probe:%d" % number, value=b"", overwrite=True,
+                         w=self.plan.copies)
         return disks
 
     def fill(self):

@@ -133,5 +133,67 @@ class Format3(unittest.TestCase):
         self.assertEqual(nodes.ok("dyn-incr", "visits"), "43\n")
 
 
+class Format5(unittest.TestCase):
+    """Every kind of key, as 8f0e366 left it: n1 killed with two loops, n2 with a shard set aside."""
+    VALUES = {"plain": "second", "strong:1": "second", "cache:1": "second", "session": "alice",
+              "large": "large " * 10_000, "visits": "42"}
+
+    def setUp(self):
+        self.nodes = Nodes(BIN)
+        self.addCleanup(self.nodes.close)
+        with tarfile.open(DATA / "format5.tar.xz") as archive:
+            archive.extractall(self.nodes.scratch)
+
+    def holds_everything(self):
+        self.nodes.start(1, "--loops", "2")
+        self.nodes.start(2)
+        eventually(lambda: self.nodes.run("dyn-get", "strong:1").returncode == 0, "a quorum")
+        self.assertEqual({key: self.nodes.ok("dyn-get", key) for key in self.VALUES}, self.VALUES)
+        self.nodes.ok("dyn-get", "deleted", code=1)
+        self.nodes.ok("dyn-lock", "job", "--", "true")
+        eventually(lambda: self.nodes.run("dyn-ring", "check").returncode == 0, "healthy")
+
+    def test_directories_open_as_they_are(self):
+        formats = {path: path.read_bytes() for path in self.nodes.scratch.glob("n?/*/format")}
+        self.holds_everything()
+        self.assertIn("0 damaged", self.nodes.run("dyn-repair", "scrub").stderr.decode())
+        self.assertEqual({path: path.read_bytes() for path in formats}, formats)
+
+    def test_a_wrong_byte_in_each_table_costs_nothing(self):
+        for path in self.nodes.scratch.glob("n?/shard-00?/objects-*.db"):
+            data = bytearray(path.read_bytes())
+            data[2 * 4096 - 20] ^= 1
+            path.write_bytes(data)
+        self.holds_everything()
+
+    def test_directories_and_the_shard_that_was_set_aside_are_salvaged(self):
+        aside = next(self.nodes.scratch.glob("n2/shard-000.damaged-*"))
+        self.nodes.ok("dyn-repair", "salvage", aside, "-o", "aside.dump", code=7)
+        for node in ("n1", "n2"):
+            self.nodes.ok("dyn-repair", "salvage", node, "-o", f"{node}.dump")
+        self.nodes.start(4, "--partitions", "8", "--copies", "1")
+        self.nodes.environment["DYN_SEEDS"] = address(4)
+        self.nodes.ok("dyn-load", "aside.dump", code=7)
+        self.assertEqual([self.nodes.ok("dyn-get", key) for key in ("deleted", "visits")],
+                         ["first", "40"])
+        self.nodes.ok("dyn-load", "n1.dump")
+        self.assertEqual({key: self.nodes.ok("dyn-get", key) for key in self.VALUES}, self.VALUES)
+        self.nodes.ok("dyn-get", "deleted", code=1)
+
+
+class Salvaged(unittest.TestCase):
+    def test_directories_of_the_first_release_give_every_record(self):
+        nodes = Nodes(BIN)
+        self.addCleanup(nodes.close)
+        with tarfile.open(DATA / "directories.tar.xz") as archive:
+            archive.extractall(nodes.scratch)
+        unpack_files(nodes.scratch)
+        for number, node in ((4, "n1"), (5, "n2")):
+            nodes.ok("dyn-repair", "salvage", node, "-o", "saved.dump")
+            nodes.start(number, "--partitions", "8", "--copies", "1")
+            nodes.ok("dyn-load", "--seed", address(number), "saved.dump")
+            nodes.ok(PROGRAM, "check", nodes.scratch, address(number))
+
+
 if __name__ == "__main__":
     unittest.main(argv=sys.argv, verbosity=2)

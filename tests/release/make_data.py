@@ -2,17 +2,18 @@
 """Makes data/: what a release writes, for data_test.py, which has every later one read it.
 
     usage: make_data.py BIN PROGRAM OUT
-           make_data.py BIN OUT
+           make_data.py BIN OUT [--format5]
 
 BIN has the release's dynamod; PROGRAM is data.cc, compiled and linked with the release's library.
-Without it, only format3.tar.xz is made: two directories with counters and with values that end.
+Without it, two directories are packed. format3.tar.xz has counters and values that end. With
+--format5, format5.tar.xz has every kind of key, two loops, and a shard that was set aside.
 """
 import pathlib
 import signal
 import subprocess
 import sys
 
-from nodes import Nodes, address
+from nodes import Nodes, address, eventually
 
 
 def pack(nodes, archive, *names):
@@ -42,7 +43,43 @@ def make_format3(binaries, out):
         nodes.close()
 
 
+def make_format5(binaries, out):
+    nodes = Nodes(binaries)
+    options = ("--page-size", "4KiB", "--seeds", "127.24.73.1:27501")
+    try:
+        nodes.start(1, "--partitions", "4", "--copies", "2", "--loops", "2", *options[:2])
+        nodes.start(2, *options)
+        nodes.ok("dyn-ring", "join", address(2))
+        nodes.ok("dyn-ring", "commit", "--wait")
+        for rule in (("strong:", "--consistent"), ("cache:", "--last-write-wins")):
+            eventually(lambda: nodes.run("dyn-ring", "prefix", *rule).returncode == 0, "the rule")
+        for key in ("plain", "deleted", "strong:1", "cache:1"):
+            nodes.ok("dyn-put", key, "first")
+        nodes.ok("dyn-put", "--ttl", "36500d", "session", "alice")
+        nodes.ok("dyn-put", "large", "large " * 10_000)
+        nodes.ok("dyn-incr", "visits", "40")
+        nodes.end(2)
+        (nodes.scratch / "n2/shard-000/catalog.db").write_bytes(b"damaged")
+        nodes.start(2, *options)
+        eventually(lambda: nodes.run("dyn-ring", "check").returncode == 0, "n2 is refilled")
+        nodes.end(1)
+        nodes.start(1, "--loops", "2")
+        eventually(lambda: nodes.run("dyn-get", "strong:1").returncode == 0, "n1 is back")
+        for key in ("plain", "strong:1", "cache:1"):
+            nodes.ok("dyn-put", key, "second")
+        nodes.ok("dyn-incr", "visits", "2")
+        nodes.ok("dyn-del", "deleted")
+        nodes.ok("dyn-lock", "job", "--", "true")
+        nodes.end(1, signal.SIGKILL)
+        nodes.end(2)
+        pack(nodes, out / "format5.tar.xz", "n1", "n2")
+    finally:
+        nodes.close()
+
+
 def main():
+    if sys.argv[3:] == ["--format5"]:
+        return make_format5(sys.argv[1], pathlib.Path(sys.argv[2]).resolve())
     if len(sys.argv) == 3:
         return make_format3(sys.argv[1], pathlib.Path(sys.argv[2]).resolve())
     if len(sys.argv) != 4:
