@@ -7,11 +7,14 @@
 #include <cerrno>
 #include <charconv>
 #include <chrono>
+#include <ranges>
 
 #include "daemon/node/local/notes.h"
 #include "daemon/node/local/record.h"
 #include "daemon/node/local/row_rules.h"
+#include "daemon/node/local/shard_set.h"
 #include "daemon/node/losses.h"
+#include "daemon/node/runtime.h"
 #include "daemon/storage/bdb_format.h"
 #include "daemon/storage/descriptors.h"
 #include "daemon/storage/files.h"
@@ -79,9 +82,10 @@ std::optional<RingState> read_ring(const std::filesystem::path& data) {
 
 class DirectorySalvage {
   public:
-    DirectorySalvage(const std::vector<Survey>& shards, unsigned partitions,
+    /// `is_node`: the shards are all that a data directory has.
+    DirectorySalvage(const std::vector<Survey>& shards, bool is_node, unsigned partitions,
                      const SalvageOutput& output)
-        : shards_(shards), partitions_(partitions), output_(output) {}
+        : shards_(shards), is_node_(is_node), partitions_(partitions), output_(output) {}
 
     [[nodiscard]] Result<void> run() {
         for (const Survey& shard : shards_) {
@@ -119,6 +123,9 @@ class DirectorySalvage {
             if (!key.starts_with(register_prefix)) (void)storage.put(Table::notes(), key, value);
         }
         const Bytes rebuilding = storage.get(Table::notes(), rebuilding_row)->value_or(Bytes{});
+        for (unsigned number = 0; number < most_shards; ++number)
+            if (const auto note = ShardSet::read_note(storage, number); note && *note)
+                shard_notes_[number] = **note;
         Losses losses;
         (void)losses.read(storage);
         for (std::uint16_t partition = 0; partition < partitions_; ++partition)
@@ -126,6 +133,20 @@ class DirectorySalvage {
                 (partition / 8u < rebuilding.size() && is_in(rebuilding, partition)))
                 incomplete_.insert(partition);
         return {};
+    }
+
+    /// Returns whether the shard that should have the partition is missing, or from an earlier
+    /// time.
+    [[nodiscard]] bool lacks_shard(std::uint16_t partition) const {
+        if (!is_node_) return false;
+        return std::ranges::any_of(
+            shard_notes_ | std::views::values, [&](const ShardSet::Note& note) {
+                const auto count =
+                    static_cast<unsigned>(std::clamp<std::uint64_t>(note.count, 1, most_shards));
+                const auto home = shard_notes_.find(
+                    shard_of(partition, static_cast<std::uint16_t>(partitions_), count));
+                return home == shard_notes_.end() || home->second.seal + 1 < note.seal;
+            });
     }
 
     /// Returns whether the table is complete.
@@ -153,11 +174,12 @@ class DirectorySalvage {
         while (!hints_.empty() && is_due(hints_.begin()->first))
             keys.insert(hints_.extract(hints_.begin()));
         std::string why = incomplete_.contains(partition) ? "the node's copy was not complete" : "";
+        if (lacks_shard(partition)) why = "its shard is missing or outdated";
         for (const Survey& shard : shards_) {
             const auto has_all = add_rows(shard, Table::objects(partition), keys);
             if (!has_all) return std::unexpected(has_all.error());
             if (!*has_all || shard.has_gap())
-                why = shard.has_gap() ? "a part of the log is lost"
+                why = shard.has_gap() ? "the log is missing, or a part of it is lost"
                                       : "its file is missing, or pages of it are lost";
         }
         if (!why.empty()) output_.incomplete_partition(partition, why);
@@ -174,10 +196,12 @@ class DirectorySalvage {
     }
 
     const std::vector<Survey>& shards_;
+    bool is_node_;
     unsigned partitions_;
     const SalvageOutput& output_;
     Keys hints_;
     std::set<std::uint16_t> incomplete_;
+    std::map<unsigned, ShardSet::Note> shard_notes_;
 };
 
 }  // namespace
@@ -214,7 +238,7 @@ Result<void> salvage_directory(const std::filesystem::path& directory,
              .partitions = partitions});
         !begun)
         return begun;
-    return DirectorySalvage(shards, partitions, output).run();
+    return DirectorySalvage(shards, paths->front() != directory, partitions, output).run();
 }
 
 }  // namespace dynamo

@@ -103,9 +103,13 @@ Result<void> refuse_foreign(const std::filesystem::path& directory) {
         if (std::filesystem::exists(directory / name, error)) return {};
     const auto names = names_in(directory);
     if (!names) return std::unexpected(names.error());
+    const auto is_own = [](const std::string& name) {
+        return name.starts_with("ring") || name.starts_with("shard-");
+    };
+    const bool has_own = std::ranges::any_of(*names, is_own);
     for (const std::string& name : *names) {
-        if (may_precede_identity(name)) continue;
-        if (name.starts_with("ring") || name.starts_with("shard-"))
+        if (may_precede_identity(name) || (has_own && !is_own(name))) continue;
+        if (has_own)
             return fail(Code::refused,
                         fmt::format("{0} holds '{1}' but no identity, so it is incomplete; {2}, or "
                                     "save its data with dyn-repair salvage {0} -o FILE, move the "

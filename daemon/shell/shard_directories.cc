@@ -312,19 +312,16 @@ Result<void> ShardDirectories::replace(const StorageOptions& options, const Erro
     const bool has_lost = rebuilt->incomplete_tables > 0 || rebuilt->damaged_rows > 0;
     if (!has_lost && how == Rebuild::damaged_files) {
         std::filesystem::remove_all(aside, ignored);
-        log_.write(Severity::warning, shard + " is rebuilt, and nothing is lost");
+        log_.write(Severity::warning, shard + " is rebuilt; the rebuild has lost nothing");
         return {};
     }
     remove_shared_files(aside);
     has_set_aside_ = true;
-    log_.write(
-        Severity::error,
-        fmt::format(
-            "{} is rebuilt: {} tables may lack rows, and {} rows are damaged; they are compared "
-            "with "
-            "their other owners. The old files are kept in {}; remove that when dyn-ring check "
-            "prints healthy",
-            shard, rebuilt->incomplete_tables, rebuilt->damaged_rows, aside));
+    log_.write(Severity::error,
+               fmt::format("{} is rebuilt; tables that may lack rows: {}, damaged rows: {}. Other "
+                           "owners, if any, make up for them. The replaced files are kept in {}; "
+                           "remove that when dyn-ring check prints healthy",
+                           shard, rebuilt->incomplete_tables, rebuilt->damaged_rows, aside));
     return {};
 }
 

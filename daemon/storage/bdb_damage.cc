@@ -6,6 +6,8 @@ namespace {
 
 /// A repair reads the whole table before it can know that the disk is too full.
 constexpr auto retry_interval = std::chrono::seconds(10);
+/// On a full disk no checkpoint comes.
+constexpr auto max_scrub_wait = std::chrono::minutes(2);
 
 }  // namespace
 
@@ -36,7 +38,8 @@ Result<void> BdbStorage::repair(Table table) {
     if (auto begun = begin(); !begun) return begun;
     const auto horizon = is_started_ ? helper_->horizon() : environment_->recovered_from();
     const auto salvage =
-        repair_.rewrite(table, {transaction_, horizon, commits_ + (is_started_ ? 1 : 0)});
+        repair_.rewrite(table, {transaction_, horizon, commits_ + (is_started_ ? 1 : 0),
+                                std::max(horizon, journal_.last())});
     if (!salvage) {
         next_repair_ = std::chrono::steady_clock::now() + retry_interval;
         return salvage.error().code == Code::storage_full && !tables_.deletes_files()
@@ -72,11 +75,14 @@ Result<void> BdbStorage::repair_at_start() {
     return {};
 }
 
+void BdbStorage::follow_damaged_log() {
+    if (damaged_log_ == 0 || log_file_of(journal_.oldest()) <= damaged_log_) return;
+    damaged_log_ = 0;
+    helper_->hurry();
+}
+
 Result<bool> BdbStorage::repair_noted() {
-    if (needs_damaged_log_ && log_file_of(journal_.oldest()) > damaged_log_) {
-        needs_damaged_log_ = false;
-        helper_->hurry();
-    }
+    follow_damaged_log();
     const auto damaged = environment_->versions().damaged();
     if (damaged.empty() || environment_->options().rules == nullptr ||
         std::chrono::steady_clock::now() < next_repair_)
@@ -112,20 +118,23 @@ Result<void> BdbStorage::repair_file(const std::string& name) {
     // The file is deleted when the tables have all that it holds.
     if (auto begun = begin(); !begun) return begun;
     damaged_log_ = std::max(damaged_log_, *number);
-    needs_damaged_log_ = true;
+
     const auto filled = journal_.fill_file(commits_ + 1, *number);
     return filled ? filled : poison(filled.error());
 }
 
 Result<Scrubbed> BdbStorage::scrub(BytesView first) {
-    const bool is_hurried = helper_->is_hurried();
+    // A scrub that has ended has repaired all files, also those that a checkpoint replaces.
+    follow_damaged_log();
+    if (!first.empty() && (damaged_log_ != 0 || helper_->is_hurried()) &&
+        std::chrono::steady_clock::now() < scrub_waits_until_)
+        return Scrubbed{.next = Bytes(first)};
     auto step = scrub_.step(first);
     if (!step) return std::unexpected(step.error());
-    // These were reported before, and the next checkpoint replaces them.
-    const bool is_saved_anew = is_hurried && (step->damaged == checkpoint_note_file ||
-                                              step->damaged == page_versions_file);
-    if (is_saved_anew || parse_log_name(step->damaged).value_or(UINT32_MAX) <= damaged_log_)
-        step->damaged.clear();
+    if (!step->damaged.empty()) {
+        scrub_waits_until_ = std::chrono::steady_clock::now() + max_scrub_wait;
+        if (step->next.empty()) step->next = "~";  // after all names
+    }
     Scrubbed read{step->bytes, step->damaged.empty() ? 0u : 1u, std::move(step->next)};
     // The catalog is repaired by the next open, for which broken() asks.
     if (read.damaged_files > 0)

@@ -119,14 +119,50 @@ Result<void> BdbEnvironment::open_once() {
     (void)versions.load(options_.directory, options_.rules);
     // A directory that is being made has no format yet, and nothing to lose.
     if (format_of(options_.directory) != 0) {
-        const auto horizon = check_log(options_.directory);
-        if (!horizon) return std::unexpected(horizon.error());
-        versions.compare_horizon(recovered_from_ = *horizon);
-        if (auto checked = check_table_files(options_.directory, versions); !checked)
+        const auto log = check_log(options_.directory);
+        if (!log) return std::unexpected(log.error());
+        versions.compare_horizon(recovered_from_ = log->horizon);
+        if (auto checked = check_table_files(options_.directory, *log, versions); !checked)
             return checked;
+        if (const auto damaged = versions.damaged(); !options_.rules && !damaged.empty())
+            return fail(Code::corrupt, damaged.begin()->first + " in " + place_ +
+                                           " is damaged: " + damaged.begin()->second);
     }
     if (auto recovered = recover_intact_files(); !recovered) return recovered;
-    return settle_table_files(options_.directory, versions);
+    auto first_pages = settle_table_files(options_.directory, versions);
+    if (!first_pages) return std::unexpected(first_pages.error());
+    first_pages_ = std::move(*first_pages);
+    return {};
+}
+
+bool BdbEnvironment::has_own_first_page(const std::string& name) const {
+    const auto meta = read_meta_page(options_.directory / name);
+    const auto known = first_pages_.find(name);
+    return meta && (known == first_pages_.end() || known->second.id == meta->id);
+}
+
+void BdbEnvironment::note_first_page(const std::string& name) {
+    if (auto meta = read_meta_page(options_.directory / name))
+        first_pages_[name] = std::move(*meta);
+}
+
+void BdbEnvironment::remove_file(const std::string& name) {
+    const auto path = options_.directory / name;
+    // The library would give up on a damaged first page, or on the placeholder that a kill during
+    // a removal can leave. With that of another file, it would drop that file's changes.
+    const bool is_removed = has_own_first_page(name) &&
+                            handle_->dbremove(nullptr, name.c_str(), nullptr, DB_AUTO_COMMIT) == 0;
+    auto known = first_pages_.extract(name);
+    if (is_removed) return;
+    // Otherwise each checkpoint would fail to write the pages that are still in the cache.
+    if (DbMpoolFile* cached = nullptr; known && handle_->memp_fcreate(&cached, 0) == 0) {
+        (void)cached->set_fileid(reinterpret_cast<u_int8_t*>(known.mapped().id.data()));
+        if (cached->open(name.c_str(), DB_CREATE | DB_ODDFILESIZE, 0600,
+                         known.mapped().page_bytes) == 0)
+            (void)cached->set_flags(DB_MPOOL_UNLINK, 1);
+        (void)cached->close(0);
+    }
+    remove_closed_file(path);
 }
 
 /// The library takes a file that it does not find for deleted.

@@ -8,6 +8,7 @@
 #include <db_cxx.h>
 
 #include <atomic>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -46,6 +47,12 @@ class BdbEnvironment {
     [[nodiscard]] PageVersions& versions() { return page_guard_->versions(); }
     /// Returns where the recovery of this open began.
     [[nodiscard]] Lsn recovered_from() const { return recovered_from_; }
+    /// Returns whether a table's first page is intact, and has the id that it had before.
+    [[nodiscard]] bool has_own_first_page(const std::string& name) const;
+    /// The library has opened or created the file.
+    void note_first_page(const std::string& name);
+    /// Deletes a table's file that is closed, and its pages in the cache.
+    void remove_file(const std::string& name);
     [[nodiscard]] BdbPageGuard& page_guard() { return *page_guard_; }
     /// Returns the content of a log file with which a new environment can begin, at any number.
     [[nodiscard]] static Bytes first_log_file(const std::filesystem::path& directory);
@@ -73,6 +80,7 @@ class BdbEnvironment {
     StorageOptions options_;
     std::string place_;
     Lsn recovered_from_ = 0;
+    std::map<std::string, MetaPage> first_pages_;
     std::mutex notice_lock_;
     std::atomic<int> panic_cause_ = 0;
     std::atomic<bool> is_log_short_ = false;

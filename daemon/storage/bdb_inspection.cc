@@ -36,8 +36,8 @@ Result<void> visit_tables(const std::filesystem::path& directory, const VisitFil
 
 }  // namespace
 
-Result<Lsn> check_log(const std::filesystem::path& directory) {
-    const auto log = summarize_log(directory);
+Result<LogSummary> check_log(const std::filesystem::path& directory) {
+    auto log = summarize_log(directory);
     if (!log) return std::unexpected(log.error());
     const auto note = CheckpointNote::load(directory);
     const auto mark = HighWater::read(directory / high_water_file, boot_name());
@@ -55,10 +55,12 @@ Result<Lsn> check_log(const std::filesystem::path& directory) {
     if (note && log->horizon < note->horizon) return lost("has lost its last checkpoint");
     if (note && log->horizon == note->horizon && log->first > note->start())
         return lost("has lost its first file");
-    return log->horizon;
+    return log;
 }
 
-Result<void> check_table_files(const std::filesystem::path& directory, PageVersions& versions) {
+Result<void> check_table_files(const std::filesystem::path& directory, const LogSummary& log,
+                               PageVersions& versions) {
+    std::map<Bytes, std::string> names;  // by id
     return visit_tables(
         directory, [&](const std::string& name, BytesView first, std::uint64_t bytes) {
             const auto meta = parse_meta_page(first);
@@ -67,6 +69,17 @@ Result<void> check_table_files(const std::filesystem::path& directory, PageVersi
                     versions.note_damage(name, "its first page is damaged");
                 return;
             }
+            const auto logged = log.is_at_checkpoint ? log.files.end() : log.files.find(name);
+            // Recovery would skip the changes of the file, or apply those of another one.
+            const auto [first_name, is_unique] = names.emplace(meta->id, name);
+            const bool is_logged = logged != log.files.end();
+            if (!is_unique || (is_logged && logged->second.id != meta->id))
+                versions.note_damage(name, "its first page may be of another file");
+            if (!is_unique)
+                versions.note_damage(first_name->second, "its first page may be of another file");
+            if (is_logged && logged->second.kept_pages != UINT32_MAX)
+                versions.truncated(name, std::uint64_t{std::max(logged->second.kept_pages, 1u)} *
+                                             meta->page_bytes);
             // After a crash the first page may count pages that were never written.
             const std::uint64_t pages = std::min<std::uint64_t>(
                 std::uint64_t{meta->last_page} + 1, versions.expected(name).versions.size());
@@ -95,15 +108,20 @@ Result<bool> hide_damaged_files(const std::filesystem::path& directory,
     return has_hidden;
 }
 
-Result<void> settle_table_files(const std::filesystem::path& directory, PageVersions& versions) {
-    return visit_tables(directory,
-                        [&](const std::string& name, BytesView first, std::uint64_t bytes) {
-                            const auto meta = parse_meta_page(first);
-                            if (!meta) return;
-                            versions.settle(name, meta->page_bytes, bytes);
-                            if (meta->last_page >= bytes / meta->page_bytes)
-                                versions.note_damage(name, "it is cut");
-                        });
+Result<std::map<std::string, MetaPage>> settle_table_files(const std::filesystem::path& directory,
+                                                           PageVersions& versions) {
+    std::map<std::string, MetaPage> first_pages;
+    const auto visited =
+        visit_tables(directory, [&](const std::string& name, BytesView first, std::uint64_t bytes) {
+            const auto meta = parse_meta_page(first);
+            if (!meta) return;
+            first_pages[name] = *meta;
+            versions.settle(name, meta->page_bytes, bytes);
+            if (meta->last_page >= bytes / meta->page_bytes)
+                versions.note_damage(name, "it is cut");
+        });
+    if (!visited) return std::unexpected(visited.error());
+    return first_pages;
 }
 
 }  // namespace dynamo

@@ -10,19 +10,18 @@
 
 namespace dynamo {
 
-/// Fails unless the library can read the log up to the last commit that was acknowledged. Returns
-/// where recovery will begin.
-[[nodiscard]] Result<Lsn> check_log(const std::filesystem::path& directory);
+/// Fails unless the library can read the log up to the last commit that was acknowledged.
+[[nodiscard]] Result<LogSummary> check_log(const std::filesystem::path& directory);
 
-/// Notes the files as damaged that are cut, or whose first page is.
+/// Notes the files as damaged that are cut, or whose first page is damaged or that of another file.
 [[nodiscard]] Result<void> check_table_files(const std::filesystem::path& directory,
-                                             PageVersions& versions);
+                                             const LogSummary& log, PageVersions& versions);
 /// Renames the files that are noted as damaged, so that recovery passes over them. Returns whether
 /// there were any.
 [[nodiscard]] Result<bool> hide_damaged_files(const std::filesystem::path& directory,
                                               const PageVersions& versions);
-/// After recovery: every page of every file has to stay there.
-[[nodiscard]] Result<void> settle_table_files(const std::filesystem::path& directory,
-                                              PageVersions& versions);
+/// After recovery: every page of every file has to stay there. Returns the first pages.
+[[nodiscard]] Result<std::map<std::string, MetaPage>> settle_table_files(
+    const std::filesystem::path& directory, PageVersions& versions);
 
 }  // namespace dynamo

@@ -87,16 +87,19 @@ Result<SalvagedTable> BdbRepair::read_file(Table table, const Position& position
     Db* const db = tables_.if_open(table);
     // A table that is closed may still have pages in the cache.
     int code = db != nullptr ? db->sync(0) : environment_.handle().memp_sync(nullptr);
-    if (code == 0) code = environment_.handle().log_flush(nullptr);
+    // Another file may be missing. The log has whatever could not be written.
+    const bool is_written = code == 0;
+    if (code == 0 || code == ENOENT) code = environment_.handle().log_flush(nullptr);
     if (code != 0) return std::unexpected(environment_.error(code, "write out " + name));
 
     const TableSource source{.file = *parse_file_name(name),
                              .path = is_hidden ? hidden_.at(table) : options.directory / name,
                              .expected = environment_.versions().expected(name),
-                             .is_recovered = !is_hidden};
+                             .is_recovered = !is_hidden && is_written};
     LogQuery query{.horizon = position.horizon,
                    .start = UINT64_MAX,
                    .commits = position.commits,
+                   .last = position.last,
                    .only = table};
     // Recovery has taken a checkpoint that says nothing of a hidden file.
     if (const auto note =
@@ -141,12 +144,11 @@ void BdbRepair::report(Table table, const SalvagedTable& salvaged) {
     if (is_derived(table))
         return environment_.notice(StorageNotice::warning,
                                    text + "; it is made again from the records");
-    text +=
-        "; " + std::to_string(salvaged.rows.size() - salvaged.damaged_rows) + " rows were salvaged";
+    text += "; salvaged rows: " + std::to_string(salvaged.rows.size() - salvaged.damaged_rows);
     if (salvaged.is_complete && salvaged.damaged_rows == 0)
         return environment_.notice(StorageNotice::warning, text + ", and none is lost");
     if (salvaged.damaged_rows > 0)
-        text += ", " + std::to_string(salvaged.damaged_rows) + " are damaged";
+        text += ", damaged rows: " + std::to_string(salvaged.damaged_rows);
     if (!salvaged.is_complete) text += ", and some may be missing";
     const std::filesystem::path kept = environment_.place() + std::string(damaged_files_suffix);
     if (is_there && prepare_directory(kept)) {

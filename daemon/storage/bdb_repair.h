@@ -29,6 +29,7 @@ class BdbRepair {
         DbTxn* transaction = nullptr;
         Lsn horizon = 0;            ///< of the last checkpoint
         std::uint64_t commits = 0;  ///< the log's records up to this one count
+        Lsn last = 0;               ///< of a record that the log must have
     };
     [[nodiscard]] Result<Salvage> rewrite(Table table, const Position& position);
 

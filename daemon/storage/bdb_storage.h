@@ -76,6 +76,8 @@ class BdbStorage final : public Storage {
     /// Repairs a file that another thread or the upkeep has found damaged, and the log. Returns
     /// whether there was one.
     [[nodiscard]] Result<bool> repair_noted();
+    /// Asks for the checkpoint that deletes a damaged log file, once no journal begins there.
+    void follow_damaged_log();
     [[nodiscard]] Result<void> repair_file(const std::string& name);
 
     [[nodiscard]] Result<std::optional<Bytes>> get_once(Table table, BytesView key);
@@ -106,9 +108,9 @@ class BdbStorage final : public Storage {
     std::optional<BdbLogSyncer> log_syncer_;
     std::uint64_t commits_ = 0;
     bool is_started_ = false;
-    unsigned scans_ = 0;              // that are running: no file may be replaced under them
-    std::uint32_t damaged_log_ = 0;   // the files up to this number have to go
-    bool needs_damaged_log_ = false;  // a journal begins in one of them
+    unsigned scans_ = 0;             // that are running: no file may be replaced under them
+    std::uint32_t damaged_log_ = 0;  // number of a file that has to go; 0: none
+    std::chrono::steady_clock::time_point scrub_waits_until_;
     std::chrono::steady_clock::time_point next_repair_;  // after one has failed
     DbTxn* transaction_ = nullptr;  // begins with the first write after a commit
     std::optional<Error> poison_;   // why the present transaction cannot be committed

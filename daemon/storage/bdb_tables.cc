@@ -1,7 +1,5 @@
 #include "daemon/storage/bdb_tables.h"
 
-#include <unistd.h>
-
 #include <algorithm>
 #include <cerrno>
 #include <filesystem>
@@ -12,7 +10,6 @@
 
 #include "daemon/storage/bdb_dbt.h"
 #include "daemon/storage/bdb_system.h"
-#include "daemon/storage/salvage/page.h"
 #include "daemon/storage/table_files.h"
 
 namespace dynamo {
@@ -156,21 +153,8 @@ void BdbTables::remove_leftovers() {
     for (const std::string& name : *names) {
         if (!name.ends_with(".db")) continue;
         const auto table = table_named(name.substr(0, name.find('.')));
-        if (table && name != file_of(*table)) remove_file(name);
+        if (table && name != file_of(*table)) environment_.remove_file(name);
     }
-}
-
-void BdbTables::remove_file(const std::string& name) {
-    // The library would give up on a damaged first page, or on the placeholder that a kill during
-    // a removal can leave.
-    const auto path = environment_.options().directory / name;
-    if (!read_meta_page(path)) return remove_closed_file(path);
-    const int code = environment_.handle().dbremove(nullptr, name.c_str(), nullptr, DB_AUTO_COMMIT);
-    if (code == 0) return;
-    const bool removed = ::unlink((environment_.options().directory / name).c_str()) == 0;
-    if (!removed && errno != ENOENT)
-        environment_.notice(StorageNotice::warning,
-                            environment_.error(code, "remove " + name).message);
 }
 
 Result<void> BdbTables::write_row(DbTxn* transaction, BytesView name, BytesView value) {
@@ -226,14 +210,17 @@ int BdbTables::try_to_open(const std::string& name, bool create, DbHandle& db) {
 Result<BdbTables::DbHandle> BdbTables::open_file(const std::string& name, bool create) {
     if (open_ >= most_open) (void)close_idle();
     const auto path = environment_.options().directory / name;
-    if (std::error_code unknown;
-        std::filesystem::file_size(path, unknown) > 0 && !unknown && !read_meta_page(path))
+    if (std::error_code unknown; std::filesystem::file_size(path, unknown) > 0 && !unknown &&
+                                 !environment_.has_own_first_page(name))
         return std::unexpected(
             environment_.error_of_file(EINVAL, "read the first page of " + name));
     for (;;) {
         DbHandle db;
         const int code = try_to_open(name, create, db);
-        if (code == 0) return db;
+        if (code == 0) {
+            environment_.note_first_page(name);
+            return db;
+        }
         db.reset();
         if ((code == EMFILE || code == ENFILE) && close_idle()) continue;
         // A file with a damaged first page is no longer a file of the library, and a missing file
@@ -342,7 +329,7 @@ Result<void> BdbTables::replace(DbTxn* transaction, Table table, NewFile& file) 
 
 void BdbTables::remove(Table table, NewFile file) {
     file.handle.reset();
-    remove_file(file_name(table, file.generation));
+    environment_.remove_file(file_name(table, file.generation));
 }
 
 std::chrono::steady_clock::duration BdbTables::quiet_for(Table table) {
@@ -377,7 +364,7 @@ void BdbTables::committed() {
         }
         if (!change.dropped) continue;
         change.before.handle.reset();
-        remove_file(file_name(change.table, change.before.generation));
+        environment_.remove_file(file_name(change.table, change.before.generation));
     }
     changes_.clear();
 }
@@ -393,7 +380,7 @@ void BdbTables::rolled_back() {
         }
         if (present.handle) {
             present.handle.reset();
-            remove_file(file_name(change.table, present.generation));
+            environment_.remove_file(file_name(change.table, present.generation));
         }
         present = std::move(change.before);
     }

@@ -148,7 +148,6 @@ class BdbTables {
     [[nodiscard]] Result<void> read_row(BytesView name, BytesView value);
     [[nodiscard]] Result<void> write_row(DbTxn* transaction, BytesView name, BytesView value);
     void remove_leftovers();
-    void remove_file(const std::string& name);
 
     BdbEnvironment& environment_;
     std::size_t open_ = 0;  ///< handles

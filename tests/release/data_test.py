@@ -188,10 +188,11 @@ class Salvaged(unittest.TestCase):
         with tarfile.open(DATA / "directories.tar.xz") as archive:
             archive.extractall(nodes.scratch)
         unpack_files(nodes.scratch)
-        for number, node in ((4, "n1"), (5, "n2")):
-            nodes.ok("dyn-repair", "salvage", node, "-o", "saved.dump")
+        # After a kill, the log of that release cannot show that nothing is missing.
+        for number, node, code in ((4, "n1", 7), (5, "n2", 0)):
+            nodes.ok("dyn-repair", "salvage", node, "-o", f"{node}.dump", code=code)
             nodes.start(number, "--partitions", "8", "--copies", "1")
-            nodes.ok("dyn-load", "--seed", address(number), "saved.dump")
+            nodes.ok("dyn-load", "--seed", address(number), f"{node}.dump", code=code)
             nodes.ok(PROGRAM, "check", nodes.scratch, address(number))
 
 

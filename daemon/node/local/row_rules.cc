@@ -1,7 +1,5 @@
 #include "daemon/node/local/row_rules.h"
 
-#include <array>
-
 #include "daemon/node/fence.h"
 #include "daemon/node/local/notes.h"
 #include "daemon/node/local/record.h"
@@ -69,9 +67,6 @@ Bytes NodeRowRules::merge(Table table, BytesView key, BytesView earlier, BytesVi
                                                                                     : later);
 }
 
-std::span<const BytesView> NodeRowRules::bulk_notes() const {
-    static constexpr std::array prefixes{lost_key_prefix, register_prefix};
-    return prefixes;
-}
+std::span<const BytesView> NodeRowRules::bulk_notes() const { return bulk_notes_; }
 
 }  // namespace dynamo

@@ -3,6 +3,9 @@
 // Threads: thread-safe
 #pragma once
 
+#include <array>
+
+#include "daemon/node/local/notes.h"
 #include "daemon/storage/row_rules.h"
 
 namespace dynamo {
@@ -19,6 +22,7 @@ class NodeRowRules final : public RowRules {
     [[nodiscard]] std::span<const BytesView> bulk_notes() const override;
 
   private:
+    std::array<BytesView, 2> bulk_notes_{lost_key_prefix, register_prefix};
     std::uint16_t partitions_;
 };
 

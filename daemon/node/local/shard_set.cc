@@ -23,8 +23,8 @@ std::unexpected<Error> misfit(std::size_t shard, const std::string& what) {
 
 }  // namespace
 
-Result<std::optional<ShardSet::Note>> ShardSet::read_note(unsigned shard) const {
-    const auto stored = shards_[shard]->get(Table::notes(), note_key(shard));
+Result<std::optional<ShardSet::Note>> ShardSet::read_note(Storage& storage, unsigned shard) {
+    const auto stored = storage.get(Table::notes(), note_key(shard));
     if (!stored) return std::unexpected(stored.error());
     if (!*stored) return std::nullopt;
     const Bytes& note = **stored;
@@ -33,12 +33,12 @@ Result<std::optional<ShardSet::Note>> ShardSet::read_note(unsigned shard) const 
 }
 
 Result<void> ShardSet::open(std::uint16_t partitions) {
-    const auto first = read_note(0);
+    const auto first = read_note(*shards_.front(), 0);
     if (!first) return std::unexpected(first.error());
     note_ = first->value_or(Note{});
     if (note_.count > shards_.size()) return misfit(shards_.size(), "is missing");
     for (unsigned shard = 1; shard < note_.count; ++shard) {
-        const auto note = read_note(shard);
+        const auto note = read_note(*shards_[shard], shard);
         if (!note) return std::unexpected(note.error());
         if (!*note) return misfit(shard, "is missing");
         // It is one ahead after a crash in the middle of a commit.
@@ -63,7 +63,7 @@ Result<void> ShardSet::rejoin(std::uint16_t partitions) {
     std::vector<std::optional<Note>> notes;
     Note newest;
     for (unsigned shard = 0; shard < shards_.size(); ++shard) {
-        const auto note = read_note(shard);
+        const auto note = read_note(*shards_[shard], shard);
         if (!note && note.error().code != Code::corrupt) return std::unexpected(note.error());
         notes.push_back(note.value_or(std::nullopt));
         if (notes.back() && notes.back()->seal > newest.seal) newest = *notes.back();

@@ -64,13 +64,14 @@ class ShardSet {
     [[nodiscard]] Result<bool> tidy(const Upkeep& upkeep);
     [[nodiscard]] std::optional<Error> broken() const;
 
-  private:
     struct Note {
         std::uint64_t seal = 0;
         std::uint64_t count = 1;
         bool is_moving = false;
     };
-    [[nodiscard]] Result<std::optional<Note>> read_note(unsigned shard) const;
+    [[nodiscard]] static Result<std::optional<Note>> read_note(Storage& storage, unsigned shard);
+
+  private:
     /// Commits all shards, and notes in the first `count` how many there are.
     [[nodiscard]] Result<void> seal(unsigned count, bool is_moving);
     [[nodiscard]] Result<void> note_incomplete(unsigned shard, std::uint64_t count,

@@ -3,6 +3,7 @@
 #include <fcntl.h>
 
 #include <algorithm>
+#include <bit>
 #include <cerrno>
 
 #include "daemon/storage/bdb_checksum.h"
@@ -67,11 +68,81 @@ std::optional<Bytes> correct(BytesView body, std::uint32_t sum, std::uint64_t co
     const bool is_read = type == LogType::register_file || type == LogType::checkpoint ||
                          type == LogType::add_or_remove || type == LogType::overflow ||
                          type == LogType::split;
-    if (candidates.size() > 1 && is_read) return std::nullopt;
+    // One wrong bit also looks like a wrong byte next to it, which is far less likely.
+    if (candidates.size() > 1 && is_read) {
+        std::erase_if(candidates, [&](BytesView one) {
+            const auto [wrong, right] = std::ranges::mismatch(body, one);
+            return wrong != body.end() &&
+                   !std::has_single_bit(static_cast<unsigned char>(*wrong ^ *right));
+        });
+        if (candidates.size() != 1) return std::nullopt;
+    }
     return std::move(candidates.front());
 }
 
+/// Follows which files were open, and which were made shorter.
+class FileTracker {
+  public:
+    void take(const LogPiece& piece) {
+        constexpr std::size_t fields = LogRecord::library_bytes;
+        if (piece.type() == LogType::register_file) {
+            const auto file = Registration::parse(piece.bytes);
+            names_[file.number] = file.name;
+            File& known = files_[file.name];
+            if (known.id != file.id) known = {file.id};
+            known.registered = piece.lsn;
+            known.cuts.merge(unnamed_[file.number]);
+        } else if (piece.type() == LogType::free_empty_page || piece.type() == LogType::free_page) {
+            // u32 file, page | LSN | u32 first page | head | u32 next free page, last page
+            std::size_t at = fields + 20;
+            (void)sized_field(piece.bytes, at);
+            const std::uint32_t number = native_at(piece.bytes, fields);
+            const std::uint32_t page = native_at(piece.bytes, fields + 4);
+            if (page != native_at(piece.bytes, at + 4)) return;
+            const auto name = names_.find(number);
+            (name == names_.end() ? unnamed_[number] : files_[name->second].cuts)[piece.lsn] = page;
+        }
+    }
+
+    [[nodiscard]] std::map<std::string, LoggedFile> since(Lsn horizon) const {
+        std::map<std::string, LoggedFile> logged;
+        for (const auto& [name, file] : files_) {
+            if (file.registered < horizon) continue;
+            LoggedFile& one = logged[name] = {file.id};
+            for (const auto& [lsn, pages] : file.cuts)
+                if (lsn >= horizon) one.kept_pages = std::min(one.kept_pages, pages);
+        }
+        return logged;
+    }
+
+  private:
+    using Cuts = std::map<Lsn, std::uint32_t>;
+    struct File {
+        Bytes id;
+        Lsn registered = 0;
+        Cuts cuts;
+    };
+    std::map<std::string, File> files_;
+    std::map<std::uint32_t, std::string> names_;
+    std::map<std::uint32_t, Cuts> unnamed_;  ///< until a checkpoint names the open files
+};
+
 }  // namespace
+
+BytesView sized_field(BytesView record, std::size_t& at) {
+    const std::size_t begin = std::min(at + 4, record.size());
+    const BytesView field = record.substr(begin, native_at(record, at));
+    at = begin + field.size();
+    return field;
+}
+
+/// u32 operation | name | id | u32 number
+Registration Registration::parse(BytesView record) {
+    std::size_t at = LogRecord::library_bytes + 4;
+    const BytesView name = sized_field(record, at);
+    const BytesView id = sized_field(record, at);
+    return {std::string(name.substr(0, name.find('\0'))), Bytes(id), native_at(record, at)};
+}
 
 LogType LogPiece::type() const { return LogType{is_record() ? native_at(bytes, 0) : 0}; }
 
@@ -158,9 +229,13 @@ Lsn horizon_in(BytesView checkpoint) {
 }
 
 Result<LogSummary> summarize_log(const std::filesystem::path& directory) {
+    constexpr std::uint32_t committed = 1;
     LogSummary log;
+    FileTracker files;
+    Lsn registered = 0;  // last, within a transaction
     std::uint64_t begun = 0;
     Lsn last_change = 0;
+    Lsn last_commit = 0;
     const auto read = read_log(directory, [&](const LogPiece& piece) {
         const bool is_counted = log.commits || piece.kind != LogPiece::Kind::torn;
         if (piece.kind != LogPiece::Kind::record && is_counted && !log.max_commits_before_damage)
@@ -169,10 +244,19 @@ Result<LogSummary> summarize_log(const std::filesystem::path& directory) {
         if (!piece.is_record()) return;
         log.first = std::min(log.first, piece.lsn);
         log.end = piece.end;
+        files.take(piece);
+        // u32 type, transaction | its record before | u32 operation
+        const Lsn before = make_lsn(native_at(piece.bytes, 8), native_at(piece.bytes, 12));
+        if (piece.type() == LogType::register_file && native_at(piece.bytes, 4) != 0)
+            registered = piece.lsn;
+        // The library opens and creates files in transactions of its own.
+        const bool is_commit = piece.type() == LogType::end_transaction && before != registered &&
+                               native_at(piece.bytes, LogRecord::library_bytes) == committed;
+        if (is_commit) last_commit = piece.lsn;
         if (const auto own = LogRecord::parse(piece.bytes); own && own->commit > 0) {
             begun = own->commit;
             log.commits = log.max_commits = begun - 1;
-        } else if (piece.type() == LogType::end_transaction && log.commits) {
+        } else if (is_commit && log.commits) {
             log.commits = begun;
             ++log.max_commits;
         } else if (piece.type() == LogType::checkpoint) {
@@ -180,7 +264,9 @@ Result<LogSummary> summarize_log(const std::filesystem::path& directory) {
         }
     });
     if (!read) return std::unexpected(read.error());
-    log.is_at_checkpoint = last_change < log.horizon;
+    log.has_later_commit = last_commit > log.horizon;
+    log.is_at_checkpoint = last_change <= log.horizon;
+    log.files = files.since(log.horizon);
     return log;
 }
 

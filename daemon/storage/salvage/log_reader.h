@@ -11,6 +11,7 @@
 
 #include <filesystem>
 #include <functional>
+#include <map>
 #include <vector>
 
 #include "daemon/storage/table_files.h"
@@ -24,6 +25,8 @@ enum class LogType : std::uint32_t {
     checkpoint = 11,
     add_or_remove = 41,
     overflow = 43,
+    free_empty_page = 50,
+    free_page = 52,
     split = 62,
 };
 
@@ -56,18 +59,38 @@ std::optional<std::uint32_t> read_log_file(BytesView content, std::uint32_t numb
 /// Returns where a recovery begins, from the record of a checkpoint.
 [[nodiscard]] Lsn horizon_in(BytesView checkpoint);
 
+/// Returns a field of a record that begins with its size, and moves `at` past it.
+BytesView sized_field(BytesView record, std::size_t& at);
+
+/// A record of LogType::register_file.
+struct Registration {
+    std::string name;
+    Bytes id;                  ///< MetaPage::id
+    std::uint32_t number = 0;  ///< by which other records name the file
+
+    [[nodiscard]] static Registration parse(BytesView record);
+};
+
+/// What a recovery expects of a file.
+struct LoggedFile {
+    Bytes id;
+    std::uint32_t kept_pages = UINT32_MAX;  ///< the library has cut the others off
+};
+
 /// What the log says of itself.
 struct LogSummary {
     Lsn first = UINT64_MAX;
     Lsn end = 0;
     Lsn horizon = 0;                ///< of the last checkpoint
+    bool has_later_commit = false;  ///< than that checkpoint
     bool is_at_checkpoint = false;  ///< no transaction has ended since, and no record is lost
     /// Number of the last commit; none if no record has one. Commits of earlier releases may have
-    /// no number: `max_commits` counts all transactions that end after the last one.
+    /// no number: `max_commits` counts those after the last one.
     std::optional<std::uint64_t> commits;
     std::uint64_t max_commits = 0;
     /// The same before the first damage, where the library would stop.
     std::optional<std::uint64_t> max_commits_before_damage;
+    std::map<std::string, LoggedFile> files;  ///< that were open since the checkpoint
 };
 [[nodiscard]] Result<LogSummary> summarize_log(const std::filesystem::path& directory);
 

@@ -11,14 +11,6 @@ namespace {
 
 using Change = LoggedTable::Change;
 
-/// Returns a field that begins with its size, and moves `at` past it.
-BytesView sized_field(BytesView record, std::size_t& at) {
-    const std::size_t begin = std::min(at + 4, record.size());
-    const BytesView field = record.substr(begin, native_at(record, at));
-    at = begin + field.size();
-    return field;
-}
-
 void add_entry(LoggedTable& table, const JournalEntry& entry, Lsn lsn, Lsn begun) {
     table.changed = lsn;
     if (entry.kind == Entry::drop) {
@@ -67,6 +59,7 @@ class Collector {
     std::vector<Pending> pending_;  ///< of that commit
     Lsn begun_ = 0;
     Lsn last_own_ = 0;
+    Lsn end_ = 0;
     std::map<std::uint32_t, TableFile> files_;  ///< by the library's number
     /// Records about files whose names come later: a checkpoint names all open files.
     std::map<std::uint32_t, std::vector<std::pair<Lsn, Bytes>>> unnamed_;
@@ -79,6 +72,7 @@ void Collector::take(const LogPiece& piece) {
         if (piece.kind == LogPiece::Kind::gap || query_.is_short) take_gap(piece);
         return;
     }
+    end_ = piece.end;
     if (const auto own = LogRecord::parse(piece.bytes)) return take_own(*own, piece.lsn);
     if (piece.type() == LogType::register_file) return register_file(piece.bytes);
     if (piece.lsn >= query_.horizon) take_page_change(piece.bytes, piece.lsn);
@@ -163,14 +157,9 @@ void Collector::carve(const LogPiece& piece) {
     }
 }
 
-/// u32 operation | name | unique id | u32 number
 void Collector::register_file(BytesView record) {
-    std::size_t at = LogRecord::library_bytes + 4;
-    const BytesView name = sized_field(record, at);
-    (void)sized_field(record, at);
-    const std::uint32_t number = native_at(record, at);
-    const auto file = parse_file_name(name.substr(0, name.find('\0')));
-    files_[number] = file.value_or(TableFile{Table::trees(), 0});
+    const auto [name, id, number] = Registration::parse(record);
+    files_[number] = parse_file_name(name).value_or(TableFile{Table::trees(), 0});
     for (const auto& [lsn, earlier] : std::exchange(unnamed_[number], {}))
         take_page_change(earlier, lsn);
 }
@@ -178,16 +167,18 @@ void Collector::register_file(BytesView record) {
 void Collector::take_page_change(BytesView record, Lsn lsn) {
     constexpr std::size_t fields = LogRecord::library_bytes;
     const auto type = LogType{native_at(record, 0)};
-    if (type != LogType::split && type != LogType::overflow && type != LogType::add_or_remove)
-        return;
-    const std::uint32_t number = native_at(record, type == LogType::split ? fields : fields + 4);
+    const bool is_item = type == LogType::overflow || type == LogType::add_or_remove;
+    if (!is_item && type != LogType::split && type != LogType::free_empty_page) return;
+    const std::uint32_t number = native_at(record, is_item ? fields + 4 : fields);
     const auto file = files_.find(number);
     if (file == files_.end()) return (void)unnamed_[number].emplace_back(lsn, record);
     const auto [table, generation] = file->second;
     if (!wants(table) || table == Table::trees()) return;
     LoggedTable& logged = rows_.tables[table];
     logged.changed = lsn;
-    if (type != LogType::split) return take_item(logged, record, lsn);
+    if (is_item) return take_item(logged, record, lsn);
+    if (type == LogType::free_empty_page)
+        return (void)logged.known_pages.emplace(generation, native_at(record, fields + 4));
     // u32 file, flags | left page, LSN | right page, LSN | index | next, LSN | parent, LSN, index
     std::size_t at = fields + 64;
     const BytesView page = sized_field(record, at);
@@ -195,7 +186,7 @@ void Collector::take_page_change(BytesView record, Lsn lsn) {
     logged.split_pages.emplace_back(page);
     for (const std::uint32_t target :
          {native_at(record, fields + 8), native_at(record, fields + 20), Page(page).number()})
-        logged.split_targets.emplace(generation, target);
+        logged.known_pages.emplace(generation, target);
 }
 
 /// u32 operation << 8 | type of page, u32 file, page | ...
@@ -223,7 +214,8 @@ void Collector::take_item(LoggedTable& table, BytesView record, Lsn lsn) {
 
 void Collector::finish() {
     commit();
-    if (query_.is_short) take_gap({LogPiece::Kind::gap, UINT64_MAX, UINT64_MAX, {}});
+    if (query_.is_short || end_ < query_.last)
+        take_gap({LogPiece::Kind::gap, UINT64_MAX, UINT64_MAX, {}});
 }
 
 }  // namespace

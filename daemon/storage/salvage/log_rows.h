@@ -37,8 +37,9 @@ struct LoggedTable {
     std::map<Bytes, Change, std::less<>> changes;
     std::vector<Insert> inserts;  ///< in the order of the log
     std::vector<Bytes> split_pages;
-    /// Pages that got all their rows from such a page: generation of the file, and number.
-    std::set<std::pair<std::uint32_t, std::uint32_t>> split_targets;
+    /// Pages that got all their rows from such a page, or had none left: generation of the file,
+    /// and number.
+    std::set<std::pair<std::uint32_t, std::uint32_t>> known_pages;
     Lsn dropped = 0;  ///< when the table last lost all its rows
     Lsn changed = 0;  ///< the last record about it
 };
@@ -61,6 +62,7 @@ struct LogQuery {
     Lsn start = 0;
     std::uint64_t commits = UINT64_MAX;  ///< later transactions were not committed
     bool is_short = false;               ///< the log has lost its end
+    Lsn last = 0;                        ///< so has a log that does not reach this record
     std::optional<Table> only;
     std::optional<VitalNotes> vital;  ///< as of an earlier commit
 };

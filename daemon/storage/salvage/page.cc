@@ -91,7 +91,8 @@ bool Page::may_be_of(Table table, const RowRules& rules) const {
 
 std::optional<MetaPage> parse_meta_page(BytesView bytes) {
     const Page page(bytes);
-    const MetaPage meta{native_at(bytes, 20), native_at(bytes, 32)};
+    if (bytes.size() < min_page_bytes) return std::nullopt;
+    const MetaPage meta{native_at(bytes, 20), native_at(bytes, 32), Bytes(bytes.substr(52, 20))};
     const bool is_valid = page.type() == Page::Type::meta && page.number() == 0 &&
                           native_at(bytes, 12) == btree_magic && page.has_right_checksum() &&
                           std::has_single_bit(meta.page_bytes) &&

@@ -68,6 +68,7 @@ class Page {
 struct MetaPage {
     std::uint32_t page_bytes = 0;
     std::uint32_t last_page = 0;
+    Bytes id;  ///< by which the library tells files apart, in its cache and in the log
 };
 /// Returns none unless the bytes begin with the intact first page of a B-tree.
 [[nodiscard]] std::optional<MetaPage> parse_meta_page(BytesView bytes);

@@ -91,14 +91,16 @@ Result<void> Survey::read_log(const LogSummary& log, const CheckpointNote& note,
     const bool ends_early = log.end <= note.horizon || (!mark && log.max_commits_before_damage);
     const bool is_short = ends_early || ((has_note || log.commits) && logged < commits);
     // Without a note, the catalog may be newer than the other files.
+    const bool is_first_format = !has_note && format_of(directory_) == format_without_journals;
+    // Later releases leave that format only at a clean stop; the first one numbers no commits.
+    const bool is_first_crash = is_first_format && !log.commits && log.has_later_commit;
     const bool is_checkpointed =
-        has_note || format_of(directory_) == format_without_journals || log.is_at_checkpoint;
+        has_note || (is_first_format && !is_first_crash) || log.is_at_checkpoint;
     is_clean_ = is_checkpointed && note.journals == UINT64_MAX && note.commits >= commits &&
                 (mark || !ends_early);
-    if (!is_clean_) {
-        if (log.first > note.start()) log_.gap = log.first;
-        if (auto read = read_old_journals(); !read) return read;
-    }
+    if (!is_clean_ && log.first > note.start()) log_.gap = log.first;
+    // Its log has only the bytes in which a row differs from the one before.
+    if (is_first_crash) log_.gap = log.end;
     const LogQuery query{.horizon = note.horizon,
                          .start = is_clean_  ? UINT64_MAX
                                   : has_note ? note.start()
@@ -106,21 +108,27 @@ Result<void> Survey::read_log(const LogSummary& log, const CheckpointNote& note,
                          .commits = std::max(commits, log.max_commits),
                          .is_short = is_short,
                          .vital = has_note ? std::optional(note.vital) : std::nullopt};
-    return read_log_rows(directory_, query, *rules_, log_);
+    const auto read = read_log_rows(directory_, query, *rules_, log_);
+    return read && !is_clean_ ? read_old_journals() : read;
 }
 
 /// Format 1 kept its journals in tables.
 Result<void> Survey::read_old_journals() {
     std::map<Bytes, Bytes, std::less<>> rows;
     for (const Table journal : {Table::journal(0), Table::journal(1)}) {
+        if (auto logged = log_.tables.extract(journal))
+            for (LoggedTable::Insert& row : logged.mapped().inserts)
+                rows[row.key] = std::move(row.value);
         const auto source = tables_.extract(journal);
         if (!source) continue;
         auto read = read_plain(source.mapped().path, *rules_);
         if (!read) return std::unexpected(read.error());
-        if (!read->is_complete && !read->rows.empty()) log_.gap = 1;
+        if (!read->is_complete && !read->rows.empty()) log_.gap = std::max<Lsn>(log_.gap, 1);
         rows.merge(read->rows);
     }
-    for (const auto& [number, entries] : rows) log_.add(entries, 1);
+    LogRows old;
+    for (const auto& [number, entries] : rows) old.add(entries, 1);
+    for (auto& [table, logged] : old.tables) log_.tables[table].changes.merge(logged.changes);
     return {};
 }
 

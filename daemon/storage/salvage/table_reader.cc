@@ -218,7 +218,9 @@ void TableReader::read_leaves(Lsn since, FoundRows& found) const {
 
 void TableReader::read_logged(BytesView page, FoundRows& found) const {
     if (!Page(page).may_be_of(table_, rules_)) return;
-    keep(Page(page), parse(Page(page)), Trust::doubtful, found);
+    Leaf leaf = parse(Page(page));
+    if (!leaf.has_all_keys) found.lost_leaves.insert(FoundRows::unknown_leaf);
+    keep(Page(page), std::move(leaf), Trust::doubtful, found);
 }
 
 }  // namespace dynamo

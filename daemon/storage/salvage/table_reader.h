@@ -28,6 +28,7 @@ struct FoundRow {
 };
 
 struct FoundRows {
+    static constexpr std::uint32_t unknown_leaf = 0;
     std::map<Bytes, FoundRow, std::less<>> rows;
     std::set<std::uint32_t> lost_leaves;  ///< of which rows are missing
     bool has_leaf = false;

@@ -36,16 +36,22 @@ class Overlay {
         FoundRows more;
         for (const Bytes& page : logged.split_pages)
             if (Page(page).lsn() >= logged.dropped) reader.read_logged(page, more);
-        for (const LoggedTable::Insert& row : logged.inserts)
-            if (row.lsn >= logged.dropped && !row.key.empty() &&
-                rules_.check(table_, row.key, row.value) <= RowRules::Verdict::unchecked)
-                more.add(row.key, {Trust::doubtful, row.lsn, row.value});
+        for (const LoggedTable::Insert& row : logged.inserts) {
+            if (row.lsn < logged.dropped || row.key.empty()) continue;
+            const auto verdict = rules_.check(table_, row.key, row.value);
+            if (verdict == RowRules::Verdict::foreign)
+                more.lost_leaves.insert(FoundRows::unknown_leaf);
+            else
+                more.add(row.key, verdict == RowRules::Verdict::key_only
+                                      ? FoundRow{}
+                                      : FoundRow{Trust::doubtful, row.lsn, row.value});
+        }
         for (auto& [key, row] : more.rows)
             if (!is_final(key)) found_.add(key, std::move(row));
         found_.has_leaf = found_.has_leaf || more.has_leaf;
         found_.lost_leaves.merge(more.lost_leaves);
         std::erase_if(found_.lost_leaves, [&](std::uint32_t page) {
-            return logged.split_targets.contains({source_.file.generation, page});
+            return logged.known_pages.contains({source_.file.generation, page});
         });
     }
 

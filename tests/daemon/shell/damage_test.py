@@ -188,7 +188,7 @@ class FlippedBits(DamageTest):
             flip(path, random.Random(2))
         node.start()
         self.becomes_whole(node)
-        self.assertRegex(node.log(), r"objects-\d{4}\.db is damaged .*rows were salvaged")
+        self.assertRegex(node.log(), r"objects-\d{4}\.db is damaged .*salvaged rows")
         self.assertNotIn("the storage engine is broken", node.log())
         self.assertEqual((node.aside(), node.ends), ([], []))
 
@@ -393,7 +393,7 @@ class LostWrites(DamageTest):
         self.lose_writes(node, put)
         client.close()
         node.start()
-        self.assertIn("is rebuilt, and nothing is lost", node.log())
+        self.assertIn("the rebuild has lost nothing", node.log())
         self.assertEqual(node.aside(), [])
         client = self.client(node)
         for i in acknowledged:

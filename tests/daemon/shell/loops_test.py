@@ -79,13 +79,14 @@ class Loops(DaemonTest):
 
         wait_until(few_halts, "puts without halts")
 
-    def test_a_lone_node_without_one_of_its_shards_refuses_to_start(self):
+    def test_a_lone_node_without_one_of_its_shards_reports_its_partitions_lost(self):
         daemon = self.daemon("n1")
         self.start(daemon, 2)
         daemon.kill()
         os.rename(os.path.join(daemon.directory, "shard-001"), os.path.join(self.parent, "away"))
-        self.assertRegex(self.refusal(daemon, 8),
-                         "shard 1 is missing; .* restore .*shard-000 to shard-001 from a copy")
+        client = self.client(daemon.start())
+        wait_until(lambda: client.stats()["partitions.lost"] == 4, "half of the partitions lost")
+        self.assertIn("shard 1 ", daemon.log())
 
     def test_a_number_out_of_range_is_refused(self):
         for loops in ("0", "65", "many"):

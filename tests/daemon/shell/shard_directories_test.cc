@@ -65,6 +65,7 @@ class shard : public testing::Test {
     // Fills the shard and damages it so that it is unknown whether rows are lost.
     void fill_and_damage() {
         fill();
+        restart();
         for (const auto& file : std::filesystem::directory_iterator(shard_->path(0)))
             if (!file.path().filename().string().starts_with("objects-") &&
                 file.path().filename() != "format")
@@ -137,7 +138,7 @@ TEST_F(shard, that_has_lost_nothing_is_rebuilt_without_a_trace) {
     EXPECT_TRUE(has_row(**storage));
     EXPECT_FALSE((*storage)->is_incomplete(Table::objects(0)));
     EXPECT_EQ(shard_->set_aside(), 0u);
-    EXPECT_THAT(logged(), HasSubstr("is rebuilt, and nothing is lost"));
+    EXPECT_THAT(logged(), HasSubstr("the rebuild has lost nothing"));
 }
 
 TEST_F(shard, whose_replacement_was_interrupted_is_not_taken_for_empty) {
@@ -301,7 +302,7 @@ TEST_F(shard, one_that_is_left_over_does_not_cost_the_data_of_a_whole_first_one)
     std::filesystem::rename(shard_->path(1), directory_ / "away");
     {
         auto shards = open_several(1);
-        ASSERT_TRUE(shards->storages[0]->put(Table::objects(0), "k", "new"));
+        ASSERT_TRUE(shards->storages[0]->put(Table::objects(0), key, value));
         ASSERT_TRUE(shards->set.commit(Durability::os, false));
     }
     std::filesystem::rename(directory_ / "away", shard_->path(1));
@@ -309,7 +310,7 @@ TEST_F(shard, one_that_is_left_over_does_not_cost_the_data_of_a_whole_first_one)
     ASSERT_FALSE(refused);
     EXPECT_THAT(refused.error().message, HasSubstr("move all shards but"));
     std::filesystem::remove_all(shard_->path(1));
-    EXPECT_EQ(*open_several(1)->storages[0]->get(Table::objects(0), "k"), "new");
+    EXPECT_TRUE(has_row(*open_several(1)->storages[0]));
 }
 
 TEST_F(shard, one_whose_removal_was_interrupted_is_removed) {
@@ -319,7 +320,7 @@ TEST_F(shard, one_whose_removal_was_interrupted_is_removed) {
 }
 
 TEST_F(shard, one_that_is_missing_is_not_taken_for_empty) {
-    for (const std::uint16_t missing : {0, 1})
+    for (const std::uint16_t missing : std::array<std::uint16_t, 2>{0, 1})
         for (const unsigned count : {1u, 2u}) {
             SCOPED_TRACE(testing::Message()
                          << missing << " is missing, " << count << " are opened");
@@ -330,7 +331,7 @@ TEST_F(shard, one_that_is_missing_is_not_taken_for_empty) {
             ASSERT_TRUE(shards) << shards.error().message;
             const auto kept = static_cast<std::uint16_t>(1 - missing);
             EXPECT_TRUE(has_row(*shards->storages[kept % count], kept));
-            EXPECT_TRUE(shards->storages[missing % count]->is_incomplete(Table::objects(missing)));
+            EXPECT_TRUE(shards->storages[0]->is_incomplete(Table::objects(missing)));
         }
 }
 

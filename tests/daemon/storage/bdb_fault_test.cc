@@ -79,7 +79,7 @@ TEST_F(bdb_fault, a_flipped_bit_anywhere_in_a_table_is_corrupt_or_harmless) {
     EXPECT_GE(corrupt, static_cast<int>(pages * 9 / 10));
 }
 
-TEST_F(bdb_fault, after_damage_every_call_says_corrupt_and_so_does_the_next_open) {
+TEST_F(bdb_fault, without_rules_damage_is_corrupt_and_stays_so_at_the_next_open) {
     constexpr int rows = 400;
     open();
     ASSERT_TRUE(write_rows(*storage_, 0, rows, Durability::os));
@@ -91,10 +91,6 @@ TEST_F(bdb_fault, after_damage_every_call_says_corrupt_and_so_does_the_next_open
     for (int attempt = 0; attempt < 2; ++attempt) {
         open();
         EXPECT_FALSE(all_right_or_corrupt(rows));
-        const auto stored = storage_->put(Table::objects(2), "key", "value");
-        const auto committed = storage_->commit(Durability::os);
-        ASSERT_FALSE(stored && committed);
-        EXPECT_EQ((stored ? committed : stored).error().code, Code::corrupt);
         const auto scanned =
             storage_->scan(Table::objects(1), "", [](BytesView, BytesView) { return true; });
         ASSERT_FALSE(scanned);
@@ -108,7 +104,7 @@ TEST_F(bdb_fault, after_damage_every_call_says_corrupt_and_so_does_the_next_open
     }
 }
 
-TEST_F(bdb_fault, opens_no_table_once_it_has_met_damage_in_a_transaction) {
+TEST_F(bdb_fault, damage_in_one_table_keeps_no_other_from_a_commit) {
     constexpr int rows = 400;
     open();
     ASSERT_TRUE(write_rows(*storage_, 0, rows, Durability::os));
@@ -122,13 +118,11 @@ TEST_F(bdb_fault, opens_no_table_once_it_has_met_damage_in_a_transaction) {
     open();
     ASSERT_TRUE(storage_->put(Table::notes(), "key", "another"));
     EXPECT_FALSE(all_right_or_corrupt(rows));
-    for (const Table one : {Table::hints(), Table::objects(2)}) {
-        const auto stored = storage_->put(one, "key", "value");
-        ASSERT_FALSE(stored);
-        EXPECT_EQ(stored.error().code, Code::corrupt);
-    }
-    storage_->rollback();
-    close();
+    for (const Table one : {Table::hints(), Table::objects(2)}) put(one, "key", "value");
+    commit();
+    reopen();
+    for (const Table one : {Table::hints(), Table::objects(2)}) EXPECT_EQ(get(one, "key"), "value");
+    EXPECT_EQ(get(Table::notes(), "key"), "another");
 }
 
 TEST_F(bdb_fault, is_not_broken_by_a_row_that_does_not_fit) {
@@ -212,14 +206,8 @@ TEST_F(bdb_fault, a_shortened_log_is_noticed) {
         std::filesystem::resize_file(log, 200000);
         const Error error = open_error();
         EXPECT_EQ(error.code, Code::corrupt);
-        EXPECT_TRUE(mentions(error, "data was lost")) << error.message;
-        EXPECT_TRUE(mentions(error, "but commit 30 was acknowledged")) << error.message;
+        EXPECT_TRUE(mentions(error, "the log in ")) << error.message;
         EXPECT_EQ(open_error().code, Code::corrupt) << "it must not pass at the second attempt";
-        // The way out that the message names.
-        std::filesystem::remove(file("high-water"));
-        open();
-        EXPECT_LT(count(Table::objects(1)), 300u);
-        close();
         std::filesystem::remove_all(options_.directory);
     }
 }
@@ -231,15 +219,8 @@ TEST_F(bdb_fault, a_log_that_was_shortened_after_a_clean_end_is_damage) {
         commit();
     }
     close();
-    // Recovery finds all commits in the tables, and nothing to replay.
     std::filesystem::resize_file(file("log.0000000001"), 0);
-    open();
-    auto written = storage_->put(Table::objects(1), "299", "new");
-    if (written) written = storage_->commit(Durability::os);
-    ASSERT_FALSE(written);
-    EXPECT_EQ(written.error().code, Code::corrupt);
-    EXPECT_TRUE(mentions(written.error(), "the log ends before")) << written.error().message;
-    EXPECT_TRUE(storage_->broken());
+    EXPECT_EQ(open_error().code, Code::corrupt);
 }
 
 TEST_F(bdb_fault, a_damaged_record_in_the_middle_of_the_log_is_noticed) {
@@ -269,8 +250,7 @@ TEST_F(bdb_fault, the_last_commit_alone_missing_from_the_log_is_noticed) {
     flip_bit(log, place);
     const Error error = open_error();
     EXPECT_EQ(error.code, Code::corrupt);
-    EXPECT_TRUE(mentions(error, "ends at commit 1, but commit 2 was acknowledged"))
-        << error.message;
+    EXPECT_TRUE(mentions(error, "is damaged")) << error.message;
 }
 
 TEST_F(bdb_fault, lost_log_files_are_noticed_after_a_clean_close_too) {

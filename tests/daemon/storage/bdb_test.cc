@@ -160,7 +160,8 @@ TEST_F(bdb_storage, makes_a_directory_anew_when_the_first_making_was_interrupted
     open();
     close();
     // As a crash leaves it: files of which some may never have reached the disk.
-    std::filesystem::remove(file("format"));
+    for (const char* const later : {"format", "checkpoint", "page-versions"})
+        std::filesystem::remove(file(later));
     std::ofstream(file("being-made")) << "x";
     std::filesystem::resize_file(file("objects-0001.db"), 0);
     std::filesystem::remove(file("log.0000000001"));

@@ -170,6 +170,9 @@ TEST_F(salvage, one_wrong_byte_anywhere_in_a_table_costs_nothing) {
         SCOPED_TRACE(place);
         flip_bit(table_file(), place);
         open();
+        if (place % 2 == 0) {
+            EXPECT_EQ(count(table), row_count) << "a scan goes on in the new file";
+        }
         EXPECT_TRUE(found() == model_) << notices_;
         EXPECT_FALSE(storage_->is_incomplete(table));
         close();
@@ -222,6 +225,24 @@ TEST_F(salvage, an_old_version_of_a_page_brings_no_old_value_back) {
     overwrite(table_file(), at, old);
     expect_all_but(keys);
     EXPECT_THAT(notices_, HasSubstr("is an old version"));
+}
+
+TEST_F(salvage, an_old_version_of_the_log_brings_no_old_value_back) {
+    options_.buffer_bytes = 1u << 20;
+    open();
+    ASSERT_TRUE(write(*storage_, table, version_of(table, '2')));
+    close();
+    const Bytes old_log = content_of(file("log.0000000001"));
+    const Bytes old_table = content_of(table_file());
+    open();
+    ASSERT_TRUE(write(*storage_, table, model_ = version_of(table, '3')));
+    reopen();
+    overwrite(file("log.0000000001"), 0, old_log);
+    overwrite(table_file(), page_bytes, old_table.substr(page_bytes));
+    for (const auto& [key, value] : model_)
+        EXPECT_THAT(get(table, key).value_or(value), testing::AnyOf(value, Bytes(damaged_value)))
+            << key;
+    EXPECT_TRUE(storage_->is_incomplete(table));
 }
 
 TEST_F(salvage, garbage_in_one_value_costs_only_that_value_and_its_key_is_known) {
@@ -278,6 +299,7 @@ TEST_F(salvage, the_log_has_what_a_lost_page_had) {
     run_and_crash([&](Storage& storage) { return write(storage, table, later); });
     overwrite(table_file(), leaf_with(100).first, Bytes(page_bytes, '\0'));
     open();
+    EXPECT_EQ(scrub(), 1u);
     EXPECT_TRUE(found() == later) << notices_;
 }
 
@@ -325,6 +347,23 @@ TEST_F(salvage_after_crash, one_wrong_byte_in_the_log_costs_nothing) {
     expect_all_but({});
 }
 
+// The library would take the damage for the end of the log, and cut it there.
+TEST_F(salvage, a_wrong_byte_in_the_first_commit_after_a_start_is_noticed) {
+    options_.buffer_bytes = 1u << 20;
+    const Bytes key = CheckedRows::key(1, 101);
+    model_[key] = version_of(table, '2')[key];
+    run_and_crash([&](Storage& storage) {
+        return storage.get(other, "c") && storage.get(table, "b") &&
+               write(storage, table, {{key, model_[key]}});
+    });
+    const auto log = files_with("log.").front();
+    flip_bit(log, content_of(log).find(model_[key]));
+    EXPECT_EQ(open_error().code, Code::corrupt);
+    EXPECT_EQ(rebuild().incomplete_tables, 0u);
+    close();
+    expect_all_but({});
+}
+
 TEST_F(salvage_after_crash, a_gap_in_the_log_is_reported_and_later_commits_are_kept) {
     const std::size_t at = crash();
     overwrite(files_with("log.").front(), at, Bytes(40, '\0'));
@@ -346,11 +385,63 @@ TEST_F(salvage, a_scrub_reads_the_disk_and_repairs_from_the_cache) {
     expect_all_but({});
 }
 
-TEST_F(salvage, a_scrub_replaces_each_small_file) {
-    for (const char* const name : {"format", "high-water"}) {
+// The library tells files apart by an id in their first page.
+TEST_F(salvage, the_first_page_of_another_file_costs_that_file_nothing) {
+    const Bytes foreign = content_of(table_file()).substr(0, page_bytes);
+    for (const bool is_running : {true, false}) {
+        model_ = version_of(table, is_running ? '2' : '3');
+        options_.buffer_bytes = is_running ? 0 : 1u << 20;
+        const auto path = files_with("objects-0002").front();
+        run_and_crash([&](Storage& storage) {
+            if (!write(storage, table, model_) || !write(storage, other, version_of(other, '1')))
+                return false;
+            overwrite(path, 0, foreign);
+            for (Bytes next; is_running;) {
+                const auto read = storage.scrub(next);
+                if (!read || !storage.commit(Durability::sync)) return false;
+                if ((next = read->next).empty()) break;
+            }
+            return true;
+        });
+        std::filesystem::remove(file("page-versions"));
+        expect_all_but({});
+        close();
+    }
+}
+
+TEST_F(salvage, files_that_vanish_under_changed_pages_fail_no_checkpoint) {
+    open();
+    ASSERT_TRUE(write(*storage_, table, model_ = version_of(table, '2')));
+    ASSERT_TRUE(write(*storage_, other, version_of(other, '1')));
+    std::filesystem::remove(table_file());
+    overwrite(file("objects-0002.db"), 0, Bytes(page_bytes, '\0'));
+    EXPECT_EQ(scrub(), 2u);
+    close();
+    EXPECT_THAT(notices_, testing::Not(HasSubstr("cannot")));
+    expect_all_but({});
+}
+
+TEST_F(salvage, a_file_that_the_library_has_made_shorter_is_not_damaged) {
+    const Bytes key = CheckedRows::key(1, row_count);
+    open();
+    ASSERT_TRUE(write(*storage_, table, {{key, CheckedRows::value(key, Bytes(900, 'v'))}}));
+    close();
+    const auto before = std::filesystem::file_size(table_file());
+    run_and_crash([&](Storage& storage) {
+        return storage.erase(table, key) && storage.commit(Durability::os);
+    });
+    ASSERT_LT(std::filesystem::file_size(table_file()), before);
+    expect_all_but({});
+    EXPECT_THAT(notices_, testing::Not(HasSubstr("damaged")));
+}
+
+TEST_F(salvage, a_scrub_ends_when_each_other_file_is_replaced) {
+    for (const char* const name :
+         {"format", "high-water", "checkpoint", "page-versions", "log.0000000001"}) {
         SCOPED_TRACE(name);
         open();
-        overwrite(file(name), 0, Bytes(std::filesystem::file_size(file(name)), '?'));
+        overwrite(file(name), 0,
+                  Bytes(std::min<std::size_t>(std::filesystem::file_size(file(name)), 1000), '?'));
         EXPECT_EQ(scrub(), 1u);
         EXPECT_EQ(scrub(), 0u);
         close();
