@@ -10,15 +10,9 @@ namespace dynamo {
 namespace {
 
 constexpr std::string_view losses_row = "losses";
-/// Within this time a scrub finds damage, and anti-entropy replaces a copy.
-constexpr WallMs same_incident_ms = WallMs{24} * 3'600'000;
 /// The remainder of `hints_ms` by this number names the fallback, so that one fallback that reports
 /// twice is not taken for two.
 constexpr WallMs fallback_tags = 256;
-
-bool is_same_incident(WallMs one, WallMs other) {
-    return one > 0 && other > 0 && std::abs(one - other) <= same_incident_ms;
-}
 
 }  // namespace
 
@@ -52,9 +46,24 @@ bool Losses::lose(std::uint16_t partition, WallMs now) {
 
 void Losses::lose_hints(std::uint16_t partition, WallMs now, std::size_t member) {
     const wire::Loss known = find(partition);
-    const WallMs after = std::max({now, known.hints_ms, known.lost_ms, known.accepted_ms});
+    const WallMs after =
+        std::max({now, known.hints_ms, known.copy_ms, known.lost_ms, known.accepted_ms});
     const WallMs tag = static_cast<WallMs>(member) % fallback_tags;
     merge({.partition = partition, .hints_ms = (after / fallback_tags + 1) * fallback_tags + tag});
+}
+
+void Losses::lose_copy(std::uint16_t partition, WallMs now) {
+    const wire::Loss known = find(partition);
+    merge({.partition = partition,
+           .copy_ms = std::max({now, known.copy_ms + 1, known.hints_ms + 1})});
+}
+
+std::map<std::uint16_t, WallMs> Losses::unhealed() const {
+    std::map<std::uint16_t, WallMs> times;
+    for (const auto& [partition, loss] : partitions_)
+        if (const WallMs last = std::max(loss.copy_ms, loss.hints_ms); last > loss.healed_ms)
+            times[partition] = last;
+    return times;
 }
 
 void Losses::accept(const wire::LostPartition& loss, WallMs now) {
@@ -68,8 +77,15 @@ void Losses::merge(const wire::Loss& other) {
         constexpr auto max_ms = static_cast<WallMs>(wire::max_client_number);
         return std::max(before.*field, std::min(other.*field, max_ms));
     };
-    wire::Loss after{other.partition, later(&wire::Loss::lost_ms), later(&wire::Loss::accepted_ms),
-                     later(&wire::Loss::copy_ms), later(&wire::Loss::hints_ms)};
+    wire::Loss after{other.partition,
+                     later(&wire::Loss::lost_ms),
+                     later(&wire::Loss::accepted_ms),
+                     later(&wire::Loss::copy_ms),
+                     later(&wire::Loss::hints_ms),
+                     later(&wire::Loss::healed_ms)};
+    const auto is_same_incident = [&](WallMs one, WallMs another) {
+        return std::min(one, another) > after.healed_ms;
+    };
     // Hints on two fallbacks are two copies.
     if (before.hints_ms % fallback_tags != other.hints_ms % fallback_tags &&
         is_same_incident(before.hints_ms, other.hints_ms))

@@ -7,8 +7,9 @@
 // field by field, to the later time. A partition is lost while lost_ms > accepted_ms.
 //
 // An owner that lost records can count the whole copies of the other owners. But a hint may have
-// been one of the W copies of a write, and nobody can count those. So hints that are lost within a
-// day of another copy of their partition are a loss too.
+// been one of the W copies of a write, and nobody can count those. So lost hints and another lost
+// copy of their partition are a loss too, unless the partition was *healed* in between
+// (LossKeeper).
 //
 // Threads: changed in steps of the whole node only
 // Errors:  those of storage; call rolled_back() after a failed commit
@@ -36,6 +37,10 @@ class Losses {
     bool lose(std::uint16_t partition, WallMs now);
     /// A fallback has lost hints. `member` is its place in the ring's list of nodes.
     void lose_hints(std::uint16_t partition, WallMs now, std::size_t member);
+    /// An owner has lost records.
+    void lose_copy(std::uint16_t partition, WallMs now);
+    /// Returns when the partitions that are not healed last lost a copy or hints.
+    [[nodiscard]] std::map<std::uint16_t, WallMs> unhealed() const;
     /// Accepts the loss, and none that is found later.
     void accept(const wire::LostPartition& loss, WallMs now);
     void merge(const wire::Loss& other);

@@ -41,7 +41,7 @@ struct Node::Parts {
           anti_entropy(runtime, stores, failure_detector, progress, jobs, transfer),
           tombstones(runtime, stores),
           salvages(runtime, stores, anti_entropy),
-          loss_keeper(runtime, stores),
+          loss_keeper(runtime, stores, failure_detector, progress, tombstones),
           scrubber(runtime, stores),
           watches(services),
           vote(runtime, membership),

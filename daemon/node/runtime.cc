@@ -87,8 +87,7 @@ void NodeRuntime::heard(const NodeId& from, const wire::GossipDigest& message) {
 void NodeRuntime::note_restored(std::uint16_t partition, bool is_covered) {
     if (!options.reports_losses) return;
     // Without fallbacks no hint counts towards W.
-    if (routes.members().size() > settings.copies)
-        losses.merge({.partition = partition, .copy_ms = time()});
+    if (routes.members().size() > settings.copies) losses.lose_copy(partition, time());
     if (!is_covered && losses.lose(partition, time())) counters.add("storage.lost_partitions");
 }
 

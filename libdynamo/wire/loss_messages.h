@@ -19,12 +19,14 @@ struct Loss {
     std::int64_t accepted_ms = 0;  ///< an operator has accepted the losses up to this `lost_ms`
     std::int64_t copy_ms = 0;      ///< an owner lost records
     std::int64_t hints_ms = 0;     ///< a fallback lost hints
+    std::int64_t healed_ms =
+        0;  ///< all owners have made up for a `copy_ms` or `hints_ms` up to this
     bool operator==(const Loss&) const = default;
 
     static constexpr auto fields(auto&& use) {
         return use(field("partition", &Loss::partition), field("lost_ms", &Loss::lost_ms),
                    field("accepted_ms", &Loss::accepted_ms), field("copy_ms", &Loss::copy_ms),
-                   field("hints_ms", &Loss::hints_ms));
+                   field("hints_ms", &Loss::hints_ms), field("healed_ms", &Loss::healed_ms));
     }
 };
 

@@ -127,6 +127,10 @@ class Round:
                 node.start()
         for node in self.nodes:
             node.must_start()
+        # A sloppy quorum may miss a write while its owners are taken for down.
+        for node in self.nodes:
+            self.wait(lambda: not any(peer["suspected"] for peer in self.ask(node, "status")["peers"]),
+                      f"{node.name} reaches all nodes")
 
     # ------------------------------------------------------------------------------------- data
 

@@ -1,6 +1,7 @@
 """Faults of processes: killed, paused, and a node's data removed."""
 import time
 
+from cluster import eventually
 from session import Session
 
 
@@ -67,6 +68,16 @@ class Pause:
 def whole(session):
     """Waits until every copy of every key is there again: only then may another be destroyed."""
     session.audit(everything=True)
+
+    def is_healed(node):
+        stats = session.cluster.told(node, "stats").get("stats", ())
+        return any(stat["name"] == "partitions.unhealed" and not stat["value"] for stat in stats)
+
+    session.load.hold()  # or no comparison finds the owners equal
+    try:
+        eventually(lambda: all(map(is_healed, session.members)), "all partitions are healed")
+    finally:
+        session.load.release()
 
 
 class Wipe:

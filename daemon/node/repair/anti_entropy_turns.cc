@@ -108,6 +108,7 @@ void AntiEntropy::tick() {
     }
     if (!turn && now >= transfers_rest_until_) turn = transfer_.next();
     if (!turn) turn = jobs_.next();
+    if (!turn && now >= transfers_rest_until_) turn = progress_.take_wanted();
     if (turn) start(*turn);
 }
 
@@ -118,8 +119,8 @@ Instant AntiEntropy::next_regular() const {
 }
 
 Instant AntiEntropy::next_start() const {
-    return std::min(
-        {std::max(transfer_.ready_at(), transfers_rest_until_), next_regular(), jobs_.ready_at()});
+    const Instant ready = progress_.has_wanted() ? runtime_.now.instant : transfer_.ready_at();
+    return std::min({std::max(ready, transfers_rest_until_), next_regular(), jobs_.ready_at()});
 }
 
 Instant AntiEntropy::wake_at() const {

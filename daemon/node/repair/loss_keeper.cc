@@ -1,5 +1,8 @@
 #include "daemon/node/repair/loss_keeper.h"
 
+#include <algorithm>
+#include <utility>
+
 #include "daemon/node/local/notes.h"
 
 namespace dynamo {
@@ -7,6 +10,10 @@ namespace {
 
 /// A rebuild changes the table with every partition, and each store is a sync.
 constexpr Duration store_interval = std::chrono::milliseconds(50);
+constexpr std::uint64_t rises_to_hear_all = 3;
+/// It grows, because a member can be down for days.
+constexpr Duration first_heal_interval = std::chrono::milliseconds(20);
+constexpr Duration max_heal_interval = std::chrono::seconds(10);
 
 }  // namespace
 
@@ -23,12 +30,68 @@ void LossKeeper::on(const NodeId& from, const wire::LossTable& table) {
 
 Instant LossKeeper::wake_at() const {
     const Losses& losses = runtime_.losses;
-    return losses.is_changed() || losses.has_news() ? next_store_ : Instant::max();
+    return std::min(healing_.empty() ? Instant::max() : next_heal_,
+                    losses.is_changed() || losses.has_news() ? next_store_ : Instant::max());
+}
+
+bool LossKeeper::compare(std::uint16_t partition, Progress::Mark since) {
+    const auto owners = runtime_.routes.owners(partition);
+    if (!runtime_.routes.is_owner(runtime_.self(), partition) ||
+        !runtime_.routes.stable(partition) || stores_.of(partition).rebuilding(partition))
+        return false;
+    bool is_equal = true;
+    for (const NodeId& owner : owners) {
+        const Progress::Entry* const pair = progress_.find(partition, owner);
+        if (owner == runtime_.self() || (pair && pair->copied > since &&
+                                         pair->copied == pair->compared && pair->differences == 0))
+            continue;
+        is_equal = false;
+        if (owners.front() == runtime_.self() && failure_detector_.healthy(owner))
+            progress_.want(partition, owner);
+    }
+    return is_equal;
+}
+
+void LossKeeper::heal() {
+    const auto before = std::exchange(healing_, {});
+    const std::uint64_t fence = runtime_.fence.number();
+    const bool knows_fence = !runtime_.fence.unsure() && !runtime_.fence.out_of_date();
+    bool has_advanced = false;
+    for (const auto& [partition, lost_ms] : runtime_.losses.unhealed()) {
+        const auto known = before.find(partition);
+        const bool goes_on =
+            knows_fence && known != before.end() && known->second.lost_ms == lost_ms;
+        has_advanced = has_advanced || (knows_fence && !goes_on);
+        // A node that does not know its number starts over when it does.
+        Healing& healing = healing_[partition] =
+            goes_on ? known->second : Healing{knows_fence ? lost_ms : 0, fence};
+        if (!knows_fence) continue;
+        if (fence < healing.fence + rises_to_hear_all) {
+            tombstones_.hurry();
+            continue;
+        }
+        has_advanced = has_advanced || !healing.without_hints;
+        if (!healing.without_hints) healing.without_hints = progress_.mark();
+        if (healing.is_equal) {
+            runtime_.losses.merge({.partition = partition, .healed_ms = lost_ms});
+        } else if (compare(partition, *healing.without_hints)) {
+            has_advanced = healing.is_equal = true;
+            healing.fence = fence;
+        }
+    }
+    heal_interval_ = has_advanced
+                         ? first_heal_interval
+                         : std::min<Duration>(std::max(heal_interval_ * 5 / 4, first_heal_interval),
+                                              max_heal_interval);
+    next_heal_ = runtime_.now.instant +
+                 (healing_.empty() ? runtime_.options.gossip_interval : heal_interval_);
 }
 
 void LossKeeper::tick() {
+    if (runtime_.now.instant >= next_heal_) heal();
     if (runtime_.now.instant < wake_at()) return;
     next_store_ = runtime_.now.instant + store_interval;
+    next_heal_ = std::min(next_heal_, runtime_.now.instant + first_heal_interval);
     if (const auto stored = runtime_.store_losses(); !stored)
         runtime_.log_rarely("losses", Severity::error,
                             "lost partitions cannot be noted: " + stored.error().message);

@@ -2,17 +2,35 @@
 //
 // News goes to all members at once. One that missed it shows that in its next gossip.
 //
+// A partition that has lost a copy or hints is healed when each write that is left is on all
+// owners:
+//
+//     the fence rises  ──►  an owner finds all others equal  ──►  the fence rises
+//
+// After three rises every member has answered. The first time that shows that no hint is left. The
+// second time the answers bring the faults of the meantime, which the comparison may have hidden.
+// All steps are hurried, because a second fault before their end is reported as a loss.
+//
 // Threads: event loop only
 // Errors:  storage; tried again later
 #pragma once
 
 #include "daemon/node/local/local_stores.h"
+#include "daemon/node/membership/failure_detector.h"
+#include "daemon/node/repair/progress.h"
+#include "daemon/node/repair/tombstone_collector.h"
 
 namespace dynamo {
 
 class LossKeeper {
   public:
-    LossKeeper(NodeRuntime& runtime, LocalStores& stores) : runtime_(runtime), stores_(stores) {}
+    LossKeeper(NodeRuntime& runtime, LocalStores& stores, const FailureDetector& failure_detector,
+               Progress& progress, TombstoneCollector& tombstones)
+        : runtime_(runtime),
+          stores_(stores),
+          failure_detector_(failure_detector),
+          progress_(progress),
+          tombstones_(tombstones) {}
 
     void on(const NodeId& from, const wire::GossipDigest& gossip);
     void on(const NodeId& from, const wire::LossTable& table);
@@ -20,8 +38,25 @@ class LossKeeper {
     [[nodiscard]] Instant wake_at() const;
 
   private:
+    struct Healing {
+        WallMs lost_ms = 0;       ///< of the last copy or hints
+        std::uint64_t fence = 0;  ///< at the start of the present step
+        std::optional<Progress::Mark> without_hints{};
+        bool is_equal = false;
+    };
+    void heal();
+    /// Returns whether all other owners were found equal since the mark; asks for the comparisons
+    /// that are missing.
+    [[nodiscard]] bool compare(std::uint16_t partition, Progress::Mark since);
+
     NodeRuntime& runtime_;
     LocalStores& stores_;
+    const FailureDetector& failure_detector_;
+    Progress& progress_;
+    TombstoneCollector& tombstones_;
+    std::map<std::uint16_t, Healing> healing_;
+    Instant next_heal_;
+    Duration heal_interval_{};
     Instant next_store_;
 };
 

@@ -31,6 +31,13 @@ void Progress::given_up() {
     for (auto& [pair, entry] : entries_) entry = {.since = runtime_.now.instant};
 }
 
+std::optional<Turn> Progress::take_wanted() {
+    while (!wanted_.empty())
+        if (const Pair pair = wanted_.extract(wanted_.begin()).value(); entries_.contains(pair))
+            return Turn{pair.first, pair.second, Purpose::heal};
+    return std::nullopt;
+}
+
 void Progress::compared(std::uint16_t partition, const NodeId& peer, Mark began, bool whole,
                         std::uint64_t differences) {
     Entry* entry = find(partition, peer);

@@ -16,6 +16,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <utility>
 
 #include "daemon/node/runtime.h"
@@ -28,6 +29,7 @@ enum class Purpose : std::uint8_t {
     gain,   ///< this node copies a partition after a ring change
     leave,  ///< this node hands a partition over
     job,    ///< an operator asked for it
+    heal,   ///< the partition has lost a copy or hints (loss_keeper.h)
 };
 /// A comparison that is to be made.
 struct Turn {
@@ -89,10 +91,16 @@ class Progress {
     [[nodiscard]] Entry* find(std::uint16_t partition, const NodeId& peer);
     [[nodiscard]] const Entries& entries() const { return entries_; }
 
+    /// Asks for a comparison before its regular turn.
+    void want(std::uint16_t partition, const NodeId& peer) { wanted_.emplace(partition, peer); }
+    [[nodiscard]] bool has_wanted() const { return !wanted_.empty(); }
+    [[nodiscard]] std::optional<Turn> take_wanted();
+
   private:
     NodeRuntime& runtime_;
     Mark last_ = 0;
     Entries entries_;
+    std::set<Pair> wanted_;
     std::map<Pair, Mark> handed_over_;  ///< of partitions that this node does not serve any more
     Entries before_;                    ///< entries that commit `undoes_` changes, as they were
     std::uint64_t undoes_ = 0;

@@ -124,6 +124,7 @@ void TombstoneCollector::on_member(const NodeId& from, std::uint64_t fence, bool
 }
 
 void TombstoneCollector::on(const NodeId& from, const wire::FenceAsk& ask) {
+    if (!runtime_.losses.unhealed().empty()) runtime_.send(from, runtime_.losses.table());
     runtime_.send(from, wire::FenceReply{ask.id, runtime_.fence.number(), settled(),
                                          runtime_.fence.is_noted()});
 }
@@ -289,7 +290,8 @@ Instant TombstoneCollector::wake_at() const {
 Result<bool> TombstoneCollector::has_work() const {
     const auto first = stores_.next_reducible(0);
     if (!first) return std::unexpected(first.error());
-    return first->has_value();
+    // Lost copies are healed when the fence has risen (loss_keeper.h).
+    return first->has_value() || !runtime_.losses.unhealed().empty();
 }
 
 /// Asks all members each time: an answer counts for the number at which it was given.

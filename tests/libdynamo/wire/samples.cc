@@ -211,7 +211,7 @@ std::vector<PeerMessage> peer_messages() {
                           {{"row-1", {18, 5, 77}, sample_register()}},
                           "row-2",
                           {17, 3, 76}},
-        LossTable{{{17, 1'700'000'000'000, 1'600'000'000'000, 3, 4}}});
+        LossTable{{{17, 1'700'000'000'000, 1'600'000'000'000, 3, 4, 2}}});
 }
 constexpr std::string_view peer_names[] = {"read_request",
                                            "read_reply",

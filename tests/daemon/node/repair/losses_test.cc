@@ -72,14 +72,18 @@ TEST(losses, hints_count_once_for_each_fallback) {
     EXPECT_TRUE(losses.is_lost(1));
 }
 
-TEST(losses, hints_and_a_copy_are_a_loss_only_within_a_day) {
+TEST(losses, hints_and_a_copy_are_a_loss_unless_the_partition_was_healed_in_between) {
     Losses losses;
     losses.lose_hints(1, today, 0);
     losses.lose_hints(2, today, 0);
-    losses.merge({.partition = 1, .copy_ms = today - day_ms / 2});
-    losses.merge({.partition = 2, .copy_ms = today + 2 * day_ms});
+    losses.merge({.partition = 2, .healed_ms = losses.unhealed().at(2)});
+    EXPECT_EQ(losses.unhealed().size(), 1u);
+    losses.lose_copy(1, today + 2 * day_ms);
+    losses.lose_copy(2, today - day_ms);
     EXPECT_TRUE(losses.is_lost(1));
     EXPECT_FALSE(losses.is_lost(2));
+    losses.lose_hints(2, today - day_ms, 1);
+    EXPECT_TRUE(losses.is_lost(2)) << "clocks that are behind";
 }
 
 TEST(losses, are_stored_again_only_if_their_own_commit_fails) {
