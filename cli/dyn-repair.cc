@@ -11,6 +11,7 @@
 #include "cli/common/interrupt.h"
 #include "cli/common/key_list.h"
 #include "cli/common/lines.h"
+#include "cli/common/losses.h"
 #include "cli/common/options.h"
 #include "cli/common/pace.h"
 #include "cli/common/progress.h"
@@ -60,6 +61,7 @@ class RepairTool {
   private:
     void build(App& app);
     int run();
+    [[nodiscard]] int conclude(int exit) const;
     [[nodiscard]] Result<std::vector<unsigned>> partitions_in_scope(const RingView& ring);
     [[nodiscard]] Result<void> repair_scope(KeyRun& keys, const RingView& ring,
                                             const std::vector<unsigned>& partitions);
@@ -135,7 +137,7 @@ Spec RepairTool::spec() {
              {exits::refused, "refused by a safety rule; lost accept needs --yes"},
              {exits::partial,
               "some keys could not be repaired or salvaged, some nodes did not answer, or the "
-              "command was interrupted"}}),
+              "command was interrupted; run: a partition is lost"}}),
     };
 }
 
@@ -161,7 +163,7 @@ void RepairTool::build(App& app) {
     jobs_.declare_detach(run_verb);
     restraint_.declare(run_verb, "most keys to repair");
     common_.declare(run_verb, {.formats = {}, .keys = true, .lists = true, .network = false});
-    run_verb.action([this] { return run(); });
+    run_verb.action([this] { return conclude(run()); });
     jobs_.build(app);
     upkeep_.build(app);
     throttle_.build(app);
@@ -377,6 +379,16 @@ int RepairTool::finish(const KeyRun& keys) {
         return exits::partial;
     }
     return dry_run_ && different > 0 ? exits::no : exits::done;
+}
+
+/// Equal copies of a lost partition can lack the same keys.
+int RepairTool::conclude(int exit) const {
+    if (exit != exits::done || jobs_.detached()) {
+        return exit;
+    }
+    auto admin = common_.open_admin();
+    return admin && !known_losses(*admin).empty() ? report_lost_keys(common_.reporter(), exit)
+                                                  : exit;
 }
 
 int RepairTool::run() {

@@ -32,7 +32,8 @@ void SalvageCommand::build(App& app) {
     command.option(
         {.letter = "-o",
          .name = "--output",
-         .help = "write the dump to this file, also if it is incomplete; -: standard output",
+         .help = "write the dump to this file; an incomplete one does not replace an existing "
+                 "file, and is then kept as FILE.incomplete; -: standard output",
          .value = "FILE"},
         output_);
     command.action([this] { return run(); });
@@ -64,7 +65,15 @@ Result<void> SalvageCommand::write_dump(OutputFile& file) {
     progress_.clear();
     if (!done) return done;
     const auto ended = file.write(writer_.tail(unread_.keys(), unread_.partitions()));
-    return ended ? file.keep() : ended;
+    if (!ended) return ended;
+    // The file may be the last good backup.
+    std::error_code missing;
+    if (unread_.none() || std::filesystem::file_size(output_, missing) == 0 || missing)
+        return file.keep();
+    const auto kept = file.keep_incomplete();
+    if (!kept) return std::unexpected(kept.error());
+    if (!kept->empty()) reporter.remark(output_ + " is unchanged; the new dump is " + *kept);
+    return {};
 }
 
 int SalvageCommand::summarize() const {
@@ -80,7 +89,8 @@ int SalvageCommand::summarize() const {
         output_ == "-" ? write_note(line) : static_cast<void>(write_out(line));
         return unread_.none() ? exits::done : exits::partial;
     }
-    const std::string text = fmt::format("{} records salvaged", writer_.records());
+    const std::string text = fmt::format("{} {} salvaged", writer_.records(),
+                                         writer_.records() == 1 ? "record" : "records");
     if (!unread_.none())
         return common_.reporter().partial(text + "; " + unread_.text() +
                                           " in full; dyn-load loads the rest");

@@ -426,7 +426,7 @@ class Examples(Tools):
 
     # What an example needs before it, by tool, and the ones that cannot be run here: they change the
     # ring of a cluster that does not wait for it, or take long (bench_test.py shortens those), or
-    # wait for a change (watch_test.py makes some).
+    # wait for a change (watch_test.py makes some), or need a stopped node (disks_test.py).
     dump = "dyn-dump -o monday.dump; dyn-dump | gzip >monday.dump.gz"
     before = {"dyn-incr": "printf 'home\\t200\\nhelp\\t404\\n' >access.log",
               "dyn-merge": siblings.format("cart:7") + siblings.format("note"),
@@ -434,7 +434,7 @@ class Examples(Tools):
               "dyn-merkle-diff": dump + "; dyn-repair run; dyn-merkle-diff n1 --save n1.tree",
               # The examples before have deleted keys.
               "dyn-repair": "dyn-repair gc >/dev/null"}
-    elsewhere = re.compile(r"^dyn-cluster|^dyn-bench|dyn-watch|other:7100|"
+    elsewhere = re.compile(r"^dyn-cluster|^dyn-bench|dyn-watch|other:7100|/var/lib/dynamo|"
                            r"^dyn-ring (join|leave|replace|cancel|diff|commit|plan)")
     # A node that was rebooted takes up its work again.
     ssh = 'ssh() { test "$2" = reboot && dyn-ring undrain "$1"; }; '

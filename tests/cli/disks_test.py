@@ -184,6 +184,7 @@ class DamagedOnlyCopy(Disks):
         self.assertEqual(set(VALUES) - set(self.get(VALUES)), {key})
         self.exits(1, "dyn-ring", "check")
         self.exits(7, "dyn-dump", "-o", "partial.dump")
+        self.exits(7, "dyn-repair", "run")
         self.ok("dyn-load", "all.dump")
         self.ok("dyn-repair", "lost", "accept", "--yes")
         self.has_everything()
@@ -191,12 +192,14 @@ class DamagedOnlyCopy(Disks):
 
 class Salvages(Disks):
     nodes = 1
+    daemon_options = ("--partitions", "4", "--loops", "2")
 
     def fingerprint(self, directory):
         return {path: (path.stat().st_mtime_ns, hashlib.md5(path.read_bytes()).digest())
                 for path in directory.rglob("*") if path.is_file()}
 
     def salvage(self, code, directory):
+        pathlib.Path(self.scratch, "saved.dump").unlink(missing_ok=True)
         before = self.fingerprint(directory)
         done = self.tool("dyn-repair", "salvage", directory, "-o", "saved.dump")
         self.assertEqual(done.returncode, code, done.stderr)
@@ -232,20 +235,32 @@ class Salvages(Disks):
         self.assertEqual(self.ok("dyn-merkle-diff", "@saved.dump"), b"")
 
     def test_what_cannot_be_read_is_named_and_the_rest_is_saved(self):
-        shard = self.copy() / "shard-000"
+        shard = self.copy() / "shard-001"
         
         zero_leaf(next(shard.glob("objects-0002*")))
         said = self.salvage(7, shard)
         self.assertRegex(said, r"partition 2\b.*keys may be missing")
-        self.assertIn(len(VALUES) - len(self.saved_values()), range(1, PAGE // 100))
+        saved = len(self.saved_values())
+        self.salvage(0, self.data("n1") / "shard-001")
+        self.assertIn(len(self.saved_values()) - saved, range(1, PAGE // 100))
         self.start()
-        self.exits(7, "dyn-load", "saved.dump")
+        self.ok("dyn-dump", "-o", "good.dump")
+        self.exits(7, "dyn-repair", "salvage", shard, "-o", "good.dump")
+        self.ok("dyn-load", "--verify", "good.dump")
+        self.exits(7, "dyn-load", "--verify", "good.dump.incomplete")
+
+    def test_a_missing_shard_is_noticed(self):
+        for missing, named in (("shard-000", "0-1"), ("shard-001", "2-3")):
+            copy = self.copy()
+            shutil.rmtree(copy / missing)
+            self.assertIn(f"2 partitions ({named})", self.salvage(7, copy))
 
     def test_tables_alone_are_enough(self):
         tables = pathlib.Path(self.scratch, "tables")
         tables.mkdir()
-        for table in (self.data("n1") / "shard-000").glob("objects-*"):
-            shutil.copy(table, tables)
+        for table in self.data("n1").glob("shard-00?/objects-*"):
+            if len(leaves(table)) > 1:
+                shutil.copy(table, tables)
         self.salvage(7, tables)
         self.assertEqual(self.saved_values(), set(VALUES.values()))
 

@@ -129,7 +129,7 @@ class LostOnOneNode(Losses):
         self.ok("dyn-load", "--from-dir", "files", "--prefix", "strong:file:")
         self.assertEqual(self.ok("dyn-get", "strong:file:2"), b"y")
         self.says_lost(7, "dyn-del", "--prefix", "new:2", "--yes")
-        self.exits(1, "dyn-get", "new:2")
+        self.says_lost(8, "dyn-get", "new:2")
 
         good = self.path("good.dump").read_bytes()
         told = self.json_of(7, "dyn-dump", "-o", "good.dump")
