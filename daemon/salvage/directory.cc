@@ -85,7 +85,10 @@ class DirectorySalvage {
     /// `is_node`: the shards are all that a data directory has.
     DirectorySalvage(const std::vector<Survey>& shards, bool is_node, unsigned partitions,
                      const SalvageOutput& output)
-        : shards_(shards), is_node_(is_node), partitions_(partitions), output_(output) {}
+        : shards_(shards),
+          is_node_(is_node),
+          partitions_(static_cast<std::uint16_t>(partitions)),
+          output_(output) {}
 
     [[nodiscard]] Result<void> run() {
         for (const Survey& shard : shards_) {
@@ -143,8 +146,7 @@ class DirectorySalvage {
             shard_notes_ | std::views::values, [&](const ShardSet::Note& note) {
                 const auto count =
                     static_cast<unsigned>(std::clamp<std::uint64_t>(note.count, 1, most_shards));
-                const auto home = shard_notes_.find(
-                    shard_of(partition, static_cast<std::uint16_t>(partitions_), count));
+                const auto home = shard_notes_.find(shard_of(partition, partitions_, count));
                 return home == shard_notes_.end() || home->second.seal + 1 < note.seal;
             });
     }
@@ -168,8 +170,7 @@ class DirectorySalvage {
     [[nodiscard]] Result<void> write_partition(std::uint16_t partition) {
         Keys keys;
         const auto is_due = [&](BytesView row) {
-            return partition_of(Position{.high = big_endian_at(row, 0)},
-                                static_cast<std::uint16_t>(partitions_)) <= partition;
+            return partition_of(Position{.high = big_endian_at(row, 0)}, partitions_) <= partition;
         };
         while (!hints_.empty() && is_due(hints_.begin()->first))
             keys.insert(hints_.extract(hints_.begin()));
@@ -197,7 +198,7 @@ class DirectorySalvage {
 
     const std::vector<Survey>& shards_;
     bool is_node_;
-    unsigned partitions_;
+    std::uint16_t partitions_;
     const SalvageOutput& output_;
     Keys hints_;
     std::set<std::uint16_t> incomplete_;

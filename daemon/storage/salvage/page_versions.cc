@@ -140,9 +140,9 @@ std::size_t PageVersions::bytes() const {
     return pages * sizeof(Lsn);
 }
 
-void PageVersions::note_damage(const std::string& file, std::string what) {
+void PageVersions::note_damage(const std::string& file, const std::string& what) {
     const std::lock_guard hold(lock_);
-    damaged_.try_emplace(file, std::move(what));
+    damaged_.try_emplace(file, what);
 }
 
 std::map<std::string, std::string> PageVersions::damaged() const {

@@ -63,7 +63,7 @@ class PageVersions {
     [[nodiscard]] std::size_t bytes() const;
 
     /// Files wait here for their salvage, with what was wrong.
-    void note_damage(const std::string& file, std::string what);
+    void note_damage(const std::string& file, const std::string& what);
     [[nodiscard]] std::map<std::string, std::string> damaged() const;
     void forget_damage(const std::string& file);
 

@@ -52,9 +52,9 @@ void overwrite(const std::filesystem::path& path, std::size_t offset, BytesView 
     ASSERT_TRUE(stream.seekp(static_cast<std::streamoff>(offset)) << bytes << std::flush);
 }
 
-class salvage : public BdbTest {
+class SalvageTest : public BdbTest {
   protected:
-    salvage() {
+    SalvageTest() {
         options_.partitions = 3;
         options_.page_bytes = page_bytes;
         options_.ballast_bytes = 0;
@@ -154,7 +154,7 @@ TEST(corrections, include_the_text_whatever_byte_is_wrong) {
     EXPECT_THAT(corrections(text, bdb_checksum(text) ^ 0x400), testing::Contains(text));
 }
 
-TEST_F(salvage, one_wrong_byte_anywhere_in_a_table_costs_nothing) {
+TEST_F(SalvageTest, one_wrong_byte_anywhere_in_a_table_costs_nothing) {
     forget_log();
     const auto saved = scratch_.path() / "saved";
     std::filesystem::copy(options_.directory, saved);
@@ -181,7 +181,7 @@ TEST_F(salvage, one_wrong_byte_anywhere_in_a_table_costs_nothing) {
     }
 }
 
-TEST_F(salvage, a_page_of_zeros_costs_only_its_rows) {
+TEST_F(SalvageTest, a_page_of_zeros_costs_only_its_rows) {
     forget_log();
     const auto [at, keys] = leaf_with(100);
     overwrite(table_file(), at, Bytes(page_bytes, '\0'));
@@ -189,7 +189,7 @@ TEST_F(salvage, a_page_of_zeros_costs_only_its_rows) {
     EXPECT_THAT(notices_, HasSubstr("is zeros"));
 }
 
-TEST_F(salvage, a_page_in_the_wrong_place_is_not_believed) {
+TEST_F(SalvageTest, a_page_in_the_wrong_place_is_not_believed) {
     forget_log();
     const auto [at, keys] = leaf_with(100);
     overwrite(table_file(), at, content_of(table_file()).substr(leaf_with(150).first, page_bytes));
@@ -197,7 +197,7 @@ TEST_F(salvage, a_page_in_the_wrong_place_is_not_believed) {
     EXPECT_THAT(notices_, HasSubstr("is in the wrong place"));
 }
 
-TEST_F(salvage, two_pages_that_changed_places_cost_nothing) {
+TEST_F(SalvageTest, two_pages_that_changed_places_cost_nothing) {
     forget_log();
     const Bytes content = content_of(table_file());
     const std::size_t one = leaf_with(100).first;
@@ -207,7 +207,7 @@ TEST_F(salvage, two_pages_that_changed_places_cost_nothing) {
     expect_all_but({});
 }
 
-TEST_F(salvage, a_page_of_another_file_is_not_believed) {
+TEST_F(SalvageTest, a_page_of_another_file_is_not_believed) {
     forget_log();
     const auto [at, keys] = leaf_with(100);
     overwrite(table_file(), at, content_of(file("objects-0002.db")).substr(at, page_bytes));
@@ -215,7 +215,7 @@ TEST_F(salvage, a_page_of_another_file_is_not_believed) {
     EXPECT_THAT(notices_, HasSubstr("is of another file"));
 }
 
-TEST_F(salvage, an_old_version_of_a_page_brings_no_old_value_back) {
+TEST_F(SalvageTest, an_old_version_of_a_page_brings_no_old_value_back) {
     const auto [at, keys] = leaf_with(100);
     const Bytes old = content_of(table_file()).substr(at, page_bytes);
     open();
@@ -227,7 +227,7 @@ TEST_F(salvage, an_old_version_of_a_page_brings_no_old_value_back) {
     EXPECT_THAT(notices_, HasSubstr("is an old version"));
 }
 
-TEST_F(salvage, an_old_version_of_the_log_brings_no_old_value_back) {
+TEST_F(SalvageTest, an_old_version_of_the_log_brings_no_old_value_back) {
     options_.buffer_bytes = 1u << 20;
     open();
     ASSERT_TRUE(write(*storage_, table, version_of(table, '2')));
@@ -245,7 +245,7 @@ TEST_F(salvage, an_old_version_of_the_log_brings_no_old_value_back) {
     EXPECT_TRUE(storage_->is_incomplete(table));
 }
 
-TEST_F(salvage, garbage_in_one_value_costs_only_that_value_and_its_key_is_known) {
+TEST_F(SalvageTest, garbage_in_one_value_costs_only_that_value_and_its_key_is_known) {
     forget_log();
     const Bytes key = CheckedRows::key(1, 101);
     const std::size_t at = content_of(table_file()).find(model_[key], leaf_with(101).first);
@@ -257,7 +257,7 @@ TEST_F(salvage, garbage_in_one_value_costs_only_that_value_and_its_key_is_known)
     EXPECT_FALSE(storage_->is_incomplete(table));
 }
 
-TEST_F(salvage, free_pages_and_free_space_bring_nothing_back) {
+TEST_F(SalvageTest, free_pages_and_free_space_bring_nothing_back) {
     open();
     for (unsigned number = 0; number < row_count; ++number) {
         const Bytes key = CheckedRows::key(1, number);
@@ -276,7 +276,7 @@ TEST_F(salvage, free_pages_and_free_space_bring_nothing_back) {
     expect_all_but({});
 }
 
-TEST_F(salvage, a_file_that_is_cut_keeps_its_beginning) {
+TEST_F(SalvageTest, a_file_that_is_cut_keeps_its_beginning) {
     forget_log();
     std::filesystem::resize_file(table_file(), leaf_with(100).first + 100);
     open();
@@ -286,14 +286,14 @@ TEST_F(salvage, a_file_that_is_cut_keeps_its_beginning) {
     EXPECT_TRUE(storage_->is_incomplete(table));
 }
 
-TEST_F(salvage, a_file_that_is_missing_is_not_taken_for_empty) {
+TEST_F(SalvageTest, a_file_that_is_missing_is_not_taken_for_empty) {
     forget_log();
     std::filesystem::remove(table_file());
     const auto keys = model_ | std::views::keys;
     expect_all_but({keys.begin(), keys.end()});
 }
 
-TEST_F(salvage, the_log_has_what_a_lost_page_had) {
+TEST_F(SalvageTest, the_log_has_what_a_lost_page_had) {
     options_.buffer_bytes = 1u << 20;
     const Rows later = version_of(table, '2');
     run_and_crash([&](Storage& storage) { return write(storage, table, later); });
@@ -303,7 +303,7 @@ TEST_F(salvage, the_log_has_what_a_lost_page_had) {
     EXPECT_TRUE(found() == later) << notices_;
 }
 
-TEST_F(salvage, a_cache_is_emptied_and_no_table_suffers) {
+TEST_F(SalvageTest, a_cache_is_emptied_and_no_table_suffers) {
     open();
     put(Table::trees(), "tree", "digests");
     commit();
@@ -316,7 +316,7 @@ TEST_F(salvage, a_cache_is_emptied_and_no_table_suffers) {
     expect_all_but({});
 }
 
-TEST_F(salvage, the_log_is_not_needed_after_a_clean_stop) {
+TEST_F(SalvageTest, the_log_is_not_needed_after_a_clean_stop) {
     overwrite(files_with("log.").front(), 4096, Bytes(8192, '\0'));
     if (!open_storage(options_)) {
         EXPECT_EQ(rebuild().incomplete_tables, 0u);
@@ -327,7 +327,7 @@ TEST_F(salvage, the_log_is_not_needed_after_a_clean_stop) {
     EXPECT_FALSE(storage_->is_incomplete(table));
 }
 
-class salvage_after_crash : public salvage {
+class SalvageAfterCrash : public SalvageTest {
   protected:
     /// Returns where the log has the new version of a row in the middle.
     std::size_t crash() {
@@ -338,7 +338,7 @@ class salvage_after_crash : public salvage {
     }
 };
 
-TEST_F(salvage_after_crash, one_wrong_byte_in_the_log_costs_nothing) {
+TEST_F(SalvageAfterCrash, one_wrong_byte_in_the_log_costs_nothing) {
     const std::size_t at = crash();
     flip_bit(files_with("log.").front(), at);
     EXPECT_EQ(open_error().code, Code::corrupt);
@@ -348,7 +348,7 @@ TEST_F(salvage_after_crash, one_wrong_byte_in_the_log_costs_nothing) {
 }
 
 // The library would take the damage for the end of the log, and cut it there.
-TEST_F(salvage, a_wrong_byte_in_the_first_commit_after_a_start_is_noticed) {
+TEST_F(SalvageTest, a_wrong_byte_in_the_first_commit_after_a_start_is_noticed) {
     options_.buffer_bytes = 1u << 20;
     const Bytes key = CheckedRows::key(1, 101);
     model_[key] = version_of(table, '2')[key];
@@ -364,7 +364,7 @@ TEST_F(salvage, a_wrong_byte_in_the_first_commit_after_a_start_is_noticed) {
     expect_all_but({});
 }
 
-TEST_F(salvage_after_crash, a_gap_in_the_log_is_reported_and_later_commits_are_kept) {
+TEST_F(SalvageAfterCrash, a_gap_in_the_log_is_reported_and_later_commits_are_kept) {
     const std::size_t at = crash();
     overwrite(files_with("log.").front(), at, Bytes(40, '\0'));
     EXPECT_EQ(open_error().code, Code::corrupt);
@@ -375,7 +375,7 @@ TEST_F(salvage_after_crash, a_gap_in_the_log_is_reported_and_later_commits_are_k
     EXPECT_TRUE(storage_->is_incomplete(table));
 }
 
-TEST_F(salvage, a_scrub_reads_the_disk_and_repairs_from_the_cache) {
+TEST_F(SalvageTest, a_scrub_reads_the_disk_and_repairs_from_the_cache) {
     forget_log();
     open();
     ASSERT_TRUE(found() == model_);
@@ -386,7 +386,7 @@ TEST_F(salvage, a_scrub_reads_the_disk_and_repairs_from_the_cache) {
 }
 
 // The library tells files apart by an id in their first page.
-TEST_F(salvage, the_first_page_of_another_file_costs_that_file_nothing) {
+TEST_F(SalvageTest, the_first_page_of_another_file_costs_that_file_nothing) {
     const Bytes foreign = content_of(table_file()).substr(0, page_bytes);
     for (const bool is_running : {true, false}) {
         model_ = version_of(table, is_running ? '2' : '3');
@@ -399,7 +399,8 @@ TEST_F(salvage, the_first_page_of_another_file_costs_that_file_nothing) {
             for (Bytes next; is_running;) {
                 const auto read = storage.scrub(next);
                 if (!read || !storage.commit(Durability::sync)) return false;
-                if ((next = read->next).empty()) break;
+                next = read->next;
+                if (next.empty()) break;
             }
             return true;
         });
@@ -409,7 +410,7 @@ TEST_F(salvage, the_first_page_of_another_file_costs_that_file_nothing) {
     }
 }
 
-TEST_F(salvage, files_that_vanish_under_changed_pages_fail_no_checkpoint) {
+TEST_F(SalvageTest, files_that_vanish_under_changed_pages_fail_no_checkpoint) {
     open();
     ASSERT_TRUE(write(*storage_, table, model_ = version_of(table, '2')));
     ASSERT_TRUE(write(*storage_, other, version_of(other, '1')));
@@ -421,7 +422,7 @@ TEST_F(salvage, files_that_vanish_under_changed_pages_fail_no_checkpoint) {
     expect_all_but({});
 }
 
-TEST_F(salvage, a_file_that_the_library_has_made_shorter_is_not_damaged) {
+TEST_F(SalvageTest, a_file_that_the_library_has_made_shorter_is_not_damaged) {
     const Bytes key = CheckedRows::key(1, row_count);
     open();
     ASSERT_TRUE(write(*storage_, table, {{key, CheckedRows::value(key, Bytes(900, 'v'))}}));
@@ -435,7 +436,7 @@ TEST_F(salvage, a_file_that_the_library_has_made_shorter_is_not_damaged) {
     EXPECT_THAT(notices_, testing::Not(HasSubstr("damaged")));
 }
 
-TEST_F(salvage, a_scrub_ends_when_each_other_file_is_replaced) {
+TEST_F(SalvageTest, a_scrub_ends_when_each_other_file_is_replaced) {
     for (const char* const name :
          {"format", "high-water", "checkpoint", "page-versions", "log.0000000001"}) {
         SCOPED_TRACE(name);
@@ -449,7 +450,7 @@ TEST_F(salvage, a_scrub_ends_when_each_other_file_is_replaced) {
     expect_all_but({});
 }
 
-TEST_F(salvage, is_repeated_if_the_process_dies_before_its_commit) {
+TEST_F(SalvageTest, is_repeated_if_the_process_dies_before_its_commit) {
     forget_log();
     const auto [at, keys] = leaf_with(100);
     overwrite(table_file(), at, Bytes(page_bytes, '\0'));
@@ -458,7 +459,7 @@ TEST_F(salvage, is_repeated_if_the_process_dies_before_its_commit) {
     expect_all_but(keys);
 }
 
-TEST_F(salvage, is_repeated_after_a_rollback) {
+TEST_F(SalvageTest, is_repeated_after_a_rollback) {
     forget_log();
     const auto [at, keys] = leaf_with(100);
     overwrite(table_file(), at, Bytes(page_bytes, '\0'));
