@@ -61,32 +61,34 @@ Result<LogSummary> check_log(const std::filesystem::path& directory) {
 Result<void> check_table_files(const std::filesystem::path& directory, const LogSummary& log,
                                PageVersions& versions) {
     std::map<Bytes, std::string> names;  // by id
-    return visit_tables(
-        directory, [&](const std::string& name, BytesView first, std::uint64_t bytes) {
-            const auto meta = parse_meta_page(first);
-            if (!meta) {
-                if (native_at(first, 12) != placeholder_magic)
-                    versions.note_damage(name, "its first page is damaged");
-                return;
-            }
-            const auto logged = log.is_at_checkpoint ? log.files.end() : log.files.find(name);
-            // Recovery would skip the changes of the file, or apply those of another one.
-            const auto [first_name, is_unique] = names.emplace(meta->id, name);
-            const bool is_logged = logged != log.files.end();
-            if (!is_unique || (is_logged && logged->second.id != meta->id))
-                versions.note_damage(name, "its first page may be of another file");
-            if (!is_unique)
-                versions.note_damage(first_name->second, "its first page may be of another file");
-            if (is_logged && logged->second.kept_pages != UINT32_MAX)
-                versions.truncated(name, std::uint64_t{std::max(logged->second.kept_pages, 1u)} *
-                                             meta->page_bytes);
-            // After a crash the first page may count pages that were never written.
-            const std::uint64_t pages = std::min<std::uint64_t>(
-                std::uint64_t{meta->last_page} + 1, versions.expected(name).versions.size());
-            if (bytes % meta->page_bytes != 0 ||
-                bytes / meta->page_bytes < std::max<std::uint64_t>(pages, 2))
-                versions.note_damage(name, "it is cut");
-        });
+    return visit_tables(directory, [&](const std::string& name, BytesView first,
+                                       std::uint64_t bytes) {
+        const auto meta = parse_meta_page(first);
+        if (!meta) {
+            if (native_at(first, 12) != placeholder_magic)
+                versions.note_damage(name, "its first page is damaged");
+            return;
+        }
+        const auto logged = log.is_at_checkpoint ? log.files.end() : log.files.find(name);
+        // Recovery would skip the changes of the file, or apply those of another one.
+        const auto first_name = names.emplace(meta->id, name).first;
+        // A leftover of the same table is removed unread.
+        const bool is_unique = first_name->second.starts_with(name.substr(0, name.find('.') + 1));
+        const bool is_logged = logged != log.files.end();
+        if (!is_unique || (is_logged && logged->second.id != meta->id))
+            versions.note_damage(name, "its first page may be of another file");
+        if (!is_unique)
+            versions.note_damage(first_name->second, "its first page may be of another file");
+        if (is_logged && logged->second.kept_pages != UINT32_MAX)
+            versions.truncated(
+                name, std::uint64_t{std::max(logged->second.kept_pages, 1u)} * meta->page_bytes);
+        // After a crash the first page may count pages that were never written.
+        const std::uint64_t pages = std::min<std::uint64_t>(
+            std::uint64_t{meta->last_page} + 1, versions.expected(name).versions.size());
+        if (bytes % meta->page_bytes != 0 ||
+            bytes / meta->page_bytes < std::max<std::uint64_t>(pages, 2))
+            versions.note_damage(name, "it is cut");
+    });
 }
 
 Result<bool> hide_damaged_files(const std::filesystem::path& directory,
