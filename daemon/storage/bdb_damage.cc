@@ -58,7 +58,10 @@ Result<void> BdbStorage::repair(Table table) {
 }
 
 Result<void> BdbStorage::repair_at_start() {
-    if (environment_->options().rules == nullptr) return notes_.load(*this, commits_);
+    if (environment_->options().rules == nullptr) {
+        const auto damaged = environment_->versions().damaged();
+        return damaged.empty() ? notes_.load(*this, commits_) : repair_file(damaged.begin()->first);
+    }
     const auto hidden = repair_.hidden_tables();
     if (!hidden) return std::unexpected(hidden.error());
     for (const Table table : *hidden) {

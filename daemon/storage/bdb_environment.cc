@@ -124,9 +124,6 @@ Result<void> BdbEnvironment::open_once() {
         versions.compare_horizon(recovered_from_ = log->horizon);
         if (auto checked = check_table_files(options_.directory, *log, versions); !checked)
             return checked;
-        if (const auto damaged = versions.damaged(); !options_.rules && !damaged.empty())
-            return fail(Code::corrupt, damaged.begin()->first + " in " + place_ +
-                                           " is damaged: " + damaged.begin()->second);
     }
     if (auto recovered = recover_intact_files(); !recovered) return recovered;
     auto first_pages = settle_table_files(options_.directory, versions);
@@ -163,6 +160,7 @@ void BdbEnvironment::remove_file(const std::string& name) {
         (void)cached->close(0);
     }
     remove_closed_file(path);
+    versions().truncated(name, 0);
 }
 
 /// The library takes a file that it does not find for deleted.

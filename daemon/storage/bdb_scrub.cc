@@ -47,6 +47,11 @@ void drop_from_cache(const std::filesystem::path& path) {
 
 }  // namespace
 
+std::uint32_t BdbScrub::first_needed_log() const {
+    return journal_.last() == 0 ? UINT32_MAX
+                                : log_file_of(std::min(journal_.oldest(), journal_.last()));
+}
+
 Result<void> BdbScrub::list_files() {
     const auto names = names_in(environment_.options().directory);
     if (!names) return std::unexpected(names.error());
@@ -55,6 +60,9 @@ Result<void> BdbScrub::list_files() {
               std::string(page_versions_file)};
     // Tables by their own names, because the file may be replaced meanwhile.
     for (const Table table : tables_.committed_tables()) names_.insert(name_of(table));
+    for (std::uint32_t number = first_needed_log(); number <= log_file_of(journal_.last());
+         ++number)
+        names_.insert(log_file_name(number));
     for (const std::string& name : *names) {
         if (const auto file = parse_file_name(name)) names_.insert(name_of(file->table));
         if (parse_log_name(name)) names_.insert(name);
@@ -135,7 +143,7 @@ Result<BdbScrub::Part> BdbScrub::read_log(std::uint32_t number, std::uint64_t of
     const FileHandle file(open_file(path, O_RDONLY));
     // A checkpoint may have deleted it.
     if (!file.is_open())
-        return errno == ENOENT ? Result<Part>(Part{})
+        return errno == ENOENT ? Result<Part>(Part{.is_damaged = number >= first_needed_log()})
                                : std::unexpected(system_error("read", path, errno));
     const Lsn last = journal_.last();
     const std::size_t fetched = read_or_zeros(file.get(), offset, step_bytes).size();

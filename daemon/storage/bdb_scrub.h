@@ -29,6 +29,8 @@ class BdbScrub {
         bool is_last = true;
         bool is_damaged = false;
     };
+    /// No checkpoint deletes this log file, or a later one.
+    [[nodiscard]] std::uint32_t first_needed_log() const;
     [[nodiscard]] Result<void> list_files();
     [[nodiscard]] Result<Part> read(const std::string& name, std::uint64_t offset);
     [[nodiscard]] Result<Part> read_table(const std::string& name, std::uint64_t offset);

@@ -450,6 +450,23 @@ TEST_F(SalvageTest, a_scrub_ends_when_each_other_file_is_replaced) {
     expect_all_but({});
 }
 
+TEST_F(SalvageTest, a_scrub_replaces_a_log_that_was_deleted_while_it_is_written) {
+    const Rows later = version_of(table, '2');
+    run_and_crash([&](Storage& storage) {
+        if (!write(storage, table, later)) return false;
+        std::filesystem::remove(file("log.0000000001"));
+        Bytes next;
+        do {
+            const auto read = storage.scrub(next);
+            if (!read || !storage.commit(Durability::sync)) return false;
+            next = read->next;
+        } while (!next.empty());
+        return true;
+    });
+    model_ = later;
+    expect_all_but({});
+}
+
 TEST_F(SalvageTest, is_repeated_if_the_process_dies_before_its_commit) {
     forget_log();
     const auto [at, keys] = leaf_with(100);
