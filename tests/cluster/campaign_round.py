@@ -277,10 +277,14 @@ class Round:
                 node.resume()
 
     def damage_node(self, node, disk, target):
-        scope, chance = self.plan.scope, self.chance
+        scope, chance, blind = self.plan.scope, self.chance, {}
 
         def hit(path, ways=Disk.WAYS, page=None):
             for way in chance.sample(ways, len(ways)):
+                # Only the list of versions shows that an intact page is old.
+                if kind_of(path) == "page-versions" or (path.suffix == ".db" and "stale" in way):
+                    if blind.setdefault(path.parent, path.suffix) != path.suffix:
+                        continue
                 if disk.may_damage(path) and (done := disk.damage(path, way, chance, page)):
                     self.damages.append(f"{node.name} {path.relative_to(node.directory)}: {done}")
                     self.covered.update((f"file: {kind_of(path)}", f"way: {way}"))

@@ -127,13 +127,14 @@ void Collector::take_gap(const LogPiece& piece) {
     commit();
     overflow_.clear();
     key_.clear();
+    // The tables have what was in such a gap, so all earlier records may be outdated.
+    if (piece.lsn < query_.start) rows_.tables.clear();
     if (piece.end > query_.start) {
         rows_.gap = piece.end;
-        return carve(piece);
+        carve(piece);
+    } else if (piece.end > query_.horizon) {
+        rows_.horizon = UINT64_MAX;
     }
-    // The tables have what was in the gap, so all earlier records may be outdated.
-    rows_.tables.clear();
-    if (piece.end > query_.horizon) rows_.horizon = UINT64_MAX;
 }
 
 /// One record of a journal may have hundreds of rows, and most of them are still intact.
@@ -215,7 +216,7 @@ void Collector::take_item(LoggedTable& table, BytesView record, Lsn lsn) {
 void Collector::finish() {
     commit();
     if (query_.is_short || end_ < query_.last)
-        take_gap({LogPiece::Kind::gap, UINT64_MAX, UINT64_MAX, {}});
+        take_gap({LogPiece::Kind::gap, end_, UINT64_MAX, {}});
 }
 
 }  // namespace

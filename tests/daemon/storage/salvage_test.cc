@@ -245,6 +245,22 @@ TEST_F(SalvageTest, an_old_version_of_the_log_brings_no_old_value_back) {
     EXPECT_TRUE(storage_->is_incomplete(table));
 }
 
+TEST_F(SalvageTest, an_old_version_of_the_log_brings_no_erased_row_back_after_a_crash) {
+    options_.buffer_bytes = 1u << 20;
+    const Bytes key = CheckedRows::key(1, 101);
+    open();
+    ASSERT_TRUE(write(*storage_, table, version_of(table, '2')));
+    reopen();
+    const Bytes old_log = content_of(file("log.0000000001"));
+    ASSERT_TRUE(storage_->erase(table, key));
+    commit();
+    close();
+    run_and_crash([](Storage& storage) { return write(storage, other, version_of(other, '2')); });
+    overwrite(file("log.0000000001"), 0, old_log);
+    EXPECT_GT(rebuild().incomplete_tables, 0u);
+    EXPECT_FALSE(get(table, key));
+}
+
 TEST_F(SalvageTest, garbage_in_one_value_costs_only_that_value_and_its_key_is_known) {
     forget_log();
     const Bytes key = CheckedRows::key(1, 101);
