@@ -148,7 +148,11 @@ Result<OpenShards> ShardDirectories::open_all(const StorageOptions& options,
     }
     ShardSet set(std::move(shards));
     auto fit = set.open(options.partitions);
-    const bool is_misfit = !fit && fit.error().code == Code::corrupt && !set.broken();
+    // A first shard that has lost its notes looks like that of a node with one loop.
+    const bool has_forgotten = !fit && fit.error().code == Code::refused &&
+                               set.shards().front()->is_incomplete(Table::notes());
+    const bool is_misfit =
+        !fit && (fit.error().code == Code::corrupt || has_forgotten) && !set.broken();
     if (is_misfit)
         log_.write(Severity::error,
                    fit.error().message + "; its partitions are compared with their other owners");

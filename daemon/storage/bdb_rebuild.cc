@@ -30,8 +30,9 @@ Result<Plan> plan_for(const Survey& survey, Rebuild how, bool is_end_known) {
             continue;
         // A table that is empty needs no file, and damage in others is found when it is read.
         if (survey.is_clean() && source.is_new) continue;
-        bool stays = how == Rebuild::damaged_files && is_as_named(source) &&
-                     (survey.is_clean() || table != Table::notes());
+        // Only the old store has the second copy of the notes.
+        bool stays =
+            how == Rebuild::damaged_files && is_as_named(source) && table != Table::notes();
         if (stays && !(survey.is_clean() && is_end_known)) {
             const auto read = survey.salvage(table);
             if (!read) return std::unexpected(read.error());

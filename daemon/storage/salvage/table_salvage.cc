@@ -112,14 +112,15 @@ SalvagedTable result_of(FoundRows found, Table table, bool is_complete) {
     while (!found.rows.empty()) {
         auto row = found.rows.extract(found.rows.begin());
         const bool is_name = row.mapped().trust == Trust::name;
-        result.damaged_rows += is_name ? 1 : 0;
+
         // Only records can stand for a value that is lost.
-        if (is_name && table.kind != Table::Kind::objects && table != Table::hints())
+        if (is_name && table.kind != Table::Kind::objects && table != Table::hints()) {
             result.is_complete = false;
-        else
-            result.rows.emplace_hint(
-                result.rows.end(), std::move(row.key()),
-                is_name ? Bytes(damaged_value) : std::move(row.mapped().value));
+            continue;
+        }
+        result.damaged_rows += is_name ? 1 : 0;
+        result.rows.emplace_hint(result.rows.end(), std::move(row.key()),
+                                 is_name ? Bytes(damaged_value) : std::move(row.mapped().value));
     }
     return result;
 }

@@ -295,6 +295,15 @@ TEST_F(shard, damage_in_one_costs_the_other_nothing) {
     }
 }
 
+TEST_F(shard, whose_catalog_and_notes_are_lost_still_belongs_to_the_others) {
+    fill_two();
+    for (const char* const name : {"catalog.db", "notes.db"})
+        std::ofstream(shard_->path(0) / name, std::ios::trunc) << "nothing";
+    const auto shards = open_several(2);
+    ASSERT_TRUE(shards) << shards.error().message;
+    for (std::uint16_t at = 0; at < 2; ++at) EXPECT_TRUE(has_row(*shards->storages[at], at));
+}
+
 TEST_F(shard, one_that_is_left_over_does_not_cost_the_data_of_a_whole_first_one) {
     fill_two();
     // As under an older release, which knows only the first.
