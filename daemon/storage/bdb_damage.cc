@@ -58,10 +58,7 @@ Result<void> BdbStorage::repair(Table table) {
 }
 
 Result<void> BdbStorage::repair_at_start() {
-    if (environment_->options().rules == nullptr) {
-        const auto damaged = environment_->versions().damaged();
-        return damaged.empty() ? notes_.load(*this, commits_) : repair_file(damaged.begin()->first);
-    }
+    if (environment_->options().rules == nullptr) return notes_.load(*this, commits_);
     const auto hidden = repair_.hidden_tables();
     if (!hidden) return std::unexpected(hidden.error());
     for (const Table table : *hidden) {
@@ -132,6 +129,9 @@ Result<Scrubbed> BdbStorage::scrub(BytesView first) {
     if (!first.empty() && (damaged_log_ != 0 || helper_->is_hurried()) &&
         std::chrono::steady_clock::now() < scrub_waits_until_)
         return Scrubbed{.next = Bytes(first)};
+    if (const auto noted = environment_->versions().damaged();
+        !noted.empty() && environment_->options().rules == nullptr)
+        return std::unexpected(repair_file(noted.begin()->first).error());
     auto step = scrub_.step(first);
     if (!step) return std::unexpected(step.error());
     if (!step->damaged.empty()) {
