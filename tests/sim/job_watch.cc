@@ -139,7 +139,8 @@ void JobWatch::judge(unsigned node, const std::string& id, Job& job) {
     world_.marks.hit(Mark::job_done, is_first ? 1 : 0);
     world_.marks.hit(Mark::job_went_on, is_first && job.began.at(node) != run ? 1 : 0);
     // The healing of a partition hurries the fence, in any run.
-    if (world_.ledger.counts().tombstones_purged + world_.ledger.counts().clocks_jump > 0) return;
+    if (world_.ledger.counts().tombstones_purged + world_.ledger.counts().clocks_compacted > 0)
+        return;
     for (unsigned other = 0; other < job.held.size(); ++other) {
         if (other == node || cluster_.process(other).runs() != job.held[other].run) continue;
         for (const auto& [key, object] : job.held[other].objects) {
