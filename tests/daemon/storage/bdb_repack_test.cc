@@ -165,7 +165,7 @@ TEST_F(bdb_repack, goes_on_while_other_rows_are_erased_all_the_time) {
         commit();
         ASSERT_TRUE(storage_->tidy({true}));
     }
-    run_and_crash([](Storage&) { return true; });
+    close();
     EXPECT_LT(file_bytes(), full / 5);
 }
 
@@ -174,7 +174,7 @@ TEST_F(bdb_repack, writes_erased_rows_of_a_buffer_to_their_table_first) {
     open();
     const std::uint64_t full = fill_and_erase(20000, 100);
     tidy(true);
-    run_and_crash([](Storage&) { return true; });
+    close();
     EXPECT_LT(file_bytes(), full / 5);
     reopen();
     EXPECT_EQ(stored(), model_);
