@@ -240,6 +240,7 @@ void Node::Parts::hear(const wire::PeerEnvelope& envelope, const Heard& heard) {
     tombstones.on_member(heard.from, heard.fence, run != 0 && run != heard.run);
     if (!failure_detector.heard(heard.from)) return;
     membership.whereabouts().heard_again(envelope);
+    tombstones.on_heard_again();
     for (const auto& shard : shards) shard->handoff.on_heard(heard.from);
 }
 

@@ -34,7 +34,9 @@ constexpr std::size_t shard_name_bytes = std::string_view("shard-000").size();
 Result<std::vector<std::filesystem::path>> find_shards(const std::filesystem::path& directory,
                                                        const SalvageOutput& output) {
     auto names = names_in(directory);
-    if (!names) return fail(Code::bad_request, names.error().message);
+    if (!names)
+        return fail(Code::bad_request,
+                    names.error().message + "; name a daemon's --data-dir that this user may read");
     std::ranges::sort(*names);
     std::vector<std::filesystem::path> shards;
     for (const std::string& name : *names) {

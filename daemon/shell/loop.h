@@ -154,6 +154,7 @@ class Loop {
     std::uint64_t taken_bytes_ = 0;  // since the last look at the load
     Instant next_turn_{};
     Instant next_tidy_{};
+    bool is_tidy_idle_ = false;  ///< the last call had nothing to do
     Instant next_directory_scrub_{};
 
     Bell bell_;

@@ -95,10 +95,12 @@ std::vector<std::pair<std::string, double>> Loop::gauges() const {
 
 void Loop::tidy() {
     const Instant began = now_of_system().instant;
-    if (began < next_tidy_) return;
+    // Tombstone GC waits for a flush.
+    if (began < next_tidy_ && !(is_tidy_idle_ && storage_.is_flushing())) return;
     const auto more = storage_.tidy({is_full_, options_.min_free_bytes / 2});
     const Instant now = now_of_system().instant;
-    next_tidy_ = now + (is_full_ ? tidy_interval_if_full : tidy_interval);
+    is_tidy_idle_ = more && !*more && !storage_.is_flushing();
+    next_tidy_ = now + (is_full_ || storage_.is_flushing() ? tidy_interval_if_full : tidy_interval);
     if (!more)
         log_.write_rarely("tidy", Severity::warning,
                           "the storage engine cannot do its upkeep: " + more.error().message);

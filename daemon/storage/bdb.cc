@@ -270,7 +270,7 @@ Result<void> BdbStorage::commit(Durability durability) {
         return complete;
     }
     // After a loss of power the catalog must not name a file that was deleted.
-    if (tables_.deletes_files()) durability = Durability::sync;
+    if (tables_.deletes_files() || secures_notes_) durability = Durability::sync;
     const u_int32_t flags =
         durability == Durability::sync ? u_int32_t{DB_TXN_SYNC} : u_int32_t{DB_TXN_WRITE_NOSYNC};
     std::optional<PutOffLogSync> writing;
@@ -290,6 +290,7 @@ Result<void> BdbStorage::commit(Durability durability) {
     notes_.commit(number);
     // Last, because the note of a checkpoint says that the journals have this commit.
     helper_->note(number);
+    if (std::exchange(secures_notes_, false)) helper_->save_vital_notes();
     return {};
 }
 
@@ -304,6 +305,7 @@ void BdbStorage::rollback() {
 }
 
 void BdbStorage::undone() {
+    secures_notes_ = false;
     tables_.rolled_back();
     repack_.rolled_back();
     journal_.rolled_back();
@@ -322,6 +324,7 @@ Result<Usage> BdbStorage::usage() {
 }
 
 Result<bool> BdbStorage::tidy(const Upkeep& upkeep) {
+    if (std::exchange(is_flush_due_, false)) helper_->hurry();
     const auto repaired = repair_noted();
     if (!repaired || *repaired) return repaired;
     auto more = repack(upkeep);

@@ -63,10 +63,20 @@ void BdbHelper::stop() {
     helper_.join();
 }
 
+void BdbHelper::hurry() {
+    ++hurries_;
+    const std::lock_guard guard(lock_);
+    is_woken_ = true;
+    wake_.notify_all();
+}
+
 void BdbHelper::run() {
     bool failing = false;
     std::unique_lock guard(lock_);
-    while (!wake_.wait_for(guard, look_interval, [this] { return stopping_; })) {
+    for (;;) {
+        wake_.wait_for(guard, look_interval, [this] { return stopping_ || is_woken_; });
+        if (stopping_) return;
+        is_woken_ = false;
         guard.unlock();
         measure();
         keep_descriptors_aside();
@@ -150,6 +160,7 @@ Result<void> BdbHelper::checkpoint(std::chrono::microseconds pause) {
     sync_late_logs();
     if (const auto saved = save_note({.commits = commits, .journals = journals}); !saved) {
         // The old note would name log files that are deleted now.
+        const std::lock_guard guard(note_lock_);
         (void)::unlink((environment_.options().directory / checkpoint_note_file).c_str());
         environment_.notice(StorageNotice::warning, saved.error().message);
     }
@@ -185,7 +196,19 @@ Result<void> BdbHelper::save_note(CheckpointNote note) {
             return saved;
         versions_saved_at_ = logged;
     }
+    const std::lock_guard guard(note_lock_);
+    // save_vital_notes() may have saved later ones meanwhile.
+    if (saved_vital_.commits > note.vital.commits) note.vital = saved_vital_;
     return note.save(directory);
+}
+
+void BdbHelper::save_vital_notes() {
+    const std::filesystem::path& directory = environment_.options().directory;
+    const std::lock_guard guard(note_lock_);
+    auto note = CheckpointNote::load(directory);
+    saved_vital_ = notes_.committed();
+    if (note) note->vital = saved_vital_;
+    if (!note || !note->save(directory)) hurry();
 }
 
 void BdbHelper::remove_log_files(std::uint32_t needed) {

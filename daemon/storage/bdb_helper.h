@@ -41,8 +41,10 @@ class BdbHelper {
     /// pages.
     [[nodiscard]] Result<void> checkpoint(std::chrono::microseconds pause = {});
     /// The next checkpoint is due at once, and saves the versions of pages.
-    void hurry() { ++hurries_; }
+    void hurry();
     [[nodiscard]] bool is_hurried() const { return hurries_ != hurries_done_; }
+    /// Puts the vital notes into the note of the last checkpoint. Their commit must be on the disk.
+    void save_vital_notes();
     /// Returns where a recovery would begin.
     [[nodiscard]] Lsn horizon() const { return horizon_; }
     /// Size of the files when last measured, at most a second ago.
@@ -79,9 +81,12 @@ class BdbHelper {
     std::atomic<Lsn> horizon_ = 0;
     std::uint64_t versions_saved_at_ = 0;  ///< bytes of log
     std::chrono::steady_clock::time_point last_checkpoint_ = std::chrono::steady_clock::now();
+    std::mutex note_lock_;  // guards the file of the checkpoint's note, and saved_vital_
+    VitalNotes saved_vital_;
     std::mutex lock_;  // guards what follows
     std::condition_variable wake_;
     bool stopping_ = false;
+    bool is_woken_ = false;
     std::thread helper_;
 };
 

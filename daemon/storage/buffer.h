@@ -61,6 +61,11 @@ class Buffer final : public Storage {
     void rollback() override;
     [[nodiscard]] Result<Usage> usage() override;
     [[nodiscard]] Result<bool> tidy(const Upkeep& upkeep) override;
+    void flush() override;
+    [[nodiscard]] bool is_flushing() const override {
+        return is_flush_due_ || engine_->is_flushing();
+    }
+    void secure_notes() override { engine_->secure_notes(); }
     [[nodiscard]] Result<Scrubbed> scrub(BytesView first) override;
     [[nodiscard]] const std::map<Table, Salvage>& salvaged() const override {
         return engine_->salvaged();
@@ -164,6 +169,7 @@ class Buffer final : public Storage {
     std::vector<Row*> written_back_;
 
     std::size_t rounds_owed_ = 0;   ///< that begin as soon as they can
+    bool is_flush_due_ = false;     ///< the engine's, after those rounds
     bool is_engines_turn_ = false;  ///< to tidy up, before another round begins
     std::chrono::steady_clock::time_point round_began_ = std::chrono::steady_clock::now();
     Progress progress_;

@@ -1,4 +1,5 @@
 // How a buffer writes the rows of a journal back to the tables (buffer.h).
+#include <algorithm>
 #include <chrono>
 #include <utility>
 
@@ -89,6 +90,11 @@ bool Buffer::has_free(std::uint64_t bytes) {
     return usage && usage->free_bytes >= bytes;
 }
 
+void Buffer::flush() {
+    rounds_owed_ = std::max<std::size_t>(rounds_owed_, 1);
+    is_flush_due_ = true;
+}
+
 Result<bool> Buffer::tidy(const Upkeep& upkeep) {
     const bool is_due = upkeep.is_short || rounds_owed_ > 0 ||
                         std::chrono::steady_clock::now() - round_began_ >= options_.longest_wait;
@@ -99,6 +105,9 @@ Result<bool> Buffer::tidy(const Upkeep& upkeep) {
     };
     if (!progress_.in_round) {
         if (progress_.octets == 0) rounds_owed_ = 0;
+        if (rounds_owed_ == 0 && std::exchange(is_flush_due_, false)) engine_->flush();
+        // A repack takes long, and tombstone GC waits.
+        if (is_flush_due_) is_engines_turn_ = false;
         if (!is_due || progress_.octets == 0 || is_engines_turn_) return tidy_engine();
         begin_round();
     }

@@ -151,6 +151,13 @@ class Storage {
     /// Returns whether there is more to do at once.
     [[nodiscard]] virtual Result<bool> tidy(const Upkeep& /*upkeep*/) { return false; }
 
+    /// Begins to write all that was changed so far to the tables on the disk, so that it survives
+    /// the loss of the log. tidy() does the work.
+    virtual void flush() {}
+    [[nodiscard]] virtual bool is_flushing() const { return false; }
+    /// The vital notes (row_rules.h) of the present transaction shall survive the loss of the log.
+    virtual void secure_notes() {}
+
     /// Reads the next few pages of the engine's files from the disk, past all caches, and repairs
     /// what is damaged. `first` is empty, or the `next` of the last step.
     [[nodiscard]] virtual Result<Scrubbed> scrub(BytesView /*first*/) { return Scrubbed{}; }

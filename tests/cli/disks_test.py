@@ -159,6 +159,28 @@ class DamagedDisks(Disks):
         self.assertEqual(self.ok("dyn-merkle-diff", "--verify-tree", "n1", "n2"), b"")
 
 
+class LostLogs(Disks):
+    daemon_options = ("--partitions", "4", "--purge-interval", "50ms")
+
+    def test_after_tombstone_gc_intact_records_stay_and_deleted_ones_stay_away(self):
+        deleted = [key for key in VALUES if key.endswith("7")]
+        kept = {key: value for key, value in VALUES.items() if key not in deleted}
+        self.start()
+        self.becomes_healthy()
+        self.ok("dyn-del", "--batch", "-", stdin="\n".join(deleted) + "\n")
+        self.ok("dyn-repair", "gc", "--wait", "100s")
+        self.ok("dyn-cluster", "kill", "n1")
+        self.ok("dyn-cluster", "stop")
+        for log in self.data("n1").rglob("log.0*"):
+            log.unlink()
+        for node in ("n2", "n3"):
+            for path in [*self.data(node).rglob("log.0*"), self.table(node, 1)]:
+                path.unlink()
+        self.start()
+        self.eventually(lambda: self.get(kept) == kept, "all keys are read")
+        self.assertNotIn(b'"value"', self.tool("dyn-get", "--batch", "-", stdin="\n".join(deleted) + "\n").stdout)
+
+
 class DamagedOnlyCopy(Disks):
     nodes = 1
 

@@ -294,6 +294,8 @@ void Put::on(const NodeId& from, const wire::WriteReply& reply) {
 void Put::refused_by(ActivePreferenceList::Place& place, wire::PeerStatusCode status) {
     // The node's ring is outdated; it has been sent ours in the meantime.
     if (status == wire::PeerStatusCode::behind && place.asks < most_asks) return ask(place);
+    // The node has just started, and is asking for the fence number. It counts as silent.
+    if (status == wire::PeerStatusCode::not_ready && place.asks < 2) return;
     // This node's ring is outdated: the next ring asks the place again or removes it.
     if (status == wire::PeerStatusCode::not_owner && !place.by_stand_in()) return;
     replace(place, ActivePreferenceList::Because::refused);

@@ -140,7 +140,8 @@ PeerStatusCode Replica::store(const wire::WriteRequest& request, std::uint64_t r
     // Also if it had come by a repair already, which was not noted: this node counts towards W.
     if (merged && !request.late) services_.objects.note_change(request.key);
     if (merged) return PeerStatusCode::ok;
-    if (merged.error().code == Code::busy) return PeerStatusCode::too_old;
+    if (merged.error().code == Code::busy)
+        return runtime.fence.unsure() ? PeerStatusCode::not_ready : PeerStatusCode::too_old;
     return merged.error().code == Code::storage_full ? PeerStatusCode::full
                                                      : PeerStatusCode::storage;
 }

@@ -164,6 +164,8 @@ std::unexpected<Error> ShardSet::undone(Error error) {
 
 bool ShardSet::has_changes() const { return std::ranges::any_of(shards_, &Storage::has_changes); }
 
+bool ShardSet::is_flushing() const { return std::ranges::any_of(shards_, &Storage::is_flushing); }
+
 /// All shards are on one disk.
 Result<Usage> ShardSet::usage() const {
     auto all = shards_.front()->usage();

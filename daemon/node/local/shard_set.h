@@ -60,6 +60,7 @@ class ShardSet {
     /// As in Storage, but after an error the changes of some shards may be committed.
     [[nodiscard]] Result<void> commit(Durability durability, bool has_node_notes);
     [[nodiscard]] bool has_changes() const;
+    [[nodiscard]] bool is_flushing() const;
     [[nodiscard]] Result<Usage> usage() const;
     [[nodiscard]] Result<bool> tidy(const Upkeep& upkeep);
     [[nodiscard]] std::optional<Error> broken() const;

@@ -87,6 +87,7 @@ void TombstoneCollector::rolled_back() {
     stop_round();
     raisable_ring_.reset();  // what was dropped in this step is there again
     given_up_ = false;
+    flushing_at_.reset();
     if (const auto read = start(); !read)
         runtime_.log(Severity::error, "the fence number cannot be read: " + read.error().message);
     // What was dropped in this step is there again, and is still out of date.
@@ -121,6 +122,10 @@ void TombstoneCollector::on_member(const NodeId& from, std::uint64_t fence, bool
                          "requests until the other members have answered");
         next_step_ = runtime_.now.instant;
     }
+}
+
+void TombstoneCollector::on_heard_again() {
+    if (runtime_.fence.unsure()) next_step_ = runtime_.now.instant;
 }
 
 void TombstoneCollector::on(const NodeId& from, const wire::FenceAsk& ask) {
@@ -201,6 +206,8 @@ void TombstoneCollector::give_up_all(std::uint64_t number) {
 
 Result<void> TombstoneCollector::take_over(std::uint64_t number) {
     ring_came_at_ = number;
+    flushed_at_ = 0;
+    flushing_at_.reset();
     return runtime_.fence.set(runtime_.node_notes(), number);
 }
 
@@ -243,7 +250,7 @@ void TombstoneCollector::raise(std::uint64_t number) {
     // itself for a restored backup and drop its data.
     if (raised_in_ == runtime_.outbox.commits) return;
     const auto may = may_raise();
-    if (!may || !*may) return;
+    if (!may || !*may || !is_flushed_for(number)) return;
     if (const auto set = runtime_.fence.set(runtime_.node_notes(), number); !set) {
         runtime_.log(Severity::error, "the fence number cannot be stored: " + set.error().message);
         return;
@@ -253,6 +260,19 @@ void TombstoneCollector::raise(std::uint64_t number) {
     runtime_.outbox.sync = true;
     raised_in_ = runtime_.outbox.commits;
     runtime_.counters.add("purge.raised");
+    for (LocalStore* store : stores_.all()) store->storage().secure_notes();
+    (void)is_flushed_for(number + 1);
+}
+
+bool TombstoneCollector::is_flushed_for(std::uint64_t number) {
+    if (!flushing_at_ && number >= flushed_at_ + lag) {
+        for (LocalStore* store : stores_.all()) store->storage().flush();
+        flushing_at_ = runtime_.fence.number();
+    }
+    const auto is_flushing = [](LocalStore* store) { return store->storage().is_flushing(); };
+    if (flushing_at_ && std::ranges::none_of(stores_.all(), is_flushing))
+        flushed_at_ = *std::exchange(flushing_at_, std::nullopt);
+    return number < flushed_at_ + lag;
 }
 
 // ------------------------------------------------------------------------------------------ rounds
@@ -299,7 +319,9 @@ void TombstoneCollector::ask_members() {
     numbers_.clear();
     for (const Member& member : runtime_.routes.peers()) {
         if (member.id == runtime_.self()) continue;
-        asked_[member.id] = runtime_.next_id();
+        // An unsure node asks again sooner than a busy or distant member answers.
+        if (!runtime_.fence.unsure() || !asked_.contains(member.id))
+            asked_[member.id] = runtime_.next_id();
         if (Said& said = said_[member.id]; !said.unanswered) said.unanswered = runtime_.now.instant;
         runtime_.send(member.id, wire::FenceAsk{asked_[member.id]});
     }

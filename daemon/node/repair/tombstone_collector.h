@@ -16,6 +16,10 @@
 // each of them reduces it, unless it has changed when the order arrives. No older form of the
 // record can be stored after that: it would carry a fence number that every member refuses.
 //
+// *Lost log.* A node that loses its log keeps its records. So its tables on the disk must have
+// every tombstone that may be removed: it raises its number only while they are less than four
+// numbers behind. And the number is stored outside the log too.
+//
 // *Ended versions.* A version with an end (libdynamo/version/siblings.h) counts as a tombstone once
 // its end has passed. The offer names that time, so all owners remove the same versions. An owner
 // whose clock disagrees refuses.
@@ -63,6 +67,8 @@ class TombstoneCollector {
     void rolled_back();
     /// A member was heard: its fence number, and whether its run is a new one.
     void on_member(const NodeId& from, std::uint64_t fence, bool new_run);
+    /// A member that was suspected answers.
+    void on_heard_again();
     void on(const NodeId& from, const wire::FenceAsk& ask);
     /// `same_ring`: the sender has the same ring as this node.
     void on(const NodeId& from, const wire::FenceReply& reply, bool same_ring);
@@ -140,6 +146,8 @@ class TombstoneCollector {
     void note_if_left();
     void raise(std::uint64_t number);
     [[nodiscard]] Result<bool> may_raise();
+    /// Returns whether the tables have all that can be reduced at `number`; begins a flush if not.
+    [[nodiscard]] bool is_flushed_for(std::uint64_t number);
     void give_up_all(std::uint64_t number);
     /// Takes a fence number from other members. It says nothing about the data they held when they
     /// reached it.
@@ -162,6 +170,8 @@ class TombstoneCollector {
     std::optional<std::uint64_t> raised_in_;      ///< the commit with the latest fence number
     std::optional<std::uint64_t> raisable_ring_;  ///< only own records under this ring
     std::uint64_t ring_came_at_ = 0;              ///< fence number at the ring change or start
+    std::uint64_t flushed_at_ = 0;  ///< the tables have the changes of all lower numbers
+    std::optional<std::uint64_t> flushing_at_;  ///< the same, once the flush has ended
     std::optional<Batch> batch_;
     std::optional<Instant> resumes_;    ///< a round is in progress and rests until then
     std::uint32_t next_partition_ = 0;  ///< position of the round in the reducible records

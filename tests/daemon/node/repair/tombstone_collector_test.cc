@@ -181,6 +181,22 @@ TEST(purge, has_a_member_that_starts_store_nothing_before_it_is_told_the_number)
     EXPECT_EQ(rig.get(0, "k"), "w");
 }
 
+TEST(purge, lets_a_write_wait_for_a_replica_that_has_just_started) {
+    TestCluster rig;
+    (void)rig.put(0, "k", "v");
+    rig.filter = [](std::size_t, std::size_t, const wire::PeerMessage& message) {
+        return !std::holds_alternative<wire::FenceReply>(message);
+    };
+    rig.restart(2);
+    rig.settle();
+    const auto request = rig.ask(0, wire::PutRequest{.key = "k", .value = "w", .w = 3});
+    rig.settle();
+    rig.filter = nullptr;
+    rig.pass(1s);
+    ASSERT_NE(rig.answer(request), nullptr);
+    EXPECT_TRUE(std::holds_alternative<wire::PutReply>(*rig.answer(request)));
+}
+
 TEST(purge, has_a_node_that_was_put_back_show_nothing_that_is_deleted) {
     Forgetful rig;
     rig.pass(minutes(15));
