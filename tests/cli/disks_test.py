@@ -178,7 +178,7 @@ class LostLogs(Disks):
                 path.unlink()
         self.start()
         self.eventually(lambda: self.get(kept) == kept, "all keys are read")
-        self.assertNotIn(b'"value"', self.tool("dyn-get", "--batch", "-", stdin="\n".join(deleted) + "\n").stdout)
+        self.assertEqual([key for key, value in self.get(deleted).items() if value is not None], [])
 
 
 class DamagedOnlyCopy(Disks):
