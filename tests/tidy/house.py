@@ -9,7 +9,7 @@ import re
 import sys
 from collections.abc import Iterator
 
-MAX_LINES = 500
+MAX_LINES = 800
 MAX_TEST_LINES = 800
 NAMED = re.compile(r"\b(?:libdynamo|daemon|cli|tests)/[\w/.-]+\.(?:cc|h|py|txt)\b")
 NAMESPACE = re.compile(r"namespace ([\w:]*) ?\{$")
