@@ -9,8 +9,9 @@ set_target_properties(PkgConfig::ZMQ PROPERTIES INTERFACE_INCLUDE_DIRECTORIES "$
 dynamo_layer(dynamo_base base/address.cc base/bytes.cc base/check.cc base/error.cc base/hash.cc
              base/histogram.cc base/quote.cc
              LINKS PkgConfig::MD PkgConfig::XXHASH)
+dynamo_layer(dynamo_text text/units.cc)
 dynamo_layer(dynamo_keys keys/keys.cc LINKS dynamo_base PkgConfig::ZMQ)
-dynamo_layer(dynamo_version version/clock.cc version/siblings.cc LINKS dynamo_base)
+dynamo_layer(dynamo_version version/clock.cc version/counter.cc version/siblings.cc LINKS dynamo_base)
 
 add_subdirectory(ring)
 add_subdirectory(wire)

@@ -6,7 +6,7 @@ dynamo_layer(dynamo_node
     answers/gc.cc answers/inspect.cc answers/status.cc answers/stored_keys.cc
     answers/lost.cc answers/upkeep.cc
     coordination/active_preference_list.cc coordination/claims.cc coordination/coordinator.cc
-    coordination/forwards.cc coordination/get.cc coordination/intent.cc
+    coordination/expiries.cc coordination/forwards.cc coordination/get.cc coordination/intent.cc
     coordination/operation_services.cc coordination/put.cc coordination/read_round.cc
     coordination/register_operation.cc coordination/register_request.cc
     coordination/replica.cc coordination/trace.cc coordination/watches.cc coordination/write_rules.cc

@@ -7,6 +7,8 @@
 //
 // So a wrong clock ends no version too early or too late while most members have the right time.
 // Offsets are kept, not times, so a clock that is set while the daemon runs is noticed at once.
+// They count for ten minutes. A wall clock also jumps when the whole machine has slept. Until the
+// members are heard again, it is unknown which time is right: an expiry counts from the later one.
 //
 // Threads: event loop only
 #pragma once
@@ -31,11 +33,18 @@ class ClusterTime {
     void keep(const std::function<bool(const NodeId&)>& is_member);
 
     [[nodiscard]] WallMs at(const Now& now) const { return now.wall_ms - error_ms(now); }
+    /// Returns the latest time that may be the right one.
+    [[nodiscard]] WallMs latest(const Now& now) const;
     /// Returns by how much this node's clock is ahead of most members; 0 within the tolerance.
     [[nodiscard]] std::int64_t error_ms(const Now& now) const;
 
   private:
-    std::map<NodeId, std::int64_t> offsets_;
+    struct Heard {
+        std::int64_t offset = 0;
+        std::int64_t own_offset = 0;  ///< at that time
+        Instant until;
+    };
+    std::map<NodeId, Heard> offsets_;
 };
 
 }  // namespace dynamo

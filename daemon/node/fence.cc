@@ -1,6 +1,7 @@
 #include "daemon/node/fence.h"
 
 #include <optional>
+#include <utility>
 
 #include "libdynamo/base/numbers.h"
 
@@ -12,6 +13,7 @@ Result<void> Fence::read(Storage& storage) {
     if (noted->has_value() && (*noted)->size() != 8)
         return fail(Code::corrupt, "the stored fence number is damaged");
     number_ = noted->has_value() ? number_at(**noted, 0) : 0;
+    disturb();
     is_known_ = true;
     is_noted_ = noted->has_value();
     unsure_ = unsure_ || !is_noted_;
@@ -22,7 +24,7 @@ Result<void> Fence::set(Storage& storage, std::uint64_t number) {
     Bytes note;
     append_number(note, number);
     if (auto put = storage.put(Table::notes(), fence_row, note); !put) return put;
-    number_ = number;
+    if (number > std::exchange(number_, number) + 1) disturb();
     is_noted_ = true;
     return {};
 }

@@ -44,6 +44,11 @@ class Fence {
     /// Returns whether storage had a number at all.
     [[nodiscard]] bool is_noted() const { return is_noted_; }
 
+    /// A run has begun, or the ring has changed.
+    void disturb() { disturbed_at_ = number_; }
+    /// Returns whether every write from before that is with an owner, or is refused for good.
+    [[nodiscard]] bool is_quiet() const { return number_ >= disturbed_at_ + quiet_numbers; }
+
     [[nodiscard]] bool unsure() const { return unsure_; }
     void sure() { unsure_ = false; }
     /// Writes the number in the present transaction.
@@ -53,7 +58,10 @@ class Fence {
     void out_of_date(bool is) { out_of_date_ = is; }
 
   private:
+    static constexpr std::uint64_t quiet_numbers = 5;
+
     std::uint64_t number_ = 0;
+    std::uint64_t disturbed_at_ = 0;
     bool out_of_date_ = false;
     bool is_known_ = false;
     bool is_noted_ = false;

@@ -33,7 +33,8 @@ bool Node::Parts::admits(const Origin& origin, const wire::Request& request) {
     const bool asks_ring = ring_request != nullptr && !ring_request->current;
     const bool asks_changes = std::holds_alternative<wire::WatchRequest>(request.body);
     const bool for_any_node = wire::traits_of(request.body).for_any_node;
-    if (identity.refusal() && !for_any_node && !(asks_ring && identity.knows_members())) {
+    // Not even the ring: with it a client of a copy would go on to the original cluster.
+    if (identity.refusal() && !for_any_node) {
         services.answer(origin, Error{Code::not_joined, membership.waits_for()});
         return false;
     }

@@ -43,7 +43,7 @@ struct Node::Parts {
           salvages(runtime, stores, anti_entropy),
           loss_keeper(runtime, stores, failure_detector, progress, tombstones),
           scrubber(runtime, stores),
-          watches(services),
+          watches(services, stores),
           vote(runtime, membership),
           announcer(runtime, membership, failure_detector) {
         report(tombstones.start());

@@ -131,7 +131,10 @@ class NodeRuntime {
     void doubt_run() { doubts_run_ = true; }
     [[nodiscard]] bool doubts_run() const { return doubts_run_; }
     [[nodiscard]] bool take_doubt() { return std::exchange(doubts_run_, false); }
-    void begin_run() { common_->run = random.bits(); }
+    void begin_run() {
+        common_->run = random.bits();
+        fence.disturb();
+    }
     /// Returns this shard's part of a limit for the whole node.
     [[nodiscard]] std::size_t share_of(std::size_t limit) const {
         return (limit + common_->shards - 1) / common_->shards;
@@ -202,6 +205,11 @@ class NodeRuntime {
 
     /// Returns the time that decides whether versions have ended.
     [[nodiscard]] WallMs time() const { return cluster_time.at(now_); }
+
+    /// Returns when a version expires that is written now.
+    [[nodiscard]] WallMs expiry_after(std::uint64_t ttl_ms) const {
+        return cluster_time.latest(now_) + static_cast<WallMs>(ttl_ms);
+    }
 
     /// Returns a number for a request to a peer. It is unique in this run, and almost certainly
     /// different from those of other runs, so that a late reply matches no other request.

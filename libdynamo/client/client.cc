@@ -137,6 +137,7 @@ Result<Got> to_got(Session::Completion&& completion, const Routes& routes) {
     got.clock_entries = reply->clock_entries;
     got.node = std::move(address);
     got.trace = to_trace(reply->trace, routes);
+    got.is_counter = reply->is_counter;
     return got;
 }
 
@@ -149,6 +150,25 @@ Result<Stored> to_stored(Session::Completion&& completion, const Routes& routes)
                   reply->existed,
                   std::move(address),
                   to_trace(reply->trace, routes)};
+}
+
+template <typename Request, typename Reply, typename Parts>
+void count(Parts& own, std::string key, std::int64_t by, const AddOptions& options,
+           std::function<void(Result<Added>)> done) {
+    auto finish = [done = std::move(done), &own](Session::Completion&& completion) {
+        std::string address = completion.address;
+        auto reply = reply_as<Reply>(std::move(completion));
+        if (!reply) return done(std::unexpected(std::move(reply.error())));
+        done(Added{reply->total, std::move(address), to_trace(reply->trace, own.session.routes())});
+    };
+    if (options.ttl < std::chrono::milliseconds(0))
+        return own.refuse({Code::bad_request, "the time to live is negative"}, std::move(finish));
+    const wire::ClientRequest request =
+        Request{wire::AddRequest{std::move(key), by, options.w,
+                                 static_cast<std::uint64_t>(options.ttl.count()), options.trace}};
+    if (auto good = check(request); !good)
+        return own.refuse(std::move(good.error()), std::move(finish));
+    own.submit(request, std::move(finish));
 }
 
 /// Polls until a caller's answer has arrived. The session's timeout ends it.
@@ -237,22 +257,13 @@ void Client::del_async(std::string key, const DelOptions& options,
 
 void Client::add_async(std::string key, std::int64_t by, const AddOptions& options,
                        std::function<void(Result<Added>)> done) {
-    Parts& own = *parts();
-    auto finish = [done = std::move(done), &own](Session::Completion&& completion) {
-        std::string address = completion.address;
-        auto reply = reply_as<wire::AddReply>(std::move(completion));
-        if (!reply) return done(std::unexpected(std::move(reply.error())));
-        done(Added{reply->total, std::move(address), to_trace(reply->trace, own.session.routes())});
-    };
-    if (options.ttl < std::chrono::milliseconds(0))
-        return parts()->refuse({Code::bad_request, "the time to live is negative"},
-                               std::move(finish));
-    const wire::ClientRequest request =
-        wire::AddRequest{std::move(key), by, options.w,
-                         static_cast<std::uint64_t>(options.ttl.count()), options.trace};
-    if (auto good = check(request); !good)
-        return parts()->refuse(std::move(good.error()), std::move(finish));
-    parts()->submit(request, std::move(finish));
+    count<wire::AddRequest, wire::AddReply>(*parts(), std::move(key), by, options, std::move(done));
+}
+
+void Client::set_counter_async(std::string key, std::int64_t total, const AddOptions& options,
+                               std::function<void(Result<Added>)> done) {
+    count<wire::SetCounterRequest, wire::SetCounterReply>(*parts(), std::move(key), total, options,
+                                                          std::move(done));
 }
 
 void Client::state_async(std::string key, unsigned r, std::function<void(Result<KeyState>)> done) {
@@ -307,6 +318,14 @@ Result<Added> Client::add(std::string_view key, std::int64_t by, const AddOption
     std::optional<Result<Added>> answer;
     add_async(std::string(key), by, options,
               [&answer](Result<Added> result) { answer = std::move(result); });
+    return wait_for(parts(), answer);
+}
+
+Result<Added> Client::set_counter(std::string_view key, std::int64_t total,
+                                  const AddOptions& options) {
+    std::optional<Result<Added>> answer;
+    set_counter_async(std::string(key), total, options,
+                      [&answer](Result<Added> result) { answer = std::move(result); });
     return wait_for(parts(), answer);
 }
 

@@ -289,6 +289,12 @@ bool RingView::shows_latest_only(std::string_view key) const {
     return last_write_wins || (rule && rule->last_write_wins);
 }
 
+bool RingView::is_consistent(std::string_view key) const {
+    const PrefixRule* const rule = rule_for(rules, key);
+    return key.starts_with(".lock/") ||
+           (rule && rule->consistency == PrefixRule::Consistency::open);
+}
+
 std::string RingView::position_of(std::string_view key) {
     return to_hex(dynamo::position_of(key).bytes());
 }

@@ -31,6 +31,7 @@ Got to_got(wire::GetReply&& reply, std::string address, const Routes& routes) {
     got.context.octets = std::move(reply.context);
     got.clock_entries = reply.clock_entries;
     got.node = std::move(address);
+    got.is_counter = reply.is_counter;
     return got;
 }
 

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "libdynamo/base/check.h"
+#include "libdynamo/version/counter.h"
 
 namespace dynamo {
 
@@ -19,6 +20,19 @@ bool replaces(const Object& newer, const Object& older) {
                return older.clock.covers(sibling.dot) &&
                       !std::ranges::binary_search(older.siblings, sibling.dot, {}, &Sibling::dot);
            });
+}
+
+bool stays(const Object& object, const Sibling& sibling) {
+    if (sibling.tombstone) return is_offset_in_use(object, sibling);
+    return !sibling.subtotal || !is_compacted(object, sibling);
+}
+
+/// An old offset from a dump must not be taken off a later subtotal.
+bool needs(const Object& object, const Actor& actor) {
+    return std::ranges::any_of(object.siblings, [&](const Sibling& sibling) {
+        return sibling.dot.actor == actor ||
+               (sibling.subtotal && offset_actor(sibling.dot.actor) == actor);
+    });
 }
 
 }  // namespace
@@ -76,16 +90,22 @@ std::vector<const Sibling*> live_values(const Object& object) {
     return values;
 }
 
-WallMs first_end(const Object& object) {
+WallMs first_end(const Object& object, WallMs after) {
     WallMs first = 0;
     for (const Sibling& sibling : object.siblings)
-        if (sibling.ends_ms != 0 && (first == 0 || sibling.ends_ms < first))
+        if (sibling.ends_ms > after && (first == 0 || sibling.ends_ms < first))
             first = sibling.ends_ms;
     return first;
 }
 
 void end_versions(Object& object, WallMs now) {
+    WallMs counter_end = 0;
+    for (const Sibling& sibling : object.siblings)
+        if (sibling.subtotal && sibling.ends_ms <= now)
+            counter_end = std::max(counter_end, sibling.ends_ms);
     for (Sibling& sibling : object.siblings) {
+        if (sibling.subtotal && sibling.ends_ms == 0 && sibling.wall_ms <= counter_end)
+            sibling.ends_ms = counter_end;
         if (sibling.ends_ms == 0 || sibling.ends_ms > now) continue;
         sibling.tombstone = true;
         sibling.value.clear();
@@ -104,18 +124,24 @@ void add_up(Object& object) {
         return sibling.subtotal && !sibling.tombstone;
     };
     std::int64_t total = 0;
+    WallMs ends_ms = 0;
     const Sibling* latest = nullptr;
     for (const Sibling& sibling : object.siblings) {
-        if (!counts(sibling)) continue;
-        total += number_of(sibling);
+        if (!counts(sibling) || is_compacted(object, sibling)) continue;
+        total += share_of(object, sibling);
+        ends_ms = std::max(ends_ms, sibling.ends_ms);
         if (!latest ||
             std::pair(latest->wall_ms, latest->dot) < std::pair(sibling.wall_ms, sibling.dot))
             latest = &sibling;
     }
-    if (!latest) return;
-    Sibling sum = *latest;
+    std::optional<Sibling> found;
+    if (latest) found = *latest;
+    std::erase_if(object.siblings,
+                  [&](const Sibling& one) { return counts(one) || is_offset(one); });
+    if (!found) return;
+    Sibling& sum = *found;
     sum.value = std::to_string(total);
-    std::erase_if(object.siblings, counts);
+    sum.ends_ms = ends_ms;
     const auto at = std::ranges::lower_bound(object.siblings, sum.dot, {}, &Sibling::dot);
     object.siblings.insert(at, std::move(sum));
 }
@@ -141,12 +167,9 @@ Object reduced(const Object& object, bool last_write_wins) {
     const Sibling* last = newest(object);
     if (last_write_wins && last && last->tombstone) return left;
     std::ranges::copy_if(object.siblings, std::back_inserter(left.siblings),
-                         [](const Sibling& sibling) { return !sibling.tombstone; });
+                         [&](const Sibling& sibling) { return stays(object, sibling); });
     for (const Clock::Entry& entry : object.clock.entries())
-        if (std::ranges::any_of(left.siblings, [&](const Sibling& sibling) {
-                return sibling.dot.actor == entry.actor;
-            }))
-            left.clock.add(entry.actor, entry.interval);
+        if (needs(left, entry.actor)) left.clock.add(entry.actor, entry.interval);
     return left;
 }
 
@@ -154,13 +177,16 @@ bool reducible(const Object& object) {
     // Each restart of a coordinator leaves an actor behind; a few of them cost less than a request
     // to the other owners.
     constexpr std::size_t few_actors = 4;
-    // Siblings are sorted by actor, and actors by node.
-    const auto of_one_node = [](const Sibling& one, const Sibling& next) {
-        return one.subtotal && next.subtotal && one.dot.actor.node == next.dot.actor.node;
-    };
-    return std::ranges::any_of(object.siblings, &Sibling::tombstone) ||
-           object.clock.actors() >= few_actors + object.siblings.size() ||
-           std::ranges::adjacent_find(object.siblings, of_one_node) != object.siblings.end();
+    const NodeId* node = nullptr;  // of the last subtotal; siblings are sorted by node
+    std::size_t actors = object.siblings.size();
+    for (const Sibling& sibling : object.siblings) {
+        if (!stays(object, sibling)) return true;
+        if (!sibling.subtotal || is_base(sibling)) continue;
+        if (node && *node == sibling.dot.actor.node) return true;
+        node = &sibling.dot.actor.node;
+        ++actors;  // that of its offsets
+    }
+    return object.clock.actors() >= few_actors + actors;
 }
 
 }  // namespace dynamo

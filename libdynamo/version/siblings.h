@@ -10,9 +10,7 @@
 // readers see a tombstone in its place. The stored state stays as it is, so replicas stay equal,
 // until the tombstone collector removes the version from all of them.
 //
-// A counter is a key whose versions are subtotals, one for each actor that has added to it. An
-// actor replaces its own subtotal only, so no addition waits for another node's. Readers see the
-// total as one value.
+// A counter is a key whose versions are subtotals (counter.h). Readers see the total as one value.
 //
 // Shape:   siblings sorted by dot, unique, each covered by the clock
 // Threads: value type
@@ -59,8 +57,8 @@ bool merge(Object& into, const Object& from);
 /// Siblings with equal bytes count as one, so a write repeated after a timeout is no conflict.
 [[nodiscard]] std::vector<const Sibling*> live_values(const Object& object);
 
-/// Returns when the first of its versions ends; 0: none ever does.
-[[nodiscard]] WallMs first_end(const Object& object);
+/// Returns when the first of its versions ends that end later than `after`; 0: none does.
+[[nodiscard]] WallMs first_end(const Object& object, WallMs after = 0);
 
 /// Makes tombstones of the versions that have ended: what readers see at this time.
 void end_versions(Object& object, WallMs now);
@@ -87,7 +85,7 @@ void add_version(Object& object, const Clock& context, Sibling sibling);
 [[nodiscard]] Object reduced(const Object& object, bool last_write_wins);
 
 /// Returns whether reduced() would save something: there is a tombstone, or the clock has actors
-/// that no live sibling needs; or whether a node could join several subtotals of its own.
+/// that no live sibling needs; or whether a node has several subtotals to compact.
 [[nodiscard]] bool reducible(const Object& object);
 
 }  // namespace dynamo

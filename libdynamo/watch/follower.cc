@@ -221,7 +221,8 @@ std::optional<Follower::Doubt> Follower::doubt() const {
     if (doubts_.empty()) return std::nullopt;
     const auto& [partition, owner] = *doubts_.begin();
     const auto feed = feeds_.find(owner);
-    return Doubt{partition, owner, feed == feeds_.end() ? std::string() : feed->second.address};
+    return Doubt{partition, owner,
+                 feed == feeds_.end() || feed->second.away ? std::string() : feed->second.address};
 }
 
 void Follower::listed(const Doubt& doubt, std::string key, Instant now) {
@@ -269,7 +270,8 @@ std::string Follower::best_for(const Look& look) const {
     std::string address;
     for (const Reason& reason : look.reasons) {
         const auto feed = feeds_.find(reason.node);
-        if (feed == feeds_.end() || !routes_.is_member(reason.node)) continue;
+        // Each attempt at a node that is down would take a whole timeout.
+        if (feed == feeds_.end() || feed->second.away || !routes_.is_member(reason.node)) continue;
         if (routes_.serves(reason.node, partition)) return feed->second.address;
         address = feed->second.address;
     }

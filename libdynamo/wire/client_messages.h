@@ -111,11 +111,12 @@ struct GetReply {
     Bytes context;                       ///< covers all of them; also returned for an absent key
     std::uint64_t clock_entries = 0;
     std::vector<TraceStep> trace;
+    bool is_counter = false;  ///< its one value is a total
     static constexpr Traits traits{.shows_records = true};
     static constexpr auto fields(auto&& use) {
         return use(field("versions", &GetReply::versions), bin("context", &GetReply::context),
                    field("clock_entries", &GetReply::clock_entries),
-                   field("trace", &GetReply::trace));
+                   field("trace", &GetReply::trace), field("is_counter", &GetReply::is_counter));
     }
 };
 
@@ -170,7 +171,7 @@ struct AddRequest {
     Bytes key;
     std::int64_t by = 1;
     std::uint32_t w = 0;  ///< 0: the cluster's W
-    /// When the counter is new: it ends after this time; 0: never.
+    /// Unless the counter has an end already: it ends after this time; 0: never.
     std::uint64_t ttl_ms = 0;
     bool trace = false;
     static constexpr Traits traits{
@@ -190,6 +191,12 @@ struct AddReply {
         return use(field("total", &AddReply::total), field("trace", &AddReply::trace));
     }
 };
+
+/// Replaces all that a key has by a counter with the total `by`.
+struct SetCounterRequest : AddRequest {
+    static constexpr std::string_view op = "set_counter";
+};
+struct SetCounterReply : AddReply {};
 
 /// A delete is a put of a tombstone. With PutMode::observe it replaces all siblings that it saw; if
 /// it saw no live value, it writes nothing and answers `existed` false.
@@ -412,19 +419,18 @@ struct ErrorReply {
     }
 };
 
-using ClientRequest =
-    std::variant<HelloRequest, GetRequest, PutRequest, DelRequest, RingRequest, StatsRequest,
-                 StatusRequest, StageRequest, PlanRequest, CommitRequest, PeekRequest, KeysRequest,
-                 TreeRequest, RootsRequest, StateRequest, MergeRequest, RepairRequest,
-                 ThrottleRequest, FlushRequest, ScrubRequest, CheckRequest, GcRequest, JobRequest,
-                 JobsRequest, DrainRequest, KeyJobRequest, TimedPutRequest, AddRequest,
-                 WatchRequest, StoredKeysRequest, LostRequest, AcceptLossRequest>;
+using ClientRequest = std::variant<
+    HelloRequest, GetRequest, PutRequest, DelRequest, RingRequest, StatsRequest, StatusRequest,
+    StageRequest, PlanRequest, CommitRequest, PeekRequest, KeysRequest, TreeRequest, RootsRequest,
+    StateRequest, MergeRequest, RepairRequest, ThrottleRequest, FlushRequest, ScrubRequest,
+    CheckRequest, GcRequest, JobRequest, JobsRequest, DrainRequest, KeyJobRequest, TimedPutRequest,
+    AddRequest, WatchRequest, StoredKeysRequest, LostRequest, AcceptLossRequest, SetCounterRequest>;
 using ClientReply =
     std::variant<ErrorReply, HelloReply, GetReply, PutReply, DelReply, RingReply, StatsReply,
                  StatusReply, StageReply, PlanReply, CommitReply, PeekReply, KeysReply,
                  TreeNodesReply, RootsReply, StateReply, MergeReply, RepairReply, ThrottleReply,
                  FlushReply, ScrubReply, CheckReply, GcReply, JobReply, JobsReply, DrainReply,
                  KeyJobReply, TimedPutReply, AddReply, WatchReply, StoredKeysReply, LostReply,
-                 AcceptLossReply>;
+                 AcceptLossReply, SetCounterReply>;
 
 }  // namespace dynamo::wire

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 
+#include "daemon/node/registers/voter.h"
 #include "libdynamo/version/context.h"
 #include "libdynamo/wire/state_codec.h"
 
@@ -85,8 +86,7 @@ bool Contest::change(unsigned node, bool deletes) {
 
 std::uint64_t Contest::round_of(const Bytes& key, const Bytes& token) const {
     const auto context = wire::decode_context(token, cluster_.id(), position_of(key));
-    if (!context || context->seen.empty()) return 0;
-    return context->seen.entries().back().interval.last;
+    return context ? context->seen.top(register_actor) : 0;
 }
 
 void Contest::hear(const wire::Reply& reply) {

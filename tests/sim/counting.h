@@ -3,6 +3,9 @@
 //
 //     acknowledged additions  ≤  total  ≤  additions that were sent
 //
+// A delete takes what it has seen off the upper bound, and only later additions count for the lower
+// one. Old states of the counter that are loaded change neither.
+//
 // The ledger knows writes by their values, which subtotals do not keep, so the counter is left out
 // there. It also does not see which copies may be lost: runs that lose any do not count.
 //
@@ -10,6 +13,8 @@
 #pragma once
 
 #include <cstdint>
+#include <set>
+#include <vector>
 
 #include "tests/sim/checkers.h"
 #include "tests/sim/cluster.h"
@@ -27,11 +32,18 @@ class Counting {
 
   private:
     void add(std::uint64_t number, Random random);
+    void ask(std::uint64_t id, Random& random, wire::ClientRequest request);
+    void hear(const wire::Reply& reply);
+    void dump_or_load(std::uint64_t id, Random random);
 
     World& world_;
     Cluster& cluster_;
     std::uint64_t sent_ = 0;
     std::uint64_t acknowledged_ = 0;
+    std::uint64_t deleted_ = 0;         ///< additions that the delete has seen, at least
+    bool is_deleting_ = false;          ///< the delete is sent, and not acknowledged
+    std::set<std::uint64_t> counting_;  ///< additions that no delete can have seen
+    std::vector<Bytes> dumps_;
 };
 
 }  // namespace dynamo::sim

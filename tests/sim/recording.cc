@@ -108,6 +108,7 @@ void fields(Setup& setup, const Visit& visit) {
     visit("scrub_every", setup.scrub_every), visit("purge_every", setup.purge_every);
     visit("keep_trees_every", setup.keep_trees_every), visit("jobs", setup.jobs);
     visit("additions", setup.additions), visit("watches", setup.watches);
+    visit("counter_resets", setup.counter_resets), visit("counter_loads", setup.counter_loads);
     visit("contests", setup.contests), visit("loops", setup.loops);
     visit("ring_changes", setup.ring_changes), visit("first_members", setup.first_members);
     visit("slow_rings", setup.slow_rings), visit("kept_rings", setup.kept_rings);

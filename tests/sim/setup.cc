@@ -254,6 +254,8 @@ Setup draw_setup(std::uint64_t seed) {
     if (ends.chance(0.4)) setup.ttl_percent = ends.chance(0.5) ? 20 : 80;
     Random adds = Chance(seed).at(Stream::setup, 10);
     if (adds.chance(0.6)) setup.additions = 5 + static_cast<unsigned>(adds.below(60));
+    setup.counter_resets = adds.chance(0.4);
+    setup.counter_loads = !setup.counter_resets && adds.chance(0.7);
     setup.watches = Chance(seed).at(Stream::setup, 11).chance(0.3);
     Random contests = Chance(seed).at(Stream::setup, 12);
     if (contests.chance(0.6)) setup.contests = 20 + static_cast<unsigned>(contests.below(80));

@@ -101,10 +101,12 @@ struct Setup {
     unsigned sessions = 3;
     unsigned keys = 2;
     unsigned operations = 60;
-    unsigned large_percent = 0;  ///< of values that are some thousand bytes
-    unsigned ttl_percent = 0;    ///< of puts whose value ends
-    unsigned additions = 0;      ///< to a counter
-    unsigned contests = 0;       ///< requests for keys with one winner
+    unsigned large_percent = 0;   ///< of values that are some thousand bytes
+    unsigned ttl_percent = 0;     ///< of puts whose value ends
+    unsigned additions = 0;       ///< to a counter
+    bool counter_resets = false;  ///< it is deleted once
+    bool counter_loads = false;   ///< its old states are merged into it again
+    unsigned contests = 0;        ///< requests for keys with one winner
     Duration chaos{std::chrono::seconds(15)};
     Duration commit_most{3000};  ///< how long a commit takes at most
     Mix mix;

@@ -23,6 +23,7 @@ import sys
 LAYERS = [
     ("include", ["libdynamo/include/dynamo/*"], []),
     ("base", ["libdynamo/base/*"], ["include"]),
+    ("text", ["libdynamo/text/*"], []),
     ("version", ["libdynamo/version/*"], ["base"]),
     ("ring", ["libdynamo/ring/*"], ["base"]),
     ("wire", ["libdynamo/wire/*"], ["version", "ring"]),
@@ -56,10 +57,10 @@ LAYERS = [
     ("answers", ["daemon/node/answers/*"], ["shards", "membership"]),
     ("node", ["daemon/node/node.*", "daemon/node/node_*"], ["answers"]),
     ("shell", ["daemon/shell/*"], ["node", "storage files"]),
-    ("daemon", ["daemon/main.cc", "daemon/config*"], ["shell", "storage open"]),
+    ("daemon", ["daemon/main.cc", "daemon/config*"], ["shell", "storage open", "text"]),
     ("salvage door", ["daemon/salvage/directory.h"], ["include"]),
     ("salvage", ["daemon/salvage/*"], ["salvage door", "local", "storage salvage", "storage memory"]),
-    ("cli common", ["cli/common/*"], ["include"]),
+    ("cli common", ["cli/common/*"], ["include", "text"]),
     ("cli salvage", ["cli/repair/salvage.cc"], ["cli part", "salvage door"]),
     ("cli part", ["cli/*/*"], ["cli common"]),  # a tool that grew too long for one file
     ("cli tool", ["cli/*"], ["cli common", "cli part"]),

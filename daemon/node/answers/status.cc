@@ -20,8 +20,8 @@ Result<wire::HelloReply> answer(const NodeView& node, const wire::HelloRequest&)
     const Member& self = options.self;
     wire::HelloReply reply;
     reply.server = "dynamod " + options.version;
-    reply.features = {"batch", "forward", "jobs",  "keys",  "lost", "merge", "observe",
-                      "peek",  "repair",  "rules", "trace", "tree", "watch"};
+    reply.features = {"batch", "forward", "jobs",  "keys",        "lost",  "merge", "observe",
+                      "peek",  "repair",  "rules", "set_counter", "trace", "tree",  "watch"};
     reply.max_key = options.limits.key_bytes;
     reply.max_value = options.limits.value_bytes;
     reply.max_context = options.limits.context_bytes;

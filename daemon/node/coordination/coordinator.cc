@@ -1,6 +1,7 @@
 #include "daemon/node/coordination/coordinator.h"
 
 #include <algorithm>
+#include <type_traits>
 #include <vector>
 
 #include "daemon/node/coordination/get.h"
@@ -145,6 +146,10 @@ void Coordinator::on(const Origin& origin, wire::AddRequest request, Duration ti
     write(origin, std::move(request), timeout);
 }
 
+void Coordinator::on(const Origin& origin, wire::SetCounterRequest request, Duration timeout) {
+    write(origin, std::move(request), timeout);
+}
+
 void Coordinator::on(const Origin& origin, wire::DelRequest request, Duration timeout) {
     write(origin, std::move(request), timeout);
 }
@@ -220,8 +225,14 @@ void Coordinator::write_register(const Origin& origin, WriteRequest&& request,
         return services_.failure_detector.healthy(node) &&
                !services_.failure_detector.drained(node);
     });
+    // Additions come from many clients at once, and one whose outcome is unknown cannot be
+    // repeated.
+    const bool is_contended = std::is_same_v<std::remove_cvref_t<WriteRequest>, wire::AddRequest> ||
+                              services_.turns.is_contended(request.key);
+    // The other coordinators are still at it, as long as requests keep coming.
+    if (services_.turns.is_contended(request.key)) services_.turns.note_contended(request.key);
     const bool may_lead = runtime.routes.serves(runtime.self(), partition) &&
-                          !runtime.leaves_writes() && !services_.turns.is_contended(request.key);
+                          !runtime.leaves_writes() && !is_contended;
     if (!may_lead && origin.forwarder.is_none() && first != owners.end() &&
         *first != runtime.self())
         return run(id, std::make_unique<Forward>(services_, id, origin,
@@ -274,6 +285,8 @@ void Coordinator::on(const NodeId& from, std::uint64_t its_run,
         on(origin, std::move(*timed_put), timeout);
     else if (auto* addition = std::get_if<wire::AddRequest>(&*body))
         on(origin, std::move(*addition), timeout);
+    else if (auto* total = std::get_if<wire::SetCounterRequest>(&*body))
+        on(origin, std::move(*total), timeout);
     else if (auto* del_request = std::get_if<wire::DelRequest>(&*body))
         on(origin, std::move(*del_request), timeout);
     else if (auto* merge_request = std::get_if<wire::MergeRequest>(&*body))

@@ -5,6 +5,7 @@
 
 #include "daemon/node/local/shown.h"
 #include "libdynamo/version/context.h"
+#include "libdynamo/version/counter.h"
 #include "libdynamo/wire/state_codec.h"
 
 namespace dynamo {
@@ -23,6 +24,10 @@ wire::GetReply to_reply(const OperationServices& services, BytesView key, const 
     reply.versions = last ? versions_of({object.clock, {*last}}) : versions_of(object);
     reply.context = services.token_of(std::move(context));
     reply.clock_entries = object.clock.size();
+    reply.is_counter =
+        std::ranges::any_of(object.siblings,
+                            [](const Sibling& one) { return one.subtotal && !one.tombstone; }) &&
+        values_shown(runtime, key, merged) == 1;
     return reply;
 }
 
@@ -166,9 +171,9 @@ void Get::reply() {
             wire::StateReply{merged.empty() ? Bytes{} : wire::encode(merged), round_->stamp() + 1});
     }
     trace_.end("get", request_.key);
-    wire::GetReply answer =
-        to_reply(services_, request_.key, merged,
-                 {runtime.cluster, position_, merged.clock, round_->first_owner()});
+    wire::GetReply answer = to_reply(
+        services_, request_.key, merged,
+        {runtime.cluster, position_, with_subtotals(merged.clock, merged), round_->first_owner()});
     answer.trace = trace_.take();
     runtime.counters.add("get.count");
     if (answer.versions.size() > 1 && values_shown(runtime, request_.key, merged) > 1)

@@ -55,6 +55,12 @@ WriteIntent::WriteIntent(wire::AddRequest&& request, const Position& its_positio
       trace(request.trace),
       ttl_ms(request.ttl_ms) {}
 
+WriteIntent::WriteIntent(wire::SetCounterRequest&& request, const Position& its_position)
+    : WriteIntent(wire::AddRequest(std::move(request)), its_position) {
+    mode = PutMode::observe;
+    overwrite = true;
+}
+
 WriteIntent::WriteIntent(wire::DelRequest&& request, const Position& its_position)
     : kind(Kind::remove),
       key(std::move(request.key)),
@@ -79,6 +85,7 @@ std::string_view WriteIntent::op() const {
     return kind == Kind::put      ? wire::PutRequest::op
            : kind == Kind::remove ? wire::DelRequest::op
            : kind == Kind::merge  ? wire::MergeRequest::op
+           : sets_counter()       ? wire::SetCounterRequest::op
                                   : wire::AddRequest::op;
 }
 

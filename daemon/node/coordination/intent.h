@@ -37,6 +37,7 @@ struct WriteIntent {
     WriteIntent(wire::PutRequest&& request, const Position& its_position);
     WriteIntent(wire::TimedPutRequest&& request, const Position& its_position);
     WriteIntent(wire::AddRequest&& request, const Position& its_position);
+    WriteIntent(wire::SetCounterRequest&& request, const Position& its_position);
     WriteIntent(wire::DelRequest&& request, const Position& its_position);
     WriteIntent(wire::MergeRequest&& request, const Position& its_position);
 
@@ -46,6 +47,8 @@ struct WriteIntent {
     [[nodiscard]] bool depends_on_absence() const {
         return if_absent || (kind == Kind::remove && mode == PutMode::observe);
     }
+    /// Returns whether it is an addition that starts from 0.
+    [[nodiscard]] bool sets_counter() const { return kind == Kind::add && overwrite; }
     /// Returns whether other copies are read before the write.
     [[nodiscard]] bool looks_first() const { return mode == PutMode::observe || if_absent; }
 };

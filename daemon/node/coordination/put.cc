@@ -7,6 +7,7 @@
 #include "daemon/node/local/given_state.h"
 #include "daemon/node/local/shown.h"
 #include "libdynamo/version/context.h"
+#include "libdynamo/version/counter.h"
 #include "libdynamo/wire/state_codec.h"
 
 namespace dynamo {
@@ -54,14 +55,59 @@ Result<Clock> Put::given_clock() {
 /// Writes with the client's context, after the nodes named in it have heard of the claim.
 void Put::claim() {
     const NodeRuntime& runtime = services_.runtime;
-    const auto held = services_.objects.read(
-        RecordLocation::of(runtime.routes, intent_.position, intent_.key, stands_for_));
+    const auto held = services_.objects.read(slot());
+    // A busy counter never rests long enough for the tombstone collector.
+    if (held && intent_.kind == WriteIntent::Kind::add && !round_ &&
+        services_.objects.may_compact(**held) && observe_all())
+        return;
     if (held) existed_ = values_shown(runtime, intent_.key, (*held)->object) > 0;
     claims_.emplace(services_, id_);
     claims_->tell(given_, held ? (*held)->object.clock : Clock{}, intent_.key, intent_.position);
     phase_ = Phase::claiming;
     follow_lists();
     advance_claiming();
+}
+
+RecordLocation Put::slot() const {
+    return RecordLocation::of(services_.runtime.routes, intent_.position, intent_.key, stands_for_);
+}
+
+bool Put::observe_all() {
+    const Routes& routes = services_.runtime.routes;
+    const auto owners = routes.owners(partition_);
+    const auto is_healthy = [&](const NodeId& node) {
+        return services_.failure_detector.healthy(node);
+    };
+    if (!stands_for_.is_none() || !routes.stable(partition_) ||
+        !std::ranges::all_of(owners, is_healthy))
+        return false;
+    auto all = services_.quorum(0, static_cast<std::uint16_t>(owners.size()), partition_, "N");
+    if (!all) return false;
+    round_.emplace(services_, trace_,
+                   ReadRound::Question{id_, intent_.key, intent_.position, std::move(*all), true});
+    if (const auto asked = round_->start(); asked)
+        advance_observing();
+    else
+        give_up(asked.error());
+    return true;
+}
+
+/// Offsets need the subtotals themselves. Those that have arrived since the observation go too:
+/// otherwise they would stay with all that their actors have ever added.
+Result<Clock> Put::take_counter(const Object& seen) {
+    Clock context = seen.clock;
+    const Routes& routes = services_.runtime.routes;
+    // write() refuses then.
+    if (stands_for_.is_none() && !routes.serves(services_.runtime.self(), partition_))
+        return context;
+    if (round_) {
+        const auto merged =
+            services_.objects.merge_in(slot(), seen, wire::encode(seen), round_->stamp());
+        if (!merged) return std::unexpected(merged.error());
+    }
+    const auto held = services_.objects.read(slot());
+    if (!held) return std::unexpected(held.error());
+    return with_subtotals(std::move(context), (*held)->object);
 }
 
 void Put::advance_claiming() {
@@ -125,6 +171,9 @@ void Put::decide(const Object& seen, bool enough) {
     if (is_unknown && intent_.depends_on_absence()) return give_up(lost_key_error(partition_));
     if (intent_.if_absent && existed_)
         return give_up({Code::exists, "the key already has a value; nothing was written"});
+    if (intent_.kind == WriteIntent::Kind::add && !intent_.sets_counter() &&
+        round_->has_all_owners())
+        if (take_counter(seen)) (void)services_.objects.compact(slot());
     if (intent_.mode != PutMode::observe) return claim();
     if (values > 1 && !intent_.overwrite)
         return give_up({Code::conflict,
@@ -140,6 +189,10 @@ void Put::decide(const Object& seen, bool enough) {
                         round_ ? round_->first_owner() : services_.runtime.self()};
         return services_.answer(
             origin_, wire::DelReply{services_.token_of(std::move(context)), false, trace_.take()});
+    }
+    if (has_counter(seen)) {
+        const auto context = take_counter(seen);
+        return context ? write(*context) : give_up(context.error());
     }
     // A copy, because `seen` may be the stored record, which is about to change.
     write(Clock(seen.clock));
@@ -164,11 +217,9 @@ void Put::write(const Clock& context) {
                             " nodes that must store it are healthy; nothing was written; see "
                             "dyn-ring status"});
 
-    const RecordLocation slot =
-        RecordLocation::of(runtime.routes, intent_.position, intent_.key, stands_for_);
     stamp_ = intent_.fence == 0 ? runtime.fence.number() : intent_.fence - 1;
     const auto stored =
-        intent_.kind == WriteIntent::Kind::merge ? merge(slot) : mint(slot, context);
+        intent_.kind == WriteIntent::Kind::merge ? merge(slot()) : mint(slot(), context);
     if (!stored) return give_up(stored.error());
     if (intent_.kind != WriteIntent::Kind::merge || changed_)
         services_.objects.note_change(intent_.key);
@@ -208,7 +259,7 @@ Result<void> Put::mint(const RecordLocation& slot, const Clock& context) {
                     intent_.kind == WriteIntent::Kind::remove,
                     runtime.now.wall_ms,
                     std::move(intent_.value)};
-    if (intent_.ttl_ms > 0) sibling.ends_ms = runtime.time() + static_cast<WallMs>(intent_.ttl_ms);
+    if (intent_.ttl_ms > 0) sibling.ends_ms = runtime.expiry_after(intent_.ttl_ms);
     sibling.subtotal = intent_.kind == WriteIntent::Kind::add;
     const Sibling* seen_last =
         runtime.last_write_wins(intent_.key) && round_ ? newest(round_->merged()) : nullptr;

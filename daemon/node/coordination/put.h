@@ -57,6 +57,11 @@ class Put final : public Operation {
     void claim();
     void advance_claiming();
     [[nodiscard]] Result<void> observe();
+    /// Begins to read all owners for the compaction of a counter; returns false if it cannot.
+    [[nodiscard]] bool observe_all();
+    /// Merges an observed counter into this node's copy; returns the context that supersedes it.
+    [[nodiscard]] Result<Clock> take_counter(const Object& seen);
+    [[nodiscard]] RecordLocation slot() const;
     void advance_observing();
     [[nodiscard]] Error too_few_read() const;
     void decide(const Object& seen, bool enough);

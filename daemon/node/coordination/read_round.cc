@@ -186,6 +186,14 @@ bool ReadRound::is_unknown() const {
            values_shown(services_.runtime, key_, merged_) == 0;
 }
 
+bool ReadRound::has_all_owners() const {
+    return std::ranges::all_of(
+        services_.runtime.routes.serving(slot_.partition), [&](const NodeId& owner) {
+            return std::ranges::any_of(answers_,
+                                       [&](const auto& answer) { return answer.first == owner; });
+        });
+}
+
 bool ReadRound::met() const { return quorum_.met() && owner_answered_; }
 
 bool ReadRound::hopeless() const {

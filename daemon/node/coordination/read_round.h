@@ -58,6 +58,8 @@ class ReadRound {
     /// ended, the answers of the remaining ones are enough, as long as those owners answer.
     [[nodiscard]] bool is_outdated() const;
 
+    /// Returns whether every owner has answered itself.
+    [[nodiscard]] bool has_all_owners() const;
     /// Returns the owner that answered first; none while only fallbacks have answered.
     [[nodiscard]] NodeId first_owner() const {
         return answers_.empty() ? NodeId{} : answers_.front().first;

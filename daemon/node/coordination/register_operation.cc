@@ -21,12 +21,6 @@ namespace {
 constexpr Duration shortest_rest = std::chrono::milliseconds(1);
 constexpr int most_doublings = 6;
 
-RegisterRequest::Found found_of(const RegisterValue& value, const RegisterBallot& floor) {
-    if (value.is_none()) return {{}, floor.round};
-    auto object = wire::decode_object(value.object);
-    return {object ? std::move(*object) : Object{}, value.made.round};
-}
-
 bool holds_tombstone(const RegisterValue& value) {
     const auto object = wire::decode_object(value.object);
     return object && !object->siblings.empty() && object->siblings.front().tombstone;
@@ -249,7 +243,8 @@ bool RegisterOperation::settle_last_attempt(const RegisterValue& found,
         return false;
     }
     const RegisterBallot replaced = sent_->before.empty() ? RegisterBallot{} : sent_->before[0];
-    const bool nothing_removed = floor < sent_->made;
+    // A register that was removed has forgotten the value before, too.
+    const bool nothing_removed = !replaced.is_none() || floor < sent_->made;
     if (nothing_removed && found.made == replaced) {
         // A majority has promised to accept nothing earlier: it was not chosen, and is sent again.
         accept(*sent_);
@@ -258,6 +253,7 @@ bool RegisterOperation::settle_last_attempt(const RegisterValue& found,
     const bool is_whole = found.before.size() < RegisterValue::most_remembered;
     if (nothing_removed && (replaced.is_none() ? is_whole : is_among(replaced, found.before))) {
         sent_.reset();  // others took its place
+        is_in_doubt_ = true;
         return true;
     }
     give_up({Code::timed_out,
@@ -266,6 +262,21 @@ bool RegisterOperation::settle_last_attempt(const RegisterValue& found,
              {},
              Applied::maybe});
     return false;
+}
+
+RegisterRequest::Found RegisterOperation::found_of(const RegisterValue& value,
+                                                   const RegisterBallot& floor) const {
+    if (!value.is_none()) {
+        auto object = wire::decode_object(value.object);
+        return {object ? std::move(*object) : Object{}, value.made.round};
+    }
+    const auto record = services_.objects.read(
+        RecordLocation::of(services_.runtime.routes, request_.position(), request_.key()));
+    RegisterRequest::Found none{{}, floor.round};
+    if (record && live_values((*record)->object).empty()) none.recorded_delete = (*record)->object;
+    // An owner that has joined lately knows no floor.
+    for (const auto& [node, reply] : answers_) none.round = std::max(none.round, reply.floor.round);
+    return none;
 }
 
 void RegisterOperation::decide(const RegisterValue& found, const RegisterBallot& floor,
@@ -329,6 +340,7 @@ void RegisterOperation::publish() {
 // ------------------------------------------------------------------------------------------ ending
 
 void RegisterOperation::respond(const RegisterValue& now, const RegisterBallot& floor) {
+    is_in_doubt_ = false;
     if (refusal_) return give_up(std::move(*refusal_));
     NodeRuntime& runtime = services_.runtime;
     replied_ = true;
@@ -366,6 +378,12 @@ void RegisterOperation::end() {
 }
 
 void RegisterOperation::give_up(Error error) {
+    if (error.applied == Applied::no && (is_in_doubt_ || (sent_ && !refusal_)))
+        error = {Code::timed_out,
+                 "no majority of the nodes that hold the key has confirmed the outcome; the change "
+                 "may be applied",
+                 {},
+                 Applied::maybe};
     if (request_.carries()) {
         services_.turns.note_carried(request_.key(), false);
     } else {

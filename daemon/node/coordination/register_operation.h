@@ -61,6 +61,8 @@ class RegisterOperation final : public Operation {
     [[nodiscard]] bool settle_last_attempt(const wire::RegisterValue& found,
                                            const wire::RegisterBallot& floor);
     void decide(const wire::RegisterValue& found, const wire::RegisterBallot& floor, bool agreed);
+    [[nodiscard]] RegisterRequest::Found found_of(const wire::RegisterValue& value,
+                                                  const wire::RegisterBallot& floor) const;
     void accept(wire::RegisterValue value);
     void chosen();
     void publish();
@@ -109,6 +111,8 @@ class RegisterOperation final : public Operation {
     wire::RegisterValue value_;                ///< that is being accepted
     std::optional<wire::RegisterValue> sent_;  ///< this request's own, which may be stored
     std::optional<Error> refusal_;             ///< told to the client once value_ is chosen
+    /// A value of this request may still be chosen: what took its place is not chosen yet.
+    bool is_in_doubt_ = false;
     bool replied_ = false;
 };
 

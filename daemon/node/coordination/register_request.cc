@@ -13,6 +13,9 @@
 namespace dynamo {
 namespace {
 
+/// In the context of a key without a value.
+constexpr Dot no_value_mark{{register_actor.node, 2}, 1};
+
 Clock up_to(std::uint64_t round) {
     Clock clock;
     if (round > 0) clock.add(register_actor, {1, round});
@@ -67,11 +70,13 @@ Result<void> RegisterRequest::prepare(const OperationServices& services) {
         auto object = given_state(intent_->value, runtime.options);
         if (!object) return std::unexpected(object.error());
         given_ = std::move(*object);
+        add_up(given_);
     }
     if (intent_->mode != PutMode::context) return {};
     const auto seen = services.seen_in(intent_->context, position_);
     if (!seen) return std::unexpected(seen.error());
     seen_ = seen->top(register_actor);
+    saw_none_ = seen->covers(no_value_mark);
     return {};
 }
 
@@ -80,7 +85,7 @@ Result<void> RegisterRequest::prepare(const OperationServices& services) {
 bool RegisterRequest::depends_on_value() const {
     if (!intent_) return !carries();
     return intent_->depends_on_absence() || intent_->mode == PutMode::context ||
-           intent_->kind == WriteIntent::Kind::add;
+           (intent_->kind == WriteIntent::Kind::add && !intent_->sets_counter());
 }
 
 Result<std::optional<Object>> RegisterRequest::next(const Found& found, std::uint64_t round,
@@ -89,14 +94,16 @@ Result<std::optional<Object>> RegisterRequest::next(const Found& found, std::uin
     existed_ = live != nullptr;
     changed_ = false;
     if (!intent_) return std::nullopt;
-    // If there is nothing, the client must have seen that: what it saw may be forgotten since.
-    const bool is_latest = found.object.empty() ? seen_ == found.round : seen_ >= found.round;
+    // If there is nothing, the client must have seen that: what it saw may be forgotten since. The
+    // round of a forgotten register is shared by the partition, so it rises with other keys too.
+    const bool is_still_none =
+        seen_ == found.round || (saw_none_ && seen_ >= found.recorded_round());
+    const bool is_latest = found.object.empty() ? is_still_none : seen_ >= found.round;
     if (intent_->mode == PutMode::context && !is_latest) return changed_since();
     if (intent_->if_absent && live)
         return fail(Code::exists, "the key already has a value; nothing was written");
     Sibling sibling{{register_actor, round}, false, runtime.now.wall_ms, {}, 0, false};
-    if (intent_->ttl_ms > 0)
-        sibling.ends_ms = runtime.time() + static_cast<WallMs>(intent_->ttl_ms);
+    if (intent_->ttl_ms > 0) sibling.ends_ms = runtime.expiry_after(intent_->ttl_ms);
     switch (intent_->kind) {
         case WriteIntent::Kind::put:
             sibling.value = intent_->value;
@@ -106,7 +113,8 @@ Result<std::optional<Object>> RegisterRequest::next(const Found& found, std::uin
             sibling.tombstone = true;
             break;
         case WriteIntent::Kind::add:
-            if (auto added = add_to(live, sibling); !added) return std::unexpected(added.error());
+            if (auto added = add_to(intent_->sets_counter() ? nullptr : live, sibling); !added)
+                return std::unexpected(added.error());
             break;
         case WriteIntent::Kind::merge:
             return merge(found, std::move(sibling), runtime);
@@ -136,10 +144,16 @@ Result<std::optional<Object>> RegisterRequest::merge(const Found& found, Sibling
     const bool of_register = given.dot.actor == register_actor;
     const Sibling* const held =
         found.object.siblings.empty() ? nullptr : &found.object.siblings.front();
-    if (of_register ? given.dot.counter <= found.round : held && given.wall_ms <= held->wall_ms)
+    // The round of a forgotten register rises with other keys too. A repair must not undo a delete
+    // that is forgotten; a dump may, as with ordinary keys.
+    const bool is_owner =
+        runtime.routes.serves(runtime.self(), runtime.routes.partition_of(position_));
+    const std::uint64_t round =
+        !held && is_owner && intent_->fence == 0 ? found.recorded_round() : found.round;
+    if (of_register ? given.dot.counter <= round : held && given.wall_ms <= held->wall_ms)
         return std::nullopt;
     if (given.tombstone && !held) return std::nullopt;
-    sibling.value = given.subtotal ? std::to_string(number_of(given)) : given.value;
+    sibling.value = given.value;
     sibling.tombstone = given.tombstone;
     sibling.wall_ms = given.wall_ms;
     sibling.ends_ms = given.ends_ms;
@@ -155,7 +169,7 @@ Result<void> RegisterRequest::add_to(const Sibling* live, Sibling& sibling) {
             return fail(Code::refused,
                         "the key has a value that is no counter; delete it first, or take another "
                         "key; nothing was written");
-        sibling.ends_ms = live->ends_ms;
+        if (live->ends_ms != 0) sibling.ends_ms = live->ends_ms;
     }
     std::int64_t by = 0;
     std::from_chars(intent_->value.data(), std::to_address(intent_->value.end()), by);
@@ -171,11 +185,15 @@ Result<void> RegisterRequest::add_to(const Sibling* live, Sibling& sibling) {
 wire::ClientReply RegisterRequest::reply(const OperationServices& services, const Found& now,
                                          std::vector<wire::TraceStep> trace) const {
     const NodeRuntime& runtime = services.runtime;
-    if (op_ == "state")
-        return wire::StateReply{now.object.empty() ? Bytes{} : wire::encode(now.object),
+    if (op_ == "state") {
+        const Object& state = now.object.empty() ? now.recorded_delete : now.object;
+        return wire::StateReply{state.empty() ? Bytes{} : wire::encode(state),
                                 runtime.fence.number() + 1};
+    }
+    Clock seen = up_to(std::max(now.round, now.recorded_round()));
+    if (!live_in(now.object, runtime)) seen.add(no_value_mark);
     const Bytes context =
-        services.token_of({runtime.cluster, position_, up_to(now.round), runtime.self()});
+        services.token_of({runtime.cluster, position_, std::move(seen), runtime.self()});
     if (!intent_) {
         Object room;
         wire::GetReply reply;

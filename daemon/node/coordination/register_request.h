@@ -41,6 +41,11 @@ class RegisterRequest {
     struct Found {
         Object object;            ///< empty if there is none
         std::uint64_t round = 0;  ///< of the last change of the key that is remembered
+                                  /// This node's ordinary record, if the register is forgotten.
+        Object recorded_delete = {};
+        [[nodiscard]] std::uint64_t recorded_round() const {
+            return recorded_delete.clock.top(register_actor);
+        }
     };
     /// Returns whether it reads the present value, or acts on it.
     [[nodiscard]] bool depends_on_value() const;
@@ -67,6 +72,7 @@ class RegisterRequest {
     bool trace_ = false;
     std::optional<WriteIntent> intent_;
     std::uint64_t seen_ = 0;  ///< the latest round that the client's context covers
+    bool saw_none_ = false;   ///< the context is of a key without a value
     Object given_;            ///< of a merge
     bool existed_ = false;
     bool changed_ = false;

@@ -19,6 +19,7 @@ void Watches::on(const Origin& origin, wire::WatchRequest request, Duration time
     NodeRuntime& runtime = services_.runtime;
     feed_.asked(runtime.now.instant, 1 + runtime.next_id() % wire::max_client_number);
     runtime.watch(true);
+    expiries_.start();
     Duration wait = std::chrono::milliseconds(request.wait_ms);
     if (timeout > Duration::zero()) wait = std::min(wait, timeout);
     Waiting waiting{origin, std::move(request), runtime.now.instant + wait};
@@ -35,12 +36,15 @@ void Watches::on(const Origin& origin, wire::WatchRequest request, Duration time
 
 void Watches::on(const std::vector<KeyChange>& changes) {
     for (const KeyChange& change : changes) {
-        if (change.catches_up)
+        if (change.expires_ms != 0)
+            expiries_.add(change.key, change.expires_ms);
+        else if (change.catches_up)
             feed_.note_again(change.key);
         else
             feed_.note(change.key, services_.runtime.now.instant);
     }
     services_.runtime.watch(feed_.is_running());
+    if (!feed_.is_running()) expiries_.stop();
 }
 
 bool Watches::answered(Waiting& waiting) {
@@ -65,7 +69,8 @@ void Watches::on_gone(ClientHandle client) {
 }
 
 void Watches::tick() {
-    if (services_.runtime.now.instant < wake_at()) return;
+    for (Bytes& key : expiries_.tick()) on({{std::move(key)}});
+    if (services_.runtime.now.instant < answers_at()) return;
     looked_at_ = services_.runtime.now.instant;
     looked_to_ = feed_.last();
     for (Waiting& waiting : waiting_) waiting.is_answered = answered(waiting);
@@ -79,7 +84,9 @@ void Watches::tick() {
     }
 }
 
-Instant Watches::wake_at() const {
+Instant Watches::wake_at() const { return std::min(answers_at(), expiries_.wake_at()); }
+
+Instant Watches::answers_at() const {
     if (waiting_.empty()) return Instant::max();
     if (is_new_ring()) return looked_at_;
     const bool is_news = feed_.last() != looked_to_;

@@ -14,13 +14,15 @@
 
 #include <vector>
 
+#include "daemon/node/coordination/expiries.h"
 #include "daemon/node/coordination/operation_services.h"
 
 namespace dynamo {
 
 class Watches {
   public:
-    explicit Watches(OperationServices& services) : services_(services) {}
+    Watches(OperationServices& services, LocalStores& stores)
+        : services_(services), expiries_(services.runtime, stores) {}
 
     void on(const Origin& origin, wire::WatchRequest request, Duration timeout);
     /// The client has disconnected: its requests wait no longer.
@@ -44,10 +46,12 @@ class Watches {
     };
     /// Answers it if there is something to tell, or no time left. Returns whether it did.
     bool answered(Waiting& waiting);
+    [[nodiscard]] Instant answers_at() const;
     [[nodiscard]] bool is_new_ring() const { return services_.runtime.routes.number() != ring_; }
 
     OperationServices& services_;
     ChangeFeed feed_;
+    Expiries expiries_;
     std::vector<Waiting> waiting_;
     std::size_t bytes_ = 0;               ///< of the keys and prefixes in `waiting_`
     Instant first_end_ = Instant::max();  ///< when the first of them has waited long enough

@@ -30,6 +30,7 @@ namespace dynamo {
 struct KeyChange {
     Bytes key;
     bool catches_up = false;  ///< only this node's copy has changed
+    WallMs expires_ms = 0;    ///< not 0: no change yet; a version of the key expires then
 };
 
 class ChangeFeed {

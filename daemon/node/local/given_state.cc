@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string>
 
+#include "libdynamo/version/counter.h"
 #include "libdynamo/wire/codec.h"
 #include "libdynamo/wire/state_codec.h"
 
@@ -20,9 +21,13 @@ Result<Object> given_state(BytesView encoded, const NodeOptions& options) {
     auto object = wire::decode_object(encoded);
     if (!object) return fail(Code::bad_request, "state: " + object.error().message);
     // A state without versions would remove what its clock covers and leave no tombstone.
-    if (object->siblings.empty()) return fail(Code::bad_request, "the state has no version");
-    if (object->siblings.size() > options.max_siblings)
-        return too_large("siblings", object->siblings.size(), options.max_siblings);
+
+    const auto offsets =
+        static_cast<std::size_t>(std::ranges::count_if(object->siblings, is_offset));
+    const std::size_t siblings = object->siblings.size() - offsets;
+    if (siblings == 0) return fail(Code::bad_request, "the state has no version");
+    if (siblings > options.max_siblings)
+        return too_large("siblings", siblings, options.max_siblings);
     if (object->value_bytes() > options.max_object_bytes)
         return too_large("bytes of values", object->value_bytes(), options.max_object_bytes);
     if (object->clock.size() > options.max_clock_entries)

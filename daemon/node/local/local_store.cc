@@ -6,6 +6,7 @@
 #include "daemon/node/local/shown.h"
 #include "daemon/node/local/subtotals.h"
 #include "libdynamo/base/check.h"
+#include "libdynamo/version/counter.h"
 #include "libdynamo/wire/state_codec.h"
 
 namespace dynamo {
@@ -22,7 +23,11 @@ std::unexpected<Error> engine_failed(Error error) {
 /// What the options limit of an object.
 struct Size {
     explicit Size(const Object& object)
-        : siblings(object.siblings.size()), value_bytes(object.value_bytes()) {}
+        : siblings(object.siblings.size()), value_bytes(object.value_bytes()) {
+        // A delete must be possible at the limit.
+        if (siblings > 1)
+            siblings -= static_cast<std::size_t>(std::ranges::count_if(object.siblings, is_offset));
+    }
     std::size_t siblings;
     std::size_t value_bytes;
 };
@@ -191,6 +196,9 @@ Result<void> LocalStore::store(const RecordLocation& slot, const Changing& chang
         digests_.note(slot.row, digest(encoded));
     if (changing.is_new && !slot.hint_for.is_none()) ++hints_[slot.hint_for];
     if (in_tree) trees_.changed(slot.partition, slot.row, changing.before, after);
+    if (in_tree && runtime_.is_watched)
+        if (const WallMs end = first_end(changing.record.object, runtime_.time()); end != 0)
+            changes_.push_back({Bytes(slot.key()), true, end});
     return note_reducible(slot, changing);
 }
 
@@ -333,6 +341,9 @@ Result<LocalStore::Written> LocalStore::write(const RecordLocation& slot, const 
         give_up_actor(record);
     }
     const Clock& seen = credible ? *credible : context;
+    const Size before(record.object);
+    const bool counts = sibling.subtotal || has_counter(record.object);
+    if (counts && !seen.empty()) supersede_counter(record.object, seen);
     const Dot dot = next_dot(record);
     sibling.dot = dot;
     Clock replaced;
@@ -342,7 +353,6 @@ Result<LocalStore::Written> LocalStore::write(const RecordLocation& slot, const 
         replaced = std::move(*next);
     }
 
-    const Size before(record.object);
     if (runtime_.last_write_wins(slot.key())) {
         Clock all = seen;
         all.join(record.object.clock);
@@ -350,7 +360,7 @@ Result<LocalStore::Written> LocalStore::write(const RecordLocation& slot, const 
             sibling.wall_ms = std::max(sibling.wall_ms, held->wall_ms + 1);
         add_version(record.object, all, std::move(sibling));
     } else {
-        add_version(record.object, sibling.subtotal ? replaced : seen, std::move(sibling));
+        add_version(record.object, counts ? replaced : seen, std::move(sibling));
     }
     if (grows_past_limits(before, Size(record.object), runtime_.options))
         return fail(Code::object_full, "one more sibling would make the object too large (" +
@@ -376,11 +386,17 @@ Result<bool> LocalStore::reduce(const RecordLocation& slot, const Digest& expect
     // If the clock has lost its entry for the actor, the actor would count from 1 again.
     const Actor own{runtime_.self(), record.own_birth};
     if (record.object.clock.top(own) == 0) record.own_birth = record.own_run = 0;
-    if (auto joined = joined_subtotals(record.object, runtime_.self())) {
-        joined->sum.dot = next_dot(record);
-        add_version(record.object, joined->replaced, std::move(joined->sum));
-        runtime_.counters.add("versions.joined_subtotals");
+    // Only a node itself knows which of its actors have ended. Those of former owners all have.
+    std::set<NodeId> nodes;
+    for (const Sibling& sibling : record.object.siblings) {
+        const NodeId& node = sibling.dot.actor.node;
+        if (sibling.subtotal &&
+            (node == runtime_.self() || !runtime_.routes.serves(node, slot.partition)))
+            nodes.insert(node);
     }
+    for (const NodeId& node : nodes)
+        if (compact_subtotals(record.object, node, live_actor(record), ended_by))
+            runtime_.counters.add("versions.joined_subtotals");
     runtime_.counters.add("purge.reduced");
     if (record.object.empty()) {
         if (auto erased = erase(slot, *changing); !erased) return std::unexpected(erased.error());
@@ -389,6 +405,29 @@ Result<bool> LocalStore::reduce(const RecordLocation& slot, const Digest& expect
     if (auto put = store(slot, *changing, wire::encode(record.object)); !put)
         return std::unexpected(put.error());
     return true;
+}
+
+std::optional<Actor> LocalStore::live_actor(const Record& record) const {
+    if (record.own_birth == 0 || record.own_run != runtime_.run) return std::nullopt;
+    return Actor{runtime_.self(), record.own_birth};
+}
+
+bool LocalStore::may_compact(const Record& record) const {
+    const auto live = live_actor(record);
+    if (!live || !runtime_.fence.is_quiet() || !dynamo::reducible(record.object)) return false;
+    Object object = record.object;
+    return compact_subtotals(object, runtime_.self(), live, runtime_.time());
+}
+
+Result<void> LocalStore::compact(const RecordLocation& slot) {
+    auto changing = read_to_change(slot);
+    if (!changing) return std::unexpected(changing.error());
+    Record& record = changing->record;
+    if (record.partial || !runtime_.fence.is_quiet() ||
+        !compact_subtotals(record.object, runtime_.self(), live_actor(record), runtime_.time()))
+        return {};
+    runtime_.counters.add("versions.joined_subtotals");
+    return store(slot, *changing, wire::encode(record.object));
 }
 
 Result<void> LocalStore::drop_all() {

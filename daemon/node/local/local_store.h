@@ -95,6 +95,10 @@ class LocalStore {
     [[nodiscard]] Result<bool> reduce(const RecordLocation& slot, const Digest& expected,
                                       WallMs ended_by);
     [[nodiscard]] const Reducible& reducible() const { return reducible_; }
+    /// Returns whether compact() would change a counter that this run has added to.
+    [[nodiscard]] bool may_compact(const Record& record) const;
+    /// Sums the subtotals of this node's earlier runs. The record must have what all owners have.
+    [[nodiscard]] Result<void> compact(const RecordLocation& slot);
 
     /// Removes all objects and hints, in the present transaction.
     [[nodiscard]] Result<void> drop_all();
@@ -192,6 +196,7 @@ class LocalStore {
     /// Gives the record's next write a new actor, which no client can have named.
     void give_up_actor(Record& record);
     void write_again(Record& record, const Object& other);
+    [[nodiscard]] std::optional<Actor> live_actor(const Record& record) const;
     /// Returns the dot of this node's next write of the record.
     [[nodiscard]] Dot next_dot(Record& record);
     /// Returns the record to change; a damaged one is replaced by a partial one.

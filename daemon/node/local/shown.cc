@@ -1,5 +1,6 @@
 #include "daemon/node/local/shown.h"
 
+#include "libdynamo/version/counter.h"
 #include "libdynamo/version/siblings.h"
 #include "libdynamo/wire/state_codec.h"
 
@@ -40,10 +41,11 @@ std::vector<wire::VersionReply> versions_of(const Object& object) {
     std::vector<wire::VersionReply> versions;
     versions.reserve(object.siblings.size());
     for (const Sibling& sibling : object.siblings)
-        versions.push_back({sibling.value, sibling.tombstone, sibling.wall_ms,
-                            Bytes(sibling.dot.actor.node.bytes()),
-                            std::to_string(sibling.dot.actor.birth), sibling.dot.counter,
-                            sibling.ends_ms});
+        if (!is_offset(sibling))
+            versions.push_back({sibling.value, sibling.tombstone, sibling.wall_ms,
+                                Bytes(sibling.dot.actor.node.bytes()),
+                                std::to_string(sibling.dot.actor.birth), sibling.dot.counter,
+                                sibling.ends_ms});
     return versions;
 }
 

@@ -3,14 +3,27 @@
 #include <algorithm>
 #include <string>
 
+#include "libdynamo/version/counter.h"
+
 namespace dynamo {
 
 Result<Clock> next_subtotal(const Object& object, const Actor& actor, WallMs now, Sibling& added) {
+    Object ended;
+    const WallMs first = first_end(object);
+    const bool has_ended = first != 0 && first <= now;
+    if (has_ended) end_versions(ended = object, now);
+    const Object& present = has_ended ? ended : object;
+
     Clock replaced;
     std::int64_t sum = number_of(added);
-    std::optional<WallMs> ends;
-    for (const Sibling& sibling : object.siblings) {
-        if (sibling.tombstone || (sibling.ends_ms != 0 && sibling.ends_ms <= now)) {
+    WallMs ends = 0;
+    bool continues = false;
+    // A subtotal that is not later than the base would count as a part of it.
+    added.wall_ms =
+        std::max(now, static_cast<WallMs>(object.clock.top(base_actor(actor.node))) + 1);
+    for (const Sibling& sibling : present.siblings) {
+        if (is_offset(sibling)) continue;
+        if (sibling.tombstone || is_compacted(present, sibling)) {
             replaced.add(sibling.dot);
             continue;
         }
@@ -18,36 +31,23 @@ Result<Clock> next_subtotal(const Object& object, const Actor& actor, WallMs now
             return fail(Code::refused,
                         "the key has a value that is no counter; delete it first, or "
                         "take another key; nothing was written");
-        ends = std::max(ends.value_or(0), sibling.ends_ms);
-        if (sibling.dot.actor != actor) continue;
+        ends = std::max(ends, sibling.ends_ms);
+        const bool is_own = sibling.dot.actor == actor;
+        if (sibling.dot.actor.node == actor.node)
+            added.wall_ms = std::max(added.wall_ms, sibling.wall_ms + (is_own ? 0 : 1));
+        if (!is_own) continue;
+        continues = true;
         sum += number_of(sibling);
         replaced.add(sibling.dot);
     }
     if (sum > max_subtotal || sum < -max_subtotal)
         return fail(Code::refused, "the counter would exceed its limits; nothing was written");
+    // The actor starts at 0 again, so no offset of its earlier subtotals applies.
+    if (const std::uint64_t last = object.clock.top(actor); last > 0 && !continues)
+        replaced.add(offset_actor(actor), {1, last});
     added.value = std::to_string(sum);
-    added.ends_ms = ends.value_or(added.ends_ms);
+    if (ends != 0) added.ends_ms = ends;
     return replaced;
-}
-
-std::optional<Joined> joined_subtotals(const Object& object, const NodeId& node) {
-    const auto is_own = [&](const Sibling& sibling) {
-        return sibling.subtotal && sibling.dot.actor.node == node;
-    };
-    if (std::ranges::count_if(object.siblings, is_own) < 2) return std::nullopt;
-    Joined joined;
-    std::int64_t sum = 0;
-    for (const Sibling& sibling : object.siblings) {
-        if (!is_own(sibling)) continue;
-        sum += number_of(sibling);
-        joined.sum.wall_ms = std::max(joined.sum.wall_ms, sibling.wall_ms);
-        joined.sum.ends_ms = std::max(joined.sum.ends_ms, sibling.ends_ms);
-        joined.replaced.add(sibling.dot);
-    }
-    if (sum > max_subtotal || sum < -max_subtotal) return std::nullopt;
-    joined.sum.subtotal = true;
-    joined.sum.value = std::to_string(sum);
-    return joined;
 }
 
 }  // namespace dynamo

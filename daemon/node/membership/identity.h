@@ -29,8 +29,6 @@ class Identity {
     [[nodiscard]] const wire::Warning* refusal() const {
         return copy_ ? &*copy_ : misplaced_ ? &*misplaced_ : nullptr;
     }
-    /// Returns whether refused clients can get the members' addresses here.
-    [[nodiscard]] bool knows_members() const { return copy_ && !misplaced_; }
     /// Returns whether members of a cluster look for another node at this address.
     [[nodiscard]] bool is_looked_for() const { return looked_for_; }
 

@@ -70,6 +70,7 @@ void TombstoneCollector::on_ring() {
     stop_round();
     settled_ = false;
     ring_came_at_ = runtime_.fence.number();
+    runtime_.fence.disturb();
     next_step_ = runtime_.now.instant;
 }
 

@@ -111,6 +111,8 @@ struct RingView {
     /// Returns whether readers get the latest version of this key only: by the rule for its prefix,
     /// or because it is so for all keys.
     [[nodiscard]] bool shows_latest_only(std::string_view key) const;
+    /// Returns whether the key is strongly consistent: a put with a context is a compare-and-set.
+    [[nodiscard]] bool is_consistent(std::string_view key) const;
 };
 
 struct PeerView {

@@ -84,7 +84,7 @@ struct DelOptions {
 struct AddOptions {
     unsigned w = 0;  ///< 0: the cluster's W
     bool trace = false;
-    /// When the counter is new: it ends after this time; 0: never.
+    /// Unless the counter has an end already: it ends after this time; 0: never.
     std::chrono::milliseconds ttl{0};
 };
 /// Which keys to list. A listing goes through the partitions in order, and through each by
@@ -121,6 +121,11 @@ class Client {
     [[nodiscard]] Result<Added> add(std::string_view key, std::int64_t by = 1,
                                     const AddOptions& options = {});
 
+    /// Replaces all that the key has by a counter with this total, and with the TTL of the options.
+    /// Concurrent additions count on top of it; so does a concurrent set_counter().
+    [[nodiscard]] Result<Added> set_counter(std::string_view key, std::int64_t total,
+                                            const AddOptions& options = {});
+
     /// Returns all that R nodes (0: the cluster's R) know of the key; state.h has functions for it.
     [[nodiscard]] Result<KeyState> state(std::string_view key, unsigned r = 0);
     /// Merges a state into the key; acknowledged when W nodes (0: the cluster's W) have it. A merge
@@ -148,6 +153,8 @@ class Client {
                    std::function<void(Result<Stored>)> done);
     void add_async(std::string key, std::int64_t by, const AddOptions& options,
                    std::function<void(Result<Added>)> done);
+    void set_counter_async(std::string key, std::int64_t total, const AddOptions& options,
+                           std::function<void(Result<Added>)> done);
 
     void state_async(std::string key, unsigned r, std::function<void(Result<KeyState>)> done);
     void merge_async(std::string key, KeyState state, unsigned w,

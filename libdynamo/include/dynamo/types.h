@@ -91,6 +91,7 @@ struct Got {
     std::string node = {};              ///< address of the node that answered
     std::vector<TraceStep> trace = {};  ///< if requested
     Legacy legacy = {};                 ///< used by values(); do not change it
+    bool is_counter = false;  ///< its one value is a total; false on strongly consistent keys
 
     /// Returns the differing live values, without tombstones: none = absent, one = the value, more
     /// = a conflict.

@@ -10,6 +10,7 @@
 // - Every write that W nodes (the cluster's W) have acknowledged since open() returned, or since
 //   the token, is in a returned state of its key. Changes of a key that quickly follow each other,
 //   or come while the caller is busy, may be returned as one. The last state always is.
+// - A value that expires is returned as a change, as if it was deleted then.
 // - A write without W nodes, after an error or with a lower W, is returned too, unless the nodes
 //   that stored it fail at that moment.
 // - One watch returns no state twice, except after more than 100,000 changes of other keys.

@@ -86,7 +86,8 @@ std::vector<ClientRequest> client_requests() {
         TimedPutRequest{put_request(), 60000}, AddRequest{"visits", -3, 2, 60000, true},
         WatchRequest{7'000'000'000, 41, "cart:", {"cart:7", "cart:8"}, 800},
         StoredKeysRequest{"cart:", true, "row-1"}, LostRequest{"row-1"},
-        AcceptLossRequest{{{17, 1'700'000'000'000}}});
+        AcceptLossRequest{{{17, 1'700'000'000'000}}},
+        SetCounterRequest{{"visits", 42, 2, 60000, true}});
 }
 Pace sample_pace() { return {4u << 20, true, false, 1800, 2400}; }
 
@@ -157,7 +158,7 @@ std::vector<ClientReply> client_replies() {
         AddReply{42, get_reply().trace}, WatchReply{7'000'000'000, 43, false, {{42, "cart:7"}}},
         StoredKeysReply{{"cart:7"}, "row-2"},
         LostReply{{{17, 1'700'000'000'000}}, {"cart:7"}, "row-2"},
-        AcceptLossReply{{{17, 1'700'000'000'000}}});
+        AcceptLossReply{{{17, 1'700'000'000'000}}}, SetCounterReply{{42, get_reply().trace}});
 }
 
 RegisterValue sample_register() { return {{18, 5, 77}, {{17, 4, 76}}, encode(sample_object())}; }

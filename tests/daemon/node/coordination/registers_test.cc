@@ -89,6 +89,57 @@ TEST(registers, a_context_wins_only_if_nobody_has_changed_the_key_since) {
     EXPECT_EQ(rig.get(1, lock), "d");
 }
 
+Bytes read_context(TestCluster& rig, std::size_t node) {
+    return std::get<wire::GetReply>(rig.call(node, GetRequest{lock})).context;
+}
+
+TEST(registers, the_context_of_an_absent_key_outlives_deletes_of_other_keys) {
+    TestCluster rig({.cluster = {.partitions = 1}});
+    const Bytes absent = read_context(rig, 0);
+    (void)rig.put(1, ".lock/other", "v");
+    (void)rig.call(1, DelRequest{.key = ".lock/other"});
+    rig.pass(1s);
+    const Bytes first = context_of(swap(rig, 2, "a", absent));
+    (void)rig.call(1, DelRequest{.key = lock});
+    rig.pass(1s);
+    EXPECT_EQ(refusal(swap(rig, 0, "b", first)), Code::conflict);
+    EXPECT_EQ(refusal(swap(rig, 0, "b", absent)), Code::conflict);
+    context_of(swap(rig, 0, "b", read_context(rig, 1)));
+}
+
+TEST(registers, a_value_that_may_still_be_chosen_is_never_called_unwritten) {
+    TestCluster rig({.nodes = 5, .cluster = {.copies = 5, .partitions = 8}});
+    const Bytes first = context_of(create(rig, 0, "first"));
+    const auto put = [&](std::size_t node, const Bytes& value) {
+        const std::size_t request = rig.ask(
+            node,
+            PutRequest{.key = lock, .value = value, .mode = PutMode::context, .context = first});
+        rig.pass(10ms);
+        return request;
+    };
+    // Nodes 0 and 4 accept "ours"; then node 1 alone accepts "theirs", under a later ballot.
+    bool hears_refusals = false;
+    rig.filter = [&](std::size_t from, std::size_t to, const wire::PeerMessage& message) {
+        const auto* ask = std::get_if<wire::RegisterAsk>(&message);
+        if (!ask) return true;
+        const bool accepts = ask->kind == wire::RegisterAsk::Kind::accept;
+        if (from == 1) return !accepts && (to == 2 || to == 3);
+        if (!accepts) return to == 1 || to == 2;
+        return ask->value.object.contains("ours") && (to == 4 || hears_refusals);
+    };
+    const std::size_t ours = put(0, "ours");
+    (void)put(1, "theirs");
+    // Node 0 finds "theirs" in the place of its value, but cannot have that chosen either.
+    hears_refusals = true;
+    rig.pass(5s);
+    ASSERT_NE(rig.answer(ours), nullptr);
+    EXPECT_EQ(std::get<wire::ErrorReply>(*rig.answer(ours)).applied, "maybe");
+    rig.filter = nullptr;
+    rig.stop(0);
+    rig.stop(1);
+    EXPECT_EQ(rig.get(4, lock), "ours");
+}
+
 TEST(registers, rounds_grow_over_a_delete_whose_tombstone_is_gone) {
     TestCluster rig;
     context_of(create(rig, 0, "a"));

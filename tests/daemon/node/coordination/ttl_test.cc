@@ -51,6 +51,17 @@ TEST(ttl, most_clocks_decide_when_it_ends) {
     for (std::size_t node = 0; node < 3; ++node) EXPECT_EQ(rig.get(node, "k"), "(gone)") << node;
 }
 
+TEST(ttl, counts_from_the_write_after_all_nodes_have_slept) {
+    TestCluster rig;
+    rig.pass(30s);
+    for (std::size_t node = 0; node < 3; ++node) rig.set_behind(node, -hour);
+    ASSERT_TRUE(stored(put_for(rig, 0, "k", "v", 1min)));
+    rig.pass(50s);
+    EXPECT_EQ(rig.get(1, "k"), "v");
+    rig.pass(11s);
+    EXPECT_EQ(rig.get(1, "k"), "(gone)");
+}
+
 TEST(ttl, an_end_that_passes_causes_no_traffic) {
     TestCluster rig;
     ASSERT_TRUE(stored(put_for(rig, 0, "k", "v", 5s)));

@@ -41,6 +41,29 @@ TEST(watches, every_node_that_stores_a_put_tells_of_it) {
     }
 }
 
+TEST(watches, tell_of_an_expiry_also_if_the_write_came_before_the_watch) {
+    TestCluster rig;
+    const auto put = [&](const Bytes& key, std::uint64_t ttl_ms) {
+        (void)rig.call(0, wire::TimedPutRequest{{.key = key, .value = "v"}, ttl_ms});
+    };
+    put("over", 1);
+    put("before", 5000);
+    put("renewed", 5000);
+    rig.pass(milliseconds(100));
+    WatchReply last = watch(rig, 1, {});
+    put("later", 8000);
+    put("renewed", 20'000);
+    const auto news_after = [&](int seconds) {
+        rig.pass(std::chrono::seconds(seconds));
+        return keys_of(last = watch(rig, 1, after(last)));
+    };
+    EXPECT_EQ(news_after(1), (Keys{"later", "renewed"}));
+    EXPECT_EQ(news_after(5), Keys{"before"});
+    EXPECT_EQ(news_after(5), Keys{"later"});
+    EXPECT_EQ(news_after(5), Keys{});
+    EXPECT_EQ(news_after(5), Keys{"renewed"});
+}
+
 TEST(watches, of_a_client_that_has_gone_leave_their_places_to_others) {
     TestCluster rig;
     WatchRequest waiting = after(watch(rig, 0, {}));
