@@ -34,7 +34,9 @@ std::uint64_t memory_limit(std::istream& groups, const std::filesystem::path& ro
         if (first == std::string::npos || second == std::string::npos) continue;
         const std::string controller = line.substr(first + 1, second - first - 1);
         const std::string path = line.substr(second + 1);
-        if (controller.empty()) lowest = std::min(lowest, lowest_limit(root, path, "memory.max"));
+        if (controller.empty())
+            lowest = std::min({lowest, lowest_limit(root, path, "memory.max"),
+                               lowest_limit(root, path, "memory.high")});
         if (controller == "memory")
             lowest = std::min(lowest, lowest_limit(root / "memory", path, "memory.limit_in_bytes"));
     }

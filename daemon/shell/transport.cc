@@ -160,8 +160,9 @@ void Transport::Parts::look_at_access() {
     if (!looked)
         log.write_rarely("access", Severity::error,
                          looked.error().message + "; the keys before this change stay in force");
-    else if (*looked)
-        log.write(Severity::info, "the --access file has changed and is in force");
+    if (!looked.value_or(false)) return;
+    for (auto& [address, peer] : links) peer.link->on_access();
+    log.write(Severity::info, "the --access file has changed and is in force");
 }
 
 Transport::Transport(std::unique_ptr<Parts> parts) : parts_(std::move(parts)) {}

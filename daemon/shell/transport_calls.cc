@@ -147,7 +147,9 @@ int epoll_wait(int epoll, epoll_event* events, int most, int milliseconds) {
     return count < 0 ? count : kept;
 }
 
-ssize_t recv(int descriptor, void* bytes, size_t size, int flags) {
+// With _FORTIFY_SOURCE the C library has an inline function of that name.
+ssize_t recv_piece(int descriptor, void* bytes, size_t size, int flags) __asm__("recv");
+ssize_t recv_piece(int descriptor, void* bytes, size_t size, int flags) {
     if ((flags & MSG_WAITALL) == 0) size = std::min(size, dynamo::piece_bytes);
     return ::syscall(SYS_recvfrom, descriptor, bytes, size, flags, nullptr, nullptr);
 }

@@ -126,8 +126,8 @@ void Link::open(const std::string& host) {
     socket_.set(zmq::sockopt::rcvhwm, 1);
     socket_.set(zmq::sockopt::maxmsgsize, std::int64_t{1024});
     const auto all = offers();
-    const auto& offer = all[(good_offer_ + tried_offers_) % all.size()];
-    if (!offer.empty()) identify_socket(socket_, options_.keys->own, offer);
+    offer_ = all[(good_offer_ + tried_offers_) % all.size()];
+    if (!offer_.empty()) identify_socket(socket_, options_.keys->own, offer_);
     monitor_ = open_monitor(
         context_, socket_,
         ZMQ_EVENT_CONNECTED | ZMQ_EVENT_HANDSHAKE_SUCCEEDED | ZMQ_EVENT_CONNECT_RETRIED |
@@ -135,6 +135,13 @@ void Link::open(const std::string& host) {
             ZMQ_EVENT_HANDSHAKE_FAILED_PROTOCOL | ZMQ_EVENT_HANDSHAKE_FAILED_NO_DETAIL);
     events_.watch(monitor_);
     socket_.connect(endpoint_of({host, address_.port}));
+}
+
+void Link::on_access() {
+    const auto all = offers();
+    if (std::ranges::find(all, offer_) != all.end()) return;
+    lose(locked);
+    connect_anew();
 }
 
 void Link::add_to(Poll& poll) {
@@ -148,7 +155,7 @@ void Link::add_to(Poll& poll) {
 bool Link::send(wire::Frames frames) {
     last_used_ = Clock::now();
     if (is_refused() && last_used_ - refused_at_ > fresh) connect_anew();
-    const auto bytes = wire_bytes(frames);
+    const auto bytes = wire_bytes(frames, options_.keys != nullptr);
     if (waiting_bytes_ + in_socket() + bytes > options_.memory) {
         ++counters_.dropped;
         return false;
@@ -160,7 +167,7 @@ bool Link::send(wire::Frames frames) {
 }
 
 bool Link::try_send(wire::Frames& frames) {
-    const auto bytes = wire_bytes(frames);
+    const auto bytes = wire_bytes(frames, !offer_.empty());
     if (socket_.handle() == nullptr || !send_message(socket_, frames)) return false;
     sent_ += bytes;
     ++counters_.messages_out;
@@ -171,7 +178,9 @@ bool Link::try_send(wire::Frames& frames) {
 /// Returns the bytes in libzmq and the kernel that the peer's kernel has not acknowledged.
 std::uint64_t Link::in_socket() {
     if (sent_ - fetched_ < options_.memory / 4) return sent_ - fetched_;
-    if (const auto flow = flow_of(descriptor_)) fetched_ = std::min(sent_, flow->fetched);
+    if (const auto flow = flow_of(descriptor_)) fetched_ = flow->fetched;
+    // The kernel also counts the handshake.
+    sent_ = std::max(sent_, fetched_);
     return sent_ - fetched_;
 }
 
@@ -195,7 +204,7 @@ bool Link::follow() {
     // This reads the signal. A send alone does not always do that.
     if (!waiting_.empty() && socket_.handle() != nullptr) (void)socket_.get(zmq::sockopt::events);
     while (!waiting_.empty()) {
-        const auto bytes = wire_bytes(waiting_.front());
+        const auto bytes = wire_bytes(waiting_.front(), options_.keys != nullptr);
         if (!try_send(waiting_.front())) break;
         waiting_bytes_ -= bytes;
         waiting_.pop_front();

@@ -61,6 +61,9 @@ class Link {
     /// refused or broke since the last call.
     bool follow();
 
+    /// The access file has changed: closes the connection if the peer's key is no longer in it.
+    void on_access();
+
     [[nodiscard]] bool is_refused() const { return state_ == State::refused; }
     [[nodiscard]] bool is_connected() const { return state_ == State::connected; }
     /// Returns why it was refused.
@@ -95,6 +98,7 @@ class Link {
     std::vector<std::string> hosts_;  // numeric
     std::size_t next_host_ = 0;       // the first one not tried since connect_anew()
     std::size_t good_offer_ = 0;      // the one that worked last
+    std::string offer_;               // of the present socket
     std::size_t tried_offers_ = 0;    // at the present host
     std::shared_ptr<const Resolver::Lookup> lookup_;  // in progress
     Clock::time_point next_lookup_{};

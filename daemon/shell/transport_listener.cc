@@ -185,7 +185,9 @@ bool Listener::send(ClientHandle handle, wire::Frames frames) {
     Senders::Sender* const sender = senders_.find(handle);
     if (sender == nullptr) return false;
     messages_.sent();
-    const auto bytes = wire_bytes(frames);
+    const bool is_encrypted = options_.keys != nullptr;
+    const auto bytes =
+        wire_bytes(frames, is_encrypted) + (sender->delimited ? wire_bytes(0, is_encrypted) : 0);
     const bool taken = send_frame(socket_, sender->routing_id, true) &&
                        (!sender->delimited || send_frame(socket_, {}, true)) &&
                        send_message(socket_, frames);
@@ -199,7 +201,8 @@ bool Listener::send(ClientHandle handle, wire::Frames frames) {
     }
     ++counters_.messages_out;
     counters_.bytes_out += bytes;
-    sender->sent += bytes;
+    // The kernel also counts what libzmq sends by itself, such as answers to heartbeats.
+    sender->sent = std::max(sender->sent, connections_.at(sender->descriptor).fetched) + bytes;
     connections_.at(sender->descriptor).sent_since_look += bytes;
     return fetches(handle, *sender);
 }

@@ -96,9 +96,10 @@ bool send_message(zmq::socket_t& socket, wire::Frames& frames) {
     return false;
 }
 
-std::uint64_t wire_bytes(const wire::Frames& frames) {
-    return wire_bytes(wire::magic.size()) + wire_bytes(frames.header.size()) +
-           wire_bytes(frames.body.size());
+std::uint64_t wire_bytes(const wire::Frames& frames, bool is_encrypted) {
+    return wire_bytes(wire::magic.size(), is_encrypted) +
+           wire_bytes(frames.header.size(), is_encrypted) +
+           wire_bytes(frames.body.size(), is_encrypted);
 }
 
 zmq::socket_t open_monitor(zmq::context_t& context, zmq::socket_t& watched, int kinds) {

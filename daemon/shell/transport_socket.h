@@ -36,7 +36,7 @@ void set_common(zmq::socket_t& socket);
 /// is not copied: libzmq gets its memory, and `frames` keeps it only if this returns false.
 [[nodiscard]] bool send_message(zmq::socket_t& socket, wire::Frames& frames);
 /// Returns the bytes that such a message takes on the wire.
-[[nodiscard]] std::uint64_t wire_bytes(const wire::Frames& frames);
+[[nodiscard]] std::uint64_t wire_bytes(const wire::Frames& frames, bool is_encrypted);
 
 struct SocketEvent {
     int kind = 0;   ///< ZMQ_EVENT_…

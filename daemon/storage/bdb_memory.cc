@@ -4,6 +4,7 @@
 #include <sys/mman.h>
 
 #include <algorithm>
+#include <bit>
 #include <cstddef>
 #include <cstdint>
 #include <cstdlib>
@@ -19,14 +20,18 @@ constexpr std::size_t huge_page_bytes = 2u << 20;
 constexpr std::size_t region_bytes = 8u << 20;
 constexpr std::size_t least_block_bytes = 4u << 10;
 constexpr std::size_t most_block_bytes = 80u << 10;
+/// A buffer of the cache is a page and less than this.
+constexpr std::size_t max_page_header_bytes = 256;
 
 // Precedes every block, as wide as malloc aligns: what realloc() and free() need to know.
 struct alignas(16) Header {
     std::size_t bytes;  // size of the block after it
 };
 
+// Values come in every size, and a region would keep a block of each.
 bool comes_from_region(std::size_t bytes) {
-    return bytes >= least_block_bytes && bytes <= most_block_bytes;
+    return bytes >= least_block_bytes && bytes <= most_block_bytes &&
+           bytes - std::bit_floor(bytes) < max_page_header_bytes;
 }
 
 // Cuts regions into blocks, and uses freed blocks again for requests of the same size: a cache asks

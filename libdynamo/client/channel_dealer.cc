@@ -16,8 +16,10 @@ namespace {
 // This cannot be switched off without losing the event of a refusal, but the interval can be set:
 // to a day.
 constexpr int reconnect_ms = 24 * 3600 * 1000;
-constexpr int heartbeat_ms = 2000;
-constexpr int heartbeat_timeout_ms = 8000;
+// The kernel finds a host that is gone. libzmq's heartbeats would wait behind a large frame on a
+// slow link, and end the connection.
+constexpr int keepalive_s = 2;
+constexpr int unacknowledged_ms = 10'000;
 // Larger than any frame that a daemon may send, so only a faulty peer reaches it.
 constexpr std::int64_t max_message_bytes = static_cast<std::int64_t>(wire::max_frame_bytes) + 65536;
 
@@ -126,8 +128,10 @@ bool Dealer::open(const Address& address, std::chrono::milliseconds patience, co
     set(dealer, ZMQ_RCVHWM, 0);
     set(dealer, ZMQ_RECONNECT_IVL, reconnect_ms);
     set(dealer, ZMQ_MAXMSGSIZE, max_message_bytes);
-    set(dealer, ZMQ_HEARTBEAT_IVL, heartbeat_ms);
-    set(dealer, ZMQ_HEARTBEAT_TIMEOUT, heartbeat_timeout_ms);
+    set(dealer, ZMQ_TCP_KEEPALIVE, 1);
+    set(dealer, ZMQ_TCP_KEEPALIVE_IDLE, keepalive_s);
+    set(dealer, ZMQ_TCP_KEEPALIVE_INTVL, keepalive_s);
+    set(dealer, ZMQ_TCP_MAXRT, unacknowledged_ms);
     set(dealer, ZMQ_IPV6, address.host.find(':') == std::string::npos ? 0 : 1);
     if (patience.count() > 0) {
         set(dealer, ZMQ_CONNECT_TIMEOUT, static_cast<int>(patience.count()));

@@ -13,6 +13,11 @@ set_tests_properties(tidy_format PROPERTIES SKIP_RETURN_CODE 77)
 # The first command of a newcomer must not lean on what only the second one installs.
 add_test(NAME tidy_quickstart_packages COMMAND ${here}/quickstart_packages.sh ${sources})
 
+# It defines functions of the C library, of which fortified headers have inline versions.
+add_test(NAME tidy_fortified_clang
+         COMMAND clang++-19 -std=c++23 -O2 -D_FORTIFY_SOURCE=2 -fsyntax-only -I${sources}
+                 ${sources}/daemon/shell/transport_calls.cc)
+
 # The node core and all of ours that it links.
 set(core)
 foreach(target dynamo_node dynamo_storage_memory dynamo_wire dynamo_ring dynamo_version dynamo_base)

@@ -42,6 +42,12 @@ TEST_F(MemoryLimit, of_a_slice_binds_its_services) {
     EXPECT_EQ(limit("0::/system.slice/dynamod.service\n"), 500u);
 }
 
+TEST_F(MemoryLimit, is_where_the_kernel_begins_to_throttle) {
+    write("unit/memory.max", "1000");
+    write("unit/memory.high", "800");
+    EXPECT_EQ(limit("0::/unit\n"), 800u);
+}
+
 TEST_F(MemoryLimit, is_found_in_a_container) {
     write("memory.max", "700");
     EXPECT_EQ(limit("0::/\n"), 700u);

@@ -6,12 +6,16 @@
 #include <array>
 #include <atomic>
 #include <chrono>
+#include <fstream>
 #include <thread>
 #include <zmq.hpp>
 
 #include "daemon/shell/process.h"
+#include "daemon/shell/transport_gate.h"
 #include "daemon/shell/transport_listener.h"
+#include "daemon/shell/transport_socket.h"
 #include "tests/daemon/shell/raw_client.h"
+#include "tests/daemon/shell/temporary_directory.h"
 #include "tests/daemon/shell/transport_rig.h"
 
 namespace dynamo {
@@ -246,6 +250,30 @@ TEST(transport, tells_which_client_has_much_to_fetch_and_when_it_has_fetched_it)
         return !rig.slow.begin()->second;
     }));
     EXPECT_EQ(rig.transport->client_counters().cut, 0u);
+}
+
+/// The bound on unread replies is the difference of the two counts.
+TEST(transport, counts_encrypted_replies_as_the_kernel_does) {
+    const KeyPair pair = make_key_pair().value();
+    const TemporaryDirectory directory;
+    std::ofstream(directory.path() / "access") << "peer " << pair.public_key << " all\n";
+    Access access = Access::open(directory.path() / "access").value();
+    TestCluster rig(
+        {.listen = {}, .listen_peer = {}, .look_up = {}, .keys = TransportKeys{pair, access}});
+    rig.answer = wire::Frames{"H", "B"};
+    zmq::context_t context;
+    zmq::socket_t client(context, zmq::socket_type::dealer);
+    identify_socket(client, pair, pair.public_key);
+    client.connect("tcp://127.0.0.1:" + std::to_string(rig.client_port()));
+    for (int i = 0; i < 100; ++i) {
+        wire::Frames request{"h", "b"};
+        ASSERT_TRUE(send_message(client, request));
+    }
+    zmq::message_t frame;
+    for (int i = 0; i < 300; ++i)
+        ASSERT_TRUE(rig.until([&] { return receive_frame(client, frame); }));
+    const std::uint64_t received = flow_of(zmq_msg_get(frame.handle(), ZMQ_SRCFD)).value().received;
+    EXPECT_LT(received - rig.transport->client_counters().bytes_out, 1024u) << "the handshake";
 }
 
 TEST(transport, cuts_a_client_that_does_not_fetch_its_answers) {
