@@ -12,7 +12,7 @@ quickstart_packages=(jq)
 test_packages=(
     libgtest-dev libgmock-dev librapidcheck-dev libfaketime
     clang-19 clang-tidy-19 clang-format-19 libclang-rt-19-dev
-    python3 python3-zmq python3-msgpack valgrind mandoc bash-completion zsh fish jq procps
+    python3 python3-zmq python3-msgpack python3-hypothesis valgrind mandoc bash-completion zsh fish jq procps
     strace systemd
 )
 lint_packages=(clang-tidy-19 shellcheck pyflakes3 mypy)

@@ -1,10 +1,11 @@
 # The tools: one file each, or a folder where one grew too long; what they share is in common/.
-# They see the installed headers of the library and nothing else of it.
+# They see the installed headers of the library, and libdynamo/text.
 find_package(fmt REQUIRED)
 find_package(nlohmann_json REQUIRED)
 find_package(CLI11 REQUIRED)
 
 dynamo_layer(cli_common
+    common/command.cc common/descendants.cc common/guard.cc
     common/app.cc common/batch.cc common/complete.cc common/csv.cc common/csv_finder.cc
     common/csv_row.cc common/each_key.cc common/exit.cc
     common/files.cc common/filter.cc common/interrupt.cc common/json_item.cc common/key_io.cc
@@ -13,7 +14,7 @@ dynamo_layer(cli_common
     common/options.cc common/output.cc common/output_file.cc common/pace.cc common/pair_line.cc
     common/parse.cc common/profile.cc common/progress.cc common/source.cc common/spec.cc common/terminal.cc
     common/text_decoder.cc common/text_finder.cc common/ttl.cc common/write_options.cc
-    LINKS dynamo_client fmt::fmt nlohmann_json::nlohmann_json)
+    LINKS dynamo_client dynamo_text fmt::fmt nlohmann_json::nlohmann_json)
 target_link_libraries(cli_common PRIVATE CLI11::CLI11)
 # What nearly every file of the tools reads, and reads for longer than it is compiled.
 target_precompile_headers(cli_common PRIVATE <fmt/format.h> <nlohmann/json.hpp> <cli/common/output.h>)
@@ -41,10 +42,9 @@ target_link_libraries(dyn-ring PRIVATE cli_ring)
 dynamo_layer(cli_get get/directory_writer.cc get/look.cc get/replicas.cc get/show.cc get/to_directory.cc
              get/wait.cc LINKS cli_ring)
 target_link_libraries(dyn-get PRIVATE cli_get)
-dynamo_layer(cli_update update/queue.cc update/turn.cc update/update.cc LINKS cli_common)
+dynamo_layer(cli_update update/turn.cc update/update.cc LINKS cli_lock)
 target_link_libraries(dyn-update PRIVATE cli_update)
-dynamo_layer(cli_lock lock/cluster_lock.cc lock/command.cc lock/guard.cc lock/holder.cc lock/lease.cc
-             LINKS cli_common)
+dynamo_layer(cli_lock lock/cluster_lock.cc lock/holder.cc lock/lease.cc LINKS cli_common)
 target_link_libraries(dyn-lock PRIVATE cli_lock)
 dynamo_layer(cli_watch watch/command.cc watch/place_file.cc LINKS cli_common)
 target_link_libraries(dyn-watch PRIVATE cli_watch)
@@ -55,7 +55,7 @@ find_package(ZLIB REQUIRED)
 dynamo_layer(cli_dump dump/input.cc dump/resume.cc dump/unpacker.cc dump/unread.cc
              LINKS cli_common ZLIB::ZLIB)
 target_link_libraries(dyn-dump PRIVATE cli_dump)
-dynamo_layer(cli_put put/last_write.cc LINKS cli_common)
+dynamo_layer(cli_put put/counter.cc put/last_write.cc LINKS cli_common)
 target_link_libraries(dyn-put PRIVATE cli_put)
 dynamo_layer(cli_load load/file_walk.cc load/from_directory.cc LINKS cli_common)
 target_link_libraries(dyn-load PRIVATE cli_dump cli_load)

@@ -304,6 +304,7 @@ int DumpTool::dump() {
     }
     file_.emplace(std::move(*file));
     pages_ = KeyPages({}, max_rate_);
+    pages_.show_hidden();
     catch_interrupt();
     const auto dumped_all = dump_all(*client, *head);
     progress_.clear();

@@ -152,6 +152,12 @@ void GetTool::build_choices(App& app) {
               .help = "print node, size and time of each version instead of the value"},
              show_.stat)
         .excludes = {"--sibling-dir", "--resolve"};
+    app.flag({.letter = "",
+              .name = "--ttl",
+              .help = "print the seconds until the value expires instead; -1 if it never does"},
+             show_.ttl)
+        .excludes = {"--all",      "--sibling-dir", "--resolve", "--stat",
+                     "--replicas", "--where",       "--batch",   "--prefix"};
 }
 
 /// Declares the options for replicas, traces and waiting.
@@ -301,6 +307,10 @@ Result<void> GetTool::prepare_context() {
             return std::unexpected(before.error());
         }
         wait_.since = before->token;
+        const auto written = std::chrono::file_clock::to_sys(
+            std::filesystem::last_write_time(*context_file_, ignored));
+        wait_.since_ms =
+            std::chrono::floor<std::chrono::milliseconds>(written).time_since_epoch().count();
     }
     // If this read fails, no old context may remain.
     return remove_file(*context_file_);

@@ -1,13 +1,13 @@
 // dyn-incr: adds to a counter, or to many.
 #include <fmt/format.h>
 
-#include <charconv>
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "cli/common/batch.h"
+#include "cli/common/json_item.h"
 #include "cli/common/key_io.h"
 #include "cli/common/key_list.h"
 #include "cli/common/options.h"
@@ -20,15 +20,21 @@
 namespace dynamo::cli {
 namespace {
 
-Result<std::int64_t> whole_number(const std::string& text) {
-    std::int64_t number = 0;
-    const char* begin = text.data() + (text.starts_with('+') ? 1 : 0);
-    const char* end = text.data() + text.size();
-    const auto read = std::from_chars(begin, end, number);
-    if (read.ec != std::errc() || read.ptr != end) {
-        return fail(Code::bad_request, fmt::format("'{}' is not a whole number", printable(text)));
+/// Returns what an item adds: its second cell, or "value" of its JSON object.
+Result<std::int64_t> amount_of(const Line& line) {
+    const auto object =
+        line.value || line.object.empty() ? nlohmann::json::object() : object_from(line.object);
+    if (!object) {
+        return std::unexpected(object.error());
     }
-    return number;
+    if (const auto value = object->find("value"); value != object->end()) {
+        return whole_number(value->is_string() ? value->get<std::string>() : value->dump());
+    }
+    // What dyn-keys prints has no amount. Any other field may be meant as one.
+    if (object->size() > 1 && !object->contains("partition")) {
+        return fail(Code::bad_request, "the item has no \"value\" with the amount");
+    }
+    return whole_number(line.value.value_or("1"));
 }
 
 class IncrTool {
@@ -48,6 +54,7 @@ class IncrTool {
     bool trace_ = false;
     std::optional<std::chrono::milliseconds> ttl_;
     std::optional<std::string> batch_;
+    std::optional<std::string> total_;
     unsigned in_flight_ = default_in_flight;
 };
 
@@ -62,6 +69,7 @@ Spec IncrTool::spec() {
         .build = [this](App& app) { build(app); },
         .examples = {{"dyn-incr visits", "Count one."},
                      {"dyn-incr stock:7 -- -3", "Subtract three."},
+                     {"dyn-incr --set 0 visits", "Start again at 0."},
                      {"test \"$(dyn-incr --ttl 1m \"calls:$user\")\" -le 100",
                       "Allow 100 calls a minute."},
                      {"cut -f1 access.log | dyn-incr --batch -", "Count the lines of each key."}},
@@ -80,12 +88,19 @@ void IncrTool::build(App& app) {
                   .keys = 1},
                  operands_);
     declare_w(app, w_);
-    declare_ttl(app, ", counted from the first addition", ttl_);
+    declare_ttl(app, "; a counter that has an expiry keeps it, except with --set", ttl_);
     declare_trace(app, trace_);
+    app.option({.letter = "",
+                .name = "--set",
+                .help = "replace what the key has by a counter with this total",
+                .value = "N"},
+               total_)
+        .excludes = {"--batch"};
     app.option({.letter = "",
                 .name = "--batch",
                 .help = "add to a list of counters from stdin (-) or a file: lines with KEY, or "
-                        "with KEY TAB N. Each item that fails is printed as a JSON line",
+                        "with KEY TAB N, or JSON lines {\"key\", \"value\"}. Each item that fails "
+                        "is printed as a JSON line",
                 .value = "-|@FILE"},
                batch_)
         .excludes = {"--trace"};
@@ -113,7 +128,10 @@ int IncrTool::run() {
     if (const auto good = common_.check_lists(false); !good) {
         return reporter.usage(good.error());
     }
-    const auto by = whole_number(operands_.size() > 1 ? operands_[1].text : "1");
+    if (total_ && operands_.size() > 1) {
+        return reporter.usage(Error{Code::bad_request, "--set takes no N to add"});
+    }
+    const auto by = whole_number(operands_.size() > 1 ? operands_[1].text : total_.value_or("1"));
     if (!by) {
         return reporter.usage(by.error());
     }
@@ -125,7 +143,8 @@ int IncrTool::run() {
     if (!client) {
         return reporter.error(client.error());
     }
-    const auto added = client->add(*key, *by, add_options());
+    const auto added = total_ ? client->set_counter(*key, *by, add_options())
+                              : client->add(*key, *by, add_options());
     return added ? print(*key, *added) : reporter.error(added.error(), *key);
 }
 
@@ -158,8 +177,9 @@ int IncrTool::run_batch() {
         common_,
         {.source = *batch_, .in_flight = in_flight_, .verb = "added", .list = ListKind::pairs});
     return batch.run([&](Client& client, const Line& line, const Batch::Finish& finish) {
-        const auto key = key_of(common_, line);
-        const auto by = whole_number(line.value.value_or("1"));
+        const Line pair = as_pair(common_, line);
+        const auto key = key_of(common_, pair);
+        const auto by = amount_of(pair);
         if (!key || !by) {
             finish(failed_item(line, "", key ? by.error() : key.error()));
             return;

@@ -4,23 +4,25 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstdlib>
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <string>
 #include <vector>
 
+#include "cli/common/command.h"
 #include "cli/common/interrupt.h"
 #include "cli/common/options.h"
 #include "cli/common/spec.h"
 #include "cli/lock/cluster_lock.h"
-#include "cli/lock/command.h"
 
 namespace dynamo::cli {
 namespace {
 
 using std::chrono::milliseconds;
 
-constexpr int no_program = 127;
+/// By how much the clocks of hosts may differ before --show takes a held lock for expired.
+constexpr std::chrono::seconds clock_margin{10};
 
 class LockTool {
   public:
@@ -32,7 +34,7 @@ class LockTool {
     int run();
     [[nodiscard]] Result<void> take_words();
     int run_command();
-    int hold(ClusterLock& lock, LockCommand& command);
+    int hold(ClusterLock& lock, Command& command);
     int report_end(const GuardReport& ending, const std::optional<Error>& failure) const;
     int show();
     int take_away();
@@ -67,7 +69,8 @@ Spec LockTool::spec() {
             with_failures({{exits::done, "CMD has exited with 0, or the lock is held (--show)"},
                            {exits::no, "the lock was not free within --wait, or is free (--show)"},
                            {exits::conflict, "the lock was lost, and CMD was ended"},
-                           {no_program, "CMD was not found"}}),
+                           {exits::not_runnable, "CMD cannot be run"},
+                           {exits::not_found, "CMD was not found"}}),
     };
 }
 
@@ -88,30 +91,46 @@ void LockTool::build(App& app) {
                  operands_);
     build_waiting(app);
     app.flag({.letter = "", .name = "--show", .help = "print who holds the lock"}, show_)
-        .excludes = {"--wait", "--ttl", "--conflict-exit-code", "--break"};
+        .excludes = {"--wait", "--nonblock", "--ttl", "--conflict-exit-code", "--break"};
     app.flag({.letter = "",
               .name = "--break",
               .help = "take the lock away from its holder, and print who that was; its command is "
                       "ended at the next renewal"},
              break_)
-        .excludes = {"--wait", "--ttl", "--conflict-exit-code"};
+        .excludes = {"--wait", "--nonblock", "--ttl", "--conflict-exit-code"};
     common_.declare(app, {.formats = {"human", "json", "ndjson"}});
     app.action([this] { return run(); });
 }
 
 void LockTool::build_waiting(App& app) {
-    app.option({.letter = "",
+    app.option({.letter = "-w",
                 .name = "--wait",
                 .help = "how long to wait for the lock, such as 30s; 0: do not wait; default: "
                         "without end",
                 .value = "TIME"},
                [this](const std::string& text) -> Result<void> {
-                   const auto wait = text == "0" || text == "0s" ? Result<milliseconds>(0)
-                                                                 : duration_from_text(text);
+                   const auto wait = text == "0" || text == "0s" || text == "0.0"
+                                         ? Result<milliseconds>(0)
+                                         : duration_from_text(text);
                    if (!wait) {
                        return std::unexpected(wait.error());
                    }
                    wait_ = *wait;
+                   return {};
+               });
+    app.option({.letter = "-n", .name = "--nonblock", .help = "the same as --wait 0"},
+               [this](const std::string&) -> Result<void> {
+                   wait_ = milliseconds(0);
+                   return {};
+               })
+        .excludes = {"--wait"};
+    app.option({.letter = "-c",
+                .name = "--command",
+                .help = "run this command line with $SHELL, in place of -- CMD",
+                .value = "LINE"},
+               [this](const std::string& line) -> Result<void> {
+                   const char* const shell = std::getenv("SHELL");
+                   words_ = {shell != nullptr && *shell != '\0' ? shell : "/bin/sh", "-c", line};
                    return {};
                });
     app.option({.letter = "",
@@ -146,6 +165,9 @@ void LockTool::build_waiting(App& app) {
 /// Splits the operands into the name and the command.
 Result<void> LockTool::take_words() {
     name_ = operands_[0].text;
+    if (!words_.empty() && operands_.size() > 1) {
+        return fail(Code::bad_request, "-c takes the whole command line as one word; quote it");
+    }
     // After `-- NAME` a second -- is one more operand.
     const bool again = operands_.size() > 1 && operands_[0].literal && operands_[1].text == "--";
     for (std::size_t at = again ? 2 : 1; at < operands_.size(); ++at) {
@@ -176,11 +198,11 @@ int LockTool::run() {
 
 int LockTool::run_command() {
     const Reporter reporter = common_.reporter();
-    if (!is_program(words_.front())) {
-        reporter.error(Error{Code::bad_request, "there is no such program"}, words_.front());
-        return no_program;
+    if (const auto why = why_unrunnable(words_.front())) {
+        reporter.error(Error{Code::bad_request, why->reason}, words_.front());
+        return why->exit;
     }
-    auto command = LockCommand::prepare(words_, name_);
+    auto command = Command::prepare({.words = words_, .lock = name_});
     if (!command) {
         return reporter.error(command.error());
     }
@@ -189,7 +211,7 @@ int LockTool::run_command() {
     if (!lock) {
         return reporter.error(lock.error());
     }
-    const auto other = lock->take(this_process(words_.front(), ttl_), wait_);
+    const auto other = lock->take(this_process(words_.front(), ttl_), wait_, reporter);
     const bool is_taken = other && !*other;
     if (interrupted() && !is_taken) {
         return exits::no;  // run_tool() ends the process by the signal.
@@ -205,8 +227,8 @@ int LockTool::run_command() {
 }
 
 /// Runs the command and renews the lock until it has ended.
-int LockTool::hold(ClusterLock& lock, LockCommand& command) {
-    if (!command.start(lock.token(), lock.lease().command_end())) {
+int LockTool::hold(ClusterLock& lock, Command& command) {
+    if (!command.start_locked(lock.token(), lock.lease().command_end())) {
         static_cast<void>(lock.release());
         return exits::no;
     }
@@ -247,7 +269,7 @@ int LockTool::show() {
     if (!state) {
         return reporter.error(state.error(), name_);
     }
-    const auto& holder = state->holder;
+    const auto holder = state->overdue() > clock_margin ? std::nullopt : state->holder;
     if (common_.json()) {
         nlohmann::ordered_json object = {{"schema", reporter.schema()},
                                          {"held", holder.has_value()}};

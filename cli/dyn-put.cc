@@ -15,6 +15,7 @@
 #include "cli/common/spec.h"
 #include "cli/common/ttl.h"
 #include "cli/common/write_options.h"
+#include "cli/put/counter.h"
 #include "cli/put/last_write.h"
 #include "dynamo/state.h"
 
@@ -27,6 +28,7 @@ struct Item {
     std::optional<std::string> value;  ///< none: the key was absent when the list was made
     std::optional<ContextToken> context = {};
     std::optional<std::chrono::milliseconds> ttl = {};
+    std::optional<std::int64_t> total = {};  ///< of a counter
 };
 
 /// Handles an item that dyn-get --batch printed for a key without exactly one value.
@@ -72,6 +74,10 @@ Result<Item> item_from_json(const std::string& text) {
         return std::unexpected(ttl.error());
     }
     Item item{.key = std::move(*key), .value = std::move(*value), .ttl = *ttl};
+    if (const auto flag = object->find("is_counter"); flag != object->end() && *flag == true) {
+        const auto total = whole_number(*item.value);
+        item.total = total ? std::optional(*total) : std::nullopt;
+    }
     if (const auto context = object->find("context");
         context != object->end() && !context->is_null()) {
         auto token = context->is_string()
@@ -161,9 +167,11 @@ void PutTool::build(App& app) {
               .help = "do not read the key first: an existing value becomes a sibling"},
              blind_)
         .excludes = {"--context", "--create"};
-    app.flag(
-           {.letter = "", .name = "--overwrite", .help = "replace several differing siblings too"},
-           overwrite_)
+    app.flag({.letter = "",
+              .name = "--overwrite",
+              .help = "replace several differing siblings too; with --batch, whatever the contexts "
+                      "of the items say"},
+             overwrite_)
         .excludes = {"--context", "--create", "--blind"};
     app.flag(
            {.letter = "",
@@ -195,7 +203,7 @@ PutOptions PutTool::put_options() const {
     options.mode = blind_ ? PutMode::blind : PutMode::observe;
     options.w = write_.w();
     options.trace = write_.trace();
-    options.overwrite = overwrite_;
+    options.overwrite = overwrite_ || last_wins_;
     options.if_absent = create_;
     options.ttl = ttl_.value_or(std::chrono::milliseconds(0));
     return options;
@@ -280,12 +288,7 @@ Result<Item> PutTool::item_from_line(const Line& line) const {
     if (!common_.in_cells()) {
         return item_from_json(line.text);
     }
-    Line pair = line;
-    // With -0 all bytes are data; the first TAB separates key and value.
-    if (const auto tab = line.text.find('\t'); common_.nul() && tab != std::string::npos) {
-        pair.text = line.text.substr(0, tab);
-        pair.value = line.text.substr(tab + 1);
-    }
+    Line pair = as_pair(common_, line);
     if (!pair.value && !pair.wrong) {
         const bool is_csv = common_.format() == Format::csv;
         const bool is_json = line.is_key || line.text.starts_with('{');
@@ -315,7 +318,7 @@ bool PutTool::is_foreign(const ContextToken& context) {
 PutOptions PutTool::options_for(const Item& item) {
     PutOptions options = put_options();
     options.ttl = item.ttl.value_or(options.ttl);
-    if (last_wins_) {
+    if (last_wins_ || overwrite_) {
         return options;
     }
     if (item.context && is_foreign(*item.context)) {
@@ -323,7 +326,6 @@ PutOptions PutTool::options_for(const Item& item) {
     } else if (item.context) {
         options.mode = PutMode::context;
         options.context = *item.context;
-        options.overwrite = false;  // the context determines what is replaced
     }
     return options;
 }
@@ -344,6 +346,18 @@ int PutTool::run_batch() {
         }
         if (!item->value) {
             finish({.absent = true});
+            return;
+        }
+        if (item->total) {
+            batch.in_turn(
+                item->key, finish,
+                [&client, key = item->key, total = *item->total,
+                 options = options_for(*item)](const Batch::Finish& done) {
+                    put_counter(client, key, total, options,
+                                [key, done](const Result<void>& stored) {
+                                    done(stored ? Outcome{} : failed_item({}, key, stored.error()));
+                                });
+                });
             return;
         }
         batch.in_turn(item->key, finish,

@@ -28,6 +28,7 @@ class UpdateTool {
     std::vector<Operand> operands_;
     UpdateSettings settings_;
     bool print_ = false;
+    bool persist_ = false;
 };
 
 Spec UpdateTool::spec() {
@@ -43,13 +44,14 @@ Spec UpdateTool::spec() {
         .examples = {{"dyn-update visits -- awk '{n=$1} END {print n+1}'",
                       "Count, from any number of processes and machines."},
                      {"dyn-update note -- sed s/milk/tea/", "Edit a text."},
+                     {"dyn-update --ttl 1h note", "Let a value expire in an hour."},
                      {"dyn-update --if-present --print note -- tr a-z A-Z",
                       "Change an existing value and print the new one."},
                      {"dyn-update --resolve 'cmd:sort -u' cart:7 -- sed '$a tea'",
                       "Add a line, and merge siblings if there are any."}},
         .exits = with_failures(
             {{exits::done, "the value was changed, and the key has no siblings"},
-             {exits::no, "the key has no value (--if-present); CMD was not run"},
+             {exits::no, "the key has no value (--if-present, or no CMD); CMD was not run"},
              {exits::usage, "usage error, or CMD failed; nothing was written"},
              {exits::conflict,
               "the key has siblings: either it had them before, and nothing was written; or "
@@ -58,13 +60,14 @@ Spec UpdateTool::spec() {
 }
 
 void UpdateTool::build(App& app) {
-    app.operands(
-        {.name = "KEY -- CMD...",
-         .help = "the key, and the command with its arguments, which is run without a shell",
-         .least = 1,
-         .most = 100'000,
-         .keys = 1},
-        operands_);
+    app.operands({.name = "KEY [-- CMD...]",
+                  .help = "the key, and the command with its arguments, which is run without a "
+                          "shell; without CMD, --ttl or --persist changes only the expiry",
+                  .least = 1,
+                  .most = 100'000,
+                  .keys = 1,
+                  .last_is_optional = true},
+                 operands_);
     app.flag({.letter = "",
               .name = "--if-present",
               .help = "exit 1 without running CMD if the key has no value"},
@@ -89,6 +92,8 @@ void UpdateTool::build(App& app) {
                settings_.patience);
     declare_ttl(app, "; without this option the new value ends when the old one would have",
                 settings_.ttl);
+    app.flag({.letter = "", .name = "--persist", .help = "remove the expiry"}, persist_)
+        .excludes = {"--ttl"};
     app.flag({.letter = "", .name = "--print", .help = "print the new value"}, print_);
     app.flag({.letter = "",
               .name = "--allow-empty",
@@ -115,7 +120,10 @@ Result<void> UpdateTool::take_command() {
         }
         settings_.command.push_back(operands_[at].text);
     }
-    if (settings_.command.empty()) {
+    if (persist_) {
+        settings_.ttl.emplace(0);
+    }
+    if (settings_.command.empty() && !settings_.ttl) {
         return fail(Code::bad_request, "CMD is missing; write dyn-update KEY -- CMD...");
     }
     if (settings_.resolve && *settings_.resolve != "newest" &&

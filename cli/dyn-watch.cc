@@ -14,6 +14,7 @@
 #include "cli/common/key_list.h"
 #include "cli/common/options.h"
 #include "cli/common/pair_line.h"
+#include "cli/common/retries.h"
 #include "cli/common/spec.h"
 #include "cli/common/terminal.h"
 #include "cli/watch/command.h"
@@ -38,7 +39,7 @@ class WatchTool {
     void build_ends(App& app);
     int run();
     [[nodiscard]] Result<WatchQuery> query();
-    int follow(Watch& watch);
+    int follow(Watch& watch, steady_clock::time_point end);
     [[nodiscard]] Result<void> take(const Change& change, const std::string& token);
     [[nodiscard]] std::string line_of(const Change& change, const std::string& token) const;
     [[nodiscard]] std::string advice() const;
@@ -67,7 +68,8 @@ Spec WatchTool::spec() {
         .name = "dyn-watch",
         .brief = "print changes of keys, or run a command for each",
         .about =
-            "Each change that the cluster acknowledges is printed, also while nodes fail. Changes "
+            "Each change that the cluster acknowledges is printed, also while nodes fail, and each "
+            "expiry. Changes "
             "of a key that quickly follow each other may be printed as one; its last state always "
             "is. A token tells another call where to continue, so that none is missed in between.",
         .build = [this](App& app) { build(app); },
@@ -161,8 +163,14 @@ void WatchTool::build_ends(App& app) {
 
 Result<WatchQuery> WatchTool::query() {
     WatchQuery query;
+    // If no key stands before --, the keys follow it, up to a second one.
+    bool has_keys = prefix_ || (!operands_.empty() && !operands_.front().literal);
     for (const Operand& operand : operands_) {
-        if (operand.literal) {
+        if (!has_keys && operand.text == "--" && !query.keys.empty()) {
+            has_keys = true;
+            continue;
+        }
+        if (operand.literal && has_keys) {
             command_.words.push_back(operand.text);
             continue;
         }
@@ -209,8 +217,14 @@ int WatchTool::run() {
     if (since_ && since_->empty()) {
         return reporter.usage(Error{Code::bad_request, "--since: the token is empty"});
     }
-    catch_interrupt(Interrupt::is_its_end);
+    // A watch that was to end by itself has not done so: `&& next` must not run.
+    catch_interrupt(once_ || most_ > 0 ? Interrupt::breaks_off : Interrupt::is_its_end);
+    const auto end = limit_ ? steady_clock::now() + *limit_ : steady_clock::time_point::max();
     auto watch = Watch::open(common_.client_options(), *asked);
+    for (Retries retries(reporter, end);
+         !watch && !print_token_ && retries.wait_after(watch.error());) {
+        watch = Watch::open(common_.client_options(), *asked);
+    }
     if (!watch) {
         return reporter.error(watch.error());
     }
@@ -227,12 +241,11 @@ int WatchTool::run() {
     if (const auto kept = file_.keep(done_, 0s); !kept) {
         return reporter.error(kept.error());
     }
-    const int exit = follow(*watch);
+    const int exit = follow(*watch, end);
     return (is_late || lost_) && (exit == exits::done || exit == exits::no) ? exits::partial : exit;
 }
 
-int WatchTool::follow(Watch& watch) {
-    const auto end = limit_ ? steady_clock::now() + *limit_ : steady_clock::time_point::max();
+int WatchTool::follow(Watch& watch, steady_clock::time_point end) {
     const unsigned most = once_ ? 1 : most_;
     while (!interrupted() && !reader_is_gone()) {
         // The current state is always printed to its end: another call would begin with it again.
@@ -254,7 +267,7 @@ int WatchTool::follow(Watch& watch) {
             return common_.reporter().error(change.error(), {}, advice());
         }
         const std::string token = watch.catches_up() ? "" : watch.token();
-        if (*change) {
+        if (*change && !is_hidden((*change)->key, prefix_.value_or((*change)->key))) {
             if (const auto taken = take(**change, token); !taken) {
                 return interrupted()
                            ? finish(exits::done)
@@ -269,7 +282,7 @@ int WatchTool::follow(Watch& watch) {
             }
         }
     }
-    return finish(exits::done);
+    return finish(limit_ && taken_ == 0 ? exits::no : exits::done);
 }
 
 /// Prints a change, or runs the command for it.

@@ -7,7 +7,7 @@ find_path(CLI11_INCLUDE_DIR CLI/CLI.hpp REQUIRED)
 find_path(TOMLPLUSPLUS_INCLUDE_DIR toml++/toml.h REQUIRED)
 dynamo_layer(dynamo_config config.cc config_file.cc config_finish.cc config_options.cc config_text.cc
              config_values.cc
-             LINKS dynamo_shell)
+             LINKS dynamo_shell dynamo_text)
 target_include_directories(dynamo_config SYSTEM PRIVATE ${CLI11_INCLUDE_DIR}
                                                         ${TOMLPLUSPLUS_INCLUDE_DIR})
 target_compile_definitions(dynamo_config PUBLIC DYNAMO_VERSION="${PROJECT_VERSION}")

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "cli/common/options.h"
+#include "libdynamo/text/units.h"
 
 namespace dynamo::cli {
 namespace {
@@ -28,16 +29,13 @@ std::function<Result<void>(const std::string&)> whole(Number& target, std::uint6
 /// Parses "100", "4KiB" or "1MiB".
 Result<std::size_t> size_from_text(const std::string& text) {
     constexpr std::uint64_t most = 8U << 20;
-    const auto digits = std::min(text.find_first_not_of("0123456789"), text.size());
-    const std::string unit = text.substr(digits);
-    const auto number = number_from_text(text.substr(0, digits), most);
-    const std::uint64_t factor = unit == "MiB" ? 1U << 20 : unit == "KiB" ? 1U << 10 : 1;
-    if (!number || (factor == 1 && !unit.empty()) || *number == 0 || *number * factor > most) {
+    const std::uint64_t size = size_in(text).value_or(0);
+    if (size == 0 || size > most) {
         return fail(
             Code::bad_request,
             fmt::format("'{}' is not a size from 1 to 8MiB; write 100, 4KiB or 1MiB", text));
     }
-    return *number * factor;
+    return size;
 }
 
 Result<SizeRange> sizes_from_text(const std::string& text) {

@@ -56,14 +56,7 @@ std::string local_profile(const std::filesystem::path& directory) {
 }
 
 Result<void> use_local_keys(const std::filesystem::path& directory) {
-    ::unsetenv("DYN_KEY");
-    ::unsetenv("DYN_DAEMON_KEYS");
-    const std::string profile = local_profile(directory);
-    if (profile.empty()) {
-        return {};
-    }
-    ::setenv("DYN_PROFILE", profile.c_str(), 1);
-    return load_profile();
+    return use_keys_of(local_profile(directory));
 }
 
 }  // namespace dynamo::cli

@@ -4,9 +4,11 @@
 
 #include <algorithm>
 #include <cmath>
+#include <cstdlib>
 #include <utility>
 
 #include "dynamo/error.h"
+#include "libdynamo/text/units.h"
 
 namespace dynamo::cli {
 
@@ -152,24 +154,15 @@ Result<std::uint64_t> number_from_text(const std::string& text, std::uint64_t mo
 
 Result<std::chrono::milliseconds> duration_from_text(const std::string& text,
                                                      std::chrono::hours longest) {
-    struct Unit {
-        std::string_view name;
-        double milliseconds;
-    };
-    constexpr Unit units[] = {{"ms", 1},        {"s", 1000},       {"m", 60'000},
-                              {"h", 3'600'000}, {"d", 86'400'000}, {"", 1000}};
-    const auto wrong = [&text] {
+    const bool is_number = text.find_first_not_of("0123456789.") == std::string::npos &&
+                           std::ranges::count(text, '.') <= 1 && !text.empty() && text != ".";
+    const auto given = duration_in(text.starts_with('.') ? "0" + text : text);
+    if (!is_number && !given) {
         return fail(Code::bad_request,
                     fmt::format("'{}' is not a duration; write 500ms, 2s or 1m", text));
-    };
-    const auto end = std::min(text.find_first_not_of("0123456789."), text.size());
-    const std::string number = text.substr(0, end);
-    const auto* unit = std::ranges::find(units, std::string_view(text).substr(end), &Unit::name);
-    const bool one_point = std::ranges::count(number, '.') <= 1;
-    if (unit == std::end(units) || number.empty() || number == "." || !one_point) {
-        return wrong();
     }
-    const double milliseconds = std::stod(number) * unit->milliseconds;
+    const double milliseconds = is_number ? std::strtod(text.c_str(), nullptr) * 1000
+                                          : static_cast<double>(given->count()) / 1000;
     const auto hours = longest.count();
     if (milliseconds < 1 || milliseconds > static_cast<double>(hours) * 3'600'000) {
         return fail(Code::bad_request,

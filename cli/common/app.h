@@ -132,8 +132,7 @@ class App {
     std::function<int()> run_;
 };
 
-/// Parses "500ms", "2s", "1m", "1h" or "7d"; a number without a unit is in seconds and can have a
-/// fraction.
+/// Parses "500ms", "1h30m" or "1w"; a number without a unit is in seconds and can have a fraction.
 [[nodiscard]] Result<std::chrono::milliseconds> duration_from_text(
     const std::string& text, std::chrono::hours longest = std::chrono::hours(24));
 

@@ -138,6 +138,7 @@ bool CsvFinder::settles_form(CsvRow& row, std::string_view text) {
         return true;
     }
     // Joined files repeat their titles.
+    repeats_titles_ = repeats_titles_ || (!titles_.empty() && text == titles_);
     if (row.is_blank() || (!titles_.empty() && text == titles_)) {
         return true;
     }
@@ -210,7 +211,12 @@ std::optional<Line> CsvFinder::next(std::string_view here, bool last, std::size_
 }
 
 std::string CsvFinder::remark() const {
-    return unused_.empty() ? "" : fmt::format("columns that are not used: {}", printable(unused_));
+    const std::string repeated =
+        repeats_titles_ ? "lines that repeat the titles were left out; quote a cell to store one"
+                        : "";
+    return unused_.empty() ? repeated
+                           : fmt::format("columns that are not used: {}{}{}", printable(unused_),
+                                         repeated.empty() ? "" : "; ", repeated);
 }
 
 std::optional<bool> CsvFinder::has_titles(std::string_view here, bool last) {

@@ -62,6 +62,7 @@ class CsvFinder {
     bool spaced_ = false;            ///< the titles have spaces after the delimiters
     std::string titles_;             ///< the bytes of the row with the titles
     std::string unused_;             ///< titles of other columns
+    bool repeats_titles_ = false;
     Columns columns_;
     std::string line_end_;      ///< of the last row
     std::vector<CsvRow> open_;  ///< the next row, read with each possible delimiter

@@ -39,6 +39,11 @@ void CsvRow::read_byte(char byte) {
         has_quotes_ = true;
         state_ = State::quoted;
     } else if (byte == delimiter_) {
+        // An empty cell takes one byte here and many in memory. No spreadsheet has more.
+        constexpr std::size_t max_cells = 16'384;
+        if (cells_.size() == max_cells) {
+            problem_ = "has more than 16384 cells";
+        }
         end_cell();
         cells_.emplace_back();
         state_ = State::begun;

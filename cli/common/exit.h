@@ -22,6 +22,8 @@ constexpr int not_applied = 5;
 constexpr int refused = 6;
 constexpr int partial = 7;
 constexpr int server = 8;
+constexpr int not_runnable = 126;  ///< of a command, as in a shell
+constexpr int not_found = 127;
 }  // namespace exits
 
 /// Returns what to do next about an error; empty if its message says everything.

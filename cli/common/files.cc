@@ -28,6 +28,14 @@ std::unexpected<Error> system_error(const std::string& what, const std::string& 
 }
 
 Result<std::string> read_all(int descriptor, const std::string& name, std::size_t most) {
+    const auto too_large = [&] {
+        return fail(Code::too_large, fmt::format("{} is larger than {} bytes", name, most));
+    };
+    if (struct stat status{};
+        ::fstat(descriptor, &status) == 0 && S_ISREG(status.st_mode) &&
+        std::cmp_greater(status.st_size - ::lseek(descriptor, 0, SEEK_CUR), most)) {
+        return too_large();
+    }
     std::string out;
     std::array<char, 65536> chunk;
     for (;;) {
@@ -43,7 +51,7 @@ Result<std::string> read_all(int descriptor, const std::string& name, std::size_
         }
         out.append(chunk.data(), static_cast<std::size_t>(count));
         if (out.size() > most) {
-            return fail(Code::too_large, fmt::format("{} is larger than {} bytes", name, most));
+            return too_large();
         }
     }
 }

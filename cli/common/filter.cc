@@ -3,8 +3,6 @@
 #include <fcntl.h>
 #include <fmt/format.h>
 #include <poll.h>
-#include <sys/syscall.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include <array>
@@ -15,7 +13,9 @@
 #include <optional>
 #include <utility>
 
+#include "cli/common/command.h"
 #include "cli/common/descriptor.h"
+#include "cli/common/exit.h"
 #include "cli/common/files.h"
 #include "cli/common/interrupt.h"
 #include "cli/common/output.h"
@@ -25,11 +25,8 @@ namespace {
 
 using std::chrono::steady_clock;
 
-constexpr int cannot_run = 127;
 /// How long to wait for output of a process that outlives the command.
 constexpr auto longest_rest = std::chrono::seconds(5);
-/// Time between the request to end and a forced end.
-constexpr auto time_to_end = std::chrono::seconds(2);
 
 /// While this object exists, writing to a closed pipe is an error instead of a signal.
 class NoPipeSignal {
@@ -55,9 +52,6 @@ std::unexpected<Error> system_error(const std::string& what) {
 class Run {
   public:
     Run(std::string name, std::size_t most) : name_(std::move(name)), most_(most) {}
-    Run(const Run&) = delete;
-    Run& operator=(const Run&) = delete;
-    ~Run() { stop(); }
 
     enum class Output : std::uint8_t { taken, ours };
     /// `input`: its standard input; none: that of this process.
@@ -71,34 +65,23 @@ class Run {
     [[nodiscard]] Result<void> take();
     [[nodiscard]] bool ended();
     [[nodiscard]] Result<void> wait_for_something();
-    void stop();
 
     std::string name_;
     std::size_t most_;
     std::string_view input_;
     std::string output_;
+    std::optional<Command> command_;  ///< ends after the pipes are closed
     Descriptor to_;
     Descriptor from_;
-    Descriptor process_;  ///< readable when the process has ended; none before Linux 5.3
-    pid_t child_ = -1;    ///< -1 when the exit status is known
-    int status_ = 0;
+    std::optional<GuardReport> ending_;
     steady_clock::time_point last_sign_ = steady_clock::now();
 };
 
-[[noreturn]] void become(char* const* words, int input, int output) {
-    std::signal(SIGPIPE, SIG_DFL);
-    if (input >= 0) {
-        ::dup2(input, STDIN_FILENO);
-    }
-    if (output >= 0) {
-        ::dup2(output, STDOUT_FILENO);
-    }
-    ::execvp(words[0], words);
-    ::_exit(cannot_run);
-}
-
 Result<void> Run::start(const std::vector<std::string>& words,
                         std::optional<std::string_view> input, Output output) {
+    if (const auto why = why_unrunnable(words.front())) {
+        return fail(Code::bad_request, fmt::format("'{}' cannot be run: {}", name_, why->reason));
+    }
     std::array<int, 2> in{-1, -1};
     std::array<int, 2> out{-1, -1};
     if ((input && ::pipe2(in.data(), O_CLOEXEC) != 0) ||
@@ -109,20 +92,11 @@ Result<void> Run::start(const std::vector<std::string>& words,
     const Descriptor its_output(out[1]);
     to_.set(in[1]);
     from_.set(out[0]);
-    std::vector<std::string> copies = words;
-    std::vector<char*> pointers;
-    for (std::string& word : copies) {
-        pointers.push_back(word.data());
+    auto command = Command::prepare({.words = words, .input = in[0], .output = out[1]});
+    if (!command) {
+        return std::unexpected(command.error());
     }
-    pointers.push_back(nullptr);
-    child_ = ::fork();
-    if (child_ < 0) {
-        return system_error("start " + name_);
-    }
-    if (child_ == 0) {
-        become(pointers.data(), its_input.get(), its_output.get());
-    }
-    process_.set(static_cast<int>(::syscall(SYS_pidfd_open, child_, 0)));
+    command_.emplace(std::move(*command)).start();
     input_ = input.value_or(std::string_view());
     if (input_.empty()) {
         to_.close();
@@ -160,20 +134,17 @@ Result<void> Run::take() {
 }
 
 bool Run::ended() {
-    if (child_ > 0 && ::waitpid(child_, &status_, WNOHANG) == child_) {
-        child_ = -1;
-        process_.close();
+    if (!ending_ && (ending_ = command_->wait_until(Moment(0)))) {
         last_sign_ = steady_clock::now();
     }
-    return child_ < 0;
+    return ending_.has_value();
 }
 
 /// Waits until the command reads, prints or ends, or for a short time.
 Result<void> Run::wait_for_something() {
     std::array<pollfd, 3> ready = {pollfd{from_.get(), POLLIN, 0}, pollfd{to_.get(), POLLOUT, 0},
-                                   pollfd{process_.get(), POLLIN, 0}};
-    const int patience = process_.open() || child_ < 0 ? 100 : 5;
-    const int events = ::poll(ready.data(), ready.size(), patience);
+                                   pollfd{ending_ ? -1 : command_->descriptor(), POLLIN, 0}};
+    const int events = ::poll(ready.data(), ready.size(), 100);
     if (events < 0 && errno != EINTR) {
         return system_error("wait for " + name_);
     }
@@ -185,12 +156,12 @@ Result<void> Run::wait_for_something() {
 
 Result<std::string> Run::finish() {
     const NoPipeSignal quiet;
-    const auto failed = [this] { return child_ < 0 && status_ != 0; };
+    const auto failed = [this] { return ending_ && ending_->exit != 0; };
     while (!ended() || (from_.open() && !failed())) {
         if (interrupted()) {
             return fail(Code::bad_request, fmt::format("'{}' was interrupted", name_));
         }
-        if (child_ < 0 && steady_clock::now() - last_sign_ > longest_rest) {
+        if (ending_ && steady_clock::now() - last_sign_ > longest_rest) {
             return fail(Code::bad_request,
                         fmt::format("'{}' has ended, but a background process that it started "
                                     "keeps its output open; start that process with >/dev/null",
@@ -200,38 +171,17 @@ Result<std::string> Run::finish() {
             return std::unexpected(waited.error());
         }
     }
-    if (WIFSIGNALED(status_)) {
+    if (ending_->signal != 0) {
         return fail(Code::bad_request,
-                    fmt::format("'{}' was ended by signal {}", name_, WTERMSIG(status_)));
+                    fmt::format("'{}' was ended by signal {}", name_, ending_->signal));
     }
-    if (WEXITSTATUS(status_) == cannot_run) {
+    if (ending_->exit == exits::not_found) {
         return fail(Code::bad_request, fmt::format("'{}' cannot be run", name_));
     }
-    if (WEXITSTATUS(status_) != 0) {
-        return fail(Code::bad_request,
-                    fmt::format("'{}' exited with {}", name_, WEXITSTATUS(status_)));
+    if (ending_->exit != 0) {
+        return fail(Code::bad_request, fmt::format("'{}' exited with {}", name_, ending_->exit));
     }
     return std::move(output_);
-}
-
-/// Closes the pipes, which ends the processes it has started, asks the command to end, and then
-/// forces it.
-void Run::stop() {
-    to_.close();
-    from_.close();
-    if (ended()) {
-        return;
-    }
-    ::kill(child_, SIGTERM);
-    for (const auto end = steady_clock::now() + time_to_end; steady_clock::now() < end;) {
-        ::poll(nullptr, 0, 5);
-        if (ended()) {
-            return;
-        }
-    }
-    ::kill(child_, SIGKILL);
-    while (::waitpid(child_, &status_, 0) < 0 && errno == EINTR) {
-    }
 }
 
 bool names_arguments(std::string_view command) {

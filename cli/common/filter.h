@@ -2,6 +2,7 @@
 //
 // A command is stopped if it prints more than `most` bytes, if the tool is interrupted, or if it
 // has ended but left a process that keeps its output open, because that process could still print.
+// All that it has started is stopped with it.
 // A command need not read its input, and it shares the stderr of the tool.
 //
 // Threads: any, one at a time

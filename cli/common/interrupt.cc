@@ -16,10 +16,16 @@ volatile std::sig_atomic_t from_terminal = 0;
 timespec first_time{};
 Interrupt meaning = Interrupt::breaks_off;
 int output_error = 0;
+sigset_t ignored_by_caller{};
+sigset_t blocked_by_caller{};
 // NOLINTEND(cppcoreguidelines-avoid-non-const-global-variables)
 
 /// Ignores a second signal within a second: timeout(1) and terminals may send one interrupt twice.
 void on_interrupt(int signal, siginfo_t* info, void* /*context*/) {
+    // A shell starts background jobs so, because Ctrl-C is not meant for them.
+    if (info->si_code == SI_KERNEL && is_ignored_by_caller(signal)) {
+        return;
+    }
     timespec now{};
     ::clock_gettime(CLOCK_MONOTONIC, &now);
     if (seen == 0) {
@@ -34,6 +40,27 @@ void on_interrupt(int signal, siginfo_t* info, void* /*context*/) {
 
 }  // namespace
 
+void note_inherited_signals() {
+    ::sigprocmask(SIG_BLOCK, nullptr, &blocked_by_caller);
+    for (int signal = 1; signal < SIGRTMIN; ++signal) {
+        struct sigaction action{};
+        if (::sigaction(signal, nullptr, &action) == 0 && action.sa_handler == SIG_IGN) {
+            ::sigaddset(&ignored_by_caller, signal);
+        }
+    }
+    // Otherwise the kernel would discard the exit status of children.
+    ::signal(SIGCHLD, SIG_DFL);
+}
+
+bool is_ignored_by_caller(int signal) { return ::sigismember(&ignored_by_caller, signal) == 1; }
+
+void restore_inherited_signals() {
+    for (const int signal : {SIGINT, SIGQUIT, SIGTERM, SIGHUP, SIGTSTP, SIGTTOU, SIGPIPE}) {
+        ::signal(signal, is_ignored_by_caller(signal) ? SIG_IGN : SIG_DFL);
+    }
+    ::sigprocmask(SIG_SETMASK, &blocked_by_caller, nullptr);
+}
+
 void catch_interrupt(Interrupt what_it_means) {
     meaning = what_it_means;
     struct sigaction action{};
@@ -42,9 +69,7 @@ void catch_interrupt(Interrupt what_it_means) {
     ::sigaction(SIGINT, &action, nullptr);
     ::sigaction(SIGTERM, &action, nullptr);
     // nohup(1) ignores the signal on purpose.
-    struct sigaction before{};
-    ::sigaction(SIGHUP, nullptr, &before);
-    if (before.sa_handler != SIG_IGN) {
+    if (!is_ignored_by_caller(SIGHUP)) {
         ::sigaction(SIGHUP, &action, nullptr);
     }
 }

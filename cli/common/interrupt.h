@@ -20,6 +20,12 @@ enum class Interrupt : std::uint8_t {
                  ///< a shell loop
 };
 
+/// Notes which signals the caller ignores and blocks. Call it first.
+void note_inherited_signals();
+[[nodiscard]] bool is_ignored_by_caller(int signal);
+/// Gives this process the signals of the caller again, as a command expects them.
+void restore_inherited_signals();
+
 /// Records Ctrl-C, SIGTERM and SIGHUP from now on.
 void catch_interrupt(Interrupt what_it_means = Interrupt::breaks_off);
 /// Whether to stop: a signal has arrived, or the output is lost.

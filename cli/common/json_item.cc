@@ -8,8 +8,28 @@
 
 namespace dynamo::cli {
 
+namespace {
+
+/// Returns a discarded value for what is no JSON, or would take many times its size in memory.
+nlohmann::json parsed(std::string_view text) {
+    constexpr std::size_t max_elements = 100'000;
+    std::size_t elements = 0;
+    bool is_in_string = false;
+    for (std::size_t at = 0; text.size() > max_elements && at < text.size(); ++at) {
+        const char byte = text[at];
+        at += is_in_string && byte == '\\' ? 1 : 0;
+        is_in_string = is_in_string != (byte == '"');
+        elements += !is_in_string && (byte == ',' || byte == '[' || byte == '{') ? 1 : 0;
+    }
+    // The parser would take a NUL for the end.
+    const bool is_refused = elements > max_elements || text.contains('\0');
+    return nlohmann::json::parse(is_refused ? "" : text, nullptr, false);
+}
+
+}  // namespace
+
 Result<nlohmann::json> object_from(std::string_view text) {
-    auto object = nlohmann::json::parse(text, nullptr, false);
+    auto object = parsed(text);
     if (object.is_object()) {
         return object;
     }
@@ -17,6 +37,10 @@ Result<nlohmann::json> object_from(std::string_view text) {
         return fail(Code::bad_request, fmt::format("a JSON {} stands where an object {{\"key\", "
                                                    "\"value\"}} is expected",
                                                    object.type_name()));
+    }
+    if (text.contains('\0')) {
+        return fail(Code::bad_request,
+                    "the line has a NUL byte; a list whose items end in NUL needs -0");
     }
     if (!is_utf8(text)) {
         return fail(Code::bad_request,
@@ -59,7 +83,7 @@ KeyObject key_object(std::string_view text) {
     if (!text.starts_with('{')) {
         return {};
     }
-    const auto object = nlohmann::json::parse(text, nullptr, false);
+    const auto object = parsed(text);
     if (!object.is_object()) {
         return {};
     }

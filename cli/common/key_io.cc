@@ -34,6 +34,9 @@ nlohmann::ordered_json got_fields(std::string_view key, const Got& got) {
     if (const auto left = time_left(values); left.count() > 0) {
         object["ttl"] = static_cast<double>(left.count()) / 1000;
     }
+    if (got.is_counter) {
+        object["is_counter"] = true;
+    }
     object["context"] = to_text(got.context);
     return object;
 }

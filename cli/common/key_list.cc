@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <charconv>
 #include <nlohmann/json.hpp>
 
 #include "cli/common/json_item.h"
@@ -52,6 +53,25 @@ Result<std::string> key_of(const CommonOptions& common, const Line& line) {
         return std::unexpected(*line.wrong);
     }
     return line.is_key ? Result<std::string>(line.text) : common.key_from_text(line.text);
+}
+
+Result<std::int64_t> whole_number(const std::string& text) {
+    std::int64_t number = 0;
+    const char* begin = text.data() + (text.starts_with('+') ? 1 : 0);
+    const char* end = text.data() + text.size();
+    const auto read = std::from_chars(begin, end, number);
+    if (read.ec != std::errc() || read.ptr != end) {
+        return fail(Code::bad_request, fmt::format("'{}' is not a whole number", printable(text)));
+    }
+    return number;
+}
+
+Line as_pair(const CommonOptions& common, Line line) {
+    if (const auto tab = line.text.find('\t'); common.nul() && tab != std::string::npos) {
+        line.value = line.text.substr(tab + 1);
+        line.text.resize(tab);
+    }
+    return line;
 }
 
 Result<std::string> prefix_from_text(const CommonOptions& common, const std::string& text,

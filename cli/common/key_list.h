@@ -17,6 +17,18 @@
 
 namespace dynamo::cli {
 
+/// Returns the line with its value, if -0 has kept the two together. The first TAB separates them.
+[[nodiscard]] Line as_pair(const CommonOptions& common, Line line);
+/// Parses a number for a counter.
+[[nodiscard]] Result<std::int64_t> whole_number(const std::string& text);
+
+/// dyn-update holds a lock with this prefix for a moment.
+inline constexpr std::string_view update_lock_prefix = ".lock/.update/";
+/// Returns whether it is such a lock, and the prefix does not ask for those.
+[[nodiscard]] inline bool is_hidden(std::string_view key, std::string_view prefix) {
+    return key.starts_with(update_lock_prefix) && !prefix.starts_with(update_lock_prefix);
+}
+
 /// Returns the key as an item of a list, with its separator.
 [[nodiscard]] std::string key_line(const CommonOptions& common, std::string_view key);
 /// Returns the key as a cell of a row with TABs; in a list of pairs `value` follows it.

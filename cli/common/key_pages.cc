@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "cli/common/interrupt.h"
+#include "cli/common/key_list.h"
 #include "cli/common/losses.h"
 
 namespace dynamo::cli {
@@ -33,6 +34,9 @@ Result<KeyPage> KeyPages::next(Client& client, std::size_t most) {
     ended_ = page->cursor.empty();
     lost_ = lost_ || page->lost;
     limit_.count(page->keys.size(), begun);
+    std::erase_if(page->keys, [this](const KeyInfo& info) {
+        return !shows_hidden_ && is_hidden(info.key, query_.prefix);
+    });
     return page;
 }
 

@@ -18,6 +18,8 @@ class KeyPages {
     /// `rate`: most keys per second; 0: no limit.
     KeyPages(KeyQuery query, unsigned rate);
 
+    /// Also lists the locks of dyn-update, as a comparison of all records needs it.
+    void show_hidden() { shows_hidden_ = true; }
     /// Starts another listing at the same rate.
     void turn_to(KeyQuery query);
 
@@ -36,6 +38,7 @@ class KeyPages {
     RateLimit limit_;
     bool ended_ = false;
     bool lost_ = false;
+    bool shows_hidden_ = false;
 };
 
 }  // namespace dynamo::cli

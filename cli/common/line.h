@@ -30,6 +30,8 @@ struct Line {
     std::optional<std::string> value = {};
     /// `text` is the key itself, whatever --key-encoding says, because it came from a JSON object.
     bool is_key = false;
+    /// That JSON object.
+    std::string object = {};
     /// Why the item cannot be used.
     std::optional<Error> wrong = {};
 };

@@ -18,7 +18,7 @@ bool take_key(Line& line) {
         const auto parsed = object_from(line.text);
         object.wrong = parsed ? bytes_in(*parsed, "key").error() : parsed.error();
     }
-    line.text = std::move(object.key);
+    line.object = std::exchange(line.text, std::move(object.key));
     line.is_key = true;
     line.wrong = std::move(object.wrong);
     return object.kind != KeyObject::Kind::end;

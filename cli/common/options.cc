@@ -3,19 +3,13 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cstdlib>
 #include <utility>
 
-#include "cli/common/interrupt.h"
 #include "cli/common/profile.h"
+#include "cli/common/retries.h"
 
 namespace dynamo::cli {
 namespace {
-
-std::string environment(const char* name) {
-    const char* value = std::getenv(name);
-    return value ? value : "";
-}
 
 std::vector<std::string> split_at_commas(std::string_view text) {
     std::vector<std::string> parts;
@@ -42,6 +36,14 @@ Format format_of(const std::string& name) {
 }  // namespace
 
 void CommonOptions::declare_network(App& app) {
+    // First, because it has the defaults of the others.
+    app.option({.letter = "",
+                .name = "--profile",
+                .help = "take seeds, cluster, timeout and keys from ~/.config/dynamo/NAME.profile, "
+                        "and none from the environment",
+                .value = "NAME",
+                .shared = true},
+               choose_profile);
     app.option({.letter = "-s",
                 .name = "--seed",
                 .help = "nodes to ask first; default: $DYN_SEEDS, else 127.0.0.1:7100",
@@ -171,19 +173,9 @@ Result<CommonOptions::Operator> CommonOptions::open_with_ring() const {
 
 Result<CommonOptions::Operator> CommonOptions::await_ring(
     std::chrono::steady_clock::time_point end) const {
-    using std::chrono::steady_clock;
-    constexpr std::chrono::milliseconds pace{200};
-    bool told = false;
-    for (;;) {
+    for (Retries retries(reporter(), end);;) {
         auto with = open_with_ring();
-        if (with || !is_retryable(with.error().code) || steady_clock::now() >= end) {
-            return with;
-        }
-        // Print the reason: the address may be wrong.
-        if (!std::exchange(told, true)) {
-            reporter().remark(fmt::format("waiting: {}", printable(with.error().message)));
-        }
-        if (!sleep_until(std::min(end, steady_clock::now() + pace))) {
+        if (with || !retries.wait_after(with.error())) {
             return with;
         }
     }
@@ -207,8 +199,8 @@ ClientOptions CommonOptions::client_options() const {
 
 CommonOptions CommonOptions::for_completion() {
     CommonOptions options("completion");
-    options.seeds_ = environment("DYN_SEEDS");
-    options.cluster_ = environment("DYN_CLUSTER");
+    options.seeds_ = setting("DYN_SEEDS");
+    options.cluster_ = setting("DYN_CLUSTER");
     options.timeout_ = std::chrono::milliseconds(300);
     return options;
 }

@@ -105,8 +105,8 @@ Begun begin_partial(const std::string& path, mode_t mode) {
     return begun;
 }
 
-/// Copies owner and group from the old file, as far as this process may, and permissions, but never
-/// gives access to more people.
+}  // namespace
+
 void make_alike(int descriptor, const struct stat& old) {
     mode_t mode = old.st_mode & permissions;
     if (::fchown(descriptor, old.st_uid, old.st_gid) != 0 &&
@@ -118,8 +118,6 @@ void make_alike(int descriptor, const struct stat& old) {
     }
     static_cast<void>(::fchmod(descriptor, mode));
 }
-
-}  // namespace
 
 std::unexpected<Error> cannot_write(const std::string& name, const std::string& consequence) {
     constexpr std::array wrong_name = {ENOENT, ENOTDIR,      EACCES, EPERM, EISDIR, EEXIST,

@@ -61,6 +61,10 @@ class OutputFile {
 /// reason in errno.
 [[nodiscard]] bool sync_name(const std::string& path);
 
+/// Copies owner and group from the old file, as far as this process may, and permissions, but never
+/// gives access to more people.
+void make_alike(int descriptor, const struct stat& old);
+
 /// Returns the path behind `name` if that is a link; it need not exist.
 [[nodiscard]] std::string behind_links(const std::string& name);
 

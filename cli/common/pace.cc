@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "cli/common/output.h"
+#include "libdynamo/text/units.h"
 
 namespace dynamo::cli {
 namespace {
@@ -45,26 +46,20 @@ nlohmann::ordered_json pace_json(const BackgroundPace& pace) {
 }
 
 Result<std::uint64_t> rate_from_text(const std::string& text) {
-    constexpr std::array<std::pair<std::string_view, std::uint64_t>, 4> units = {
-        {{"", 1}, {"KiB", 1u << 10}, {"MiB", 1u << 20}, {"GiB", 1u << 30}}};
     std::string_view left = text;
     if (left.ends_with("/s")) {
         left.remove_suffix(2);
     }
-    const auto digits = std::min(left.find_first_not_of("0123456789"), left.size());
-    const auto number = number_from_text(std::string(left.substr(0, digits)), 1u << 30);
-    const auto* const unit = std::ranges::find(units, left.substr(digits),
-                                               &std::pair<std::string_view, std::uint64_t>::first);
+    const std::uint64_t rate = size_in(left).value_or(0);
     constexpr std::uint64_t most = std::uint64_t{1} << 40;
-    if (!number || unit == units.end() || *number * unit->second < 1024 ||
-        *number * unit->second > most) {
+    if (rate < 1024 || rate > most) {
         return fail(
             Code::bad_request,
             fmt::format(
                 "'{}' is not a rate from 1KiB to 1024GiB per second; write for example 4MiB",
                 text));
     }
-    return *number * unit->second;
+    return rate;
 }
 
 void Throttle::build(App& app) {

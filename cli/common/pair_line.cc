@@ -28,7 +28,9 @@ std::string value_cell(std::string_view value) {
 Result<std::string> pair_line(const CommonOptions& common, std::string_view key,
                               std::string_view value) {
     if (common.format() == Format::csv) {
-        return csv_line({common.key_text(key), value});
+        const std::string line = csv_line({common.key_text(key), value});
+        // A line like the titles is left out, because joined files repeat them.
+        return line == "key,value\n" ? "\"key\",value\n" : line;
     }
     if (common.nul()) {
         const std::string cell = common.key_text(key);

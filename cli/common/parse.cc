@@ -4,9 +4,11 @@
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
-#include <cstdlib>
+#include <array>
 #include <map>
 #include <utility>
+
+#include "cli/common/profile.h"
 
 namespace dynamo::cli {
 namespace {
@@ -228,6 +230,17 @@ void mirror(CLI::App& to, App& from, std::vector<Mirror>& mirrors) {
 
 /// Errors name `source`: the option, or the variable that replaces it.
 Result<void> set_option(const Option& option, const std::string& value, const std::string& source) {
+    // An empty prefix stands for all keys, an empty cursor for the start, and so on.
+    constexpr std::array<std::string_view, 4> may_be_empty = {"--prefix", "--cursor", "--note",
+                                                              "--zone"};
+    if (value.empty() && !option.text.value.empty() &&
+        std::ranges::find(may_be_empty, option.display()) == may_be_empty.end()) {
+        return fail(
+            Code::bad_request,
+            fmt::format(
+                "{0}: the value is empty, perhaps from a variable that is not set; write {0} {1}",
+                source, option.text.value));
+    }
     const auto& choices = option.text.choices;
     if (!choices.empty() && std::ranges::find(choices, value) == choices.end()) {
         return fail(Code::bad_request, fmt::format("{}: '{}' is not one of {}", source, value,
@@ -241,11 +254,8 @@ Result<void> set_option(const Option& option, const std::string& value, const st
 
 Result<void> set_from_environment(const Option& option) {
     const std::string& variable = option.text.environment;
-    const char* value = variable.empty() ? nullptr : std::getenv(variable.c_str());
-    if (value == nullptr || *value == '\0') {
-        return {};
-    }
-    return set_option(option, value, "$" + variable);
+    const std::string value = variable.empty() ? "" : setting(variable);
+    return value.empty() ? Result<void>() : set_option(option, value, "$" + variable);
 }
 
 Result<void> hand_out(const Mirror& made) {

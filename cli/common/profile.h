@@ -5,13 +5,16 @@
 //     DYN_KEY=anna.key
 //     DYN_DAEMON_KEYS=5f3ab1...e1
 //
-// Variables that are set win over the profile. A file named without a directory lies beside it.
+// Variables that are set win over the profile, unless --profile has named it. A file named without
+// a directory lies beside it. The environment is not changed: commands read their own profile.
 //
-// Threads: call it before any thread starts, because it sets variables
+// Threads: load it before any thread starts; the process has one
 // Errors:  bad_request with the file and the line
 #pragma once
 
+#include <filesystem>
 #include <optional>
+#include <string>
 
 #include "dynamo/error.h"
 #include "dynamo/keys.h"
@@ -21,6 +24,17 @@ namespace dynamo::cli {
 /// Reads $DYN_PROFILE, else ~/.config/dynamo/profile, else /etc/dynamo/profile; it is no error if
 /// the last two do not exist.
 [[nodiscard]] Result<void> load_profile();
+
+/// Reads the profile of --profile instead: a file if the name has a slash, else NAME.profile in the
+/// same directories.
+[[nodiscard]] Result<void> choose_profile(const std::string& name);
+[[nodiscard]] bool is_profile_chosen();
+
+/// Takes $DYN_KEY and $DYN_DAEMON_KEYS from this profile alone; none if the path is empty.
+[[nodiscard]] Result<void> use_keys_of(const std::filesystem::path& file);
+
+/// Returns the value of such a variable, or of the profile; empty if there is none.
+[[nodiscard]] std::string setting(const std::string& name);
 
 /// Returns what $DYN_KEY and $DYN_DAEMON_KEYS name; nothing if neither is set.
 [[nodiscard]] Result<std::optional<ClientKeys>> keys_of_environment();

@@ -94,7 +94,7 @@ Result<void> check_keys(const App& command, const Result<void>& profile) {
     if (command.find_option("--seed") == nullptr) {
         return {};
     }
-    if (!profile) {
+    if (!profile && !is_profile_chosen()) {
         return profile;
     }
     const auto keys = keys_of_environment();
@@ -102,7 +102,7 @@ Result<void> check_keys(const App& command, const Result<void>& profile) {
 }
 
 int run_words(const Spec& spec, const std::vector<std::string>& arguments) {
-    // Before the options are declared: the environment has their defaults.
+    // It has the defaults of the options.
     const auto profile = load_profile();
     App app(spec.name, spec.brief);
     spec.build(app);
@@ -157,6 +157,7 @@ std::vector<ExitRow> with_failures(std::vector<ExitRow> own) {
 }
 
 int run_tool(const Spec& spec, int count, char** words) {
+    note_inherited_signals();
     // If the reader of a pipe is gone, end quietly, whatever the caller did with the signal.
     std::signal(SIGPIPE, SIG_DFL);
     occupy_standard_descriptors();

@@ -314,7 +314,7 @@ std::optional<Line> TextFinder::next(std::string_view here, bool last, std::size
             continue;
         }
         if (object.kind == KeyObject::Kind::key) {
-            line.text = object.key;
+            line.object = std::exchange(line.text, object.key);
             line.is_key = true;
             line.wrong = object.wrong;
         }

@@ -153,6 +153,7 @@ Result<void> DumpSide::compare_partition(DumpInput& input, unsigned partition, c
     query.prefix = scope_.prefix;
     query.node = scope_.node ? scope_.node->client_address : "";
     KeyPages pages(query, 0);
+    pages.show_hidden();
     while (!pages.at_end() && !interrupted()) {
         const auto page = pages.next(client_, SIZE_MAX);
         if (!page) {

@@ -44,17 +44,19 @@ bool write_whole(int file, std::string_view bytes) {
     return true;
 }
 
-/// Writes a file that gets its name when it is complete. `mode` 0: as the umask says. Returns false
-/// with the reason in errno.
-bool replace(int parent, const std::string& name, std::string_view bytes, mode_t mode) {
+/// Writes a file that gets its name when it is complete. `old`: the file that it replaces, if any.
+/// Returns false with the reason in errno.
+bool replace(int parent, const std::string& name, std::string_view bytes, const struct stat* old) {
     const std::string partial = fmt::format(".dyn-get-{}.partial", ::getpid());
     // An earlier process with this number may have left one.
     ::unlinkat(parent, partial.c_str(), 0);
     const Descriptor file(::openat(parent, partial.c_str(),
                                    O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW,
                                    as_umask_says));
+    if (file.open() && old != nullptr) {
+        make_alike(file.get(), *old);
+    }
     if (file.open() && write_whole(file.get(), bytes) &&
-        (mode == 0 || ::fchmod(file.get(), mode) == 0) &&
         ::renameat(parent, partial.c_str(), parent, name.c_str()) == 0) {
         return true;
     }
@@ -124,14 +126,15 @@ Result<bool> DirectoryWriter::write(const std::string& name, std::string_view by
     const Descriptor old(
         ::openat(parent.get(), last.c_str(), O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC));
     struct stat status{};
-    const bool there = ::fstat(old.get(), &status) == 0 && S_ISREG(status.st_mode);
+    const bool there = ::fstatat(parent.get(), last.c_str(), &status, AT_SYMLINK_NOFOLLOW) == 0 &&
+                       S_ISREG(status.st_mode);
     if (there && static_cast<std::size_t>(status.st_size) == bytes.size() &&
         holds(old.get(), bytes)) {
         return false;
     }
     // A read-only file is not replaced, as with cp(1).
     if ((there && ::faccessat(parent.get(), last.c_str(), W_OK, AT_EACCESS) != 0) ||
-        !replace(parent.get(), last, bytes, there ? status.st_mode & permissions : 0)) {
+        !replace(parent.get(), last, bytes, there ? &status : nullptr)) {
         return cannot_write_here(name);
     }
     return true;

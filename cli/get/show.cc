@@ -55,6 +55,10 @@ int Show::key(const std::string& key, const Got& got) const {
     if (found.empty()) {
         return common_.reporter().no(fmt::format("{}: no such key", printable(key)));
     }
+    if (settings_.ttl) {
+        const auto left = std::chrono::ceil<std::chrono::seconds>(time_left(found)).count();
+        return lines(key, {std::to_string(left == 0 ? -1 : left)});
+    }
     return values(key, found);
 }
 

@@ -20,6 +20,7 @@ struct ShowSettings {
         sibling_directory;               ///< write every sibling to a file in this directory
     std::optional<std::string> resolve;  ///< how to choose among siblings: "newest" or "cmd:CMD"
     bool stat = false;                   ///< print the versions instead of the value
+    bool ttl = false;                    ///< print the seconds left instead of the value
     bool trace = false;                  ///< print the trace
 };
 

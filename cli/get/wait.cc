@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <set>
+#include <tuple>
 #include <utility>
 
 #include "cli/common/interrupt.h"
@@ -12,12 +13,15 @@ namespace {
 
 constexpr std::chrono::milliseconds pace{200};
 
-using Dots = std::set<std::pair<std::uint64_t, std::uint64_t>>;
+/// A total can change without a new dot.
+using Dots = std::set<std::tuple<std::uint64_t, std::uint64_t, std::string>>;
 
-Dots dots_of(const Got& got) {
+Dots dots_of(const Got& got, bool tombstones) {
     Dots dots;
     for (const Version& version : got.versions) {
-        dots.emplace(version.birth, version.counter);
+        if (version.tombstone == tombstones) {
+            dots.emplace(version.birth, version.counter, got.is_counter ? version.value : "");
+        }
     }
     return dots;
 }
@@ -32,23 +36,26 @@ class Condition {
         if (wait_.what != "changed") {
             return got.values().empty() == (wait_.what == "absent");
         }
-        if (!wait_.since.empty()) {
-            return std::ranges::any_of(got.versions, [&](const Version& version) {
-                return !ring_.covers(key_, wait_.since, version);
-            });
+        const auto is_news = [&](const Version& version) {
+            const bool has_expired = version.tombstone && version.ends_ms > wait_.since_ms;
+            return has_expired || !ring_.covers(key_, wait_.since, version);
+        };
+        if (!wait_.since.empty() && std::ranges::any_of(got.versions, is_news)) {
+            return true;
         }
-        const Dots dots = dots_of(got);
         if (!first_) {
-            first_ = dots;
+            first_ = {dots_of(got, false), dots_of(got, true)};
         }
-        return *first_ != dots;
+        // A tombstone that is removed is no change.
+        return first_->first != dots_of(got, false) ||
+               !std::ranges::includes(first_->second, dots_of(got, true));
     }
 
   private:
     const RingView& ring_;
     const std::string& key_;
     const WaitFor& wait_;
-    std::optional<Dots> first_;
+    std::optional<std::pair<Dots, Dots>> first_;  ///< values and tombstones
 };
 
 }  // namespace

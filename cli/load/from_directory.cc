@@ -23,7 +23,8 @@ namespace {
 
 /// Their values are in memory.
 constexpr unsigned files_in_flight = 32;
-constexpr std::size_t longest_value = 64u << 20;
+/// No cluster accepts more.
+constexpr std::size_t longest_value = 8u << 20;
 
 /// What happened to one file.
 enum class Fate : std::uint8_t { changed, same };

@@ -1,8 +1,9 @@
 #include "cli/lock/cluster_lock.h"
 
-#include <ctime>
+#include <utility>
 
 #include "cli/common/interrupt.h"
+#include "cli/common/retries.h"
 
 namespace dynamo::cli {
 namespace {
@@ -16,13 +17,6 @@ constexpr milliseconds pace{200};
 constexpr int most_tries = 5;
 
 }  // namespace
-
-Moment moment_now() {
-    timespec now{};
-    ::clock_gettime(CLOCK_BOOTTIME, &now);
-    return std::chrono::duration_cast<Moment>(std::chrono::seconds(now.tv_sec) +
-                                              std::chrono::nanoseconds(now.tv_nsec));
-}
 
 Result<ClusterLock> ClusterLock::open(const ClientOptions& options, const std::string& name) {
     auto client = Client::open(options);
@@ -58,32 +52,46 @@ bool ClusterLock::is_own(const State& state) const {
     return state.holder && state.holder->id == self_.id;
 }
 
+milliseconds ClusterLock::State::overdue() const {
+    const auto now = std::chrono::duration_cast<milliseconds>(
+        std::chrono::system_clock::now().time_since_epoch());
+    return now - milliseconds(renewed_ms) - (holder ? holder->ttl : milliseconds(0));
+}
+
 Result<std::optional<Holder>> ClusterLock::take(const Holder& self,
-                                                std::optional<milliseconds> limit) {
-    self_ = self;
+                                                std::optional<milliseconds> limit,
+                                                const Reporter& reporter) {
     const auto end = limit ? steady_clock::now() + *limit : steady_clock::time_point::max();
-    bool has_answered = false;
+    Retries retries(reporter, end);
+    std::optional<std::string> watched;  // the value when the time was over
     for (;;) {
         const auto next = steady_clock::now() + pace;
-        auto other = try_to_take();
+        auto other = try_to_take(self);
         if (other && !*other) {
-            return other;
+            const auto prepared = prepare_renewals();
+            if (prepared) {
+                return other;
+            }
+            other = std::unexpected(prepared.error());
         }
-        const bool is_over = steady_clock::now() >= end || interrupted();
-        const bool may_retry = other || (has_answered && is_retryable(other.error().code));
-        if (is_over || !may_retry) {
+        bool goes_on = other ? steady_clock::now() < end : retries.wait_after(other.error());
+        if (other && !goes_on && last_seen_ && last_seen_->overdue() > milliseconds(0)) {
+            watched = watched.value_or(last_seen_->value);
+            goes_on = watched == last_seen_->value;
+        }
+        if (!goes_on || interrupted()) {
             if (sent_) {
                 static_cast<void>(release());
             }
             return other;
         }
-        has_answered = has_answered || other;
-        static_cast<void>(sleep_until(std::min(next, end)));
+        static_cast<void>(sleep_until(watched ? next : std::min(next, end)));
     }
 }
 
-/// Returns the holder if another client has the lock.
-Result<std::optional<Holder>> ClusterLock::try_to_take() {
+Result<std::optional<Holder>> ClusterLock::try_to_take(const Holder& self) {
+    self_ = self;
+    last_seen_.reset();
     const auto before = read();
     if (!before) {
         return std::unexpected(before.error());
@@ -91,6 +99,7 @@ Result<std::optional<Holder>> ClusterLock::try_to_take() {
     // An earlier attempt may have succeeded although its outcome was unknown.
     if (!is_own(*before)) {
         if (before->holder && !other_.has_ended(before->value, before->holder->ttl, moment_now())) {
+            last_seen_ = *before;
             return before->holder;
         }
         if (const auto written = write(*before); !written) {
@@ -105,9 +114,9 @@ Result<std::optional<Holder>> ClusterLock::try_to_take() {
         // The other client may have released the lock since.
         return after->holder ? after->holder : Holder{};
     }
-    if (const auto held = hold(*after); !held) {
-        return std::unexpected(held.error());
-    }
+    self_ = after->holder.value_or(self_);
+    context_ = after->context;
+    token_ = after->token;
     return std::optional<Holder>();
 }
 
@@ -131,10 +140,7 @@ Result<void> ClusterLock::write(const State& before) {
                                                           : std::unexpected(stored.error());
 }
 
-Result<void> ClusterLock::hold(const State& own) {
-    self_ = *own.holder;
-    context_ = own.context;
-    token_ = own.token;
+Result<void> ClusterLock::prepare_renewals() {
     lease_ = Lease(self_.ttl, sent_.value_or(Moment(0)));
     // A renewal that gets no answer must leave time for another one.
     if (const milliseconds longest = self_.ttl / 6; options_.timeout > longest) {

@@ -18,6 +18,7 @@
 #include <optional>
 #include <string>
 
+#include "cli/common/exit.h"
 #include "cli/lock/holder.h"
 #include "cli/lock/lease.h"
 #include "dynamo/client.h"
@@ -26,9 +27,6 @@ namespace dynamo::cli {
 
 /// All names of locks begin with this as keys.
 constexpr std::string_view lock_prefix = ".lock/";
-
-/// Returns the time since the machine has started, including the time it was suspended.
-[[nodiscard]] Moment moment_now();
 
 class ClusterLock {
   public:
@@ -42,13 +40,19 @@ class ClusterLock {
         ContextToken context;
         std::uint64_t token = 0;
         std::int64_t renewed_ms = 0;  ///< by the clock of the node that took the renewal
+        /// Returns for how long the renewal is overdue by this host's clock; negative if it is not.
+        [[nodiscard]] std::chrono::milliseconds overdue() const;
     };
     [[nodiscard]] Result<State> read();
 
     /// Waits for the lock, at most `limit`, or until interrupted(). Returns the holder if another
-    /// client still has the lock. Without an answer to its first request it fails at once.
-    [[nodiscard]] Result<std::optional<Holder>> take(
-        const Holder& self, std::optional<std::chrono::milliseconds> limit);
+    /// client still has the lock. A holder that seems dead is watched for one TTL even so, because
+    /// clocks may differ.
+    [[nodiscard]] Result<std::optional<Holder>> take(const Holder& self,
+                                                     std::optional<std::chrono::milliseconds> limit,
+                                                     const Reporter& reporter);
+    /// One attempt, for a lock that is not renewed. `self` is the same in each.
+    [[nodiscard]] Result<std::optional<Holder>> try_to_take(const Holder& self);
     /// Sends a renewal; lease() then says what follows.
     [[nodiscard]] Result<void> renew();
     /// Frees the lock, if it is still held by this process.
@@ -64,9 +68,9 @@ class ClusterLock {
     ClusterLock(const ClientOptions& options, Client client, const std::string& name)
         : options_(options), client_(std::move(client)), key_(std::string(lock_prefix) + name) {}
     [[nodiscard]] bool is_own(const State& state) const;
-    [[nodiscard]] Result<std::optional<Holder>> try_to_take();
+
     [[nodiscard]] Result<void> write(const State& before);
-    [[nodiscard]] Result<void> hold(const State& own);
+    [[nodiscard]] Result<void> prepare_renewals();
 
     ClientOptions options_;
     Client client_;
@@ -74,6 +78,7 @@ class ClusterLock {
     Holder self_;
     OthersLock other_;
     std::optional<Moment> sent_;  ///< when the first write that may have taken the lock was sent
+    std::optional<State> last_seen_;  ///< of another holder
     Lease lease_;
     ContextToken context_;
     std::uint64_t token_ = 0;

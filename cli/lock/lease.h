@@ -8,7 +8,6 @@
 // client from the time at which it first saw that renewal, which is later. So the clocks of the two
 // need not agree; they only have to run at about the same speed.
 //
-// Shape:   a Moment is a time since the machine has started, including the time it was suspended
 // Threads: value types, which read no clock
 #pragma once
 
@@ -16,15 +15,9 @@
 #include <string>
 #include <string_view>
 
+#include "cli/common/guard.h"
+
 namespace dynamo::cli {
-
-using Moment = std::chrono::milliseconds;
-
-/// When the command of a lock must end.
-struct CommandEnd {
-    Moment ask{0};    ///< SIGTERM
-    Moment force{0};  ///< SIGKILL
-};
 
 /// The holder's view of its lock.
 class Lease {

@@ -10,7 +10,7 @@
 //
 // If an update takes longer than `patience`, another one continues next to it with the next of a
 // few names, and the rest wait for that one. So a turn saves work and guarantees nothing. Between
-// machines, and next to such an update, the tickets of queue.h decide.
+// machines, and next to such an update, a lock decides (update.h).
 //
 // Threads: one owner; wait_for() blocks
 #pragma once

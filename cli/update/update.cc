@@ -5,28 +5,19 @@
 #include <algorithm>
 #include <random>
 #include <thread>
+#include <utility>
 
 #include "cli/common/filter.h"
 #include "cli/common/key_io.h"
+#include "cli/common/key_list.h"
 #include "cli/common/ttl.h"
 
 namespace dynamo::cli {
 
 namespace {
 
-std::int64_t wall_ms() {
-    const auto since = std::chrono::system_clock::now().time_since_epoch();
-    return std::chrono::duration_cast<std::chrono::milliseconds>(since).count();
-}
-
-/// The node does not answer, or is not a member.
-bool is_away(const Error& error) {
-    return error.code == Code::unreachable || error.code == Code::timed_out ||
-           error.code == Code::not_joined;
-}
-
-std::vector<UpdateQueue::Ticket> live_dots(const Got& got) {
-    std::vector<UpdateQueue::Ticket> dots;
+auto live_dots(const Got& got) {
+    std::vector<std::pair<std::uint64_t, std::uint64_t>> dots;
     for (const Version& version : got.versions) {
         if (!version.tombstone) {
             dots.emplace_back(version.birth, version.counter);
@@ -36,8 +27,7 @@ std::vector<UpdateQueue::Ticket> live_dots(const Got& got) {
     return dots;
 }
 
-/// Waits before the next look at the queue. The time is random, so that clients do not all take
-/// tickets at the same moment.
+/// The time is random, so that clients do not all try again at the same moment.
 void wait_a_moment(unsigned round) {
     thread_local std::minstd_rand random(std::random_device{}());
     const unsigned longest = 10 * std::min(round, 10u);
@@ -55,9 +45,9 @@ Result<Updated> Update::run(const std::string& key) {
     }
     // A very busy machine may need longer than one timeout to accept a connection. If no process
     // listens, the error comes at once.
-    const auto begun = UpdateQueue::Clock::now();
+    const auto begun = std::chrono::steady_clock::now();
     auto ring = admin->ring();
-    while (!ring && UpdateQueue::Clock::now() - begun >= options_.timeout / 2 &&
+    while (!ring && std::chrono::steady_clock::now() - begun >= options_.timeout / 2 &&
            may_retry(ring.error())) {
         ring = admin->ring();
     }
@@ -65,32 +55,49 @@ Result<Updated> Update::run(const std::string& key) {
         return std::unexpected(ring.error());
     }
     ring_ = std::move(*ring);
-    return in_turn(std::move(turn));
+    auto client = Client::open(options_);
+    if (!client) {
+        return std::unexpected(client.error());
+    }
+    client_.emplace(std::move(*client));
+    auto updated = in_turn();
+    unlock();
+    turn.end();
+    return updated && !updated->absent ? confirmed(updated->context) : updated;
 }
 
-/// Connects to the key's first owner that answers. All updates go through it, so that tickets are
-/// ordered. If two programs choose different nodes, the read after the put notices.
-Result<Got> Update::open_coordinator() {
-    Result<Got> last = fail(Code::unreachable, "the ring has no nodes");
-    const unsigned partition = ring_.partition_of(key_);
-    std::vector<unsigned> nodes = ring_.owners.at(partition);
-    std::ranges::copy(ring_.fallbacks(partition), std::back_inserter(nodes));
-    for (const unsigned node : nodes) {
-        ClientOptions options = options_;
-        options.seeds = {ring_.nodes[node].client_address};
-        options.routing = Routing::any;
-        auto client = Client::open(options);
-        if (!client) {
-            return std::unexpected(client.error());
-        }
-        client_.emplace(std::move(*client));
-        last = client_->get(key_, {.r = settings_.r});
-        if (last || !is_away(last.error())) {
-            return last;
-        }
+/// Goes on without the lock if it cannot be had: an ordinary key is always writeable.
+void Update::lock() {
+    const std::string name =
+        std::string(update_lock_prefix.substr(lock_prefix.size())) + RingView::position_of(key_);
+    auto opened = ClusterLock::open(options_, name);
+    if (!opened) {
+        return;
     }
-    client_.reset();
-    return last;
+    ClusterLock& lock = lock_.emplace(std::move(*opened));
+    const Holder self = this_process("dyn-update", settings_.patience);
+    unsigned failures = 0;
+    for (unsigned round = 1;; ++round) {
+        const auto other = lock.try_to_take(self);
+        if (other && !*other) {
+            return;
+        }
+        // Without a majority another attempt would only take as long again.
+        if (!other &&
+            (!is_retryable(other.error().code) || other.error().code == Code::too_few_nodes ||
+             ++failures > settings_.retries)) {
+            lock_.reset();
+            return;
+        }
+        wait_a_moment(round);
+    }
+}
+
+/// A lock that is not released ends after its TTL.
+void Update::unlock() {
+    if (lock_) {
+        static_cast<void>(lock_->release());
+    }
 }
 
 void Update::pause() const {
@@ -106,17 +113,14 @@ bool Update::may_retry(const Error& error) {
         return false;
     }
     ++retried_;
-    // Try another owner next time.
-    if (is_away(error)) {
-        client_.reset();
-    }
+
     pause();
     return true;
 }
 
 Result<Got> Update::read() {
     for (;;) {
-        auto got = client_ ? client_->get(key_, {.r = settings_.r}) : open_coordinator();
+        auto got = client_->get(key_, {.r = settings_.r});
         if (got || !may_retry(got.error())) {
             return got;
         }
@@ -145,7 +149,7 @@ Result<Got> Update::read_settled() {
 
 Result<Update::Base> Update::base_of(const Got& got) const {
     Base base;
-    base.dots = live_dots(got);
+
     const auto values = got.values();
     base.absent = values.empty();
     if (values.size() == 1) {
@@ -163,6 +167,11 @@ Result<Update::Base> Update::base_of(const Got& got) const {
 }
 
 Result<void> Update::run_command_on(const Base& base) {
+    if (settings_.command.empty()) {
+        result_ = base.value;
+        computed_ = base;
+        return {};
+    }
     auto result = run_filter(settings_.command, base.value);
     if (!result) {
         return std::unexpected(result.error());
@@ -177,31 +186,56 @@ Result<void> Update::run_command_on(const Base& base) {
     return {};
 }
 
-/// Takes a ticket. It has no context, because it replaces nothing. Returns nothing if the caller
-/// should read the key again.
-Result<std::optional<ContextToken>> Update::take_ticket() {
-    auto stored = client_->del(key_, {.mode = PutMode::blind, .w = settings_.w});
-    if (stored) {
-        return std::move(stored->context);
+PutOptions Update::options_for(const Got& got) const {
+    return {.mode = PutMode::context,
+            .context = got.context,
+            .w = settings_.w,
+            .ttl = settings_.ttl.value_or(time_left(got.values()))};
+}
+
+/// Returns nothing if another client was first.
+Result<std::optional<ContextToken>> Update::compare_and_set(const Got& got) {
+    std::optional<Error> unknown;
+    for (;;) {
+        auto stored = client_->put(key_, result_, options_for(got));
+        if (stored) {
+            return std::move(stored->context);
+        }
+        const Error& error = stored.error();
+        // At most one put with this context succeeds, so it can be repeated. But a conflict may
+        // then be with the first one.
+        if (error.applied != Applied::no && retried_++ < settings_.retries) {
+            unknown = error;
+        } else if (error.code == Code::conflict && !unknown) {
+            return std::nullopt;
+        } else if (error.code == Code::conflict || !may_retry(error)) {
+            return std::unexpected(unknown.value_or(error));
+        }
     }
-    Error& error = stored.error();
-    // Whether or not this ticket was stored, the value was not changed.
-    error.applied = Applied::no;
-    if (may_retry(error)) {
-        return std::nullopt;
+}
+
+/// A put would make an ordinary value of it, and lose additions.
+Result<Updated> Update::expire_counter(const Got& got) {
+    const auto ttl = settings_.ttl.value_or(std::chrono::milliseconds(0));
+    const bool expires = got.values().front()->ends_ms != 0;
+    if (expires) {
+        return fail(Code::refused,
+                    "the expiry of a counter is fixed; start it anew with dyn-incr --set; nothing "
+                    "was written");
     }
-    error.message += "; the value was not changed";
-    return std::unexpected(std::move(error));
+    result_ = got.values().front()->value;
+    if (ttl.count() > 0) {
+        if (const auto added = client_->add(key_, 0, {.w = settings_.w, .ttl = ttl}); !added) {
+            return std::unexpected(added.error());
+        }
+    }
+    return Updated{false, result_, got.context, runs_};
 }
 
 /// Stores the new value. Returns nothing if it was not stored and the caller should read the key
 /// again.
 Result<std::optional<ContextToken>> Update::put(const Got& got) {
-    auto stored = client_->put(key_, result_,
-                               {.mode = PutMode::context,
-                                .context = got.context,
-                                .w = settings_.w,
-                                .ttl = settings_.ttl.value_or(time_left(got.values()))});
+    auto stored = client_->put(key_, result_, options_for(got));
     if (stored) {
         return std::move(stored->context);
     }
@@ -214,7 +248,6 @@ Result<std::optional<ContextToken>> Update::put(const Got& got) {
     }
     // The answer was lost: read the key to see whether the put was applied.
     ++retried_;
-    client_.reset();
     const auto after = read();
     if (!after) {
         return std::unexpected(error);
@@ -232,67 +265,49 @@ Result<std::optional<ContextToken>> Update::put(const Got& got) {
     return after->context;
 }
 
-Result<Updated> Update::in_turn(Turn turn) {
-    UpdateQueue queue(ring_, key_, settings_.patience);
-    // Where the last write wins, a ticket would be the newest version and hide the value.
-    const bool queued = !ring_.shows_latest_only(key_);
+Result<Updated> Update::in_turn() {
+    const bool is_consistent = ring_.is_consistent(key_);
+    bool needs_lock = !is_consistent;
     for (unsigned round = 1;; ++round) {
         const auto got = read_settled();
-        if (!got) {
-            return std::unexpected(got.error());
-        }
-        queue.saw(*got, UpdateQueue::Clock::now(), wall_ms());
-        const auto base = base_of(*got);
+        const auto base = got ? base_of(*got) : std::unexpected(got.error());
         if (!base) {
             return std::unexpected(base.error());
         }
-        if (base->absent && settings_.if_present) {
-            Updated nothing;
-            nothing.absent = true;
-            return nothing;
+        if (base->absent && (settings_.if_present || settings_.command.empty())) {
+            return Updated{.absent = true, .value = {}, .context = {}};
         }
-        const bool waits = queued && (queue.needs_ticket() ? queue.is_busy() : !queue.is_my_turn());
-        if (waits) {
-            wait_a_moment(round);
-            continue;
+        if (got->is_counter && settings_.command.empty()) {
+            return expire_counter(*got);
         }
-        // Run the command before taking a ticket, so that a slow or failing command does not block
-        // others.
-        if (!computed_ || computed_->dots != base->dots) {
+        // The first run comes before the lock, so that a slow or failing command blocks no others.
+        if (computed_ != *base) {
             if (const auto ran = run_command_on(*base); !ran) {
                 return std::unexpected(ran.error());
             }
-            // Other clients may have written while the command ran.
-            if (queued && !queue.needs_ticket()) {
-                continue;
+            if (!is_consistent && !needs_lock) {
+                continue;  // clients that take no lock may have written meanwhile
             }
         }
-        if (queued && queue.needs_ticket()) {
-            const auto ticket = take_ticket();
-            if (ticket) {
-                queue.took(ticket->value_or(ContextToken{}));
-                continue;
-            }
-            // The key is full of old tickets that no update waits for; the put removes them.
-            if (ticket.error().code != Code::object_full) {
-                return std::unexpected(ticket.error());
-            }
+        if (std::exchange(needs_lock, false)) {
+            lock();
+            continue;
         }
-        const auto context = put(*got);
+        const auto context = is_consistent ? compare_and_set(*got) : put(*got);
         if (!context) {
             return std::unexpected(context.error());
         }
         if (*context) {
-            turn.end();
-            return confirmed(**context);
+            return Updated{false, result_, **context, runs_};
         }
+        wait_a_moment(round);
     }
 }
 
 /// Checks whether another client wrote at the same time.
 Result<Updated> Update::confirmed(const ContextToken& context) {
     Updated done{false, result_, context, runs_};
-    if (ring_.shows_latest_only(key_)) {
+    if (ring_.shows_latest_only(key_) || ring_.is_consistent(key_)) {
         return done;
     }
     const auto after = read();

@@ -2,10 +2,12 @@
 // other.
 //
 //     the turn on this machine (turn.h)
-//     ─► read ─► run CMD ─► take a ticket ─► read ─► my turn? ─► put with what was read ─► read
-//         ▲                                    │ no: wait                                   │
-//         └── the value has changed, or ◄──────┘                     another value beside? ─┴─►
-//             another's ticket stands                                conflict
+//     ─► read ─► run CMD ─► take the key's lock ─► read ─► put with what was read ─► release
+//                   ▲                                │
+//                   └──── the value has changed ─────┘
+//
+// A strongly consistent key needs no lock: its put is a compare-and-set. Without a majority for the
+// lock, an ordinary key is still written; a read after the put notices siblings.
 //
 // If the answer to the put is lost, the key shows whether it was stored. If it was not, the same
 // value is put again with the same context; if both arrive, readers see one value.
@@ -19,18 +21,20 @@
 #include <string>
 #include <vector>
 
-#include "cli/update/queue.h"
+#include "cli/lock/cluster_lock.h"
 #include "cli/update/turn.h"
+#include "dynamo/admin.h"
 
 namespace dynamo::cli {
 
 struct UpdateSettings {
-    std::vector<std::string> command;
+    std::vector<std::string> command;  ///< empty: only the TTL changes
     unsigned r = 0;
     unsigned w = 0;
     unsigned retries = 5;
     std::chrono::milliseconds patience{2000};
-    std::optional<std::chrono::milliseconds> ttl;  ///< none: as long as the old value has left
+    std::optional<std::chrono::milliseconds>
+        ttl;  ///< none: as long as the old value has left; 0: no expiry
     bool if_present = false;
     bool allow_empty = false;
     std::optional<std::string> resolve;  ///< "newest" or "cmd:CMD"
@@ -56,20 +60,22 @@ class Update {
   private:
     /// The result of a read, as input for the command.
     struct Base {
-        std::vector<UpdateQueue::Ticket> dots;  ///< dots of the versions with values
         std::string value;
         bool absent = false;
+        bool operator==(const Base&) const = default;
     };
 
-    /// Connects to the node that all updates of the key use, and reads the key there.
-    [[nodiscard]] Result<Got> open_coordinator();
     [[nodiscard]] Result<Got> read();
     [[nodiscard]] Result<Got> read_settled();
     [[nodiscard]] Result<Base> base_of(const Got& got) const;
     [[nodiscard]] Result<void> run_command_on(const Base& base);
-    [[nodiscard]] Result<std::optional<ContextToken>> take_ticket();
+    void lock();
+    void unlock();
+    [[nodiscard]] Result<std::optional<ContextToken>> compare_and_set(const Got& got);
+    [[nodiscard]] PutOptions options_for(const Got& got) const;
+    [[nodiscard]] Result<Updated> expire_counter(const Got& got);
     [[nodiscard]] Result<std::optional<ContextToken>> put(const Got& got);
-    [[nodiscard]] Result<Updated> in_turn(Turn turn);
+    [[nodiscard]] Result<Updated> in_turn();
     [[nodiscard]] Result<Updated> confirmed(const ContextToken& context);
     [[nodiscard]] bool may_retry(const Error& error);
     void pause() const;
@@ -79,7 +85,8 @@ class Update {
     std::string key_;
     RingView ring_;
     std::optional<Client> client_;
-    std::optional<Base> computed_;  ///< the input from which `result_` was made
+    std::optional<ClusterLock> lock_;  ///< may be held
+    std::optional<Base> computed_;     ///< the input from which `result_` was made
     std::string result_;
     unsigned runs_ = 0;
     unsigned retried_ = 0;

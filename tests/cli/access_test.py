@@ -216,5 +216,27 @@ class NodesWithOtherClients(Keys):
         self.assertEqual([node["state"] for node in nodes], ["up"] * 2)
 
 
+class RevokedNodes(Keys):
+    def test_a_node_is_sent_no_value_after_its_key_is_revoked(self):
+        keys = {name: self.key(name) for name in ("n1", "n2", "n3", "admin")}
+        self.trust(keys["n1"], keys["n2"])
+        lines = [f"{'admin' if name == 'admin' else 'peer'} {key} {name}\n" for name, key in keys.items()]
+        files = {name: pathlib.Path(self.scratch, f"access-{name}") for name in ("n1", "n2", "n3")}
+        self.ok("dyn-cluster", "stop")
+        for name, access in files.items():
+            access.write_text("".join(lines))
+            self.restart_with(name, "--key", f"{self.scratch}/{name}.key", "--access", str(access))
+        self.eventually(lambda: self.tool("dyn-put", "--overwrite", "-w", "3", "k", "before-it").returncode == 0, "W=3")
+        for name in ("n1", "n2"):
+            files[name].write_text("".join(line for line in lines if " n3" not in line))
+            log = pathlib.Path(self.directory, f"{name}.log")
+            self.eventually(lambda: "is in force" in log.read_text(), f"{name} has read it")
+        for key in ("k", ".lock/job"):
+            self.ok("dyn-put", "--overwrite", key, "after-it")
+        self.ok("dyn-cluster", "stop")
+        stored = b"".join(path.read_bytes() for path in pathlib.Path(self.directory, "n3").rglob("log.0*"))
+        self.assertEqual((b"before-it" in stored, b"after-it" in stored), (True, False))
+
+
 if __name__ == "__main__":
     unittest.main(verbosity=2)

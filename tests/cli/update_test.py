@@ -125,7 +125,7 @@ class Updates(Tools):
             self.assertEqual(self.at_once("far", 12), [])
         self.assertEqual(self.ok("dyn-get", "--all", "far").split(), [b"12"])
 
-    def test_tickets_that_were_left_behind_are_in_nobodys_way(self):
+    def test_tickets_of_earlier_releases_are_in_nobodys_way(self):
         self.ok("dyn-put", "littered", "1")
         client = wire.Client(f"127.0.0.1:{self.base}")
         for _ in range(100):  # a ticket is a delete without a context; 64 versions are the limit
@@ -142,7 +142,7 @@ class Updates(Tools):
         self.ok("dyn-put", "--blind", "littered", "3")
 
     def test_what_is_lost_when_a_node_dies_was_not_called_done(self):
-        # The node that all of them queue at.
+        # The first owner of the key.
         place = json.loads(self.ok("dyn-ring", "where", "mortal", "--format", "json"))
         victim = place["nodes"][0]["name"]
         running = self.loops("mortal", 30, 4, "--patience 5s --resolve newest")

@@ -1,6 +1,5 @@
-#include "cli/lock/guard.h"
+#include "cli/common/guard.h"
 
-#include <dirent.h>
 #include <fmt/format.h>
 #include <poll.h>
 #include <sys/prctl.h>
@@ -12,44 +11,21 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <csignal>
 #include <cstdlib>
 #include <cstring>
-#include <filesystem>
-#include <fstream>
-#include <set>
+#include <ctime>
 
+#include "cli/common/descendants.h"
+#include "cli/common/exit.h"
+#include "cli/common/interrupt.h"
 #include "cli/common/output.h"
-#include "cli/lock/cluster_lock.h"
 
 namespace dynamo::cli {
 namespace {
 
-constexpr int not_found = 127;
-constexpr int not_runnable = 126;
-
-/// Returns the parent of a process; 0 if there is no such process.
-pid_t parent_of(const std::filesystem::path& process) {
-    // PID (NAME) STATE PARENT ...; the name can contain anything, so search its last parenthesis.
-    std::ifstream file(process / "stat", std::ios::binary);
-    const std::string text{std::istreambuf_iterator<char>(file), {}};
-    const auto name_end = text.rfind(')');
-    return name_end == std::string::npos || name_end + 4 >= text.size()
-               ? 0
-               : std::atoi(text.c_str() + name_end + 4);
-}
-
-std::vector<pid_t> own_children() {
-    std::vector<pid_t> children;
-    std::error_code error;
-    std::filesystem::directory_iterator at("/proc", error);
-    for (; !error && at != std::filesystem::directory_iterator(); at.increment(error)) {
-        const int process = std::atoi(at->path().filename().c_str());
-        if (process > 0 && parent_of(at->path()) == ::getpid()) {
-            children.push_back(process);
-        }
-    }
-    return children;
-}
+using exits::not_found;
+using exits::not_runnable;
 
 class Guard {
   public:
@@ -61,13 +37,13 @@ class Guard {
     void start(std::uint64_t token);
     [[noreturn]] void become(std::uint64_t token) const;
     void reap();
-    void end_children(int signal);
+    void close_others() const;
     [[nodiscard]] int patience() const;
 
     int socket_;
     const GuardedCommand& command_;
     int deaths_ = -1;  ///< readable after a child has ended
-    sigset_t mask_before_{};
+    Descendants descendants_;
     pid_t child_ = 0;  ///< the command; 0: not started
     CommandEnd end_;
     GuardReport ending_;
@@ -75,18 +51,18 @@ class Guard {
     bool is_alone_ = false;   ///< there are no children
     bool has_got_term_ = false;
     bool ends_all_ = false;
-    std::set<pid_t> asked_;  ///< children that got SIGTERM
 };
 
 void Guard::run() {
-    ::prctl(PR_SET_CHILD_SUBREAPER, 1);
-    for (const auto& [signal, action] : command_.signal_actions) {
+    // So that pkill and killall of the tool leave it.
+    ::prctl(PR_SET_NAME, "dyn-guard");
+    for (const int signal : {SIGINT, SIGQUIT, SIGTERM, SIGHUP, SIGTSTP, SIGTTOU, SIGPIPE}) {
         std::signal(signal, SIG_IGN);
     }
     sigset_t deaths;
     ::sigemptyset(&deaths);
     ::sigaddset(&deaths, SIGCHLD);
-    ::sigprocmask(SIG_BLOCK, &deaths, &mask_before_);
+    ::sigprocmask(SIG_BLOCK, &deaths, nullptr);
     deaths_ = ::signalfd(-1, &deaths, SFD_CLOEXEC | SFD_NONBLOCK);
     while (!has_ended_ || (ends_all_ && !is_alone_)) {
         std::array<pollfd, 2> ready = {pollfd{socket_, POLLIN, 0}, pollfd{deaths_, POLLIN, 0}};
@@ -100,8 +76,11 @@ void Guard::run() {
             ending_.in_time = false;
             ends_all_ = true;
         }
-        if (ends_all_) {
-            end_children(now >= end_.force ? SIGKILL : SIGTERM);
+        if (ends_all_ && !is_alone_) {
+            if (end_.force == Moment::max()) {
+                end_.force = now + time_to_end;
+            }
+            now >= end_.force ? descendants_.kill() : descendants_.terminate();
         }
     }
     ::send(socket_, &ending_, sizeof ending_, MSG_NOSIGNAL);
@@ -127,7 +106,7 @@ void Guard::hear() {
         return;
     }
     if (size != sizeof order) {
-        // dyn-lock was killed.
+        // The tool was killed, or has given the command up.
         if (child_ == 0) {
             ::_exit(0);
         }
@@ -151,28 +130,47 @@ void Guard::start(std::uint64_t token) {
     child_ = ::fork();
     if (child_ == 0) {
         // The command must not outlive a guard that was killed.
-        ::prctl(PR_SET_PDEATHSIG, SIGKILL);
+        restore_inherited_signals();
+        ::prctl(PR_SET_PDEATHSIG, SIGTERM);
         if (::getppid() != self) {
             ::_exit(not_runnable);
         }
         become(token);
     }
     if (child_ < 0) {
-        write_error(fmt::format("dyn-lock: cannot start a process: {}\n", strerror(errno)));
+        write_error(fmt::format("{}: cannot start a process: {}\n", program_invocation_short_name,
+                                strerror(errno)));
         ending_.exit = not_runnable;
         has_ended_ = true;
     }
     // The command stays in the foreground of the terminal. Ctrl-Z must not stop the guard.
     ::setpgid(0, 0);
+    close_others();
+}
+
+/// The guard has all descriptors of the tool. A pipe ends only when it has closed them too.
+void Guard::close_others() const {
+    std::array kept = {STDERR_FILENO, socket_, deaths_};
+    std::ranges::sort(kept);
+    for (int descriptor = 0; descriptor < kept.back(); ++descriptor) {
+        if (!std::ranges::binary_search(kept, descriptor)) {
+            ::close(descriptor);
+        }
+    }
+    ::closefrom(kept.back() + 1);
 }
 
 void Guard::become(std::uint64_t token) const {
-    for (const auto& [signal, action] : command_.signal_actions) {
-        ::sigaction(signal, &action, nullptr);
+    if (command_.input >= 0) {
+        ::dup2(command_.input, STDIN_FILENO);
     }
-    ::sigprocmask(SIG_SETMASK, &mask_before_, nullptr);
-    ::setenv("DYN_LOCK_NAME", command_.lock.c_str(), 1);
-    ::setenv("DYN_LOCK_TOKEN", std::to_string(token).c_str(), 1);
+    if (command_.output >= 0) {
+        ::dup2(command_.output, STDOUT_FILENO);
+    }
+    if (!command_.lock.empty()) {
+        ::setenv("DYN_LOCK_NAME", command_.lock.c_str(), 1);
+        ::setenv("DYN_LOCK_TOKEN", std::to_string(token).c_str(), 1);
+    }
     std::vector<std::string> words = command_.words;
     std::vector<char*> pointers;
     for (std::string& word : words) {
@@ -181,8 +179,8 @@ void Guard::become(std::uint64_t token) const {
     pointers.push_back(nullptr);
     ::execvp(pointers.front(), pointers.data());
     const int why = errno;
-    write_error(
-        fmt::format("dyn-lock: cannot run {}: {}\n", printable(words.front()), strerror(why)));
+    write_error(fmt::format("{}: cannot run {}: {}\n", program_invocation_short_name,
+                            printable(words.front()), strerror(why)));
     ::_exit(why == ENOENT ? not_found : not_runnable);
 }
 
@@ -193,7 +191,6 @@ void Guard::reap() {
     int status = 0;
     pid_t ended = 0;
     while ((ended = ::waitpid(-1, &status, WNOHANG)) > 0) {
-        asked_.erase(ended);
         if (ended != child_) {
             continue;
         }
@@ -207,18 +204,14 @@ void Guard::reap() {
     is_alone_ = ended < 0;
 }
 
-void Guard::end_children(int signal) {
-    for (const pid_t child : own_children()) {
-        if (signal == SIGKILL) {
-            ::kill(child, SIGKILL);
-        } else if (asked_.insert(child).second) {
-            ::kill(child, SIGTERM);
-            ::kill(child, SIGCONT);
-        }
-    }
-}
-
 }  // namespace
+
+Moment moment_now() {
+    timespec now{};
+    ::clock_gettime(CLOCK_BOOTTIME, &now);
+    return std::chrono::duration_cast<Moment>(std::chrono::seconds(now.tv_sec) +
+                                              std::chrono::nanoseconds(now.tv_nsec));
+}
 
 void guard(int socket, const GuardedCommand& command) { Guard(socket, command).run(); }
 
