@@ -219,7 +219,7 @@ class NodesWithOtherClients(Keys):
 class RevokedNodes(Keys):
     def test_a_node_is_sent_no_value_after_its_key_is_revoked(self):
         keys = {name: self.key(name) for name in ("n1", "n2", "n3", "admin")}
-        self.trust(keys["n1"], keys["n2"])
+        self.trust(keys["n1"], keys["n2"], keys["n3"])
         lines = [f"{'admin' if name == 'admin' else 'peer'} {key} {name}\n" for name, key in keys.items()]
         files = {name: pathlib.Path(self.scratch, f"access-{name}") for name in ("n1", "n2", "n3")}
         self.ok("dyn-cluster", "stop")
@@ -231,8 +231,10 @@ class RevokedNodes(Keys):
             files[name].write_text("".join(line for line in lines if " n3" not in line))
             log = pathlib.Path(self.directory, f"{name}.log")
             self.eventually(lambda: "is in force" in log.read_text(), f"{name} has read it")
+        self.trust(keys["n1"], keys["n2"])
         for key in ("k", ".lock/job"):
             self.ok("dyn-put", "--overwrite", key, "after-it")
+        self.trust(keys["n1"], keys["n2"], keys["n3"])
         self.ok("dyn-cluster", "stop")
         stored = b"".join(path.read_bytes() for path in pathlib.Path(self.directory, "n3").rglob("log.0*"))
         self.assertEqual((b"before-it" in stored, b"after-it" in stored), (True, False))

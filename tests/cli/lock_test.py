@@ -90,7 +90,8 @@ class Locks(Tools):
             self.assertIn(part, self.ok("dyn-lock", "named", "--show").decode())
         self.exits(9, "dyn-lock", "--wait", "300ms", "-E", "9", "named", "--", "true")
         process.terminate()
-        self.assertEqual(self.ends(process, 0), "")
+        # The shells may say that their sleep was terminated.
+        self.assertNotIn("dyn-lock", self.ends(process, 0))
         self.assertTrue(self.are_gone("named"))
         self.exits(1, "dyn-lock", "named", "--show")
 
@@ -122,7 +123,7 @@ class Locks(Tools):
         try:
             self.assertIn("lost the lock", self.ends(process, 3))
             self.assertTrue(self.are_gone("minority"))
-            self.assertIn(self.tool("dyn-lock", "minority", "--", "true").returncode, (4, 5))
+            self.assertIn(self.tool("dyn-lock", "-n", "minority", "--", "true").returncode, (4, 5))
         finally:
             for node in ("n1", "n2"):
                 self.ok("dyn-cluster", "restart", node)
