@@ -189,7 +189,7 @@ void GetTool::build_looks(App& app) {
          .help = "time limit of --wait-until, after which the exit status is 1; default: no limit",
          .value = "TIME"},
         [this](const std::string& text) -> Result<void> {
-            const auto limit = duration_from_text(text);
+            const auto limit = duration_from_text(text, max_wait);
             if (!limit) {
                 return std::unexpected(limit.error());
             }

@@ -20,21 +20,41 @@
 namespace dynamo::cli {
 namespace {
 
+struct Addition {
+    std::int64_t amount = 1;
+    std::optional<std::chrono::milliseconds> ttl;
+};
+
 /// Returns what an item adds: its second cell, or "value" of its JSON object.
-Result<std::int64_t> amount_of(const Line& line) {
+Result<std::int64_t> amount_of(const Line& line, const nlohmann::json& object) {
+    if (const auto value = object.find("value"); value != object.end()) {
+        return whole_number(value->is_string() ? value->get<std::string>() : value->dump());
+    }
+    // What dyn-keys prints has no amount. Any other field may be meant as one.
+    if (object.size() > 1 + object.count("ttl") && !object.contains("partition")) {
+        return fail(Code::bad_request, "the item has no \"value\" with the amount");
+    }
+    return whole_number(line.value.value_or("1"));
+}
+
+Result<Addition> addition_of(const Line& line) {
+    // As a key, damaged JSON would count somewhere else, without a word.
+    if (line.object.empty() && line.text.starts_with("{\"key")) {
+        return fail(
+            Code::bad_request,
+            "the item is incomplete JSON, or JSON that a NUL ends; write one object a line");
+    }
     const auto object =
         line.value || line.object.empty() ? nlohmann::json::object() : object_from(line.object);
     if (!object) {
         return std::unexpected(object.error());
     }
-    if (const auto value = object->find("value"); value != object->end()) {
-        return whole_number(value->is_string() ? value->get<std::string>() : value->dump());
+    const auto amount = amount_of(line, *object);
+    const auto ttl = ttl_in(*object);
+    if (!amount || !ttl) {
+        return std::unexpected(amount ? ttl.error() : amount.error());
     }
-    // What dyn-keys prints has no amount. Any other field may be meant as one.
-    if (object->size() > 1 && !object->contains("partition")) {
-        return fail(Code::bad_request, "the item has no \"value\" with the amount");
-    }
-    return whole_number(line.value.value_or("1"));
+    return Addition{*amount, *ttl};
 }
 
 class IncrTool {
@@ -96,13 +116,15 @@ void IncrTool::build(App& app) {
                 .value = "N"},
                total_)
         .excludes = {"--batch"};
-    app.option({.letter = "",
-                .name = "--batch",
-                .help = "add to a list of counters from stdin (-) or a file: lines with KEY, or "
-                        "with KEY TAB N, or JSON lines {\"key\", \"value\"}. Each item that fails "
-                        "is printed as a JSON line",
-                .value = "-|@FILE"},
-               batch_)
+    app.option(
+           {.letter = "",
+            .name = "--batch",
+            .help =
+                "add to a list of counters from stdin (-) or a file: lines with KEY, or "
+                "with KEY TAB N, or JSON lines {\"key\", \"value\", \"ttl\"}. Each item that fails "
+                "is printed as a JSON line",
+            .value = "-|@FILE"},
+           batch_)
         .excludes = {"--trace"};
     declare_in_flight(app, in_flight_);
     common_.declare(app,
@@ -179,12 +201,14 @@ int IncrTool::run_batch() {
     return batch.run([&](Client& client, const Line& line, const Batch::Finish& finish) {
         const Line pair = as_pair(common_, line);
         const auto key = key_of(common_, pair);
-        const auto by = amount_of(pair);
-        if (!key || !by) {
-            finish(failed_item(line, "", key ? by.error() : key.error()));
+        const auto addition = addition_of(pair);
+        if (!key || !addition) {
+            finish(failed_item(line, "", key ? addition.error() : key.error()));
             return;
         }
-        client.add_async(*key, *by, add_options(),
+        AddOptions options = add_options();
+        options.ttl = addition->ttl.value_or(options.ttl);
+        client.add_async(*key, addition->amount, options,
                          [key = *key, finish](const Result<Added>& added) {
                              finish(added ? Outcome{} : failed_item({}, key, added.error()));
                          });

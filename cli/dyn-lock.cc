@@ -111,7 +111,7 @@ void LockTool::build_waiting(App& app) {
                [this](const std::string& text) -> Result<void> {
                    const auto wait = text == "0" || text == "0s" || text == "0.0"
                                          ? Result<milliseconds>(0)
-                                         : duration_from_text(text);
+                                         : duration_from_text(text, max_wait);
                    if (!wait) {
                        return std::unexpected(wait.error());
                    }

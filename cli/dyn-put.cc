@@ -180,7 +180,9 @@ void PutTool::build(App& app) {
                     "same time. Siblings and all concurrent writes but the newest are lost"},
            last_wins_)
         .excludes = {"--context", "--create", "--blind"};
-    app.flag({.letter = "", .name = "--allow-empty", .help = "store the value even if it is empty"},
+    app.flag({.letter = "",
+              .name = "--allow-empty",
+              .help = "store an empty standard input or file too"},
              allow_empty_);
     declare_ttl(app, "", ttl_);
     write_.declare_batch(

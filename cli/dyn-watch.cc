@@ -146,7 +146,7 @@ void WatchTool::build_ends(App& app) {
                 .help = "end after this time; exit 1 if there was no change",
                 .value = "TIME"},
                [this](const std::string& text) -> Result<void> {
-                   const auto limit = duration_from_text(text);
+                   const auto limit = duration_from_text(text, max_wait);
                    if (!limit) {
                        return std::unexpected(limit.error());
                    }

@@ -157,7 +157,8 @@ Result<std::chrono::milliseconds> duration_from_text(const std::string& text,
     const bool is_number = text.find_first_not_of("0123456789.") == std::string::npos &&
                            std::ranges::count(text, '.') <= 1 && !text.empty() && text != ".";
     const auto given = duration_in(text.starts_with('.') ? "0" + text : text);
-    if (!is_number && !given) {
+    // A lone M could be meant as a month.
+    if ((!is_number && !given) || text.ends_with('M')) {
         return fail(Code::bad_request,
                     fmt::format("'{}' is not a duration; write 500ms, 2s or 1m", text));
     }

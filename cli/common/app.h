@@ -132,6 +132,9 @@ class App {
     std::function<int()> run_;
 };
 
+/// The largest time limit of a wait. In milliseconds it fits the int of poll(2).
+inline constexpr std::chrono::hours max_wait = std::chrono::weeks(3);
+
 /// Parses "500ms", "1h30m" or "1w"; a number without a unit is in seconds and can have a fraction.
 [[nodiscard]] Result<std::chrono::milliseconds> duration_from_text(
     const std::string& text, std::chrono::hours longest = std::chrono::hours(24));

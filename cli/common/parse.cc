@@ -255,7 +255,7 @@ Result<void> set_option(const Option& option, const std::string& value, const st
 Result<void> set_from_environment(const Option& option) {
     const std::string& variable = option.text.environment;
     const std::string value = variable.empty() ? "" : setting(variable);
-    return value.empty() ? Result<void>() : set_option(option, value, "$" + variable);
+    return value.empty() ? Result<void>() : set_option(option, value, source_of_setting(variable));
 }
 
 Result<void> hand_out(const Mirror& made) {

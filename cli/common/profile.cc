@@ -194,6 +194,11 @@ std::string setting(const std::string& name) {
     return found == profile().settings.end() ? "" : found->second;
 }
 
+std::string source_of_setting(const std::string& name) {
+    const bool is_variable = !profile().overrides.contains(name) && !variable(name.c_str()).empty();
+    return is_variable ? "$" + name : name + " in the profile";
+}
+
 Result<std::optional<ClientKeys>> keys_of_environment() {
     const std::string file = setting("DYN_KEY");
     std::string daemons = setting("DYN_DAEMON_KEYS");
@@ -202,10 +207,11 @@ Result<std::optional<ClientKeys>> keys_of_environment() {
     }
     if (file.empty() || daemons.empty()) {
         return fail(Code::bad_request,
-                    file.empty() ? "$DYN_DAEMON_KEYS is set, but not $DYN_KEY: make a key with "
-                                   "dyn-keygen FILE"
-                                 : "$DYN_KEY is set, but not $DYN_DAEMON_KEYS: dyn-keygen --public "
-                                   "FILE prints the key of the daemons");
+                    file.empty() ? source_of_setting("DYN_DAEMON_KEYS") +
+                                       " is set, but not $DYN_KEY: make a key with dyn-keygen FILE"
+                                 : source_of_setting("DYN_KEY") +
+                                       " is set, but not $DYN_DAEMON_KEYS: dyn-keygen --public "
+                                       "FILE prints the key of the daemons");
     }
     auto own = load_key(file);
     if (!own) {

@@ -36,6 +36,9 @@ namespace dynamo::cli {
 /// Returns the value of such a variable, or of the profile; empty if there is none.
 [[nodiscard]] std::string setting(const std::string& name);
 
+/// Names where setting() takes it from, for messages: "$NAME", or "NAME in the profile".
+[[nodiscard]] std::string source_of_setting(const std::string& name);
+
 /// Returns what $DYN_KEY and $DYN_DAEMON_KEYS name; nothing if neither is set.
 [[nodiscard]] Result<std::optional<ClientKeys>> keys_of_environment();
 

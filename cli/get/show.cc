@@ -55,7 +55,8 @@ int Show::key(const std::string& key, const Got& got) const {
     if (found.empty()) {
         return common_.reporter().no(fmt::format("{}: no such key", printable(key)));
     }
-    if (settings_.ttl) {
+    // Siblings can differ in their expiry; values() reports them.
+    if (settings_.ttl && (found.size() == 1 || settings_.all || settings_.resolve)) {
         const auto left = std::chrono::ceil<std::chrono::seconds>(time_left(found)).count();
         return lines(key, {std::to_string(left == 0 ? -1 : left)});
     }

@@ -212,7 +212,20 @@ class Inputs(Crossing):
         self.ok("dyn-incr", "-0", "--batch", "-", stdin="sold\t40\0sold\0")
         self.ok("dyn-incr", "--batch", "-", stdin='{"key":"sold","value":"100"}\n{"key":"sold","value":-1}\n')
         self.exits(7, "dyn-incr", "--batch", "-", stdin='{"key":"sold","amount":7}\n')
+        self.exits(7, "dyn-incr", "--batch", "-", stdin='{"key":"sold","value":3\n')
+        self.exits(7, "dyn-incr", "-0", "--batch", "-", stdin='{"key":"sold","value":3}\0')
         self.assertEqual(self.ok("dyn-get", "sold"), b"140")
+        self.ok("dyn-incr", "--batch", "-", stdin='{"key":"calls","ttl":"1h"}\n')
+        self.assertGreater(int(self.ok("dyn-get", "--ttl", "calls")), 3000)
+
+    def test_siblings_have_no_one_ttl(self):
+        self.ok("dyn-put", "twins", "a")
+        self.ok("dyn-put", "--blind", "--ttl", "1h", "twins", "b")
+        self.exits(3, "dyn-get", "--ttl", "twins")
+
+    def test_a_wrong_setting_names_the_profile(self):
+        self.path("wrong").write_text("DYN_TIMEOUT=abc\n")
+        self.assertIn("DYN_TIMEOUT in the profile", self.refused(2, "dyn-get", "--profile", "./wrong", "k"))
 
     def test_no_item_is_dropped_without_a_word(self):
         self.assertIn("NUL", self.refused(7, "dyn-put", "--batch", "-", stdin='{"key":"a","value":"1"}\0{"key":"b","value":"2"}\n'))

@@ -187,7 +187,7 @@ TEST(duration, is_a_number_with_a_unit) {
     EXPECT_EQ(duration_from_text("2")->count(), 2000);
     EXPECT_EQ(duration_from_text("1.5s")->count(), 1500);
     EXPECT_EQ(duration_from_text("1m")->count(), 60'000);
-    for (const char* wrong : {"", "s", ".", "5x", "1..2", "0", "-1s", "25h", "1e3"}) {
+    for (const char* wrong : {"", "s", ".", "5x", "1..2", "0", "-1s", "25h", "1e3", "1M"}) {
         EXPECT_FALSE(duration_from_text(wrong)) << wrong;
     }
 }

@@ -125,8 +125,9 @@ class Operations(OnHosts):
         self.eventually(lambda: "two daemons have the identity of h3: the member at 10.0.0.3:7101, "
                         "and one at 10.0.0.5:7101" in self.check(), lambda: self.check())
         self.eventually(lambda: "refuses clients: another daemon" in self.log(5).read_text(), "h5")
-        # It names the members, which take the write.
-        self.tool(0, "dyn-put", "--seed", "10.0.0.5:7100", "clone", "x")
+        # Who names only the copy does not mean the original.
+        self.tool(5, "dyn-put", "--seed", "10.0.0.5:7100", "clone", "y")
+        self.tool(0, "dyn-put", "--seed", "10.0.0.5:7100,h1:7100", "clone", "x")
         self.hosts[5].kill()
         shutil.rmtree(self.disk(5))
         self.start(5, "--seeds", "h1:7101")

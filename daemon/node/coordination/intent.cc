@@ -109,8 +109,8 @@ Result<void> check_fields(const wire::AddRequest& request) {
         return fail(Code::bad_request, "ttl_ms must be at most " + std::to_string(longest_ms) +
                                            "; nothing was written");
     if (request.by > max_subtotal || request.by < -max_subtotal)
-        return fail(Code::bad_request,
-                    "by must be within " + std::to_string(max_subtotal) + "; nothing was written");
+        return fail(Code::bad_request, "the amount must be within +/-" +
+                                           std::to_string(max_subtotal) + "; nothing was written");
     return {};
 }
 
