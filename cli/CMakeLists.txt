@@ -5,20 +5,20 @@ find_package(nlohmann_json REQUIRED)
 find_package(CLI11 REQUIRED)
 
 dynamo_layer(cli_common
-    common/command.cc common/descendants.cc common/guard.cc
-    common/app.cc common/batch.cc common/complete.cc common/csv.cc common/csv_finder.cc
-    common/csv_row.cc common/each_key.cc common/exit.cc
-    common/files.cc common/filter.cc common/interrupt.cc common/json_item.cc common/key_io.cc
-    common/key_list.cc common/key_pages.cc common/line.cc common/lines.cc common/losses.cc
-    common/manual.cc common/object_finder.cc
-    common/options.cc common/output.cc common/output_file.cc common/pace.cc common/pair_line.cc
-    common/parse.cc common/profile.cc common/progress.cc common/source.cc common/spec.cc common/terminal.cc
-    common/text_decoder.cc common/text_finder.cc common/ttl.cc common/write_options.cc
+    common/io/command.cc common/io/descendants.cc common/io/guard.cc
+    common/args/app.cc common/bulk/batch.cc common/tool/complete.cc common/lists/csv.cc common/lists/csv_finder.cc
+    common/lists/csv_row.cc common/bulk/each_key.cc common/io/exit.cc
+    common/io/files.cc common/io/filter.cc common/io/interrupt.cc common/lists/json_item.cc common/kv/key_io.cc
+    common/kv/key_list.cc common/bulk/key_pages.cc common/lists/line.cc common/lists/lines.cc common/bulk/losses.cc
+    common/tool/manual.cc common/lists/object_finder.cc
+    common/tool/options.cc common/io/output.cc common/io/output_file.cc common/cluster/pace.cc common/kv/pair_line.cc
+    common/args/parse.cc common/args/profile.cc common/io/progress.cc common/lists/source.cc common/tool/spec.cc common/io/terminal.cc
+    common/lists/text_decoder.cc common/lists/text_finder.cc common/kv/ttl.cc common/bulk/write_options.cc
     LINKS dynamo_client dynamo_text fmt::fmt nlohmann_json::nlohmann_json)
 target_link_libraries(cli_common PRIVATE CLI11::CLI11)
 # What nearly every file of the tools reads, and reads for longer than it is compiled.
-target_precompile_headers(cli_common PRIVATE <fmt/format.h> <nlohmann/json.hpp> <cli/common/output.h>)
-set_source_files_properties(common/spec.cc PROPERTIES
+target_precompile_headers(cli_common PRIVATE <fmt/format.h> <nlohmann/json.hpp> <cli/common/io/output.h>)
+set_source_files_properties(common/tool/spec.cc PROPERTIES
                             COMPILE_DEFINITIONS DYNAMO_VERSION="${PROJECT_VERSION}")
 
 # A new tool is one name here, dyn-NAME.cc and man/dyn-NAME.1.
@@ -33,8 +33,8 @@ foreach(tool ${DYNAMO_TOOLS})
 endforeach()
 
 dynamo_layer(cli_ring
-    ring/cluster_health.cc ring/commit.cc ring/difference.cc ring/down_receivers.cc ring/drain.cc
-    ring/estimate.cc ring/html.cc ring/look.cc ring/prefix.cc ring/print.cc ring/prefix_search.cc
+    common/cluster/cluster_health.cc ring/commit.cc ring/difference.cc ring/down_receivers.cc ring/drain.cc
+    ring/estimate.cc ring/html.cc ring/look.cc ring/prefix.cc common/cluster/print.cc ring/prefix_search.cc
     ring/report.cc ring/report_facts.cc ring/report_style.cc ring/round_trip.cc ring/show.cc
     ring/staging.cc ring/svg.cc ring/transfers.cc ring/wait.cc
     LINKS cli_common)
@@ -44,22 +44,22 @@ dynamo_layer(cli_get get/directory_writer.cc get/look.cc get/replicas.cc get/sho
 target_link_libraries(dyn-get PRIVATE cli_get)
 dynamo_layer(cli_update update/turn.cc update/update.cc LINKS cli_lock)
 target_link_libraries(dyn-update PRIVATE cli_update)
-dynamo_layer(cli_lock lock/cluster_lock.cc lock/holder.cc lock/lease.cc LINKS cli_common)
+dynamo_layer(cli_lock common/lock/cluster_lock.cc common/lock/holder.cc common/lock/lease.cc LINKS cli_common)
 target_link_libraries(dyn-lock PRIVATE cli_lock)
 dynamo_layer(cli_watch watch/command.cc watch/place_file.cc LINKS cli_common)
 target_link_libraries(dyn-watch PRIVATE cli_watch)
-dynamo_layer(cli_stats stats/print.cc stats/prometheus.cc stats/sample.cc LINKS cli_common)
+dynamo_layer(cli_stats stats/print.cc stats/prometheus.cc common/cluster/sample.cc LINKS cli_common)
 target_link_libraries(dyn-stats PRIVATE cli_stats)
 target_link_libraries(dyn-top PRIVATE cli_stats cli_ring)
 find_package(ZLIB REQUIRED)
-dynamo_layer(cli_dump dump/input.cc dump/resume.cc dump/unpacker.cc dump/unread.cc
+dynamo_layer(cli_dump common/dumps/input.cc common/dumps/resume.cc common/dumps/unpacker.cc common/dumps/unread.cc
              LINKS cli_common ZLIB::ZLIB)
 target_link_libraries(dyn-dump PRIVATE cli_dump)
 dynamo_layer(cli_put put/counter.cc put/last_write.cc LINKS cli_common)
 target_link_libraries(dyn-put PRIVATE cli_put)
 dynamo_layer(cli_load load/file_walk.cc load/from_directory.cc LINKS cli_common)
 target_link_libraries(dyn-load PRIVATE cli_dump cli_load)
-dynamo_layer(cli_diff diff/dump_side.cc diff/file_sides.cc diff/pairs.cc diff/report.cc
+dynamo_layer(cli_diff diff/dump_side.cc diff/file_sides.cc common/cluster/pairs.cc diff/report.cc
              diff/tree_side.cc
              LINKS cli_dump)
 target_link_libraries(dyn-merkle-diff PRIVATE cli_diff)

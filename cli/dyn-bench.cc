@@ -14,10 +14,10 @@
 #include "cli/bench/report.h"
 #include "cli/bench/runner.h"
 #include "cli/bench/verification.h"
-#include "cli/common/interrupt.h"
-#include "cli/common/options.h"
-#include "cli/common/output_file.h"
-#include "cli/common/spec.h"
+#include "cli/common/io/interrupt.h"
+#include "cli/common/io/output_file.h"
+#include "cli/common/tool/options.h"
+#include "cli/common/tool/spec.h"
 
 namespace dynamo::cli {
 namespace {

@@ -10,8 +10,8 @@
 
 #include "cli/cluster/keys.h"
 #include "cli/cluster/local_cluster.h"
-#include "cli/common/options.h"
-#include "cli/common/spec.h"
+#include "cli/common/tool/options.h"
+#include "cli/common/tool/spec.h"
 
 namespace dynamo::cli {
 namespace {

@@ -8,15 +8,15 @@
 #include <utility>
 #include <vector>
 
-#include "cli/common/batch.h"
-#include "cli/common/each_key.h"
-#include "cli/common/interrupt.h"
-#include "cli/common/key_list.h"
-#include "cli/common/key_pages.h"
-#include "cli/common/options.h"
-#include "cli/common/spec.h"
-#include "cli/common/terminal.h"
-#include "cli/common/write_options.h"
+#include "cli/common/bulk/batch.h"
+#include "cli/common/bulk/each_key.h"
+#include "cli/common/bulk/key_pages.h"
+#include "cli/common/bulk/write_options.h"
+#include "cli/common/io/interrupt.h"
+#include "cli/common/io/terminal.h"
+#include "cli/common/kv/key_list.h"
+#include "cli/common/tool/options.h"
+#include "cli/common/tool/spec.h"
 
 namespace dynamo::cli {
 namespace {

@@ -7,16 +7,16 @@
 #include <optional>
 #include <string>
 
-#include "cli/common/interrupt.h"
-#include "cli/common/key_list.h"
-#include "cli/common/key_pages.h"
-#include "cli/common/losses.h"
-#include "cli/common/options.h"
-#include "cli/common/output_file.h"
-#include "cli/common/progress.h"
-#include "cli/common/spec.h"
-#include "cli/dump/unread.h"
-#include "cli/dump/window.h"
+#include "cli/common/bulk/key_pages.h"
+#include "cli/common/bulk/losses.h"
+#include "cli/common/dumps/unread.h"
+#include "cli/common/dumps/window.h"
+#include "cli/common/io/interrupt.h"
+#include "cli/common/io/output_file.h"
+#include "cli/common/io/progress.h"
+#include "cli/common/kv/key_list.h"
+#include "cli/common/tool/options.h"
+#include "cli/common/tool/spec.h"
 #include "dynamo/dump.h"
 
 namespace dynamo::cli {

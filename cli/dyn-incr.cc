@@ -6,16 +6,16 @@
 #include <string>
 #include <vector>
 
-#include "cli/common/batch.h"
-#include "cli/common/json_item.h"
-#include "cli/common/key_io.h"
-#include "cli/common/key_list.h"
-#include "cli/common/options.h"
-#include "cli/common/pair_line.h"
-#include "cli/common/spec.h"
-#include "cli/common/terminal.h"
-#include "cli/common/ttl.h"
-#include "cli/common/write_options.h"
+#include "cli/common/bulk/batch.h"
+#include "cli/common/bulk/write_options.h"
+#include "cli/common/io/terminal.h"
+#include "cli/common/kv/key_io.h"
+#include "cli/common/kv/key_list.h"
+#include "cli/common/kv/pair_line.h"
+#include "cli/common/kv/ttl.h"
+#include "cli/common/lists/json_item.h"
+#include "cli/common/tool/options.h"
+#include "cli/common/tool/spec.h"
 
 namespace dynamo::cli {
 namespace {

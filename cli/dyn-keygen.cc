@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
-#include "cli/common/options.h"
-#include "cli/common/spec.h"
+#include "cli/common/tool/options.h"
+#include "cli/common/tool/spec.h"
 #include "dynamo/keys.h"
 
 namespace dynamo::cli {

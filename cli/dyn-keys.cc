@@ -6,13 +6,13 @@
 #include <optional>
 #include <string>
 
-#include "cli/common/csv.h"
-#include "cli/common/interrupt.h"
-#include "cli/common/key_list.h"
-#include "cli/common/key_pages.h"
-#include "cli/common/options.h"
-#include "cli/common/spec.h"
-#include "cli/common/terminal.h"
+#include "cli/common/bulk/key_pages.h"
+#include "cli/common/io/interrupt.h"
+#include "cli/common/io/terminal.h"
+#include "cli/common/kv/key_list.h"
+#include "cli/common/lists/csv.h"
+#include "cli/common/tool/options.h"
+#include "cli/common/tool/spec.h"
 
 namespace dynamo::cli {
 namespace {

@@ -11,15 +11,15 @@
 #include <utility>
 #include <vector>
 
-#include "cli/common/interrupt.h"
-#include "cli/common/key_list.h"
-#include "cli/common/options.h"
-#include "cli/common/rate_limit.h"
-#include "cli/common/spec.h"
-#include "cli/common/terminal.h"
-#include "cli/dump/input.h"
-#include "cli/dump/resume.h"
-#include "cli/dump/window.h"
+#include "cli/common/bulk/rate_limit.h"
+#include "cli/common/dumps/input.h"
+#include "cli/common/dumps/resume.h"
+#include "cli/common/dumps/window.h"
+#include "cli/common/io/interrupt.h"
+#include "cli/common/io/terminal.h"
+#include "cli/common/kv/key_list.h"
+#include "cli/common/tool/options.h"
+#include "cli/common/tool/spec.h"
 #include "cli/load/from_directory.h"
 #include "dynamo/state.h"
 

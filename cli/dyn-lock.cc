@@ -10,11 +10,11 @@
 #include <string>
 #include <vector>
 
-#include "cli/common/command.h"
-#include "cli/common/interrupt.h"
-#include "cli/common/options.h"
-#include "cli/common/spec.h"
-#include "cli/lock/cluster_lock.h"
+#include "cli/common/io/command.h"
+#include "cli/common/io/interrupt.h"
+#include "cli/common/lock/cluster_lock.h"
+#include "cli/common/tool/options.h"
+#include "cli/common/tool/spec.h"
 
 namespace dynamo::cli {
 namespace {

@@ -6,14 +6,14 @@
 #include <string>
 #include <vector>
 
-#include "cli/common/batch.h"
-#include "cli/common/filter.h"
-#include "cli/common/key_io.h"
-#include "cli/common/key_list.h"
-#include "cli/common/options.h"
-#include "cli/common/spec.h"
-#include "cli/common/ttl.h"
-#include "cli/common/write_options.h"
+#include "cli/common/bulk/batch.h"
+#include "cli/common/bulk/write_options.h"
+#include "cli/common/io/filter.h"
+#include "cli/common/kv/key_io.h"
+#include "cli/common/kv/key_list.h"
+#include "cli/common/kv/ttl.h"
+#include "cli/common/tool/options.h"
+#include "cli/common/tool/spec.h"
 
 namespace dynamo::cli {
 namespace {

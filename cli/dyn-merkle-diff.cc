@@ -10,13 +10,13 @@
 #include <thread>
 #include <vector>
 
-#include "cli/common/interrupt.h"
-#include "cli/common/key_list.h"
-#include "cli/common/losses.h"
-#include "cli/common/options.h"
-#include "cli/common/spec.h"
+#include "cli/common/bulk/losses.h"
+#include "cli/common/cluster/pairs.h"
+#include "cli/common/io/interrupt.h"
+#include "cli/common/kv/key_list.h"
+#include "cli/common/tool/options.h"
+#include "cli/common/tool/spec.h"
 #include "cli/diff/file_sides.h"
-#include "cli/diff/pairs.h"
 #include "cli/diff/report.h"
 #include "dynamo/diff.h"
 

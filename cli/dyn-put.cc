@@ -7,14 +7,14 @@
 #include <string>
 #include <vector>
 
-#include "cli/common/batch.h"
-#include "cli/common/files.h"
-#include "cli/common/json_item.h"
-#include "cli/common/key_list.h"
-#include "cli/common/options.h"
-#include "cli/common/spec.h"
-#include "cli/common/ttl.h"
-#include "cli/common/write_options.h"
+#include "cli/common/bulk/batch.h"
+#include "cli/common/bulk/write_options.h"
+#include "cli/common/io/files.h"
+#include "cli/common/kv/key_list.h"
+#include "cli/common/kv/ttl.h"
+#include "cli/common/lists/json_item.h"
+#include "cli/common/tool/options.h"
+#include "cli/common/tool/spec.h"
 #include "cli/put/counter.h"
 #include "cli/put/last_write.h"
 #include "dynamo/state.h"

@@ -6,15 +6,15 @@
 #include <string>
 #include <vector>
 
-#include "cli/common/options.h"
-#include "cli/common/pace.h"
-#include "cli/common/spec.h"
-#include "cli/ring/cluster_health.h"
+#include "cli/common/cluster/cluster_health.h"
+#include "cli/common/cluster/pace.h"
+#include "cli/common/cluster/print.h"
+#include "cli/common/tool/options.h"
+#include "cli/common/tool/spec.h"
 #include "cli/ring/commit.h"
 #include "cli/ring/drain.h"
 #include "cli/ring/look.h"
 #include "cli/ring/prefix.h"
-#include "cli/ring/print.h"
 #include "cli/ring/staging.h"
 
 namespace dynamo::cli {

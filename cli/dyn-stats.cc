@@ -11,9 +11,9 @@
 #include <string>
 #include <vector>
 
-#include "cli/common/interrupt.h"
-#include "cli/common/options.h"
-#include "cli/common/spec.h"
+#include "cli/common/io/interrupt.h"
+#include "cli/common/tool/options.h"
+#include "cli/common/tool/spec.h"
 #include "cli/stats/print.h"
 #include "cli/stats/prometheus.h"
 

@@ -10,11 +10,11 @@
 #include <utility>
 #include <vector>
 
-#include "cli/common/interrupt.h"
-#include "cli/common/options.h"
-#include "cli/common/spec.h"
-#include "cli/ring/cluster_health.h"
-#include "cli/stats/sample.h"
+#include "cli/common/cluster/cluster_health.h"
+#include "cli/common/cluster/sample.h"
+#include "cli/common/io/interrupt.h"
+#include "cli/common/tool/options.h"
+#include "cli/common/tool/spec.h"
 
 namespace dynamo::cli {
 namespace {

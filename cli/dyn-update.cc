@@ -5,10 +5,10 @@
 #include <string>
 #include <vector>
 
-#include "cli/common/options.h"
-#include "cli/common/spec.h"
-#include "cli/common/ttl.h"
-#include "cli/common/write_options.h"
+#include "cli/common/bulk/write_options.h"
+#include "cli/common/kv/ttl.h"
+#include "cli/common/tool/options.h"
+#include "cli/common/tool/spec.h"
 #include "cli/update/update.h"
 
 namespace dynamo::cli {

@@ -9,14 +9,14 @@
 #include <string>
 #include <vector>
 
-#include "cli/common/interrupt.h"
-#include "cli/common/key_io.h"
-#include "cli/common/key_list.h"
-#include "cli/common/options.h"
-#include "cli/common/pair_line.h"
-#include "cli/common/retries.h"
-#include "cli/common/spec.h"
-#include "cli/common/terminal.h"
+#include "cli/common/io/interrupt.h"
+#include "cli/common/io/retries.h"
+#include "cli/common/io/terminal.h"
+#include "cli/common/kv/key_io.h"
+#include "cli/common/kv/key_list.h"
+#include "cli/common/kv/pair_line.h"
+#include "cli/common/tool/options.h"
+#include "cli/common/tool/spec.h"
 #include "cli/watch/command.h"
 #include "cli/watch/place_file.h"
 #include "dynamo/watch.h"

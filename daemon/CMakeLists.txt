@@ -5,8 +5,8 @@ dynamo_layer(dynamo_salvage salvage/directory.cc LINKS dynamo_node dynamo_storag
 
 find_path(CLI11_INCLUDE_DIR CLI/CLI.hpp REQUIRED)
 find_path(TOMLPLUSPLUS_INCLUDE_DIR toml++/toml.h REQUIRED)
-dynamo_layer(dynamo_config config.cc config_file.cc config_finish.cc config_options.cc config_text.cc
-             config_values.cc
+dynamo_layer(dynamo_config config/config.cc config/file.cc config/finish.cc config/options.cc config/text.cc
+             config/values.cc
              LINKS dynamo_shell dynamo_text)
 target_include_directories(dynamo_config SYSTEM PRIVATE ${CLI11_INCLUDE_DIR}
                                                         ${TOMLPLUSPLUS_INCLUDE_DIR})

@@ -10,18 +10,18 @@
 #include <utility>
 #include <vector>
 
-#include "daemon/config.h"
+#include "daemon/config/config.h"
 #include "daemon/node/local/row_rules.h"
-#include "daemon/shell/data_directory.h"
-#include "daemon/shell/keyed_tags.h"
-#include "daemon/shell/log.h"
-#include "daemon/shell/long_step.h"
+#include "daemon/shell/auth/keyed_tags.h"
+#include "daemon/shell/data_dir/data_directory.h"
+#include "daemon/shell/data_dir/shard_directories.h"
 #include "daemon/shell/loop.h"
-#include "daemon/shell/memory.h"
-#include "daemon/shell/process.h"
-#include "daemon/shell/shard_directories.h"
-#include "daemon/shell/transport.h"
-#include "daemon/shell/watchdog.h"
+#include "daemon/shell/process/log.h"
+#include "daemon/shell/process/long_step.h"
+#include "daemon/shell/process/memory.h"
+#include "daemon/shell/process/process.h"
+#include "daemon/shell/process/watchdog.h"
+#include "daemon/shell/transport/transport.h"
 #include "daemon/storage/open.h"
 
 /// Options of jemalloc. Records are read all over the memory, and with small pages the processor

@@ -5,7 +5,7 @@
 #include <cstdlib>
 #include <string_view>
 
-#include "cli/common/output.h"
+#include "cli/common/io/output.h"
 
 namespace dynamo::cli {
 

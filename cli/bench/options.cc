@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "cli/common/options.h"
+#include "cli/common/tool/options.h"
 #include "libdynamo/text/units.h"
 
 namespace dynamo::cli {

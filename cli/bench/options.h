@@ -11,7 +11,7 @@
 
 #include "cli/bench/settings.h"
 #include "cli/bench/slo.h"
-#include "cli/common/app.h"
+#include "cli/common/args/app.h"
 
 namespace dynamo::cli {
 

@@ -5,7 +5,7 @@
 #include <cmath>
 #include <nlohmann/json.hpp>
 
-#include "cli/common/output.h"
+#include "cli/common/io/output.h"
 
 namespace dynamo::cli {
 namespace {

@@ -7,7 +7,7 @@
 #include <tuple>
 #include <utility>
 
-#include "cli/common/interrupt.h"
+#include "cli/common/io/interrupt.h"
 
 namespace dynamo::cli {
 namespace {

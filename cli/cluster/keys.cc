@@ -5,8 +5,8 @@
 #include <cstdlib>
 #include <system_error>
 
-#include "cli/common/files.h"
-#include "cli/common/profile.h"
+#include "cli/common/args/profile.h"
+#include "cli/common/io/files.h"
 #include "dynamo/keys.h"
 
 namespace dynamo::cli {

@@ -11,8 +11,8 @@
 #include <utility>
 
 #include "cli/cluster/movement.h"
-#include "cli/common/output.h"
-#include "cli/common/profile.h"
+#include "cli/common/args/profile.h"
+#include "cli/common/io/output.h"
 
 namespace dynamo::cli {
 namespace {

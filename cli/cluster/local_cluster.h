@@ -15,7 +15,7 @@
 
 #include "cli/cluster/process.h"
 #include "cli/cluster/state.h"
-#include "cli/common/exit.h"
+#include "cli/common/io/exit.h"
 #include "dynamo/admin.h"
 
 namespace dynamo::cli {

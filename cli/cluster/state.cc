@@ -12,8 +12,8 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
-#include "cli/common/files.h"
-#include "cli/common/output.h"
+#include "cli/common/io/files.h"
+#include "cli/common/io/output.h"
 
 namespace dynamo::cli {
 namespace {

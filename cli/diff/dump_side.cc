@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "cli/common/interrupt.h"
-#include "cli/common/key_pages.h"
+#include "cli/common/bulk/key_pages.h"
+#include "cli/common/io/interrupt.h"
 #include "dynamo/state.h"
 
 namespace dynamo::cli {

@@ -12,8 +12,8 @@
 #include <optional>
 #include <string>
 
-#include "cli/common/progress.h"
-#include "cli/dump/input.h"
+#include "cli/common/dumps/input.h"
+#include "cli/common/io/progress.h"
 #include "dynamo/admin.h"
 #include "dynamo/diff.h"
 

@@ -6,10 +6,10 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
-#include "cli/common/interrupt.h"
-#include "cli/common/key_list.h"
+#include "cli/common/cluster/pairs.h"
+#include "cli/common/io/interrupt.h"
+#include "cli/common/kv/key_list.h"
 #include "cli/diff/dump_side.h"
-#include "cli/diff/pairs.h"
 
 namespace dynamo::cli {
 namespace {

@@ -10,8 +10,8 @@
 #include <string>
 #include <vector>
 
-#include "cli/common/options.h"
-#include "cli/common/source.h"
+#include "cli/common/lists/source.h"
+#include "cli/common/tool/options.h"
 #include "cli/diff/report.h"
 #include "cli/diff/tree_side.h"
 

@@ -7,8 +7,8 @@
 #include <utility>
 #include <vector>
 
-#include "cli/common/key_list.h"
-#include "cli/common/terminal.h"
+#include "cli/common/io/terminal.h"
+#include "cli/common/kv/key_list.h"
 
 namespace dynamo::cli {
 namespace {

@@ -10,7 +10,7 @@
 #include <set>
 #include <string>
 
-#include "cli/common/options.h"
+#include "cli/common/tool/options.h"
 #include "dynamo/diff.h"
 
 namespace dynamo::cli {

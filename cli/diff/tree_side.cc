@@ -6,8 +6,8 @@
 #include <chrono>
 #include <utility>
 
-#include "cli/common/interrupt.h"
-#include "cli/common/output_file.h"
+#include "cli/common/io/interrupt.h"
+#include "cli/common/io/output_file.h"
 
 namespace dynamo::cli {
 namespace {

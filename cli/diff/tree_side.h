@@ -12,9 +12,9 @@
 #include <optional>
 #include <string>
 
-#include "cli/common/options.h"
-#include "cli/common/progress.h"
-#include "cli/common/source.h"
+#include "cli/common/io/progress.h"
+#include "cli/common/lists/source.h"
+#include "cli/common/tool/options.h"
 #include "dynamo/saved_tree.h"
 
 namespace dynamo::cli {

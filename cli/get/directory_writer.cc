@@ -10,7 +10,7 @@
 #include <cerrno>
 #include <filesystem>
 
-#include "cli/common/output_file.h"
+#include "cli/common/io/output_file.h"
 
 namespace dynamo::cli {
 namespace {

@@ -7,9 +7,9 @@
 #include <span>
 #include <thread>
 
-#include "cli/common/losses.h"
+#include "cli/common/bulk/losses.h"
+#include "cli/common/cluster/print.h"
 #include "cli/get/replicas.h"
-#include "cli/ring/print.h"
 
 namespace dynamo::cli {
 namespace {

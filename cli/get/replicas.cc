@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
-#include "cli/common/key_io.h"
-#include "cli/ring/print.h"
+#include "cli/common/cluster/print.h"
+#include "cli/common/kv/key_io.h"
 
 namespace dynamo::cli {
 namespace {

@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "cli/common/output.h"
+#include "cli/common/io/output.h"
 #include "dynamo/admin.h"
 
 namespace dynamo::cli {

@@ -6,12 +6,12 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
-#include "cli/common/files.h"
-#include "cli/common/filter.h"
-#include "cli/common/key_io.h"
-#include "cli/common/pair_line.h"
-#include "cli/common/terminal.h"
-#include "cli/common/ttl.h"
+#include "cli/common/io/files.h"
+#include "cli/common/io/filter.h"
+#include "cli/common/io/terminal.h"
+#include "cli/common/kv/key_io.h"
+#include "cli/common/kv/pair_line.h"
+#include "cli/common/kv/ttl.h"
 
 namespace dynamo::cli {
 namespace {

@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-#include "cli/common/options.h"
+#include "cli/common/tool/options.h"
 #include "dynamo/types.h"
 
 namespace dynamo::cli {

@@ -6,10 +6,10 @@
 #include <optional>
 #include <vector>
 
-#include "cli/common/each_key.h"
-#include "cli/common/interrupt.h"
-#include "cli/common/key_pages.h"
-#include "cli/common/progress.h"
+#include "cli/common/bulk/each_key.h"
+#include "cli/common/bulk/key_pages.h"
+#include "cli/common/io/interrupt.h"
+#include "cli/common/io/progress.h"
 #include "cli/get/directory_writer.h"
 
 namespace dynamo::cli {

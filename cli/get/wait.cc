@@ -5,7 +5,7 @@
 #include <tuple>
 #include <utility>
 
-#include "cli/common/interrupt.h"
+#include "cli/common/io/interrupt.h"
 #include "dynamo/admin.h"
 
 namespace dynamo::cli {

@@ -8,7 +8,7 @@
 #include <optional>
 #include <string>
 
-#include "cli/common/options.h"
+#include "cli/common/tool/options.h"
 #include "dynamo/types.h"
 
 namespace dynamo::cli {

@@ -9,13 +9,13 @@
 #include <unordered_map>
 #include <vector>
 
-#include "cli/common/each_key.h"
-#include "cli/common/files.h"
-#include "cli/common/interrupt.h"
-#include "cli/common/key_list.h"
-#include "cli/common/progress.h"
-#include "cli/common/rate_limit.h"
-#include "cli/common/terminal.h"
+#include "cli/common/bulk/each_key.h"
+#include "cli/common/bulk/rate_limit.h"
+#include "cli/common/io/files.h"
+#include "cli/common/io/interrupt.h"
+#include "cli/common/io/progress.h"
+#include "cli/common/io/terminal.h"
+#include "cli/common/kv/key_list.h"
 #include "cli/load/file_walk.h"
 
 namespace dynamo::cli {

@@ -3,8 +3,8 @@
 #include <memory>
 #include <utility>
 
-#include "cli/common/key_io.h"
-#include "cli/common/ttl.h"
+#include "cli/common/kv/key_io.h"
+#include "cli/common/kv/ttl.h"
 
 namespace dynamo::cli {
 namespace {

@@ -6,7 +6,7 @@
 #include <array>
 #include <utility>
 
-#include "cli/common/interrupt.h"
+#include "cli/common/io/interrupt.h"
 #include "cli/repair/upkeep.h"
 
 namespace dynamo::cli {

@@ -13,7 +13,7 @@
 #include <string>
 #include <vector>
 
-#include "cli/common/options.h"
+#include "cli/common/tool/options.h"
 
 namespace dynamo::cli {
 

@@ -8,7 +8,7 @@
 #include <set>
 #include <utility>
 
-#include "cli/common/interrupt.h"
+#include "cli/common/io/interrupt.h"
 #include "cli/repair/upkeep.h"
 
 namespace dynamo::cli {

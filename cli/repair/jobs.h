@@ -10,8 +10,8 @@
 #include <string>
 #include <vector>
 
-#include "cli/common/options.h"
-#include "cli/common/progress.h"
+#include "cli/common/io/progress.h"
+#include "cli/common/tool/options.h"
 #include "cli/repair/restraint.h"
 
 namespace dynamo::cli {

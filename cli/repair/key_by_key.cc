@@ -6,7 +6,7 @@
 #include <optional>
 #include <utility>
 
-#include "cli/common/interrupt.h"
+#include "cli/common/io/interrupt.h"
 #include "dynamo/diff.h"
 
 namespace dynamo::cli {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <chrono>
 
-#include "cli/common/interrupt.h"
+#include "cli/common/io/interrupt.h"
 #include "cli/repair/jobs.h"
 #include "cli/repair/key_by_key.h"
 

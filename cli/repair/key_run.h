@@ -13,7 +13,7 @@
 #include <set>
 #include <string>
 
-#include "cli/common/progress.h"
+#include "cli/common/io/progress.h"
 #include "dynamo/admin.h"
 #include "dynamo/client.h"
 

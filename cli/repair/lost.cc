@@ -6,9 +6,9 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
-#include "cli/common/key_list.h"
-#include "cli/common/losses.h"
-#include "cli/common/terminal.h"
+#include "cli/common/bulk/losses.h"
+#include "cli/common/io/terminal.h"
+#include "cli/common/kv/key_list.h"
 
 namespace dynamo::cli {
 

@@ -5,7 +5,7 @@
 #include <ctime>
 #include <utility>
 
-#include "cli/common/interrupt.h"
+#include "cli/common/io/interrupt.h"
 
 namespace dynamo::cli {
 namespace {

@@ -8,9 +8,9 @@
 #include <optional>
 #include <string>
 
-#include "cli/common/app.h"
-#include "cli/common/exit.h"
-#include "cli/common/rate_limit.h"
+#include "cli/common/args/app.h"
+#include "cli/common/bulk/rate_limit.h"
+#include "cli/common/io/exit.h"
 #include "dynamo/admin.h"
 
 namespace dynamo::cli {

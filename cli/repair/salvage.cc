@@ -6,7 +6,7 @@
 #include <filesystem>
 #include <nlohmann/json.hpp>
 
-#include "cli/common/interrupt.h"
+#include "cli/common/io/interrupt.h"
 #include "daemon/salvage/directory.h"
 
 namespace dynamo::cli {

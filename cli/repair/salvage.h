@@ -7,10 +7,10 @@
 #include <string>
 #include <vector>
 
-#include "cli/common/options.h"
-#include "cli/common/output_file.h"
-#include "cli/common/progress.h"
-#include "cli/dump/unread.h"
+#include "cli/common/dumps/unread.h"
+#include "cli/common/io/output_file.h"
+#include "cli/common/io/progress.h"
+#include "cli/common/tool/options.h"
 #include "dynamo/dump.h"
 
 namespace dynamo::cli {

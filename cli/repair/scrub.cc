@@ -6,8 +6,8 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
-#include "cli/common/interrupt.h"
-#include "cli/common/losses.h"
+#include "cli/common/bulk/losses.h"
+#include "cli/common/io/interrupt.h"
 #include "cli/repair/upkeep.h"
 
 namespace dynamo::cli {

@@ -6,10 +6,10 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
-#include "cli/common/interrupt.h"
-#include "cli/common/losses.h"
-#include "cli/common/pace.h"
-#include "cli/diff/pairs.h"
+#include "cli/common/bulk/losses.h"
+#include "cli/common/cluster/pace.h"
+#include "cli/common/cluster/pairs.h"
+#include "cli/common/io/interrupt.h"
 
 namespace dynamo::cli {
 namespace {

@@ -7,8 +7,8 @@
 #include <chrono>
 #include <nlohmann/json.hpp>
 
-#include "cli/common/files.h"
-#include "cli/common/pace.h"
+#include "cli/common/cluster/pace.h"
+#include "cli/common/io/files.h"
 #include "cli/ring/estimate.h"
 #include "cli/ring/transfers.h"
 #include "cli/ring/wait.h"

@@ -10,7 +10,7 @@
 #include <optional>
 #include <string>
 
-#include "cli/common/options.h"
+#include "cli/common/tool/options.h"
 #include "cli/ring/estimate.h"
 #include "dynamo/admin.h"
 

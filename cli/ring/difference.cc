@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
-#include "cli/common/output.h"
-#include "cli/ring/print.h"
+#include "cli/common/cluster/print.h"
+#include "cli/common/io/output.h"
 
 namespace dynamo::cli {
 namespace {

@@ -10,8 +10,8 @@
 #include <string>
 #include <vector>
 
-#include "cli/common/options.h"
-#include "cli/ring/cluster_health.h"
+#include "cli/common/cluster/cluster_health.h"
+#include "cli/common/tool/options.h"
 #include "dynamo/admin.h"
 
 namespace dynamo::cli {

@@ -6,8 +6,8 @@
 #include <nlohmann/json.hpp>
 #include <set>
 
-#include "cli/common/output.h"
-#include "cli/ring/print.h"
+#include "cli/common/cluster/print.h"
+#include "cli/common/io/output.h"
 
 namespace dynamo::cli {
 namespace {

@@ -12,7 +12,7 @@
 #include <string>
 #include <vector>
 
-#include "cli/ring/cluster_health.h"
+#include "cli/common/cluster/cluster_health.h"
 #include "cli/ring/down_receivers.h"
 #include "dynamo/admin.h"
 

@@ -10,7 +10,7 @@
 #include <string_view>
 #include <vector>
 
-#include "cli/common/output.h"
+#include "cli/common/io/output.h"
 
 namespace dynamo::cli {
 

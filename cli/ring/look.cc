@@ -9,11 +9,11 @@
 #include <cstdlib>
 #include <nlohmann/json.hpp>
 
-#include "cli/common/files.h"
-#include "cli/common/output.h"
-#include "cli/ring/cluster_health.h"
+#include "cli/common/cluster/cluster_health.h"
+#include "cli/common/cluster/print.h"
+#include "cli/common/io/files.h"
+#include "cli/common/io/output.h"
 #include "cli/ring/difference.h"
-#include "cli/ring/print.h"
 #include "cli/ring/report.h"
 #include "cli/ring/round_trip.h"
 #include "cli/ring/show.h"

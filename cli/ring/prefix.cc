@@ -5,9 +5,9 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
-#include "cli/common/key_list.h"
+#include "cli/common/cluster/print.h"
+#include "cli/common/kv/key_list.h"
 #include "cli/ring/prefix_search.h"
-#include "cli/ring/print.h"
 #include "cli/ring/wait.h"
 
 namespace dynamo::cli {

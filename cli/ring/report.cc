@@ -4,9 +4,9 @@
 
 #include <algorithm>
 
-#include "cli/common/output.h"
+#include "cli/common/cluster/print.h"
+#include "cli/common/io/output.h"
 #include "cli/ring/html.h"
-#include "cli/ring/print.h"
 #include "cli/ring/svg.h"
 
 namespace dynamo::cli {

@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "cli/ring/cluster_health.h"
+#include "cli/common/cluster/cluster_health.h"
 #include "cli/ring/transfers.h"
 
 namespace dynamo::cli {

@@ -6,7 +6,7 @@
 #include <chrono>
 #include <nlohmann/json.hpp>
 
-#include "cli/ring/print.h"
+#include "cli/common/cluster/print.h"
 
 namespace dynamo::cli {
 

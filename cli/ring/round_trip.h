@@ -8,7 +8,7 @@
 #include <optional>
 #include <vector>
 
-#include "cli/common/output.h"
+#include "cli/common/io/output.h"
 #include "dynamo/admin.h"
 
 namespace dynamo::cli {

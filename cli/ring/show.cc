@@ -7,8 +7,8 @@
 #include <bit>
 #include <nlohmann/json.hpp>
 
-#include "cli/common/output.h"
-#include "cli/ring/print.h"
+#include "cli/common/cluster/print.h"
+#include "cli/common/io/output.h"
 
 namespace dynamo::cli {
 namespace {

@@ -8,8 +8,8 @@
 #include <nlohmann/json.hpp>
 #include <set>
 
-#include "cli/common/output.h"
-#include "cli/ring/cluster_health.h"
+#include "cli/common/cluster/cluster_health.h"
+#include "cli/common/io/output.h"
 
 namespace dynamo::cli {
 namespace {

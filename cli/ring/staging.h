@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "cli/common/options.h"
+#include "cli/common/tool/options.h"
 #include "dynamo/admin.h"
 
 namespace dynamo::cli {

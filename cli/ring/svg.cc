@@ -8,7 +8,7 @@
 #include <numbers>
 #include <vector>
 
-#include "cli/common/output.h"
+#include "cli/common/io/output.h"
 #include "cli/ring/show.h"
 
 namespace dynamo::cli {

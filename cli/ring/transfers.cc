@@ -8,7 +8,7 @@
 #include <nlohmann/json.hpp>
 #include <set>
 
-#include "cli/common/pace.h"
+#include "cli/common/cluster/pace.h"
 
 namespace dynamo::cli {
 namespace {

@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
-#include "cli/common/output.h"
-#include "cli/ring/cluster_health.h"
+#include "cli/common/cluster/cluster_health.h"
+#include "cli/common/io/output.h"
 
 namespace dynamo::cli {
 

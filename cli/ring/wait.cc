@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <thread>
 
-#include "cli/common/progress.h"
+#include "cli/common/io/progress.h"
 
 namespace dynamo::cli {
 namespace {

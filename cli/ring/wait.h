@@ -15,7 +15,7 @@
 #include <utility>
 #include <vector>
 
-#include "cli/ring/cluster_health.h"
+#include "cli/common/cluster/cluster_health.h"
 #include "cli/ring/transfers.h"
 
 namespace dynamo::cli {

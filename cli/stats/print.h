@@ -7,8 +7,8 @@
 #include <nlohmann/json_fwd.hpp>
 #include <string>
 
-#include "cli/common/output.h"
-#include "cli/stats/sample.h"
+#include "cli/common/cluster/sample.h"
+#include "cli/common/io/output.h"
 
 namespace dynamo::cli {
 

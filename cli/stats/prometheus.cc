@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "cli/common/output.h"
+#include "cli/common/io/output.h"
 
 namespace dynamo::cli {
 namespace {

@@ -12,7 +12,7 @@
 #include <functional>
 #include <string>
 
-#include "cli/stats/sample.h"
+#include "cli/common/cluster/sample.h"
 
 namespace dynamo::cli {
 

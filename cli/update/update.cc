@@ -7,10 +7,10 @@
 #include <thread>
 #include <utility>
 
-#include "cli/common/filter.h"
-#include "cli/common/key_io.h"
-#include "cli/common/key_list.h"
-#include "cli/common/ttl.h"
+#include "cli/common/io/filter.h"
+#include "cli/common/kv/key_io.h"
+#include "cli/common/kv/key_list.h"
+#include "cli/common/kv/ttl.h"
 
 namespace dynamo::cli {
 

@@ -21,7 +21,7 @@
 #include <string>
 #include <vector>
 
-#include "cli/lock/cluster_lock.h"
+#include "cli/common/lock/cluster_lock.h"
 #include "cli/update/turn.h"
 #include "dynamo/admin.h"
 

@@ -4,8 +4,8 @@
 
 #include <cstdlib>
 
-#include "cli/common/filter.h"
-#include "cli/common/key_io.h"
+#include "cli/common/io/filter.h"
+#include "cli/common/kv/key_io.h"
 
 namespace dynamo::cli {
 namespace {

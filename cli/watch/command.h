@@ -14,7 +14,7 @@
 #include <string>
 #include <vector>
 
-#include "cli/common/options.h"
+#include "cli/common/tool/options.h"
 #include "dynamo/watch.h"
 
 namespace dynamo::cli {

@@ -4,7 +4,7 @@
 
 #include <utility>
 
-#include "cli/common/files.h"
+#include "cli/common/io/files.h"
 
 namespace dynamo::cli {
 

@@ -1,8 +1,8 @@
 # The node core: free of I/O. It links nothing but our own layers and the storage contract.
 dynamo_layer(dynamo_node
-    all_shards.cc background_throttle.cc cluster_time.cc counters.cc expected_keys.cc fence.cc
-    losses.cc node.cc
-    node_undo.cc runtime.cc shard_parts.cc
+    shards/all_shards.cc runtime/background_throttle.cc runtime/cluster_time.cc runtime/counters.cc runtime/expected_keys.cc runtime/fence.cc
+    runtime/losses.cc node.cc
+    node_undo.cc runtime/runtime.cc shards/shard_parts.cc
     answers/gc.cc answers/inspect.cc answers/status.cc answers/stored_keys.cc
     answers/lost.cc answers/upkeep.cc
     coordination/active_preference_list.cc coordination/claims.cc coordination/coordinator.cc
@@ -14,7 +14,7 @@ dynamo_layer(dynamo_node
     local/local_store_hints.cc local/record.cc local/reducible.cc local/shown.cc local/stored_trees.cc local/subtotals.cc local/tree.cc
     local/local_store_salvage.cc local/notes.cc local/row_rules.cc
     local/trees.cc local/local_stores.cc local/shard_set.cc local/shard_set_moves.cc
-    membership/announcer.cc membership/change.cc membership/failure_detector.cc membership/identity.cc
+    membership/announcer.cc membership/change.cc runtime/failure_detector.cc membership/identity.cc
     membership/membership.cc membership/rule_change.cc membership/seeds.cc membership/vote.cc membership/whereabouts.cc
     registers/copies.cc registers/voter.cc
     repair/anti_entropy.cc repair/anti_entropy_trees.cc repair/anti_entropy_turns.cc
@@ -23,4 +23,4 @@ dynamo_layer(dynamo_node
     repair/loss_keeper.cc repair/salvages.cc repair/scrubber.cc repair/transfer.cc
     LINKS dynamo_wire dynamo_storage_memory)
 # Every file of the node includes the runtime, which takes a compiler longer than all that is left.
-target_precompile_headers(dynamo_node PRIVATE <daemon/node/runtime.h>)
+target_precompile_headers(dynamo_node PRIVATE <daemon/node/runtime/runtime.h>)

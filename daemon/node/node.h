@@ -32,8 +32,8 @@
 #include <span>
 #include <vector>
 
-#include "daemon/node/options.h"
-#include "daemon/node/outbox.h"
+#include "daemon/node/runtime/options.h"
+#include "daemon/node/runtime/outbox.h"
 #include "daemon/storage/storage.h"
 #include "libdynamo/base/random.h"
 #include "libdynamo/base/time.h"

@@ -7,7 +7,6 @@
 #include <set>
 #include <utility>
 
-#include "daemon/node/all_shards.h"
 #include "daemon/node/answers/view.h"
 #include "daemon/node/coordination/watches.h"
 #include "daemon/node/membership/announcer.h"
@@ -21,6 +20,7 @@
 #include "daemon/node/repair/scrubber.h"
 #include "daemon/node/repair/tombstone_collector.h"
 #include "daemon/node/repair/transfer.h"
+#include "daemon/node/shards/all_shards.h"
 
 namespace dynamo {
 

@@ -9,15 +9,15 @@
 #include <chrono>
 #include <ranges>
 
+#include "daemon/fs/descriptors.h"
+#include "daemon/fs/files.h"
 #include "daemon/node/local/notes.h"
 #include "daemon/node/local/record.h"
 #include "daemon/node/local/row_rules.h"
 #include "daemon/node/local/shard_set.h"
-#include "daemon/node/losses.h"
-#include "daemon/node/runtime.h"
-#include "daemon/storage/bdb_format.h"
-#include "daemon/storage/descriptors.h"
-#include "daemon/storage/files.h"
+#include "daemon/node/runtime/losses.h"
+#include "daemon/node/runtime/runtime.h"
+#include "daemon/storage/format/format.h"
 #include "daemon/storage/memory.h"
 #include "daemon/storage/salvage/survey.h"
 #include "libdynamo/base/hash.h"

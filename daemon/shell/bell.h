@@ -11,7 +11,7 @@
 #include <mutex>
 #include <utility>
 
-#include "daemon/storage/files.h"
+#include "daemon/fs/files.h"
 
 namespace dynamo {
 

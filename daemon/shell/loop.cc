@@ -11,8 +11,8 @@
 
 #include "daemon/shell/message_parts.h"
 #include "daemon/shell/packing.h"
-#include "daemon/shell/process.h"
-#include "daemon/shell/watchdog.h"
+#include "daemon/shell/process/process.h"
+#include "daemon/shell/process/watchdog.h"
 #include "libdynamo/wire/peer_frames.h"
 
 namespace dynamo {

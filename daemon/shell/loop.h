@@ -30,11 +30,11 @@
 
 #include "daemon/node/local/shard_set.h"
 #include "daemon/node/node.h"
-#include "daemon/shell/data_directory.h"
-#include "daemon/shell/log.h"
+#include "daemon/shell/data_dir/data_directory.h"
+#include "daemon/shell/process/log.h"
 #include "daemon/shell/shard_loop.h"
 #include "daemon/shell/stats.h"
-#include "daemon/shell/transport.h"
+#include "daemon/shell/transport/transport.h"
 #include "libdynamo/wire/peer_frames.h"
 
 namespace dynamo {

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "daemon/shell/loop.h"
-#include "daemon/shell/process.h"
+#include "daemon/shell/process/process.h"
 
 namespace dynamo {
 namespace {

@@ -6,7 +6,7 @@
 #include <chrono>
 
 #include "daemon/shell/loop.h"
-#include "daemon/shell/process.h"
+#include "daemon/shell/process/process.h"
 
 namespace dynamo {
 

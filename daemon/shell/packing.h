@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-#include "daemon/node/outbox.h"
+#include "daemon/node/runtime/outbox.h"
 
 namespace dynamo {
 

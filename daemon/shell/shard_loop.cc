@@ -9,8 +9,8 @@
 
 #include "daemon/shell/message_parts.h"
 #include "daemon/shell/packing.h"
-#include "daemon/shell/process.h"
-#include "daemon/shell/watchdog.h"
+#include "daemon/shell/process/process.h"
+#include "daemon/shell/process/watchdog.h"
 
 namespace dynamo {
 namespace {

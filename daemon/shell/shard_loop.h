@@ -22,9 +22,9 @@
 #include <vector>
 
 #include "daemon/node/node.h"
-#include "daemon/node/shard_parts.h"
+#include "daemon/node/shards/shard_parts.h"
 #include "daemon/shell/bell.h"
-#include "daemon/shell/transport.h"
+#include "daemon/shell/transport/transport.h"
 
 namespace dynamo {
 

@@ -1,6 +1,6 @@
 #include "daemon/shell/stats.h"
 
-#include "daemon/shell/process.h"
+#include "daemon/shell/process/process.h"
 
 namespace dynamo {
 

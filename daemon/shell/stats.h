@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "daemon/shell/transport.h"
+#include "daemon/shell/transport/transport.h"
 #include "dynamo/histogram.h"
 #include "libdynamo/base/time.h"
 

@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
-#include "daemon/storage/bdb.h"
-#include "daemon/storage/buffer.h"
-#include "daemon/storage/files.h"
+#include "daemon/fs/files.h"
+#include "daemon/storage/bdb/bdb.h"
+#include "daemon/storage/buffer/buffer.h"
 #include "daemon/storage/memory.h"
 
 namespace dynamo {

@@ -14,6 +14,8 @@
 
 namespace dynamo {
 
+using EndpointIndex = std::uint32_t;
+
 /// Default port for clients; peers use the next one.
 inline constexpr std::uint16_t default_client_port = 7100;
 inline constexpr std::uint16_t default_peer_port = 7101;

@@ -1,6 +1,6 @@
-dynamo_layer(dynamo_client admin.cc channel.cc channel_context.cc channel_dealer.cc client.cc diff.cc
-             dump.cc endpoints.cc frames.cc jobs.cc key_count.cc listing.cc lookup.cc mechanism.cc parts.cc
-             ring_view.cc router.cc rules.cc saved_tree.cc session.cc session_connect.cc session_own.cc staging.cc
-             state.cc tree_reader.cc
-             types.cc upkeep.cc watch.cc
+dynamo_layer(dynamo_client ../admin/admin.cc channel/channel.cc channel/context.cc channel/dealer.cc client.cc ../admin/diff.cc
+             ../archive/dump.cc session/endpoints.cc ../archive/frames.cc ../admin/jobs.cc ../admin/key_count.cc listing.cc channel/lookup.cc channel/mechanism.cc parts.cc
+             ../admin/ring_view.cc session/router.cc ../admin/rules.cc ../archive/saved_tree.cc session/session.cc session/session_connect.cc session/session_own.cc staging.cc
+             state.cc ../admin/tree_reader.cc
+             types.cc ../admin/upkeep.cc watch.cc
              LINKS dynamo_watch dynamo_keys PkgConfig::ZMQ)

@@ -5,7 +5,7 @@
 #include <memory>
 #include <utility>
 
-#include "libdynamo/client/clock.h"
+#include "libdynamo/client/channel/clock.h"
 
 namespace dynamo {
 

@@ -12,8 +12,8 @@
 
 #include "dynamo/admin.h"
 #include "dynamo/client.h"
-#include "libdynamo/client/channel.h"
-#include "libdynamo/client/session.h"
+#include "libdynamo/client/channel/channel.h"
+#include "libdynamo/client/session/session.h"
 
 namespace dynamo {
 

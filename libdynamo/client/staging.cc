@@ -2,7 +2,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "libdynamo/client/clock.h"
+#include "libdynamo/client/channel/clock.h"
 #include "libdynamo/client/parts.h"
 
 namespace dynamo {

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "libdynamo/base/quote.h"
-#include "libdynamo/client/clock.h"
+#include "libdynamo/client/channel/clock.h"
 #include "libdynamo/client/parts.h"
 #include "libdynamo/watch/follower.h"
 

@@ -2,7 +2,7 @@
 //
 // To a client it is an opaque token. The token is bound to its key and its cluster and has a
 // checksum, so a damaged token, or one of another key, is refused. Tags prove that a node has made
-// it, and not a client that claims writes which it never saw (daemon/node/context_tags.h).
+// it, and not a client that claims writes which it never saw (daemon/node/runtime/context_tags.h).
 //
 // Threads: value type
 #pragma once

@@ -1,5 +1,5 @@
-// Messages about partitions that may have lost acknowledged writes (daemon/node/losses.h). Part of
-// client_messages.h and peer_messages.h, whose rules apply here too.
+// Messages about partitions that may have lost acknowledged writes (daemon/node/runtime/losses.h).
+// Part of client_messages.h and peer_messages.h, whose rules apply here too.
 //
 // Threads: value type
 #pragma once

@@ -39,8 +39,9 @@ struct ReadRequest {
 struct ReadReply {
     std::uint64_t id = 0;
     PeerStatusCode status = PeerStatusCode::ok;
-    Bytes object;              ///< encode(Object); empty when it has none
-    std::uint64_t fence = 0;   ///< the sender's fence number when it was read (daemon/node/fence.h)
+    Bytes object;  ///< encode(Object); empty when it has none
+    std::uint64_t fence =
+        0;  ///< the sender's fence number when it was read (daemon/node/runtime/fence.h)
     bool same = false;         ///< the state is the one that the request knows
     std::int64_t lost_ms = 0;  ///< Loss::lost_ms of the partition, unless it was accepted
     static constexpr auto fields(auto&& use) {

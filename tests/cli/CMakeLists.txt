@@ -1,21 +1,21 @@
 find_package(nlohmann_json REQUIRED)
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 
-dynamo_test(cli_parse_test parse_test.cc LINKS cli_common)
-dynamo_test(cli_output_test output_test.cc LINKS cli_common)
-dynamo_test(cli_files_test files_test.cc filter_test.cc output_file_test.cc rate_limit_test.cc
+dynamo_test(cli_parse_test common/args/parse_test.cc LINKS cli_common)
+dynamo_test(cli_output_test common/io/output_test.cc LINKS cli_common)
+dynamo_test(cli_files_test common/io/files_test.cc common/io/filter_test.cc common/io/output_file_test.cc common/bulk/rate_limit_test.cc
             LINKS cli_common)
-dynamo_test(cli_directory_test directory_test.cc LINKS cli_get cli_load)
-dynamo_test(cli_unpacker_test unpacker_test.cc LINKS cli_dump)
-dynamo_test(cli_requests_test requests_test.cc LINKS cli_common)
-dynamo_test(cli_lists_test lists_test.cc csv_test.cc LINKS cli_common)
-dynamo_test(cli_survey_test cluster_health_test.cc down_receivers_test.cc
-            estimate_test.cc LINKS cli_ring)
-dynamo_test(cli_show_test report_test.cc show_test.cc LINKS cli_ring)
-dynamo_test(cli_stats_test stats_test.cc LINKS cli_stats)
-dynamo_test(cli_bench_test bench_ledger_test.cc bench_parts_test.cc LINKS cli_bench)
-dynamo_test(cli_restraint_test restraint_test.cc LINKS cli_repair)
-dynamo_test(cli_lease_test lease_test.cc LINKS cli_lock)
+dynamo_test(cli_directory_test get/directory_test.cc LINKS cli_get cli_load)
+dynamo_test(cli_unpacker_test common/dumps/unpacker_test.cc LINKS cli_dump)
+dynamo_test(cli_requests_test common/bulk/requests_test.cc LINKS cli_common)
+dynamo_test(cli_lists_test common/lists/lists_test.cc common/lists/csv_test.cc LINKS cli_common)
+dynamo_test(cli_survey_test common/cluster/cluster_health_test.cc ring/down_receivers_test.cc
+            ring/estimate_test.cc LINKS cli_ring)
+dynamo_test(cli_show_test ring/report_test.cc ring/show_test.cc LINKS cli_ring)
+dynamo_test(cli_stats_test stats/stats_test.cc LINKS cli_stats)
+dynamo_test(cli_bench_test bench/ledger_test.cc bench/parts_test.cc LINKS cli_bench)
+dynamo_test(cli_restraint_test repair/restraint_test.cc LINKS cli_repair)
+dynamo_test(cli_lease_test common/lock/lease_test.cc LINKS cli_lock)
 
 set(bin ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
 set(here ${CMAKE_CURRENT_SOURCE_DIR})

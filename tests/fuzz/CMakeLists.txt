@@ -38,22 +38,22 @@ if(DYNAMO_FUZZ)
     endforeach()
     # Of these layers only what reads files, and neither sockets nor tables.
     target_sources(dynamo_fuzzed PRIVATE
-        ${PROJECT_SOURCE_DIR}/libdynamo/client/dump.cc
-        ${PROJECT_SOURCE_DIR}/libdynamo/client/frames.cc
-        ${PROJECT_SOURCE_DIR}/libdynamo/client/saved_tree.cc
+        ${PROJECT_SOURCE_DIR}/libdynamo/archive/dump.cc
+        ${PROJECT_SOURCE_DIR}/libdynamo/archive/frames.cc
+        ${PROJECT_SOURCE_DIR}/libdynamo/archive/saved_tree.cc
         ${PROJECT_SOURCE_DIR}/libdynamo/keys/keys.cc
-        ${PROJECT_SOURCE_DIR}/daemon/shell/access.cc
-        ${PROJECT_SOURCE_DIR}/daemon/shell/control_group.cc
-        ${PROJECT_SOURCE_DIR}/daemon/shell/data_directory.cc
-        ${PROJECT_SOURCE_DIR}/daemon/shell/key_limit.cc ${PROJECT_SOURCE_DIR}/daemon/shell/mirrored_file.cc
-        ${PROJECT_SOURCE_DIR}/daemon/shell/log.cc ${PROJECT_SOURCE_DIR}/daemon/shell/process.cc
-        ${PROJECT_SOURCE_DIR}/daemon/storage/ballast.cc)
+        ${PROJECT_SOURCE_DIR}/daemon/shell/auth/access.cc
+        ${PROJECT_SOURCE_DIR}/daemon/shell/process/control_group.cc
+        ${PROJECT_SOURCE_DIR}/daemon/shell/data_dir/data_directory.cc
+        ${PROJECT_SOURCE_DIR}/daemon/shell/auth/key_limit.cc ${PROJECT_SOURCE_DIR}/daemon/shell/data_dir/mirrored_file.cc
+        ${PROJECT_SOURCE_DIR}/daemon/shell/process/log.cc ${PROJECT_SOURCE_DIR}/daemon/shell/process/process.cc
+        ${PROJECT_SOURCE_DIR}/daemon/fs/ballast.cc)
     target_link_libraries(dynamo_fuzzed PUBLIC dynamo_flags md xxhash zmq fmt::fmt)
     target_include_directories(dynamo_fuzzed SYSTEM PRIVATE
         ${MSGPACK_INCLUDE_DIR} ${CLI11_INCLUDE_DIR} ${TOMLPLUSPLUS_INCLUDE_DIR})
     target_compile_definitions(dynamo_fuzzed PRIVATE DYNAMO_VERSION="${PROJECT_VERSION}" ${places})
     target_compile_options(dynamo_fuzzed PRIVATE -fsanitize=fuzzer-no-link ${checks})
-    target_precompile_headers(dynamo_fuzzed PRIVATE <daemon/node/runtime.h>)
+    target_precompile_headers(dynamo_fuzzed PRIVATE <daemon/node/runtime/runtime.h>)
 
     # Three programs, each with no more of the archive than it needs: all branches that are there
     # are looked at after each input.

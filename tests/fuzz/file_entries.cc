@@ -5,11 +5,11 @@
 
 #include <filesystem>
 
-#include "daemon/config.h"
-#include "daemon/shell/access.h"
-#include "daemon/shell/data_directory.h"
-#include "daemon/storage/bdb_format.h"
-#include "daemon/storage/high_water.h"
+#include "daemon/config/config.h"
+#include "daemon/shell/auth/access.h"
+#include "daemon/shell/data_dir/data_directory.h"
+#include "daemon/storage/format/format.h"
+#include "daemon/storage/format/high_water.h"
 #include "libdynamo/base/check.h"
 #include "libdynamo/base/hash.h"
 #include "libdynamo/wire/state_codec.h"

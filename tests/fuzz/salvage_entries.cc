@@ -3,7 +3,7 @@
 #include <fstream>
 #include <utility>
 
-#include "daemon/storage/bdb_checksum.h"
+#include "daemon/storage/format/checksum.h"
 #include "daemon/storage/salvage/survey.h"
 #include "tests/daemon/shell/temporary_directory.h"
 #include "tests/daemon/storage/checked_rows.h"

@@ -9,7 +9,7 @@
 #include <string>
 #include <thread>
 
-#include "daemon/node/options.h"
+#include "daemon/node/runtime/options.h"
 #include "tests/sim/nemesis.h"
 #include "tests/sim/recording.h"
 #include "tests/sim/runner.h"

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "daemon/node/shard_parts.h"
+#include "daemon/node/shards/shard_parts.h"
 #include "libdynamo/wire/state_codec.h"
 #include "tests/sim/describe.h"
 

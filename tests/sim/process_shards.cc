@@ -1,7 +1,7 @@
 // What a process does with several shards, as daemon/shell/loop_shards.cc and shard_loop.cc do.
 #include <utility>
 
-#include "daemon/node/shard_parts.h"
+#include "daemon/node/shards/shard_parts.h"
 #include "tests/sim/process.h"
 
 namespace dynamo::sim {

@@ -3,91 +3,106 @@
 
     usage: layers.py SOURCE_DIRECTORY
 
-Each file of libdynamo, daemon and cli belongs to the first layer below whose pattern it matches; it
-may include its own layer and those that the layer's arrows reach. Files must not include each other
-in circles, and each outside library is known to a few files only.
+Each folder of libdynamo, daemon and cli is a layer; its files may include their own folder and those
+that its arrows reach. Files must not include each other in circles, and each outside library is
+known to a few files only.
 """
+import collections
 import fnmatch
 import pathlib
 import re
 import sys
 
-# Layer, its files, and the layers that it may include beside itself. Above comes before below.
-#
-#   cli tools -> cli/common -> include
-#   daemon -> shell -> node -> {coordination | membership | repair} -> {failure detector, local}
-#                                     \-> registers -> local
-#                 \-> storage: open -> {memory | buffer | bdb} -> contract
-#   {failure detector, local} -> runtime -> {storage contract, wire}
-#   client -> watch -> wire -> {version | ring} -> base -> include
-LAYERS = [
-    ("include", ["libdynamo/include/dynamo/*"], []),
-    ("base", ["libdynamo/base/*"], ["include"]),
-    ("text", ["libdynamo/text/*"], []),
-    ("version", ["libdynamo/version/*"], ["base"]),
-    ("ring", ["libdynamo/ring/*"], ["base"]),
-    ("wire", ["libdynamo/wire/*"], ["version", "ring"]),
-    ("keys", ["libdynamo/keys/*"], ["base"]),
-    ("watch", ["libdynamo/watch/*"], ["wire"]),
-    ("client", ["libdynamo/client/*"], ["watch", "keys"]),
-    ("storage contract", ["daemon/storage/storage.*", "daemon/storage/row_rules.h",
-                          "daemon/storage/journal_entries.h"], ["base"]),
-    ("storage memory", ["daemon/storage/memory*"], ["storage contract"]),
-    ("storage buffer", ["daemon/storage/buffer*", "daemon/storage/rows.*"], ["storage contract"]),
-    ("storage files", ["daemon/storage/files.*", "daemon/storage/high_water.*",
-                       "daemon/storage/ballast.*", "daemon/storage/options.h",
-                       "daemon/storage/descriptors.*", "daemon/storage/durable.*"],
-     ["storage contract"]),
-    ("storage salvage", ["daemon/storage/salvage/*", "daemon/storage/table_files.*",
-                         "daemon/storage/log_record.h", "daemon/storage/bdb_checksum.*",
-                         "daemon/storage/bdb_format.*"], ["storage files"]),
-    ("storage bdb", ["daemon/storage/bdb*"], ["storage salvage"]),
-    ("storage open", ["daemon/storage/open.*"], ["storage memory", "storage buffer", "storage bdb"]),
-    ("runtime", ["daemon/node/runtime.*", "daemon/node/outbox.*", "daemon/node/options.*",
-              "daemon/node/counters.*", "daemon/node/fence.*", "daemon/node/context_tags.*",
-              "daemon/node/background_throttle.*", "daemon/node/cluster_time.*",
-              "daemon/node/expected_keys.*", "daemon/node/losses.*"], ["storage contract", "wire"]),
-    ("local", ["daemon/node/local/*"], ["runtime"]),
-    ("failure detector", ["daemon/node/membership/failure_detector.*"], ["runtime"]),
-    ("registers", ["daemon/node/registers/*"], ["local"]),
-    ("coordination", ["daemon/node/coordination/*"], ["registers", "failure detector"]),
-    ("membership", ["daemon/node/membership/*"], ["local", "failure detector"]),
-    ("repair", ["daemon/node/repair/*"], ["local", "failure detector"]),
-    ("shards", ["daemon/node/shard_parts.*", "daemon/node/all_shards.*"], ["coordination", "repair"]),
-    ("answers", ["daemon/node/answers/*"], ["shards", "membership"]),
-    ("node", ["daemon/node/node.*", "daemon/node/node_*"], ["answers"]),
-    ("shell", ["daemon/shell/*"], ["node", "storage files"]),
-    ("daemon", ["daemon/main.cc", "daemon/config*"], ["shell", "storage open", "text"]),
-    ("salvage door", ["daemon/salvage/directory.h"], ["include"]),
-    ("salvage", ["daemon/salvage/*"], ["salvage door", "local", "storage salvage", "storage memory"]),
-    ("cli common", ["cli/common/*"], ["include", "text"]),
-    ("cli salvage", ["cli/repair/salvage.cc"], ["cli part", "salvage door"]),
-    ("cli part", ["cli/*/*"], ["cli common"]),  # a tool that grew too long for one file
-    ("cli tool", ["cli/*"], ["cli common", "cli part"]),
-]
+MAX_FILES = 35
+
+# Each folder, and those that it may include beside itself, directly or through them.
+LAYERS = {
+    "libdynamo/include/dynamo": [],
+    "libdynamo/text": [],
+    "libdynamo/os": [],
+    "libdynamo/base": ["libdynamo/include/dynamo", "libdynamo/text"],
+    "libdynamo/version": ["libdynamo/base"],
+    "libdynamo/ring": ["libdynamo/base"],
+    "libdynamo/keys": ["libdynamo/base", "libdynamo/os"],
+    "libdynamo/wire": ["libdynamo/version", "libdynamo/ring"],
+    "libdynamo/watch": ["libdynamo/wire"],
+    "libdynamo/archive": ["libdynamo/wire"],
+    "libdynamo/client/session": ["libdynamo/wire"],
+    "libdynamo/client/channel": ["libdynamo/wire", "libdynamo/os"],
+    "libdynamo/client": ["libdynamo/client/session", "libdynamo/client/channel", "libdynamo/watch"],
+    "libdynamo/admin": ["libdynamo/client"],
+
+    "daemon/fs": ["libdynamo/base", "libdynamo/os"],
+    "daemon/storage": ["libdynamo/base"],
+    "daemon/storage/buffer": ["daemon/storage"],
+    "daemon/storage/format": ["daemon/storage", "daemon/fs"],
+    "daemon/storage/salvage": ["daemon/storage/format"],
+    "daemon/storage/bdb/hooks": ["daemon/storage/salvage"],
+    "daemon/storage/bdb": ["daemon/storage/bdb/hooks"],
+    "daemon/node/runtime": ["daemon/storage", "libdynamo/wire"],
+    "daemon/node/local": ["daemon/node/runtime"],
+    "daemon/node/registers": ["daemon/node/local"],
+    "daemon/node/coordination": ["daemon/node/registers"],
+    "daemon/node/membership": ["daemon/node/runtime"],
+    "daemon/node/repair": ["daemon/node/local"],
+    "daemon/node/shards": ["daemon/node/coordination", "daemon/node/repair"],
+    "daemon/node/answers": ["daemon/node/shards", "daemon/node/membership"],
+    "daemon/node": ["daemon/node/answers"],
+    "daemon/salvage": ["daemon/node/local", "daemon/storage/salvage"],
+    "daemon/shell/process": ["daemon/node/runtime", "daemon/fs"],
+    "daemon/shell/auth": ["daemon/node/runtime", "daemon/fs"],
+    "daemon/shell/data_dir": ["daemon/shell/process", "daemon/node/local"],
+    "daemon/shell/transport": ["daemon/shell/auth", "daemon/shell/process"],
+    "daemon/shell": ["daemon/shell/transport", "daemon/shell/data_dir", "daemon/node"],
+    "daemon/config": ["daemon/shell/process"],
+    "daemon": ["daemon/config", "daemon/shell"],
+
+    "cli/common/io": ["libdynamo/include/dynamo", "libdynamo/text", "libdynamo/os"],
+    "cli/common/lists": ["cli/common/io"],
+    "cli/common/args": ["cli/common/lists"],
+    "cli/common/tool": ["cli/common/args"],
+    "cli/common/kv": ["cli/common/tool"],
+    "cli/common/bulk": ["cli/common/kv"],
+    "cli/common/cluster": ["cli/common/bulk"],
+    "cli/common/dumps": ["cli/common/lists"],
+    "cli/common/lock": ["cli/common/io"],
+}
+# A tool that grew too long for one file has a folder, which knows no other tool's.
+TOOLS = [f"cli/{name}" for name in
+         "bench cluster diff get load put repair ring stats update watch".split()]
+LAYERS |= {tool: ["cli/common/cluster", "cli/common/dumps", "cli/common/lock"] for tool in TOOLS}
+LAYERS["cli"] = TOOLS
+
+# Single files that see more than their folder: the one that chooses an engine, and the one that
+# reads a data directory through a header that shows nothing of the daemon.
+DOORS = {
+    "daemon/storage/open.cc": ["daemon/storage/buffer/*", "daemon/storage/bdb/*", "daemon/fs/*"],
+    "cli/repair/salvage.cc": ["daemon/salvage/directory.h"],
+}
 
 # Outside libraries, and the files that may know them.
 LIBRARIES = {
-    "zmq": ["daemon/shell/transport*", "libdynamo/client/channel*",
-            "libdynamo/keys/*"],
-    "sodium": ["daemon/shell/keyed_tags.cc"],
+    "zmq": ["daemon/shell/transport/*", "libdynamo/client/channel/*", "libdynamo/keys/*"],
+    "sodium": ["daemon/shell/auth/*"],
     "msgpack": ["libdynamo/wire/codec*"],
-    "db": ["daemon/storage/bdb*"],
-    "db_cxx": ["daemon/storage/bdb*"],
-    "CLI": ["cli/common/*", "daemon/config*"],
-    "toml++": ["daemon/config*"],
+    "db": ["daemon/storage/bdb/*", "daemon/storage/format/*"],
+    "db_cxx": ["daemon/storage/bdb/*"],
+    "CLI": ["cli/common/args/*", "daemon/config/*"],
+    "toml++": ["daemon/config/*"],
     "nlohmann": ["cli/*"],
-    "fmt": ["cli/*", "daemon/config*", "daemon/main.cc", "daemon/shell/*", "daemon/storage/*",
-            "libdynamo/client/*"],
+    "fmt": ["cli/*", "daemon/config/*", "daemon/main.cc", "daemon/shell/*", "daemon/storage/*",
+            "daemon/fs/*"],
     "md5": ["libdynamo/base/hash.cc"],
     "sha2": ["libdynamo/base/hash.cc"],
     "xxhash": ["libdynamo/base/hash.cc"],
-    "zlib": ["cli/dump/unpacker*"],
+    "zlib": ["cli/common/dumps/unpacker*"],
 }
 
-# Standard headers that reach the outside world: nothing beneath the shell may know them.
-PURE = {"include", "base", "version", "ring", "wire", "watch", "runtime", "local", "failure detector",
-        "coordination", "membership", "repair", "shards", "node"}
+# Files that know no header that reaches the outside world.
+PURE = ["daemon/node/*", *(f"libdynamo/{name}/*" for name in
+                           "include text base version ring wire watch client/session".split())]
+# The core sees the interface of storage, and no engine.
+ENGINES = ["daemon/storage/memory.*", "daemon/storage/open.*"]
 IMPURE = {"atomic", "barrier", "condition_variable", "ctime", "filesystem", "fstream", "future",
           "iostream", "latch", "mutex", "random", "semaphore", "shared_mutex", "stop_token",
           "thread", "cstdio"}
@@ -101,18 +116,18 @@ def matches(path, patterns):
 
 
 def layer_of(path):
-    return next((name for name, patterns, _ in LAYERS if matches(path, patterns)), None)
+    folder = path.rpartition("/")[0]
+    return folder if folder in LAYERS else None
 
 
 def reach(name):
     """The layer and all that its arrows lead to."""
-    arrows = {layer: below for layer, _, below in LAYERS}
     found, waiting = set(), [name]
     while waiting:
         layer = waiting.pop()
         if layer not in found:
             found.add(layer)
-            waiting += arrows[layer]
+            waiting += LAYERS[layer]
     return found
 
 
@@ -141,6 +156,9 @@ class Check:
                 else:
                     self.check_outside(where, path, layer, match[2])
         self.check_circles()
+        for folder, count in collections.Counter(map(layer_of, paths)).items():
+            if count > MAX_FILES:
+                self.errors.append(f"{folder}: {count} files; split it at {MAX_FILES}")
         return self.errors
 
     def check_own(self, where, path, layer, included):
@@ -153,7 +171,9 @@ class Check:
             return
         self.graph[path].append(target)
         target_layer = layer_of(target)
-        if target_layer is not None and target_layer not in reach(layer):
+        if matches(path, ["daemon/node/*"]) and matches(target, ENGINES):
+            self.errors.append(f'{where}: the core must not include an engine ("{included}")')
+        elif target_layer not in (None, *reach(layer)) and not matches(target, DOORS.get(path, [])):
             self.errors.append(f'{where}: {layer} must not include {target_layer} ("{included}")')
 
     def check_outside(self, where, path, layer, included):
@@ -165,7 +185,7 @@ class Check:
                 self.errors.append(f"{where}: <{included}> is known only to "
                                    + ", ".join(LIBRARIES[library]))
             return
-        if layer not in PURE or (path, included) in PURE_EXCEPT:
+        if not matches(path, PURE) or (path, included) in PURE_EXCEPT:
             return
         # A standard header has neither a folder nor an ending.
         if included in IMPURE or "/" in included or "." in included:

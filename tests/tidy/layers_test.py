@@ -17,14 +17,14 @@ HOUSE = {
     "libdynamo/wire/codec.h": '#pragma once\n#include "libdynamo/version/clock.h"\n',
     "daemon/storage/storage.h": '#pragma once\n#include "libdynamo/base/bytes.h"\n',
     "daemon/storage/memory.h": '#pragma once\n#include "daemon/storage/storage.h"\n',
-    "daemon/storage/bdb.h": '#pragma once\n#include <db_cxx.h>\n#include <fcntl.h>\n',
-    "daemon/node/runtime.h": '#pragma once\n#include "daemon/storage/storage.h"\n',
-    "daemon/node/coordination/put.h": '#pragma once\n#include "daemon/node/runtime.h"\n',
-    "daemon/node/repair/anti_entropy.h": '#pragma once\n#include "daemon/node/runtime.h"\n',
+    "daemon/storage/bdb/bdb.h": '#pragma once\n#include <db_cxx.h>\n#include <fcntl.h>\n',
+    "daemon/node/runtime/runtime.h": '#pragma once\n#include "daemon/storage/storage.h"\n',
+    "daemon/node/coordination/put.h": '#pragma once\n#include "daemon/node/runtime/runtime.h"\n',
+    "daemon/node/repair/anti_entropy.h": '#pragma once\n#include "daemon/node/runtime/runtime.h"\n',
     "daemon/node/node.cc": '#include "daemon/node/coordination/put.h"\n',
-    "daemon/shell/transport.cc": '#include <zmq.hpp>\n#include <thread>\n',
-    "cli/common/options.h": '#pragma once\n#include "dynamo/error.h"\n',
-    "cli/dyn-get.cc": '#include "cli/common/options.h"\n',
+    "daemon/shell/transport/transport.cc": '#include <zmq.hpp>\n#include <thread>\n',
+    "cli/common/tool/options.h": '#pragma once\n#include "dynamo/error.h"\n',
+    "cli/dyn-get.cc": '#include "cli/common/tool/options.h"\n',
 }
 
 
@@ -49,36 +49,45 @@ class LayersTest(unittest.TestCase):
 
     def test_refuses_an_arrow_upwards(self):
         self.expect("libdynamo/base/bytes.cc", '#include "libdynamo/ring/ring.h"\n', ":1:",
-                    "base must not include ring")
+                    "base must not include libdynamo/ring")
 
     def test_refuses_neighbours_that_know_each_other(self):
         self.expect("daemon/node/repair/anti_entropy.cc",
                     '\n\n#include "daemon/node/coordination/put.h"\n', ":3:",
-                    "repair must not include coordination")
-        self.expect("daemon/storage/memory.cc", '#include "daemon/storage/bdb.h"\n',
-                    "storage memory must not include storage bdb")
+                    "repair must not include daemon/node/coordination")
+        self.expect("daemon/storage/memory.cc", '#include "daemon/storage/bdb/bdb.h"\n',
+                    "storage must not include daemon/storage/bdb")
         self.expect("libdynamo/ring/ring.cc", '#include "libdynamo/version/clock.h"\n',
-                    "ring must not include version")
+                    "ring must not include libdynamo/version")
 
     def test_refuses_a_core_that_knows_an_engine(self):
-        self.expect("daemon/node/runtime.cc", '#include "daemon/storage/memory.h"\n',
-                    "runtime must not include storage memory")
+        self.expect("daemon/node/runtime/runtime.cc", '#include "daemon/storage/memory.h"\n',
+                    "the core must not include an engine")
 
     def test_refuses_a_tool_that_looks_behind_the_installed_headers(self):
         self.expect("cli/dyn-put.cc", '#include "libdynamo/base/bytes.h"\n',
-                    "cli tool must not include base")
+                    "cli must not include libdynamo/base")
 
     def test_refuses_a_library_in_the_wrong_place(self):
         self.expect("libdynamo/wire/frames.cc", "#include <msgpack.hpp>\n", "libdynamo/wire/codec*")
-        self.expect("daemon/shell/loop.cc", "#include <zmq.hpp>\n", "daemon/shell/transport*")
-        self.expect("daemon/storage/open.cc", "#include <db_cxx.h>\n", "daemon/storage/bdb*")
+        self.expect("daemon/shell/loop.cc", "#include <zmq.hpp>\n", "daemon/shell/transport/*")
+        self.expect("daemon/storage/open.cc", "#include <db_cxx.h>\n", "daemon/storage/bdb/*")
         self.expect("libdynamo/ring/ring.cc", "#include <fmt/format.h>\n", "known only to")
-        self.expect("daemon/node/runtime.cc", "  #  include <CLI/CLI.hpp>\n", "known only to")
+        self.expect("daemon/node/runtime/runtime.cc", "  #  include <CLI/CLI.hpp>\n", "known only to")
 
     def test_refuses_the_outside_world_in_the_core(self):
         for header in ("thread", "fstream", "unistd.h", "sys/socket.h", "random", "time.h"):
-            self.expect("daemon/node/coordination/put.cc", f"#include <{header}>\n",
-                        "coordination knows no clock")
+            for folder in ("coordination", "registers", "answers"):
+                self.expect(f"daemon/node/{folder}/new.cc", f"#include <{header}>\n",
+                            f"{folder} knows no clock")
+
+    def test_refuses_a_tool_that_includes_another(self):
+        errors = errors_with({"cli/ring/show.h": "", "cli/get/show.cc": '#include "cli/ring/show.h"\n'})
+        self.assertEqual(errors, ['cli/get/show.cc:1: cli/get must not include cli/ring ("cli/ring/show.h")'])
+
+    def test_refuses_a_crowded_folder(self):
+        errors = errors_with({f"libdynamo/text/{number}.h": "" for number in range(36)})
+        self.assertEqual(errors, ["libdynamo/text: 36 files; split it at 35"])
 
     def test_refuses_a_circle(self):
         errors = errors_with({

@@ -6,8 +6,8 @@
 
 #include "daemon/node/local/local_stores.h"
 #include "daemon/node/local/partition_key.h"
-#include "daemon/node/membership/failure_detector.h"
 #include "daemon/node/repair/tombstone_collector.h"
+#include "daemon/node/runtime/failure_detector.h"
 
 namespace dynamo {
 namespace {

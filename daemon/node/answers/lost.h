@@ -1,4 +1,5 @@
-// Lists the losses of data that this node knows of, and accepts them (daemon/node/losses.h).
+// Lists the losses of data that this node knows of, and accepts them
+// (daemon/node/runtime/losses.h).
 //
 // Threads: event loop only
 // Errors:  storage; bad_request for a partition that the ring does not have

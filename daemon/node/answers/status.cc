@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "daemon/node/all_shards.h"
 #include "daemon/node/local/local_stores.h"
 #include "daemon/node/membership/announcer.h"
 #include "daemon/node/membership/membership.h"
@@ -11,6 +10,7 @@
 #include "daemon/node/repair/jobs.h"
 #include "daemon/node/repair/scrubber.h"
 #include "daemon/node/repair/transfer.h"
+#include "daemon/node/shards/all_shards.h"
 #include "libdynamo/wire/state_codec.h"
 
 namespace dynamo {

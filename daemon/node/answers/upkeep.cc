@@ -2,11 +2,11 @@
 
 #include <algorithm>
 
-#include "daemon/node/all_shards.h"
 #include "daemon/node/local/local_stores.h"
 #include "daemon/node/repair/anti_entropy.h"
 #include "daemon/node/repair/progress.h"
 #include "daemon/node/repair/scrubber.h"
+#include "daemon/node/shards/all_shards.h"
 #include "libdynamo/wire/state_codec.h"
 
 namespace dynamo {

@@ -10,7 +10,7 @@
 // Threads: event loop only
 #pragma once
 
-#include "daemon/node/runtime.h"
+#include "daemon/node/runtime/runtime.h"
 
 namespace dynamo {
 

@@ -20,8 +20,8 @@
 #include <vector>
 
 #include "daemon/node/coordination/quorum.h"
-#include "daemon/node/membership/failure_detector.h"
-#include "daemon/node/runtime.h"
+#include "daemon/node/runtime/failure_detector.h"
+#include "daemon/node/runtime/runtime.h"
 
 namespace dynamo {
 

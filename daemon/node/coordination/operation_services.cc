@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "daemon/node/context_tags.h"
+#include "daemon/node/runtime/context_tags.h"
 #include "libdynamo/wire/state_codec.h"
 
 namespace dynamo {

@@ -6,10 +6,10 @@
 #include "daemon/node/coordination/quorum.h"
 #include "daemon/node/coordination/read_turns.h"
 #include "daemon/node/local/local_store.h"
-#include "daemon/node/membership/failure_detector.h"
 #include "daemon/node/registers/turns.h"
 #include "daemon/node/registers/voter.h"
-#include "daemon/node/runtime.h"
+#include "daemon/node/runtime/failure_detector.h"
+#include "daemon/node/runtime/runtime.h"
 #include "libdynamo/version/context.h"
 
 namespace dynamo {

@@ -26,7 +26,7 @@
 #include <set>
 #include <utility>
 
-#include "daemon/node/outbox.h"
+#include "daemon/node/runtime/outbox.h"
 
 namespace dynamo {
 

@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "daemon/node/runtime.h"
+#include "daemon/node/runtime/runtime.h"
 
 namespace dynamo {
 

@@ -5,7 +5,7 @@
 #pragma once
 
 #include "daemon/node/coordination/intent.h"
-#include "daemon/node/runtime.h"
+#include "daemon/node/runtime/runtime.h"
 
 namespace dynamo {
 

@@ -10,7 +10,7 @@
 // Errors:  bad_request, too_large
 #pragma once
 
-#include "daemon/node/options.h"
+#include "daemon/node/runtime/options.h"
 #include "dynamo/error.h"
 #include "libdynamo/base/bytes.h"
 #include "libdynamo/version/siblings.h"

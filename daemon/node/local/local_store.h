@@ -24,7 +24,7 @@
 #include "daemon/node/local/reducible.h"
 #include "daemon/node/local/state_digests.h"
 #include "daemon/node/local/trees.h"
-#include "daemon/node/runtime.h"
+#include "daemon/node/runtime/runtime.h"
 #include "libdynamo/base/hash.h"
 
 namespace dynamo {
@@ -61,9 +61,9 @@ class LocalStore {
     [[nodiscard]] Result<StoredState> read_state(const RecordLocation& slot);
 
     /// Merges a state that another node sent. A damaged record is replaced by a partial one.
-    /// Returns true if something changed; busy if the state is too old (daemon/node/fence.h).
-    /// `encoded` is the object's canonical encoding, as messages and records hold it; `stamp` is
-    /// the fence number at which the state was read.
+    /// Returns true if something changed; busy if the state is too old
+    /// (daemon/node/runtime/fence.h). `encoded` is the object's canonical encoding, as messages and
+    /// records hold it; `stamp` is the fence number at which the state was read.
     [[nodiscard]] Result<bool> merge_in(const RecordLocation& slot, const Object& object,
                                         BytesView encoded, std::uint64_t stamp);
 

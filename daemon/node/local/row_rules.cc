@@ -1,9 +1,9 @@
 #include "daemon/node/local/row_rules.h"
 
-#include "daemon/node/fence.h"
 #include "daemon/node/local/notes.h"
 #include "daemon/node/local/record.h"
 #include "daemon/node/local/shard_set.h"
+#include "daemon/node/runtime/fence.h"
 #include "libdynamo/base/hash.h"
 #include "libdynamo/base/numbers.h"
 #include "libdynamo/ring/ring.h"

@@ -4,7 +4,7 @@
 #include <ranges>
 #include <string>
 
-#include "daemon/node/runtime.h"
+#include "daemon/node/runtime/runtime.h"
 #include "libdynamo/base/numbers.h"
 
 namespace dynamo {

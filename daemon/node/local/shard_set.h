@@ -11,7 +11,7 @@
 // missing, or comes from another time. rejoin() then has its partitions rebuilt.
 //
 //     notes "shard/" u8 number   u64 seal, u64 number of shards, u64 whether rows are being moved
-//           "shard/fence" u8 number   the fence number (daemon/node/fence.h) at that seal
+//           "shard/fence" u8 number   the fence number (daemon/node/runtime/fence.h) at that seal
 //
 // A node with one shard has no such note. Rows are moved between shards before the node starts.
 // Each is synced at its new place before it is erased at the old one, so after a crash the move can

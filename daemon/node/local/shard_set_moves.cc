@@ -4,7 +4,7 @@
 #include "daemon/node/local/lost_registers.h"
 #include "daemon/node/local/partition_key.h"
 #include "daemon/node/local/shard_set.h"
-#include "daemon/node/runtime.h"
+#include "daemon/node/runtime/runtime.h"
 #include "libdynamo/base/numbers.h"
 
 namespace dynamo {

@@ -3,7 +3,7 @@
 
 #include <vector>
 
-#include "daemon/node/runtime.h"
+#include "daemon/node/runtime/runtime.h"
 #include "libdynamo/version/siblings.h"
 
 namespace dynamo {

@@ -21,7 +21,7 @@
 
 #include "daemon/node/local/stored_trees.h"
 #include "daemon/node/local/tree.h"
-#include "daemon/node/runtime.h"
+#include "daemon/node/runtime/runtime.h"
 
 namespace dynamo {
 

@@ -12,8 +12,8 @@
 
 #include <set>
 
-#include "daemon/node/membership/failure_detector.h"
 #include "daemon/node/membership/membership.h"
+#include "daemon/node/runtime/failure_detector.h"
 
 namespace dynamo {
 

@@ -17,7 +17,7 @@
 #include <optional>
 #include <string>
 
-#include "daemon/node/runtime.h"
+#include "daemon/node/runtime/runtime.h"
 
 namespace dynamo {
 

@@ -25,7 +25,7 @@
 #include "daemon/node/membership/identity.h"
 #include "daemon/node/membership/seeds.h"
 #include "daemon/node/membership/whereabouts.h"
-#include "daemon/node/runtime.h"
+#include "daemon/node/runtime/runtime.h"
 
 namespace dynamo {
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "daemon/node/runtime.h"
+#include "daemon/node/runtime/runtime.h"
 #include "libdynamo/base/quote.h"
 
 namespace dynamo {

@@ -22,7 +22,7 @@
 #include <string>
 #include <vector>
 
-#include "daemon/node/runtime.h"
+#include "daemon/node/runtime/runtime.h"
 
 namespace dynamo {
 

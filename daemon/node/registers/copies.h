@@ -9,7 +9,7 @@
 //
 // If all other owners have answered there is nothing left to copy. If too many of them have lost
 // their registers too, the ordinary records stand in, and the partition counts as lost
-// (daemon/node/losses.h).
+// (daemon/node/runtime/losses.h).
 //
 // Shape:   a few partitions at a time
 // Threads: event loop only

@@ -15,7 +15,7 @@
 #include <utility>
 #include <vector>
 
-#include "daemon/node/runtime.h"
+#include "daemon/node/runtime/runtime.h"
 
 namespace dynamo {
 

@@ -31,7 +31,7 @@
 #include <optional>
 
 #include "daemon/node/local/local_store.h"
-#include "daemon/node/runtime.h"
+#include "daemon/node/runtime/runtime.h"
 
 namespace dynamo {
 

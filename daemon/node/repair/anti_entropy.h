@@ -35,12 +35,12 @@
 #include <vector>
 
 #include "daemon/node/local/local_stores.h"
-#include "daemon/node/membership/failure_detector.h"
 #include "daemon/node/repair/jobs.h"
 #include "daemon/node/repair/progress.h"
 #include "daemon/node/repair/rebuilds.h"
 #include "daemon/node/repair/transfer.h"
-#include "daemon/node/runtime.h"
+#include "daemon/node/runtime/failure_detector.h"
+#include "daemon/node/runtime/runtime.h"
 
 namespace dynamo {
 

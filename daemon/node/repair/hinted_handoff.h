@@ -19,8 +19,8 @@
 #include <vector>
 
 #include "daemon/node/local/local_store.h"
-#include "daemon/node/membership/failure_detector.h"
-#include "daemon/node/runtime.h"
+#include "daemon/node/runtime/failure_detector.h"
+#include "daemon/node/runtime/runtime.h"
 
 namespace dynamo {
 

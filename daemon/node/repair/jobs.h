@@ -27,10 +27,10 @@
 #include <optional>
 #include <string>
 
-#include "daemon/node/membership/failure_detector.h"
 #include "daemon/node/repair/key_scope.h"
 #include "daemon/node/repair/progress.h"
-#include "daemon/node/runtime.h"
+#include "daemon/node/runtime/failure_detector.h"
+#include "daemon/node/runtime/runtime.h"
 
 namespace dynamo {
 

@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "daemon/node/local/tree.h"
-#include "daemon/node/runtime.h"
+#include "daemon/node/runtime/runtime.h"
 
 namespace dynamo {
 

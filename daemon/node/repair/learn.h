@@ -8,7 +8,7 @@
 #include <cstddef>
 #include <span>
 
-#include "daemon/node/runtime.h"
+#include "daemon/node/runtime/runtime.h"
 #include "libdynamo/ring/transition.h"
 
 namespace dynamo {

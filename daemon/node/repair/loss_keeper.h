@@ -1,4 +1,4 @@
-// Stores the table of losses (daemon/node/losses.h), and spreads it among the members.
+// Stores the table of losses (daemon/node/runtime/losses.h), and spreads it among the members.
 //
 // News goes to all members at once. One that missed it shows that in its next gossip.
 //
@@ -16,9 +16,9 @@
 #pragma once
 
 #include "daemon/node/local/local_stores.h"
-#include "daemon/node/membership/failure_detector.h"
 #include "daemon/node/repair/progress.h"
 #include "daemon/node/repair/tombstone_collector.h"
+#include "daemon/node/runtime/failure_detector.h"
 
 namespace dynamo {
 

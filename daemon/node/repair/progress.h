@@ -19,7 +19,7 @@
 #include <set>
 #include <utility>
 
-#include "daemon/node/runtime.h"
+#include "daemon/node/runtime/runtime.h"
 
 namespace dynamo {
 

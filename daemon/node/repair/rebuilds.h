@@ -4,8 +4,8 @@
 // identity, or rows on a damaged page), or did not arrive before the older preference lists ended.
 // It accepts writes, but answers no reads. It is complete after comparisons with enough other
 // owners (learn.h) that are not rebuilding themselves, or with all other owners, because then there
-// is no node left to copy from; the partition then counts as lost (daemon/node/losses.h). Storage
-// notes which partitions are rebuilding, so that this continues after a restart.
+// is no node left to copy from; the partition then counts as lost (daemon/node/runtime/losses.h).
+// Storage notes which partitions are rebuilding, so that this continues after a restart.
 //
 // Threads: event loop only
 // Errors:  storage; notes that cannot be read or written are tried again
@@ -16,11 +16,11 @@
 #include <set>
 
 #include "daemon/node/local/local_stores.h"
-#include "daemon/node/membership/failure_detector.h"
 #include "daemon/node/repair/learn.h"
 #include "daemon/node/repair/progress.h"
 #include "daemon/node/repair/transfer.h"
-#include "daemon/node/runtime.h"
+#include "daemon/node/runtime/failure_detector.h"
+#include "daemon/node/runtime/runtime.h"
 
 namespace dynamo {
 

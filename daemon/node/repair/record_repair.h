@@ -6,7 +6,7 @@
 // replace it, just as for a partition that was lost (anti_entropy.h). The record is whole again
 // when min(N-1, N-W+1) other owners have sent theirs, or all other owners have sent what they have.
 // Until then it accepts writes and answers no reads. If too few of them had a whole record, the
-// partition counts as lost (daemon/node/losses.h).
+// partition counts as lost (daemon/node/runtime/losses.h).
 //
 // Repairs in progress are not stored: after a restart, damaged records are found again.
 //
@@ -19,8 +19,8 @@
 #include <vector>
 
 #include "daemon/node/local/local_store.h"
-#include "daemon/node/membership/failure_detector.h"
-#include "daemon/node/runtime.h"
+#include "daemon/node/runtime/failure_detector.h"
+#include "daemon/node/runtime/runtime.h"
 
 namespace dynamo {
 

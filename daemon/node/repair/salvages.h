@@ -2,7 +2,7 @@
 //
 //     records     damaged ones are repaired; an incomplete partition is rebuilt
 //     notes       registers are copied from the other owners
-//     hints       their partitions are one copy short (daemon/node/losses.h)
+//     hints       their partitions are one copy short (daemon/node/runtime/losses.h)
 //     the rest    is derived from the records, and made again
 //
 // Shards commit one after the other. So the engine's note is erased in a later commit than the one

@@ -6,10 +6,10 @@
 //       (FenceAsk, FenceReply)                              (PurgeOffer, PurgeReply, PurgeOrder)
 //
 // *Raise.* A node that has something to remove asks every member for its fence number
-// (daemon/node/fence.h). Answers count only from members with the same ring. When all have reached
-// its own number e, it raises it to e+1, and so does every member that receives e+1. A member
-// raises its number only while it keeps no hints and no records but its own. A member that is down
-// stops this, and nothing else.
+// (daemon/node/runtime/fence.h). Answers count only from members with the same ring. When all have
+// reached its own number e, it raises it to e+1, and so does every member that receives e+1. A
+// member raises its number only while it keeps no hints and no records but its own. A member that
+// is down stops this, and nothing else.
 //
 // *Reduce.* The first owner of a partition offers the others its records that can be reduced and
 // have not changed since e-4. If all owners hold a record in the same form, unchanged for as long,
@@ -48,7 +48,7 @@
 #include <vector>
 
 #include "daemon/node/local/local_stores.h"
-#include "daemon/node/runtime.h"
+#include "daemon/node/runtime/runtime.h"
 
 namespace dynamo {
 

@@ -25,9 +25,9 @@
 #include <vector>
 
 #include "daemon/node/local/local_stores.h"
-#include "daemon/node/membership/failure_detector.h"
 #include "daemon/node/repair/progress.h"
-#include "daemon/node/runtime.h"
+#include "daemon/node/runtime/failure_detector.h"
+#include "daemon/node/runtime/runtime.h"
 
 namespace dynamo {
 

@@ -2,7 +2,7 @@
 
 #include <bit>
 
-#include "daemon/storage/bdb_checksum.h"
+#include "daemon/storage/format/checksum.h"
 
 namespace dynamo {
 

@@ -6,11 +6,11 @@
 #include <bit>
 #include <cerrno>
 
-#include "daemon/storage/bdb_checksum.h"
-#include "daemon/storage/descriptors.h"
-#include "daemon/storage/files.h"
+#include "daemon/fs/descriptors.h"
+#include "daemon/fs/files.h"
+#include "daemon/storage/format/checksum.h"
+#include "daemon/storage/format/log_record.h"
 #include "daemon/storage/journal_entries.h"
-#include "daemon/storage/log_record.h"
 #include "daemon/storage/salvage/page.h"
 
 namespace dynamo {

@@ -14,7 +14,7 @@
 #include <map>
 #include <vector>
 
-#include "daemon/storage/table_files.h"
+#include "daemon/storage/format/table_files.h"
 
 namespace dynamo {
 

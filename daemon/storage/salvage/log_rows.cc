@@ -2,8 +2,8 @@
 
 #include <utility>
 
+#include "daemon/storage/format/log_record.h"
 #include "daemon/storage/journal_entries.h"
-#include "daemon/storage/log_record.h"
 #include "daemon/storage/salvage/page.h"
 
 namespace dynamo {

@@ -12,8 +12,8 @@
 #include <map>
 #include <set>
 
+#include "daemon/storage/format/checkpoint_note.h"
 #include "daemon/storage/row_rules.h"
-#include "daemon/storage/salvage/checkpoint_note.h"
 #include "daemon/storage/salvage/log_reader.h"
 
 namespace dynamo {

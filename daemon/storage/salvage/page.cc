@@ -6,9 +6,9 @@
 #include <bit>
 #include <cerrno>
 
-#include "daemon/storage/bdb_checksum.h"
-#include "daemon/storage/descriptors.h"
-#include "daemon/storage/files.h"
+#include "daemon/fs/descriptors.h"
+#include "daemon/fs/files.h"
+#include "daemon/storage/format/checksum.h"
 
 namespace dynamo {
 namespace {

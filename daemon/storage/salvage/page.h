@@ -13,9 +13,9 @@
 #include <optional>
 #include <vector>
 
+#include "daemon/storage/format/table_files.h"
 #include "daemon/storage/row_rules.h"
 #include "daemon/storage/salvage/correction.h"
-#include "daemon/storage/table_files.h"
 
 namespace dynamo {
 

@@ -1,6 +1,6 @@
 #include "daemon/storage/salvage/page_versions.h"
 
-#include "daemon/storage/files.h"
+#include "daemon/fs/files.h"
 #include "daemon/storage/journal_entries.h"
 
 namespace dynamo {

@@ -1,8 +1,8 @@
 #include "daemon/storage/salvage/survey.h"
 
-#include "daemon/storage/bdb_format.h"
-#include "daemon/storage/files.h"
-#include "daemon/storage/high_water.h"
+#include "daemon/fs/files.h"
+#include "daemon/storage/format/format.h"
+#include "daemon/storage/format/high_water.h"
 
 namespace dynamo {
 namespace {

@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <cerrno>
 
-#include "daemon/storage/descriptors.h"
-#include "daemon/storage/files.h"
+#include "daemon/fs/descriptors.h"
+#include "daemon/fs/files.h"
 
 namespace dynamo {
 namespace {

@@ -1,18 +1,18 @@
-dynamo_test(shell_access_test access_test.cc key_limit_test.cc keyed_tags_test.cc
+dynamo_test(shell_access_test auth/access_test.cc auth/key_limit_test.cc auth/keyed_tags_test.cc
             LINKS dynamo_shell)
-dynamo_test(shell_control_group_test control_group_test.cc LINKS dynamo_shell)
-dynamo_test(shell_config_test config_test.cc config_file_test.cc LINKS dynamo_config)
-dynamo_test(shell_data_directory_test data_directory_test.cc LINKS dynamo_shell)
-dynamo_test(shell_log_test log_test.cc LINKS dynamo_shell)
-dynamo_test(shell_long_step_test long_step_test.cc LINKS dynamo_shell)
+dynamo_test(shell_control_group_test process/control_group_test.cc LINKS dynamo_shell)
+dynamo_test(shell_config_test ../config/config_test.cc ../config/config_file_test.cc LINKS dynamo_config)
+dynamo_test(shell_data_directory_test data_dir/data_directory_test.cc LINKS dynamo_shell)
+dynamo_test(shell_log_test process/log_test.cc LINKS dynamo_shell)
+dynamo_test(shell_long_step_test process/long_step_test.cc LINKS dynamo_shell)
 # The sanitizers have allocators of their own.
 if(NOT DYNAMO_SANITIZE)
-    dynamo_test(shell_memory_test memory_test.cc LINKS dynamo_shell PkgConfig::JEMALLOC)
+    dynamo_test(shell_memory_test process/memory_test.cc LINKS dynamo_shell PkgConfig::JEMALLOC)
 endif()
-dynamo_test(shell_shard_directories_test shard_directories_test.cc LINKS dynamo_shell)
+dynamo_test(shell_shard_directories_test data_dir/shard_directories_test.cc LINKS dynamo_shell)
 dynamo_test(shell_loop_test loop_test.cc LINKS dynamo_shell)
-dynamo_test(shell_transport_test transport_test.cc LINKS dynamo_shell)
-dynamo_test(shell_transport_trouble_test transport_trouble_test.cc LINKS dynamo_shell)
+dynamo_test(shell_transport_test transport/transport_test.cc LINKS dynamo_shell)
+dynamo_test(shell_transport_trouble_test transport/transport_trouble_test.cc LINKS dynamo_shell)
 
 # The daemon as a process, driven by a client that shares no code with it. Debian's python3 has the
 # modules; another one that comes first on the PATH may not.

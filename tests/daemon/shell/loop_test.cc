@@ -13,7 +13,7 @@
 #include <thread>
 #include <zmq.hpp>
 
-#include "daemon/shell/process.h"
+#include "daemon/shell/process/process.h"
 #include "daemon/storage/memory.h"
 #include "libdynamo/base/check.h"
 #include "tests/daemon/shell/raw_client.h"

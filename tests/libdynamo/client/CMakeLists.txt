@@ -1,9 +1,9 @@
-add_library(dynamo_client_fixture STATIC session_fixture.cc fake_daemon.cc)
+add_library(dynamo_client_fixture STATIC session/session_fixture.cc fake_daemon.cc)
 target_link_libraries(dynamo_client_fixture PUBLIC dynamo_client GTest::gtest)
 target_compile_options(dynamo_client_fixture PRIVATE ${DYNAMO_TEST_SPEED})
 
-dynamo_test(session_test session_test.cc session_connect_test.cc session_ring_test.cc
-    session_hedging_test.cc LINKS dynamo_client_fixture)
+dynamo_test(session_test session/session_test.cc session/session_connect_test.cc session/session_ring_test.cc
+    session/session_hedging_test.cc LINKS dynamo_client_fixture)
 foreach(name router client resources admin)
     dynamo_test(${name}_test ${name}_test.cc LINKS dynamo_client_fixture)
 endforeach()
@@ -11,4 +11,4 @@ dynamo_test(listing_test listing_test.cc LINKS dynamo_client_fixture rapidcheck)
 foreach(name types dump saved_tree)
     dynamo_test(${name}_test ${name}_test.cc LINKS dynamo_client)
 endforeach()
-dynamo_test(address_test address_test.cc LINKS dynamo_base)
+dynamo_test(address_test ../base/address_test.cc LINKS dynamo_base)

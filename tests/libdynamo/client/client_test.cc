@@ -7,7 +7,7 @@
 #include <zmq.hpp>
 
 #include "fake_daemon.h"
-#include "libdynamo/client/channel.h"
+#include "libdynamo/client/channel/channel.h"
 #include "libdynamo/wire/state_codec.h"
 #include "session_fixture.h"
 

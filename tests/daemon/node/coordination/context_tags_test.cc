@@ -1,5 +1,5 @@
 // Whose contexts a write accepts.
-#include "daemon/node/context_tags.h"
+#include "daemon/node/runtime/context_tags.h"
 
 #include <gtest/gtest.h>
 

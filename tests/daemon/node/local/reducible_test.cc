@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "daemon/node/fence.h"
+#include "daemon/node/runtime/fence.h"
 #include "daemon/storage/memory.h"
 
 namespace dynamo {

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "daemon/node/local/local_stores.h"
-#include "daemon/node/membership/failure_detector.h"
+#include "daemon/node/runtime/failure_detector.h"
 #include "daemon/storage/memory.h"
 #include "libdynamo/base/check.h"
 #include "libdynamo/wire/state_codec.h"

@@ -1,7 +1,7 @@
 dynamo_test(repair_test hinted_handoff_test.cc anti_entropy_test.cc rebuild_test.cc record_repair_test.cc tree_test.cc
             LINKS dynamo_node dynamo_storage_memory
             LABELS unit)
-dynamo_test(throttle_test ../background_throttle_test.cc ../expected_keys_test.cc
+dynamo_test(throttle_test ../runtime/background_throttle_test.cc ../runtime/expected_keys_test.cc
             LINKS dynamo_rig LABELS unit)
 dynamo_test(jobs_test jobs_test.cc LINKS dynamo_rig LABELS unit)
 dynamo_test(purge_test tombstone_collector_test.cc LINKS dynamo_rig LABELS unit)

@@ -1,4 +1,4 @@
-#include "daemon/node/losses.h"
+#include "daemon/node/runtime/losses.h"
 
 #include <gtest/gtest.h>
 

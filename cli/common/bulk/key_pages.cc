@@ -1,0 +1,47 @@
+#include "cli/common/bulk/key_pages.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "cli/common/bulk/losses.h"
+#include "cli/common/io/interrupt.h"
+#include "cli/common/kv/key_list.h"
+
+namespace dynamo::cli {
+namespace {
+
+constexpr std::size_t largest_page = 1000;
+
+}  // namespace
+
+KeyPages::KeyPages(KeyQuery query, unsigned rate) : query_(std::move(query)), limit_(rate) {}
+
+void KeyPages::turn_to(KeyQuery query) {
+    query_ = std::move(query);
+    ended_ = false;
+}
+
+Result<KeyPage> KeyPages::next(Client& client, std::size_t most) {
+    sleep_until(limit_.due());
+    query_.limit = static_cast<unsigned>(std::min(most, limit_.at_once(largest_page)));
+    query_.allow_lost = true;
+    const auto begun = RateLimit::Clock::now();
+    auto page = client.keys(query_);
+    if (!page) {
+        return page;
+    }
+    query_.cursor = page->cursor;
+    ended_ = page->cursor.empty();
+    lost_ = lost_ || page->lost;
+    limit_.count(page->keys.size(), begun);
+    std::erase_if(page->keys, [this](const KeyInfo& info) {
+        return !shows_hidden_ && is_hidden(info.key, query_.prefix);
+    });
+    return page;
+}
+
+int KeyPages::conclude(const Reporter& reporter, int exit) const {
+    return lost_ ? report_lost_keys(reporter, exit) : exit;
+}
+
+}  // namespace dynamo::cli

@@ -1,0 +1,31 @@
+#include "cli/common/bulk/losses.h"
+
+#include <utility>
+
+namespace dynamo::cli {
+
+std::string lost_text(std::uint64_t partitions) {
+    return partitions == 1 ? "1 partition is lost"
+                           : std::to_string(partitions) + " partitions are lost";
+}
+
+Error lost_keys_error() {
+    return {Code::lost,
+            "keys may be missing, because data was lost on too many nodes; see dyn-repair lost"};
+}
+
+int report_lost_keys(const Reporter& reporter, int exit) {
+    reporter.error(lost_keys_error());
+    return exit == exits::done || exit == exits::no ? exits::partial : exit;
+}
+
+std::vector<PartitionLoss> known_losses(Admin& admin) {
+    const auto hello = admin.hello();
+    if (!hello) {
+        return {};
+    }
+    auto report = admin.losses_at(hello->node.client_address);
+    return report ? std::move(report->partitions) : std::vector<PartitionLoss>();
+}
+
+}  // namespace dynamo::cli

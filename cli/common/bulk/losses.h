@@ -1,0 +1,24 @@
+// What the tools say about lost partitions (dyn-repair(1), lost).
+//
+// Threads: any
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "cli/common/io/exit.h"
+#include "dynamo/admin.h"
+
+namespace dynamo::cli {
+
+/// Returns "1 partition is lost" or "3 partitions are lost".
+[[nodiscard]] std::string lost_text(std::uint64_t partitions);
+/// Returns the error for a listing that has passed a lost partition.
+[[nodiscard]] Error lost_keys_error();
+/// Reports that keys may be missing. Returns `exit` if it is a failure, otherwise 7.
+[[nodiscard]] int report_lost_keys(const Reporter& reporter, int exit);
+/// Returns the lost partitions that the first answering seed knows of; none if it does not tell.
+[[nodiscard]] std::vector<PartitionLoss> known_losses(Admin& admin);
+
+}  // namespace dynamo::cli

@@ -1,0 +1,55 @@
+// Reads a dump from stdin or a file, part by part; also a dump compressed with gzip.
+//
+// Threads: one owner
+// Errors:  corrupt with the number of the record; bad_request if the file cannot be read
+#pragma once
+
+#include <chrono>
+#include <optional>
+#include <string>
+
+#include "cli/common/dumps/unpacker.h"
+#include "cli/common/io/progress.h"
+#include "cli/common/lists/source.h"
+#include "dynamo/dump.h"
+
+namespace dynamo::cli {
+
+class DumpInput {
+  public:
+    /// Opens "-" for stdin, or the path of a file.
+    [[nodiscard]] static Result<DumpInput> open(const std::string& name);
+    explicit DumpInput(Source source) : source_(std::move(source)) {}
+
+    /// Returns the next record if it has arrived; otherwise waits up to `wait` for more data.
+    [[nodiscard]] Result<std::optional<DumpRecord>> next(std::chrono::milliseconds wait);
+    /// Waits for the next record; none at the end or after an interrupt.
+    [[nodiscard]] Result<std::optional<DumpRecord>> next_one();
+    /// Whether the trailer was read and nothing follows it.
+    [[nodiscard]] bool at_end() const { return reader_.complete() && ended_; }
+    /// Reads the whole dump and returns the first problem.
+    [[nodiscard]] Result<void> verify(Progress& progress);
+
+    /// Set after the first record, or at the end.
+    [[nodiscard]] const std::optional<DumpHead>& head() const { return head_; }
+    /// Set at the end.
+    [[nodiscard]] const std::optional<DumpTail>& tail() const { return tail_; }
+    [[nodiscard]] std::uint64_t records() const { return reader_.records(); }
+    [[nodiscard]] std::string root() const { return reader_.root(); }
+    [[nodiscard]] const Source& source() const { return source_; }
+
+  private:
+    /// Waits for more data and decompresses it. Returns false if none has arrived.
+    [[nodiscard]] Result<bool> fill(std::chrono::milliseconds wait);
+
+    Source source_;
+    Unpacker unpacker_;
+    std::string here_;       ///< decompressed data
+    std::size_t taken_ = 0;  ///< bytes of `here_` that were read
+    bool ended_ = false;     ///< no more data follows `here_`
+    DumpReader reader_;
+    std::optional<DumpHead> head_;
+    std::optional<DumpTail> tail_;
+};
+
+}  // namespace dynamo::cli

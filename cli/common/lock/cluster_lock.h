@@ -1,0 +1,87 @@
+// A lock in the cluster: the key .lock/NAME, whose value says who holds it.
+//
+//     read ─► free: create it ──────────────┐
+//      ▲ ├──► not renewed for its ttl: replace it ─► read: my id? ─► held ─► renew ... release
+//      └─┴─── held by another                │ no
+//      └─────────────────────────────────────┘
+//
+// Keys under .lock/ are consistent: a write with a context succeeds only if the key has not changed
+// since. If the outcome of a write is unknown, the key shows it, because each acquisition has an id
+// of its own and each renewal a new count.
+//
+// Threads: one owner; every call blocks
+// Errors:  conflict: another client has the lock, or it was deleted; others as in error.h
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "cli/common/io/exit.h"
+#include "cli/common/lock/holder.h"
+#include "cli/common/lock/lease.h"
+#include "dynamo/client.h"
+
+namespace dynamo::cli {
+
+/// All names of locks begin with this as keys.
+constexpr std::string_view lock_prefix = ".lock/";
+
+class ClusterLock {
+  public:
+    [[nodiscard]] static Result<ClusterLock> open(const ClientOptions& options,
+                                                  const std::string& name);
+
+    /// What a read has found.
+    struct State {
+        std::optional<Holder> holder;  ///< none: the lock is free
+        std::string value;
+        ContextToken context;
+        std::uint64_t token = 0;
+        std::int64_t renewed_ms = 0;  ///< by the clock of the node that took the renewal
+        /// Returns for how long the renewal is overdue by this host's clock; negative if it is not.
+        [[nodiscard]] std::chrono::milliseconds overdue() const;
+    };
+    [[nodiscard]] Result<State> read();
+
+    /// Waits for the lock, at most `limit`, or until interrupted(). Returns the holder if another
+    /// client still has the lock. A holder that seems dead is watched for one TTL even so, because
+    /// clocks may differ.
+    [[nodiscard]] Result<std::optional<Holder>> take(const Holder& self,
+                                                     std::optional<std::chrono::milliseconds> limit,
+                                                     const Reporter& reporter);
+    /// One attempt, for a lock that is not renewed. `self` is the same in each.
+    [[nodiscard]] Result<std::optional<Holder>> try_to_take(const Holder& self);
+    /// Sends a renewal; lease() then says what follows.
+    [[nodiscard]] Result<void> renew();
+    /// Frees the lock, if it is still held by this process.
+    [[nodiscard]] Result<void> release();
+    /// Frees the lock, whoever holds it. Returns the holder, or none if the lock was free.
+    [[nodiscard]] Result<std::optional<Holder>> take_away();
+
+    [[nodiscard]] const Lease& lease() const { return lease_; }
+    /// The fencing token: it grows with every acquisition of this lock.
+    [[nodiscard]] std::uint64_t token() const { return token_; }
+
+  private:
+    ClusterLock(const ClientOptions& options, Client client, const std::string& name)
+        : options_(options), client_(std::move(client)), key_(std::string(lock_prefix) + name) {}
+    [[nodiscard]] bool is_own(const State& state) const;
+
+    [[nodiscard]] Result<void> write(const State& before);
+    [[nodiscard]] Result<void> prepare_renewals();
+
+    ClientOptions options_;
+    Client client_;
+    std::string key_;
+    Holder self_;
+    OthersLock other_;
+    std::optional<Moment> sent_;  ///< when the first write that may have taken the lock was sent
+    std::optional<State> last_seen_;  ///< of another holder
+    Lease lease_;
+    ContextToken context_;
+    std::uint64_t token_ = 0;
+};
+
+}  // namespace dynamo::cli

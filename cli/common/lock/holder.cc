@@ -1,0 +1,102 @@
+#include "cli/common/lock/holder.h"
+
+#include <fmt/format.h>
+#include <pwd.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <cmath>
+#include <nlohmann/json.hpp>
+#include <random>
+
+#include "cli/common/io/output.h"
+
+namespace dynamo::cli {
+namespace {
+
+using Json = nlohmann::ordered_json;
+using std::chrono::milliseconds;
+
+std::string text_at(const Json& object, const char* name) {
+    const auto found = object.find(name);
+    return found != object.end() && found->is_string() ? found->get<std::string>() : "";
+}
+
+std::int64_t number_at(const Json& object, const char* name) {
+    const auto found = object.find(name);
+    return found != object.end() && found->is_number_integer() ? found->get<std::int64_t>() : 0;
+}
+
+milliseconds ttl_in(const Json& object) {
+    const auto found = object.find("ttl");
+    const double seconds = found != object.end() && found->is_number() ? found->get<double>() : 0;
+    constexpr double longest = 24 * 60 * 60;
+    return seconds > 0 ? std::max(shortest_lock_ttl,
+                                  milliseconds(std::llround(std::min(seconds, longest) * 1000)))
+                       : default_lock_ttl;
+}
+
+std::string name_of_host() {
+    std::array<char, 256> name{};
+    return ::gethostname(name.data(), name.size() - 1) == 0 ? name.data() : "";
+}
+
+std::string name_of_user() {
+    const passwd* user = ::getpwuid(::geteuid());
+    return user ? user->pw_name : std::to_string(::geteuid());
+}
+
+std::string new_id() {
+    std::random_device random;
+    return fmt::format("{:08x}{:08x}{:08x}", random(), random(), random());
+}
+
+}  // namespace
+
+Holder this_process(const std::string& command, milliseconds ttl) {
+    const auto now = std::chrono::system_clock::now().time_since_epoch();
+    return {.host = name_of_host(),
+            .pid = ::getpid(),
+            .user = name_of_user(),
+            .command = command,
+            .since = time_text(std::chrono::duration_cast<milliseconds>(now).count()),
+            .ttl = ttl,
+            .count = 0,
+            .id = new_id()};
+}
+
+Json fields_of(const Holder& holder) {
+    return {
+        {"host", as_utf8(holder.host)}, {"pid", holder.pid},
+        {"user", as_utf8(holder.user)}, {"command", as_utf8(holder.command)},
+        {"since", holder.since},        {"ttl", std::chrono::duration<double>(holder.ttl).count()},
+        {"count", holder.count},        {"id", holder.id}};
+}
+
+std::string value_of(const Holder& holder) { return dumped(fields_of(holder)); }
+
+Holder holder_from(std::string_view value) {
+    const Json object = Json::parse(value, nullptr, false);
+    if (!object.is_object()) {
+        return {};
+    }
+    return {.host = text_at(object, "host"),
+            .pid = number_at(object, "pid"),
+            .user = text_at(object, "user"),
+            .command = text_at(object, "command"),
+            .since = text_at(object, "since"),
+            .ttl = ttl_in(object),
+            .count = number_at(object, "count"),
+            .id = text_at(object, "id")};
+}
+
+std::string text_of(const Holder& holder) {
+    if (holder.host.empty()) {
+        return "another process";
+    }
+    return printable(fmt::format("pid {} on {} ({}: {}) since {}", holder.pid, holder.host,
+                                 holder.user, holder.command, holder.since));
+}
+
+}  // namespace dynamo::cli

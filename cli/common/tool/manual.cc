@@ -1,0 +1,356 @@
+// Generates --help and parts of the manual pages from the tree of commands.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+
+#include "cli/common/io/output.h"
+#include "cli/common/tool/spec.h"
+
+namespace dynamo::cli {
+namespace {
+
+constexpr std::size_t columns = 88;
+constexpr std::size_t source_columns = 100;  // of a manual page
+/// The page of a tool shows its most important examples; --help of a command shows the others.
+constexpr std::size_t examples_on_a_page = 8;
+/// Described in dyn(1). The pages of the tools only name them.
+constexpr std::array<std::string_view, 8> common_options = {
+    "--seed", "--cluster", "--timeout", "--key-encoding", "-0", "--quiet", "--help", "--version"};
+
+enum class Group : std::uint8_t {
+    own,     ///< of one command
+    shared,  ///< of all commands of the tool
+    common,  ///< of all tools: a part of the shared ones
+};
+
+/// Wraps `text` at spaces; every line begins with `indent` spaces.
+std::string wrapped(const std::string& text, std::size_t indent, std::size_t width = columns) {
+    std::string out;
+    std::string line;
+    const auto end_line = [&] {
+        out += std::string(indent, ' ') + line + "\n";
+        line.clear();
+    };
+    std::size_t at = 0;
+    while (at < text.size()) {
+        const std::size_t end = std::min(text.find_first_of(" \n", at), text.size());
+        const std::string word = text.substr(at, end - at);
+        if (!line.empty() && indent + width_of(line) + 1 + width_of(word) > width) {
+            end_line();
+        }
+        line += (line.empty() ? "" : " ") + word;
+        if (end < text.size() && text[end] == '\n') {
+            end_line();
+        }
+        at = end + 1;
+    }
+    if (!line.empty()) {
+        end_line();
+    }
+    return out;
+}
+
+std::string written(const Option& option) {
+    const OptionText& text = option.text;
+    std::string names = text.letter;
+    if (!text.name.empty()) {
+        names += (names.empty() ? "    " : ", ") + text.name;
+    }
+    return names + (text.value.empty() ? "" : " " + text.value);
+}
+
+/// Returns the help text with the allowed values.
+std::string meaning_of(const Option& option) {
+    const auto& choices = option.text.choices;
+    return choices.empty() ? option.text.help
+                           : fmt::format("{}: {}", option.text.help, fmt::join(choices, ", "));
+}
+
+std::string synopsis(const App& app) {
+    std::string line = app.path() + " [OPTION]...";
+    if (!app.verbs().empty()) {
+        return line + " COMMAND";
+    }
+    if (app.operand_text()) {
+        const OperandText& operand = *app.operand_text();
+        line += operand.least > 0 ? " " + operand.name : " [" + operand.name + "]";
+    }
+    return line;
+}
+
+std::string rows_of(const std::vector<std::pair<std::string, std::string>>& rows) {
+    constexpr std::size_t meaning_column = 28;
+    std::string out;
+    for (const auto& [name, help] : rows) {
+        const std::string text = wrapped(help, meaning_column);
+        const std::string head = "  " + name;
+        if (width_of(head) + 2 > meaning_column) {
+            out += head;
+            out += '\n';
+            out += text;
+        } else {
+            out += padded(head, meaning_column);
+            out += text.substr(meaning_column);
+        }
+    }
+    return out;
+}
+
+/// An option that is declared at one verb belongs to that verb, whatever other tools do with it.
+bool is_shared(const App& app, const Option& option) {
+    return option.text.shared && app.parent() == nullptr;
+}
+
+std::string option_rows(const App& app, bool shared) {
+    std::vector<std::pair<std::string, std::string>> rows;
+    for (const auto& option : app.options()) {
+        if (is_shared(app, *option) == shared) {
+            rows.emplace_back(written(*option), meaning_of(*option));
+        }
+    }
+    return rows_of(rows);
+}
+
+// -------------------------------------------------------------------------------------- mdoc
+
+/// Escapes text for mdoc: a leading dot or quote would be a macro, a backslash an escape.
+std::string escaped(const std::string& text) {
+    std::string out;
+    for (std::size_t at = 0; at < text.size(); ++at) {
+        const bool line_start = at == 0 || text[at - 1] == '\n';
+        if (line_start && (text[at] == '.' || text[at] == '\'')) {
+            out += "\\&";
+        }
+        if (text[at] == '\\') {
+            out += "\\e";
+        } else if (text[at] == '-') {
+            out += "\\-";
+        } else {
+            out += text[at];
+        }
+    }
+    return out;
+}
+
+/// Puts each sentence on its own line, with a capital and a full stop.
+std::string sentence(std::string text) {
+    if (text.empty()) {
+        return text;
+    }
+    if (text.front() >= 'a' && text.front() <= 'z') {
+        text.front() = static_cast<char>(text.front() - 'a' + 'A');
+    }
+    if (text.back() != '.') {
+        text += '.';
+    }
+    // Escapes make some lines longer.
+    std::string out = wrapped(text, 0, source_columns - 6);
+    for (std::size_t at = out.find(". "); at != std::string::npos; at = out.find(". ", at + 1)) {
+        out[at + 1] = '\n';
+    }
+    return escaped(out);
+}
+
+/// Quotes a word, so that mdoc neither splits it nor takes it for a macro.
+std::string argument(const std::string& word) { return "\"" + escaped(word) + "\""; }
+
+std::string mdoc_option(const Option& option) {
+    const OptionText& text = option.text;
+    std::string head = ".It";
+    if (!text.letter.empty()) {
+        head += " Fl " + text.letter.substr(1);
+    }
+    if (!text.name.empty()) {
+        head +=
+            std::string(text.letter.empty() ? "" : " ,") + " Fl " + escaped(text.name.substr(1));
+    }
+    if (!text.value.empty()) {
+        head += " Ar " + argument(text.value);
+    }
+    return head + "\n" + sentence(meaning_of(option));
+}
+
+Group group_of(const App& app, const Option& option) {
+    const bool common = std::ranges::find(common_options, option.display()) != common_options.end();
+    return !is_shared(app, option) ? Group::own : common ? Group::common : Group::shared;
+}
+
+std::string mdoc_options(const App& app, std::initializer_list<Group> groups) {
+    std::string items;
+    for (const Group group : groups) {
+        for (const auto& option : app.options()) {
+            items += group_of(app, *option) == group ? mdoc_option(*option) : "";
+        }
+    }
+    return items.empty() ? "" : ".Bl -tag -width Ds\n" + items + ".El\n";
+}
+
+/// ".Fl \-seed , \-cluster , ...": the names only.
+std::string mdoc_common_names(const App& app) {
+    std::vector<std::string> names;
+    for (const auto& option : app.options()) {
+        if (group_of(app, *option) == Group::common) {
+            names.push_back(escaped(option->display().substr(1)));
+        }
+    }
+    return fmt::format(".Pp\n.Xr dyn 1\ndescribes the common options\n.Fl {} .\n",
+                       fmt::join(names, " , "));
+}
+
+/// Items of a list, each with the verbs that have it.
+using ItemsOfVerbs = std::vector<std::pair<std::string, std::vector<std::string>>>;
+
+/// The options that several verbs have with the same text.
+ItemsOfVerbs repeated_options(const App& app) {
+    ItemsOfVerbs items;
+    for (const auto& verb : app.verbs()) {
+        for (const auto& option : verb->options()) {
+            const std::string item = mdoc_option(*option);
+            const auto known = std::ranges::find(items, item, &ItemsOfVerbs::value_type::first);
+            auto& verbs = known == items.end()
+                              ? items.emplace_back(item, std::vector<std::string>{}).second
+                              : known->second;
+            verbs.push_back(verb->name());
+        }
+    }
+    std::erase_if(items, [](const auto& item) { return item.second.size() < 2; });
+    return items;
+}
+
+std::string mdoc_operand(const OperandText& operand) {
+    return sentence(operand.name + ": " + operand.help);
+}
+
+std::string mdoc_verbs(const App& app) {
+    const ItemsOfVerbs repeated = repeated_options(app);
+    std::vector<std::string> explained;  // operands that an earlier verb has, too
+    std::string out = "Commands:\n.Bl -tag -width Ds\n";
+    for (const auto& verb : app.verbs()) {
+        out += ".It Cm " + verb->name();
+        if (const auto& operand = verb->operand_text()) {
+            out += (operand->least > 0 ? " Ar " : " Op Ar ") + argument(operand->name);
+        }
+        out += "\n" + sentence(verb->brief());
+        if (const auto& operand = verb->operand_text();
+            operand && std::ranges::find(explained, mdoc_operand(*operand)) == explained.end()) {
+            out += explained.emplace_back(mdoc_operand(*operand));
+        }
+        std::string items;
+        for (const auto& option : verb->options()) {
+            const std::string item = mdoc_option(*option);
+            const bool later =
+                std::ranges::find(repeated, item, &ItemsOfVerbs::value_type::first) !=
+                repeated.end();
+            items += later ? "" : item;
+        }
+        out += items.empty() ? "" : ".Bl -tag -width Ds\n" + items + ".El\n";
+    }
+    out += ".El\n.Pp\n";
+    if (!repeated.empty()) {
+        out += "Options of several commands:\n.Bl -tag -width Ds\n";
+        for (const auto& [item, verbs] : repeated) {
+            out += fmt::format("{}For\n.Cm {} .\n", item, fmt::join(verbs, " , "));
+        }
+        out += ".El\n.Pp\n";
+    }
+    return out;
+}
+
+std::string mdoc_examples(const Spec& spec) {
+    std::string out;
+    const std::size_t shown = std::min(spec.examples.size(), examples_on_a_page);
+    for (std::size_t at = 0; at < shown; ++at) {
+        out += sentence(spec.examples[at].what) + ".Bd -literal -offset indent\n" +
+               escaped(spec.examples[at].command) + "\n.Ed\n" + (at + 1 == shown ? "" : ".Pp\n");
+    }
+    return out;
+}
+
+/// dyn(1) has the codes that mean the same for every tool.
+std::string mdoc_exits(const Spec& spec) {
+    const auto is_common = [common = with_failures({})](const ExitRow& row) {
+        return std::ranges::any_of(common, [&row](const ExitRow& other) {
+            return other.code == row.code && other.meaning == row.meaning;
+        });
+    };
+    std::string out = ".Bl -tag -width Ds\n";
+    for (const ExitRow& row : spec.exits) {
+        out += is_common(row) ? "" : fmt::format(".It {}\n{}", row.code, sentence(row.meaning));
+    }
+    return out + ".El\n.Pp\nFor the other codes see\n.Xr dyn 1 .\n";
+}
+
+}  // namespace
+
+std::string help_of(const Spec& spec, const App& app) {
+    std::string out = fmt::format("{}: {}\n\n", app.path(), app.brief());
+    const bool whole = app.parent() == nullptr;
+    int shown = 0;
+    for (const Example& example : spec.examples) {
+        if (shown < 2 && (whole || example.command.find(app.path()) != std::string::npos)) {
+            out += fmt::format("  {}\n", example.command);
+            ++shown;
+        }
+    }
+    out += fmt::format("{}Usage: {}\n", shown > 0 ? "\n" : "", synopsis(app));
+    if (whole && !spec.about.empty()) {
+        out += "\n" + wrapped(spec.about, 0);
+    }
+    if (app.operand_text()) {
+        out += "\n" + rows_of({{app.operand_text()->name, app.operand_text()->help}});
+    }
+    std::vector<std::pair<std::string, std::string>> verbs;
+    for (const auto& verb : app.verbs()) {
+        verbs.emplace_back(verb->name(), verb->brief());
+    }
+    if (!verbs.empty()) {
+        out += "\nCommands:\n" + rows_of(verbs);
+    }
+    const std::string own = option_rows(app, false);
+    out += own.empty() ? "" : "\nOptions:\n" + own;
+    const App& root = whole ? app : *app.parent();
+    out += fmt::format("\nOptions of every {}:\n", root.verbs().empty() ? "tool" : "command") +
+           option_rows(root, true);
+    out += "\nExit status:\n";
+    std::vector<std::pair<std::string, std::string>> exits;
+    for (const ExitRow& row : spec.exits) {
+        exits.emplace_back(fmt::format("{}", row.code), row.meaning);
+    }
+    return out + rows_of(exits) + fmt::format("\nMore: man {}\n", spec.name);
+}
+
+std::string manual_of(const Spec& spec, const App& app, const std::string& part) {
+    if (part == "examples") {
+        return mdoc_examples(spec);
+    }
+    if (part == "exits") {
+        return mdoc_exits(spec);
+    }
+    // One example per line, for the test that runs them.
+    if (part == "commands") {
+        std::string out;
+        for (const Example& example : spec.examples) {
+            out += example.command + "\n";
+        }
+        return out;
+    }
+    // For dyn(1).
+    if (part == "common") {
+        return mdoc_options(app, {Group::common});
+    }
+    if (part != "options") {
+        return "";
+    }
+    std::string out;
+    if (!app.verbs().empty()) {
+        out += mdoc_verbs(app);
+    }
+    const std::string all = mdoc_options(app, {Group::own, Group::shared});
+    if (!all.empty()) {
+        out += app.verbs().empty() ? all : "Options of every command:\n" + all;
+    }
+    return out + mdoc_common_names(app);
+}
+
+}  // namespace dynamo::cli

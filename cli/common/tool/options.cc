@@ -1,0 +1,255 @@
+#include "cli/common/tool/options.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "cli/common/args/profile.h"
+#include "cli/common/io/retries.h"
+
+namespace dynamo::cli {
+namespace {
+
+std::vector<std::string> split_at_commas(std::string_view text) {
+    std::vector<std::string> parts;
+    while (!text.empty()) {
+        const auto comma = text.find(',');
+        const std::string_view part = text.substr(0, comma);
+        if (!part.empty()) {
+            parts.emplace_back(part);
+        }
+        text.remove_prefix(comma == std::string_view::npos ? text.size() : comma + 1);
+    }
+    return parts;
+}
+
+Format format_of(const std::string& name) {
+    return name == "json"     ? Format::json
+           : name == "ndjson" ? Format::ndjson
+           : name == "tsv"    ? Format::tsv
+           : name == "csv"    ? Format::csv
+           : name == "prom"   ? Format::prom
+                              : Format::human;
+}
+
+}  // namespace
+
+void CommonOptions::declare_network(App& app) {
+    // First, because it has the defaults of the others.
+    app.option({.letter = "",
+                .name = "--profile",
+                .help = "take seeds, cluster, timeout and keys from ~/.config/dynamo/NAME.profile, "
+                        "and none from the environment",
+                .value = "NAME",
+                .shared = true},
+               choose_profile);
+    app.option({.letter = "-s",
+                .name = "--seed",
+                .help = "nodes to ask first; default: $DYN_SEEDS, else 127.0.0.1:7100",
+                .value = "HOST:PORT[,...]",
+                .environment = "DYN_SEEDS",
+                .shared = true},
+               seeds_);
+    app.option(
+        {.letter = "",
+         .name = "--cluster",
+         .help = "refuse clusters with another name; default: $DYN_CLUSTER, else any cluster",
+         .value = "NAME",
+         .environment = "DYN_CLUSTER",
+         .shared = true},
+        cluster_);
+    app.option(
+        {.letter = "",
+         .name = "--timeout",
+         .help = "time limit for one request, such as 500ms or 1m; default: $DYN_TIMEOUT, else 2s",
+         .value = "TIME",
+         .environment = "DYN_TIMEOUT",
+         .shared = true},
+        timeout_);
+}
+
+void CommonOptions::declare(App& app, const Wants& wants) {
+    if (wants.network) {
+        declare_network(app);
+    }
+    if (!wants.formats.empty()) {
+        app.option({.letter = "",
+                    .name = "--format",
+                    .help = wants.format_help,
+                    .value = "FORMAT",
+                    .choices = wants.formats,
+                    .shared = true},
+                   [this](const std::string& name) -> Result<void> {
+                       format_ = format_of(name);
+                       format_given_ = true;
+                       return {};
+                   });
+    }
+    if (wants.keys) {
+        app.option({.letter = "",
+                    .name = "--key-encoding",
+                    .help = "encoding of keys in arguments, input and output",
+                    .value = "ENCODING",
+                    .choices = {"raw", "hex", "b64"},
+                    .shared = true},
+                   [this](const std::string& name) -> Result<void> {
+                       encoding_ = name == "hex"   ? KeyEncoding::hex
+                                   : name == "b64" ? KeyEncoding::base64
+                                                   : KeyEncoding::raw;
+                       return {};
+                   });
+    }
+    if (wants.lists) {
+        app.flag({.letter = "-0",
+                  .name = "",
+                  .help = "separate list items with NUL instead of line feeds",
+                  .shared = true},
+                 nul_);
+    }
+}
+
+Result<void> CommonOptions::check_lists(bool has_list) const {
+    if (nul_ && !has_list) {
+        return fail(
+            Code::bad_request,
+            "-0 is for lists, but this command has none; write -- before words that begin with -");
+    }
+    return {};
+}
+
+Result<void> CommonOptions::check_csv(bool has_list) const {
+    if (format_ == Format::csv && !has_list) {
+        return fail(Code::bad_request,
+                    "--format csv is for lists of keys; here write human, json or ndjson");
+    }
+    if (format_ == Format::csv && nul_) {
+        return fail(Code::bad_request, "the lines of --format csv do not end in NUL; omit -0");
+    }
+    return {};
+}
+
+Result<std::string> CommonOptions::key_from_text(std::string_view text) const {
+    Result<std::string> key = std::string(text);
+    if (encoding_ == KeyEncoding::hex) {
+        key = from_hex_text(text);
+    } else if (encoding_ == KeyEncoding::base64) {
+        key = from_base64_text(text);
+    }
+    if (!key) {
+        return fail(Code::bad_request,
+                    fmt::format("key '{}': {}", printable(shortened(std::string(text))),
+                                key.error().message));
+    }
+    if (key->empty()) {
+        return fail(Code::bad_request, "a key has at least one byte");
+    }
+    return key;
+}
+
+std::string CommonOptions::key_text(std::string_view key) const {
+    return encoding_ == KeyEncoding::hex      ? hex_of(key)
+           : encoding_ == KeyEncoding::base64 ? base64_of(key)
+                                              : std::string(key);
+}
+
+Result<Admin> CommonOptions::open_prompt_admin() const {
+    ClientOptions options = client_options();
+    options.timeout = std::min(options.timeout, std::chrono::milliseconds(1000));
+    return Admin::open(options);
+}
+
+Result<CommonOptions::Operator> CommonOptions::open_with_ring() const {
+    auto admin = open_admin();
+    if (!admin) {
+        return std::unexpected(admin.error());
+    }
+    auto ring = admin->ring();
+    if (!ring) {
+        return std::unexpected(ring.error());
+    }
+    return Operator{std::move(*admin), std::move(*ring)};
+}
+
+Result<CommonOptions::Operator> CommonOptions::await_ring(
+    std::chrono::steady_clock::time_point end) const {
+    for (Retries retries(reporter(), end);;) {
+        auto with = open_with_ring();
+        if (with || !retries.wait_after(with.error())) {
+            return with;
+        }
+    }
+}
+
+std::vector<std::string> CommonOptions::seeds() const {
+    const auto parts = split_at_commas(seeds_);
+    return parts.empty() ? ClientOptions{}.seeds : parts;
+}
+
+ClientOptions CommonOptions::client_options() const {
+    ClientOptions options;
+    options.seeds = seeds();
+    options.cluster = cluster_;
+    options.timeout = timeout_;
+    options.program = program_;
+    // run_tool() has reported what is wrong with them.
+    options.keys = keys_of_environment().value_or(std::nullopt);
+    return options;
+}
+
+CommonOptions CommonOptions::for_completion() {
+    CommonOptions options("completion");
+    options.seeds_ = setting("DYN_SEEDS");
+    options.cluster_ = setting("DYN_CLUSTER");
+    options.timeout_ = std::chrono::milliseconds(300);
+    return options;
+}
+
+Result<CommonOptions::Operator> CommonOptions::open_for_completion() {
+    return for_completion().open_with_ring();
+}
+
+Candidates CommonOptions::live_nodes() {
+    const auto with = open_for_completion();
+    if (!with) {
+        return {};
+    }
+    Candidates candidates;
+    for (const NodeInfo& node : with->ring.nodes) {
+        candidates.push_back({node.name, node.client_address});
+    }
+    return candidates;
+}
+
+Candidates CommonOptions::live_keys(const std::string& begun) {
+    constexpr std::size_t most = 50;
+    const auto end = std::chrono::steady_clock::now() + std::chrono::milliseconds(400);
+    Candidates candidates;
+    auto client = for_completion().open_client();
+    KeyQuery query{.prefix = begun, .allow_lost = true};
+    bool is_whole = false;
+    while (client && !is_whole && candidates.size() < most &&
+           std::chrono::steady_clock::now() < end) {
+        const auto page = client->keys(query);
+        if (!page) {
+            return {};
+        }
+        for (const KeyInfo& info : page->keys) {
+            // Shells read candidates line by line; a key with a dash would be an option.
+            const bool is_word = printable(info.key) == info.key && !info.key.starts_with('-') &&
+                                 info.key.find('\\') == std::string::npos;
+            if (info.values > 0 && is_word && candidates.size() < most) {
+                candidates.push_back({info.key, info.values > 1 ? "siblings" : ""});
+            }
+        }
+        query.cursor = page->cursor;
+        is_whole = query.cursor.empty();
+    }
+    // Otherwise a shell would insert what the found keys have in common, or the only one.
+    if (!is_whole && !begun.empty() && !candidates.empty()) {
+        candidates.push_back({begun, "there may be more keys"});
+    }
+    return candidates;
+}
+
+}  // namespace dynamo::cli

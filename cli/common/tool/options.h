@@ -1,0 +1,101 @@
+// The common options of all tools.
+//
+// Options have precedence over the environment ($DYN_SEEDS, $DYN_CLUSTER, $DYN_TIMEOUT), and the
+// environment over the defaults.
+//
+// Threads: one owner
+// Errors:  bad_request with the text for the user
+#pragma once
+
+#include <chrono>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "cli/common/args/app.h"
+#include "cli/common/io/exit.h"
+#include "cli/common/io/output.h"
+#include "dynamo/admin.h"
+#include "dynamo/client.h"
+
+namespace dynamo::cli {
+
+/// Encoding of keys in arguments and lists.
+enum class KeyEncoding : std::uint8_t { raw, hex, base64 };
+
+/// Selects the common options that a tool has.
+struct Wants {
+    std::vector<std::string> formats;
+    std::string format_help = "how to print";
+    bool keys = false;    ///< --key-encoding
+    bool lists = false;   ///< -0
+    bool network = true;  ///< --seed, --cluster, --timeout
+};
+
+class CommonOptions {
+  public:
+    explicit CommonOptions(std::string program) : program_(std::move(program)) {}
+
+    void declare(App& app, const Wants& wants);
+
+    [[nodiscard]] Format format() const { return format_; }
+    /// Whether --format was given.
+    [[nodiscard]] bool format_given() const { return format_given_; }
+    /// Whether a key and its value are printed as two cells of one line.
+    [[nodiscard]] bool in_cells() const { return format_ == Format::tsv || format_ == Format::csv; }
+    [[nodiscard]] bool json() const { return format_ == Format::json || format_ == Format::ndjson; }
+    /// Returns the separator of list items: NUL with -0, else a line feed.
+    [[nodiscard]] char separator() const { return nul_ ? '\0' : '\n'; }
+    [[nodiscard]] bool nul() const { return nul_; }
+    /// Returns bad_request if -0 was given but no list is read or written: it was meant as a value.
+    [[nodiscard]] Result<void> check_lists(bool has_list) const;
+    /// Returns bad_request if --format csv was given, but no list of keys is read or written, or
+    /// its items are to end in NUL.
+    [[nodiscard]] Result<void> check_csv(bool has_list) const;
+    [[nodiscard]] std::chrono::milliseconds timeout() const { return timeout_; }
+    [[nodiscard]] Reporter reporter() const { return Reporter(program_, json()); }
+
+    /// Decodes a key from an argument.
+    [[nodiscard]] Result<std::string> key_from_text(std::string_view text) const;
+    /// Encodes a key with --key-encoding.
+    [[nodiscard]] std::string key_text(std::string_view key) const;
+
+    [[nodiscard]] ClientOptions client_options() const;
+    [[nodiscard]] Result<Client> open_client() const { return Client::open(client_options()); }
+    [[nodiscard]] Result<Admin> open_admin() const { return Admin::open(client_options()); }
+    /// For commands that ask many nodes: a short timeout, so that one unresponsive node does not
+    /// delay the others for long.
+    [[nodiscard]] Result<Admin> open_prompt_admin() const;
+    /// An Admin, and the ring that the first seed returned.
+    struct Operator {
+        Admin admin;
+        RingView ring;
+    };
+    [[nodiscard]] Result<Operator> open_with_ring() const;
+    /// Like open_with_ring(), but repeats the request until `end` while the cluster does not
+    /// answer, or until Ctrl-C if that is caught.
+    [[nodiscard]] Result<Operator> await_ring(std::chrono::steady_clock::time_point end) const;
+    [[nodiscard]] std::vector<std::string> seeds() const;
+
+    /// Like open_with_ring(), but with the environment's seeds and a short timeout, for completion.
+    [[nodiscard]] static Result<Operator> open_for_completion();
+    /// Returns the names of the cluster's nodes, for completion.
+    [[nodiscard]] static Candidates live_nodes();
+    /// Returns some keys that begin with `begun`, for completion: as many as are found quickly.
+    [[nodiscard]] static Candidates live_keys(const std::string& begun);
+
+  private:
+    [[nodiscard]] static CommonOptions for_completion();
+    void declare_network(App& app);
+
+    std::string program_;
+    std::string seeds_;
+    std::string cluster_;
+    std::chrono::milliseconds timeout_{2000};
+    Format format_ = Format::human;
+    bool format_given_ = false;
+    KeyEncoding encoding_ = KeyEncoding::raw;
+    bool nul_ = false;
+};
+
+}  // namespace dynamo::cli

@@ -1,0 +1,357 @@
+// The only file that uses CLI11, as file.cc is the only one that uses toml++. Both only
+// split the input into names and texts; the option table (options.cc) interprets the texts,
+// so an option means the same on the command line and in the file.
+#include "daemon/config/config.h"
+
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include <CLI/CLI.hpp>
+#include <algorithm>
+#include <array>
+#include <cstdlib>
+#include <map>
+#include <sstream>
+#include <thread>
+
+#include "daemon/config/file.h"
+#include "daemon/config/options.h"
+#include "daemon/config/text.h"
+#include "daemon/shell/process/process.h"
+
+namespace dynamo {
+
+namespace {
+
+constexpr int exit_usage = 2;
+constexpr unsigned most_instances = 100;
+
+/// The texts that were given for each option, in order.
+using Given = std::map<std::string, std::vector<std::string>>;
+
+/// Options that are not settings.
+struct Command {
+    std::string_view name;
+    std::string_view value;
+    std::string_view help;
+};
+constexpr std::array<Command, 5> commands = {
+    {{"config", "FILE", "Read options from this file (dynamod.conf(5)); flags win over it"},
+     {"instance", "NUMBER",
+      "Run as this node of several on the machine: derives its ports, data directory, name and "
+      "zone from those in --config"},
+     {"check-config", "", "Print the options in force, in the format of such a file, and exit"},
+     {"help", "", "Print this text and exit"},
+     {"version", "", "Print the version and exit"}}};
+
+std::vector<std::string> option_names() {
+    std::vector<std::string> names;
+    for (const auto& option : options()) names.emplace_back(option.name);
+    return names;
+}
+
+std::vector<std::string> flag_names() {
+    auto names = option_names();
+    for (const auto& command : commands) names.emplace_back(command.name);
+    return names;
+}
+
+// ------------------------------------------------------------------------------- the command line
+
+std::string did_you_mean(std::string_view name, std::span<const std::string> names,
+                         std::string_view prefix) {
+    const auto closest = closest_name(name, names);
+    return closest ? fmt::format("; did you mean {}{}?", prefix, *closest) : std::string();
+}
+
+/// Catches what CLI11 handles badly: it takes x as the value in `--name= x`, and its error for a
+/// repeated option does not name the option.
+Result<void> scan(std::span<const std::string> arguments) {
+    for (const auto& argument : arguments) {
+        if (argument == "--" || argument == "-")
+            return fail(Code::bad_request, fmt::format("unexpected argument '{}'", argument));
+        if (argument.starts_with("--") && argument.ends_with('='))
+            return fail(Code::bad_request, fmt::format("{} needs a value after '='", argument));
+    }
+    return {};
+}
+
+Result<Given> split_arguments(std::span<const std::string> arguments) {
+    if (const auto scanned = scan(arguments); !scanned) return std::unexpected(scanned.error());
+    CLI::App app;
+    app.set_help_flag();
+    app.allow_extras();
+    std::map<std::string, std::vector<std::string>> values;
+    const auto add = [&](std::string_view name, std::string_view value) {
+        auto& texts = values[std::string(name)];
+        const auto flag = "--" + std::string(name);
+        if (value.empty())
+            app.add_flag_callback(flag, [&texts] { texts.emplace_back("true"); });
+        else
+            app.add_option(flag, texts)->expected(1)->take_all()->allow_extra_args(false);
+    };
+    for (const auto& option : options()) add(option.name, option.value);
+    for (const auto& command : commands) add(command.name, command.value);
+
+    try {
+        // CLI11 expects the arguments in reverse order.
+        std::vector<std::string> reversed(arguments.rbegin(), arguments.rend());
+        app.parse(reversed);
+    } catch (const CLI::ParseError& error) {
+        return fail(Code::bad_request, error.what());
+    }
+    if (const auto extras = app.remaining(); !extras.empty()) {
+        const auto& extra = extras.front();
+        if (!extra.starts_with("-"))
+            return fail(Code::bad_request, fmt::format("unexpected argument '{}'", extra));
+        const auto name = extra.substr(extra.find_first_not_of('-'),
+                                       extra.find('=') - extra.find_first_not_of('-'));
+        return fail(Code::bad_request, fmt::format("unknown option '{}'{}", extra,
+                                                   did_you_mean(name, flag_names(), "--")));
+    }
+    std::erase_if(values, [](const auto& entry) { return entry.second.empty(); });
+    return values;
+}
+
+// --------------------------------------------------------------------------------------- the file
+
+/// Returns a name in the form that is compared: data-dir, Data_Dir, dataDir and --data-dir are the
+/// same.
+std::string letters_of(std::string_view name) {
+    std::string letters;
+    for (const char byte : name)
+        if (byte != '-' && byte != '_' && byte != ' ') letters += byte;
+    return lower_case(letters);
+}
+
+const Option* find_option(std::string_view key) {
+    const auto letters = letters_of(key);
+    const auto found = std::ranges::find_if(
+        options(), [&](const Option& option) { return letters_of(option.name) == letters; });
+    return found == options().end() ? nullptr : &*found;
+}
+
+/// A whole number may be written as 0x1f or 4_096; a name that looks like a number is kept as
+/// written.
+std::string text_of(const Setting& setting, const Option& option) {
+    constexpr std::array<std::string_view, 6> counting = {"NUMBER", "SIZE", "Q", "N", "R", "W"};
+    const bool counts = std::ranges::find(counting, option.value) != counting.end();
+    return setting.number && counts ? fmt::format("{}", *setting.number) : setting.text;
+}
+
+Result<void> apply_file(PartialConfig& draft, const std::string& file) {
+    const auto settings = read_settings(file);
+    if (!settings) return std::unexpected(settings.error());
+    for (const auto& setting : *settings) {
+        const auto* option = find_option(setting.key);
+        if (option == nullptr)
+            return fail(Code::bad_request,
+                        fmt::format("{}: unknown option '{}'{}", setting.key_place, setting.key,
+                                    did_you_mean(setting.key, option_names(), "")));
+        const auto refuse = [&](const std::string& place, const std::string& why) {
+            return fail(Code::bad_request, fmt::format("{}: {}: {}", place, option->name, why));
+        };
+        if (const auto before = draft.places.find(option->name);
+            before != draft.places.end() && before->second.starts_with(file + ':'))
+            return refuse(setting.key_place,
+                          fmt::format("{} gives it already; keep one of them", before->second));
+        // An empty list of seeds is the same as none.
+        if (setting.text.empty() && setting.is_list) continue;
+        if (option->name == "seeds") draft.config.seeds.clear();
+        if (const auto set = option->set(draft, text_of(setting, *option)); !set)
+            return refuse(setting.value_place, set.error().message);
+        draft.given.emplace_back(option->name);
+        draft.places.insert_or_assign(std::string(option->name), setting.value_place);
+    }
+    return {};
+}
+
+/// Adds the place in the file to an error that begins with "--NAME: ".
+Error error_in_file(Error error, const PartialConfig::Places& places) {
+    const auto colon = error.message.find(':');
+    if (!error.message.starts_with("--") || colon == std::string::npos) return error;
+    const auto place = places.find(std::string_view(error.message).substr(2, colon - 2));
+    if (place != places.end())
+        error.message = fmt::format("{}: {}", place->second, error.message.substr(2));
+    return error;
+}
+
+// ---------------------------------------------------------------------------------------- together
+
+Result<void> apply_flags(PartialConfig& draft, const Given& given) {
+    for (const auto& option : options()) {
+        const auto found = given.find(std::string(option.name));
+        if (found == given.end()) continue;
+        const bool repeatable = option.name == "seeds" || option.value.empty();
+        if (found->second.size() > 1 && !repeatable)
+            return fail(Code::bad_request,
+                        fmt::format("--{}: given {} times", option.name, found->second.size()));
+        if (option.name == "seeds") draft.config.seeds.clear();
+        for (const auto& text : found->second)
+            if (const auto set = option.set(draft, text); !set)
+                return fail(Code::bad_request,
+                            fmt::format("--{}: {}", option.name, set.error().message));
+        draft.given.emplace_back(option.name);
+        draft.places.erase(std::string(option.name));
+    }
+    return {};
+}
+
+/// Applies --config and --instance.
+Result<void> apply_files(PartialConfig& draft, const Given& given, const Environment& environment) {
+    for (const auto* once : {"config", "instance"})
+        if (const auto found = given.find(once); found != given.end() && found->second.size() > 1)
+            return fail(Code::bad_request, fmt::format("--{}: given more than once", once));
+    const auto file = given.find("config");
+    if (file != given.end())
+        if (const auto applied = apply_file(draft, file->second.front()); !applied) return applied;
+
+    const auto instance = given.find("instance");
+    if (instance == given.end()) return {};
+    const auto number = parse_number(instance->second.front(), 1, most_instances);
+    if (!number) return fail(Code::bad_request, "--instance: " + number.error().message);
+    if (const auto made = make_instance(draft, static_cast<unsigned>(*number), environment); !made)
+        return made;
+    if (file == given.end()) return {};
+    // What is in the file of this node alone is taken as it is.
+    std::filesystem::path own = file->second.front();
+    own.replace_filename(
+        fmt::format("{}-{}{}", own.stem().string(), *number, own.extension().string()));
+    std::error_code unknown;
+    return std::filesystem::exists(own, unknown) ? apply_file(draft, own.string()) : Result<void>{};
+}
+
+Result<Config> make_config(const Given& given, const Environment& environment) {
+    PartialConfig draft;
+    const NodeOptions defaults;
+    draft.config.request_timeout = defaults.request_timeout;
+    draft.config.slow = defaults.slow;
+    draft.config.replica_timeout = defaults.replica_timeout;
+    draft.config.gossip_interval = defaults.gossip_interval;
+    draft.config.probe_interval = defaults.probe_interval;
+    draft.config.handback_interval = defaults.handback_interval;
+    draft.config.exchange_interval = defaults.exchange_interval;
+    draft.config.exchange_pass = defaults.exchange_pass;
+    draft.config.purge_interval = defaults.purge_interval;
+    draft.config.background_p99 = defaults.background_p99;
+
+    if (const auto applied = apply_files(draft, given, environment); !applied)
+        return std::unexpected(applied.error());
+    if (const auto applied = apply_flags(draft, given); !applied)
+        return std::unexpected(applied.error());
+    draft.config.check_only = given.contains("check-config");
+    const auto places = draft.places;
+    auto config = finish(std::move(draft), environment);
+    if (!config) return std::unexpected(error_in_file(config.error(), places));
+    return config;
+}
+
+/// Appends two columns; the second is wrapped.
+void append_row(std::string& out, const std::string& left, std::string_view right) {
+    constexpr std::size_t indent = 29;
+    constexpr std::size_t width = 79;
+    out += fmt::format("  {:<{}}", left, indent - 2);
+    if (left.size() + 4 > indent) out += fmt::format("\n{:{}}", "", indent);
+    std::size_t column = indent;
+    std::istringstream words{std::string(right)};
+    for (std::string word; words >> word;) {
+        if (column + word.size() + 1 > width && column > indent) {
+            out += fmt::format("\n{:{}}", "", indent);
+            column = indent;
+        }
+        out += (column > indent ? " " : "") + word;
+        column += word.size() + 1;
+    }
+    out += '\n';
+}
+
+std::string flag_text(std::string_view name, std::string_view value) {
+    return fmt::format("--{}{}{}", name, value.empty() ? "" : " ", value);
+}
+
+std::string help_text() {
+    std::string out =
+        "dynamod - a node of a Dynamo cluster: stores keys and values, replicates them\n"
+        "to other nodes, answers clients.\n"
+        "\n"
+        "Usage: dynamod [OPTION]...\n"
+        "\n"
+        "Examples:\n"
+        "  dynamod\n"
+        "      A cluster of one node on this machine, clients on 127.0.0.1:7100.\n"
+        "  dynamod --data-dir /tmp/n2 --listen 127.0.0.1:7110 --seeds 127.0.0.1:7101\n"
+        "      A second node, which waits for 'dyn-ring join 127.0.0.1:7110'.\n";
+    for (const auto& option : options()) {
+        if (!option.group.empty()) out += fmt::format("\n{}:\n", option.group);
+        append_row(out, flag_text(option.name, option.value), option.help);
+    }
+    out += "\nGeneral:\n";
+    for (const auto& command : commands)
+        append_row(out, flag_text(command.name, command.value), command.help);
+    out +=
+        "\nSIZE is in bytes, or has KiB, MiB, GiB or TiB; TIME has us, ms, s, m or h.\n"
+        "Exit: 0 stopped as asked, 2 usage or configuration, 6 refused by a safety rule,\n"
+        "8 storage or system error. More: dynamod(8), dynamod.conf(5).\n";
+    return out;
+}
+
+CommandLine usage_error(const Error& error) {
+    CommandLine line;
+    line.err = fmt::format("dynamod: {}\nTry 'dynamod --help'.\n", error.message);
+    line.exit = exit_usage;
+    return line;
+}
+
+}  // namespace
+
+Environment Environment::of_process() {
+    Environment environment;
+    environment.variable = [](const std::string& name) -> std::optional<std::string> {
+        const char* value = std::getenv(name.c_str());
+        return value == nullptr ? std::nullopt : std::optional<std::string>(value);
+    };
+    environment.memory_bytes = machine_memory();
+    environment.cores = std::max(std::thread::hardware_concurrency(), 1U);
+    std::array<char, 65> name{};
+    if (gethostname(name.data(), name.size() - 1) == 0) environment.host_name = name.data();
+    // The first label, cut to the length of a node's name.
+    environment.host_name = environment.host_name.substr(0, environment.host_name.find('.'));
+    std::erase_if(environment.host_name, [](unsigned char octet) {
+        return std::isalnum(octet) == 0 && octet != '-' && octet != '_';
+    });
+    if (environment.host_name.empty()) environment.host_name = "node";
+    environment.host_name.resize(std::min<std::size_t>(environment.host_name.size(), 50));
+    return environment;
+}
+
+CommandLine read_command_line(std::span<const std::string> arguments,
+                              const Environment& environment) {
+    CommandLine line;
+    const auto given = split_arguments(arguments);
+    if (!given) return usage_error(given.error());
+    if (given->contains("help")) {
+        line.out = help_text();
+        return line;
+    }
+    if (given->contains("version")) {
+        line.out = "dynamod " DYNAMO_VERSION "\n";
+        return line;
+    }
+    auto config = make_config(*given, environment);
+    if (!config) return usage_error(config.error());
+    line.config = std::move(*config);
+    return line;
+}
+
+std::string to_toml(const Config& config) {
+    std::string out;
+    for (const auto& option : options()) {
+        const auto value = option.show(config);
+        // An empty text means "none"; that is the default, so the option is left out.
+        if (value == "\"\"" || value == "[]") continue;
+        out += fmt::format("{} = {}\n", option.name, value);
+    }
+    return out;
+}
+
+}  // namespace dynamo

@@ -1,0 +1,55 @@
+#include "daemon/node/runtime/cluster_time.h"
+
+#include <algorithm>
+#include <cstdlib>
+#include <vector>
+
+namespace dynamo {
+namespace {
+
+constexpr Duration max_age = std::chrono::minutes(10);
+
+std::int64_t offset(WallMs wall_ms, Instant instant) {
+    return wall_ms -
+           std::chrono::duration_cast<std::chrono::milliseconds>(instant.time_since_epoch())
+               .count();
+}
+
+}  // namespace
+
+void ClusterTime::heard(const NodeId& from, WallMs theirs, const Now& now) {
+    offsets_[from] = {offset(theirs, now.instant), offset(now.wall_ms, now.instant),
+                      now.instant + max_age};
+}
+
+void ClusterTime::keep(const std::function<bool(const NodeId&)>& is_member) {
+    std::erase_if(offsets_, [&](const auto& entry) { return !is_member(entry.first); });
+}
+
+WallMs ClusterTime::latest(const Now& now) const {
+    const WallMs time = at(now);
+    if (time >= now.wall_ms) return time;
+    const std::int64_t own = offset(now.wall_ms, now.instant);
+    // One member that still has the old time after the jump shows that not all have slept.
+    const bool is_refuted = std::ranges::any_of(offsets_, [&](const auto& entry) {
+        const Heard& heard = entry.second;
+        return own - heard.own_offset < tolerance_ms && own - heard.offset >= tolerance_ms;
+    });
+    return is_refuted ? time : now.wall_ms;
+}
+
+std::int64_t ClusterTime::error_ms(const Now& now) const {
+    const std::int64_t own = offset(now.wall_ms, now.instant);
+    std::vector<std::int64_t> all = {own};
+    for (const auto& [node, theirs] : offsets_)
+        if (now.instant < theirs.until) all.push_back(theirs.offset);
+    std::ranges::sort(all);
+    // Of two in the middle, the one that is closer to this node's counts.
+    const std::int64_t low = all[(all.size() - 1) / 2];
+    const std::int64_t high = all[all.size() / 2];
+    const std::int64_t median = own - low < high - own ? low : high;
+    const std::int64_t error = own - median;
+    return std::abs(error) < tolerance_ms ? 0 : error;
+}
+
+}  // namespace dynamo

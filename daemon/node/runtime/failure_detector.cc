@@ -1,0 +1,109 @@
+#include "daemon/node/runtime/failure_detector.h"
+
+#include <algorithm>
+
+namespace dynamo {
+
+bool FailureDetector::healthy(const NodeId& node) const {
+    return !suspects_.contains(node) && !runtime_.routes.is_lost(node);
+}
+
+bool FailureDetector::heard(const NodeId& node) {
+    Peer* const known = peer(node);
+    if (!known) return false;
+    known->ever_heard = true;
+    known->last_heard = runtime_.now.instant;
+    if (suspects_.erase(node) == 0) return false;
+    runtime_.log(Severity::info, runtime_.name_of(node) + " answers again");
+    return true;
+}
+
+bool FailureDetector::heard_as_before(const wire::PeerEnvelope& from, Instant now) {
+    const NodeId node = NodeId::from(from.from);
+    const auto at = peers_.find(node);
+    if (at == peers_.end() || !at->second.ever_heard || at->second.run != from.run ||
+        at->second.drained != from.drained || suspects_.contains(node))
+        return false;
+    at->second.last_heard = now;
+    return true;
+}
+
+bool FailureDetector::silent_since(const NodeId& node, Instant asked) {
+    Peer* const known = peer(node);
+    if (!known) return false;
+    // The node spoke after it was asked, so it is up; the request or its reply was lost, or is
+    // slow.
+    if (known->ever_heard && known->last_heard > asked) return !healthy(node);
+    suspect(node, "does not answer");
+    return true;
+}
+
+void FailureDetector::unreachable(const NodeId& node) {
+    if (peer(node)) suspect(node, "cannot be reached");
+}
+
+std::int64_t FailureDetector::silence_us(const NodeId& node) const {
+    const auto at = peers_.find(node);
+    if (at == peers_.end() || !at->second.ever_heard) return -1;
+    return (runtime_.now.instant - at->second.last_heard).count();
+}
+
+std::uint64_t FailureDetector::run_of(const NodeId& node) const {
+    const auto at = peers_.find(node);
+    return at == peers_.end() ? 0 : at->second.run;
+}
+
+void FailureDetector::set_run(const NodeId& node, std::uint64_t run) {
+    if (Peer* const known = peer(node)) known->run = run;
+}
+
+bool FailureDetector::drained(const NodeId& node) const {
+    if (node == runtime_.self()) return runtime_.leaves_writes();
+    const auto at = peers_.find(node);
+    return at != peers_.end() && at->second.drained;
+}
+
+void FailureDetector::set_drained(const NodeId& node, bool drained) {
+    if (Peer* const known = peer(node)) known->drained = drained;
+}
+
+void FailureDetector::on_ring() {
+    // A node that was removed waits for no other node.
+    const bool waits = runtime_.routes.find(runtime_.self()) != nullptr;
+    const auto is_gone = [&](const auto& entry) {
+        return !waits || !runtime_.routes.find(entry.first);
+    };
+    std::erase_if(peers_, is_gone);
+    std::erase_if(suspects_, is_gone);
+}
+
+void FailureDetector::tick() {
+    for (auto& [node, next_probe] : suspects_) {
+        if (next_probe > runtime_.now.instant) continue;
+        next_probe = runtime_.now.instant + runtime_.options.probe_interval;
+        runtime_.send(node, wire::Ping{runtime_.next_id()});
+        runtime_.counters.add("liveness.probes");
+    }
+}
+
+Instant FailureDetector::wake_at() const {
+    Instant wake = Instant::max();
+    for (const auto& [node, next_probe] : suspects_) wake = std::min(wake, next_probe);
+    return wake;
+}
+
+FailureDetector::Peer* FailureDetector::peer(const NodeId& node) {
+    if (node == runtime_.self() || !runtime_.routes.find(node)) return nullptr;
+    return &peers_[node];
+}
+
+void FailureDetector::suspect(const NodeId& node, const char* why) {
+    // The first probe is due at once. A node that was only slow, or lost one message, is healthy
+    // again after one round trip, and fallbacks replace it no longer than that.
+    if (!suspects_.emplace(node, runtime_.now.instant).second) return;
+    runtime_.counters.add("liveness.suspicions");
+    runtime_.log(Severity::warning, runtime_.name_of(node) + " " + why +
+                                        "; fallbacks replace it until it is heard again");
+}
+
+}  // namespace dynamo

@@ -1,0 +1,70 @@
+// The failure detector tracks which peers answer this node; no other node shares this view (paper
+// section 4.8.3).
+//
+//     healthy ──(no answer and nothing else heard since, or connection refused)──► suspected
+//        ▲                                                                             │
+//        └──────────────(anything heard: an answer to a probe, a request)──────────────┘
+//
+// Only suspected peers are probed; without traffic no node needs to know whether a peer is up.
+// Suspicions are not gossiped and do not change the ring.
+//
+// Shape:   knows members only; the node itself and unknown nodes count as healthy, unless the ring
+//          marks them lost
+// Threads: event loop only
+#pragma once
+
+#include <map>
+
+#include "daemon/node/runtime/runtime.h"
+
+namespace dynamo {
+
+class FailureDetector {
+  public:
+    explicit FailureDetector(NodeRuntime& runtime) : runtime_(runtime) {}
+
+    [[nodiscard]] bool healthy(const NodeId& node) const;
+    /// Something arrived from the node. Returns true if it was suspected until now.
+    bool heard(const NodeId& node);
+    /// The same for a healthy node whose run and state are as they were; otherwise it returns false
+    /// and changes nothing. Shards may take steps meanwhile.
+    [[nodiscard]] bool heard_as_before(const wire::PeerEnvelope& from, Instant now);
+    /// A request sent at `asked` is unanswered: the node is suspected, unless it was heard since.
+    /// Returns whether it is suspected after the call.
+    bool silent_since(const NodeId& node, Instant asked);
+    /// The node's address refuses connections.
+    void unreachable(const NodeId& node);
+    /// Returns the microseconds since the node was last heard; -1 if it never was.
+    [[nodiscard]] std::int64_t silence_us(const NodeId& node) const;
+
+    /// Returns the process run that the node's envelopes name; 0 if unknown.
+    [[nodiscard]] std::uint64_t run_of(const NodeId& node) const;
+    void set_run(const NodeId& node, std::uint64_t run);
+    /// Returns whether the node is about to be stopped, by its last message: other nodes are
+    /// preferred.
+    [[nodiscard]] bool drained(const NodeId& node) const;
+    void set_drained(const NodeId& node, bool drained);
+
+    /// Drops nodes that the ring no longer names.
+    void on_ring();
+    /// Probes the suspected members whose probe is due.
+    void tick();
+    [[nodiscard]] Instant wake_at() const;
+
+  private:
+    struct Peer {
+        bool ever_heard = false;
+        Instant last_heard;
+        std::uint64_t run = 0;
+        bool drained = false;
+    };
+    /// Returns the entry of another member; null for the node itself and for unknown nodes.
+    Peer* peer(const NodeId& node);
+    void suspect(const NodeId& node, const char* why);
+
+    NodeRuntime& runtime_;
+    std::map<NodeId, Peer> peers_;
+    std::map<NodeId, Instant> suspects_;  ///< by node: when it is probed next
+};
+
+}  // namespace dynamo

@@ -1,0 +1,185 @@
+#include "daemon/node/runtime/runtime.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "libdynamo/wire/state_codec.h"
+
+namespace dynamo {
+
+NodeRuntime::NodeRuntime(NodeOptions its_options, Storage& its_storage, Random its_random,
+                         Now start)
+    : own_common_(std::make_unique<Common>(std::move(its_options), start.instant)),
+      common_(own_common_.get()),
+      now_(start),
+      storage(its_storage),
+      random(its_random) {
+    common_->first_outbox = &outbox;
+    begin_run();
+    common_->first_id = (random.bits() >> 2) / most_shards * most_shards;
+}
+
+NodeRuntime::NodeRuntime(NodeRuntime& first, Storage& its_storage)
+    : common_(first.common_),
+      now_(first.now),
+      shard(common_->shards++),
+      storage(its_storage),
+      random(first.random.bits()) {}
+
+/// The numbers follow the clock, so that those of all shards grow together: an owner of a
+/// release without shards remembers only the highest numbers of forwarded writes.
+std::uint64_t NodeRuntime::next_id() {
+    constexpr std::uint64_t per_microsecond = std::uint64_t{16} * most_shards;
+    const auto time = static_cast<std::uint64_t>(now_.instant.time_since_epoch().count());
+    const std::uint64_t least = common_->first_id + time * per_microsecond + shard;
+    return last_id_ = std::max(last_id_ + most_shards, least);
+}
+
+void NodeRuntime::note_latencies(const std::vector<Outbox::Answered>& answered, Instant left) {
+    for (const Outbox::Answered& one : answered) {
+        const Duration took = std::max(left - one.arrived, Duration{0});
+        (one.reads ? counters.get_latency : counters.put_latency)
+            .record(static_cast<std::uint64_t>(took.count()));
+        // The throttle gets those of other shards with their counters.
+        if (shard == 0) throttle.answered(left, took);
+    }
+}
+
+void NodeRuntime::follow(const RingState& ring, const Sha256& head) {
+    common_->cluster = ring.cluster;
+    common_->settings = ring.settings;
+    common_->rules = ring.head().rules;
+    const Routes before = std::exchange(common_->routes, Routes(ring, head));
+    // A new address in the ring replaces the address that was observed.
+    std::erase_if(common_->moved, [&](const auto& entry) {
+        const Member* const was = before.find(entry.first);
+        const Member* const is = routes.find(entry.first);
+        return !was || !is || was->peer_address != is->peer_address;
+    });
+    const auto is_member = [this](const NodeId& node) { return routes.find(node) != nullptr; };
+    common_->cluster_time.keep(is_member);
+    std::erase_if(common_->behind, [&](const auto& entry) { return !is_member(entry.first); });
+    std::erase_if(common_->heard, [&](const NodeId& node) { return !is_member(node); });
+}
+
+Result<void> NodeRuntime::check_room(bool for_delete) const {
+    if (for_delete && load.refuse_deletes)
+        return fail(Code::storage_full,
+                    "the disk is so full that even deletes are refused until the node has made "
+                    "room; try again in a few seconds, free other space, or lower --min-free");
+    if (!for_delete && load.refuse_writes)
+        return fail(Code::storage_full,
+                    "the disk is nearly full, so writes are refused; delete keys, free other "
+                    "space, or lower --min-free");
+    return {};
+}
+
+void NodeRuntime::heard(const NodeId& from, const wire::GossipDigest& message) {
+    if (!routes.find(from)) return;
+    common_->heard.insert(from);
+    if (message.wall_ms != 0) common_->cluster_time.heard(from, message.wall_ms, now_);
+    if (message.objects < static_cast<std::uint32_t>(wire::newest_stored))
+        common_->behind[from] = static_cast<wire::Stores>(message.objects);
+    else
+        common_->behind.erase(from);
+}
+
+void NodeRuntime::note_restored(std::uint16_t partition, bool is_covered) {
+    if (!options.reports_losses) return;
+    // Without fallbacks no hint counts towards W.
+    if (routes.members().size() > settings.copies) losses.lose_copy(partition, time());
+    if (!is_covered && losses.lose(partition, time())) counters.add("storage.lost_partitions");
+}
+
+void NodeRuntime::note_lost_hints(std::uint16_t partition) {
+    // An owner's hints do not count towards W.
+    if (!options.reports_losses || routes.serves(self(), partition)) return;
+    if (settings.write_quorum == 1) return note_restored(partition, false);
+    const auto& peers = routes.peers();
+    const auto place = std::ranges::find(peers, self(), &Member::id) - peers.begin();
+    losses.lose_hints(partition, time(), static_cast<std::size_t>(place));
+}
+
+Result<void> NodeRuntime::store_losses() {
+    if (!losses.is_changed()) return {};
+    outbox.sync = true;
+    return losses.store(node_notes(), outbox.commits);
+}
+
+const NodeId* NodeRuntime::who_lacks(wire::Stores what) const {
+    const auto found = std::ranges::find_if(common_->behind,
+                                            [&](const auto& entry) { return entry.second < what; });
+    return found == common_->behind.end() ? nullptr : &found->first;
+}
+
+bool NodeRuntime::lacks(const NodeId& member, wire::Stores what) const {
+    const auto found = common_->behind.find(member);
+    return found != common_->behind.end() && found->second < what;
+}
+
+std::vector<NodeId> NodeRuntime::unheard() const {
+    std::vector<NodeId> unheard;
+    for (const Member& peer : routes.peers())
+        if (peer.id != self() && !common_->heard.contains(peer.id)) unheard.push_back(peer.id);
+    return unheard;
+}
+
+const std::string& NodeRuntime::address_of(const Member& member) const {
+    if (moved.empty()) return member.peer_address;
+    const auto at = moved.find(member.id);
+    return at == moved.end() ? member.peer_address : at->second.peer_address;
+}
+
+void NodeRuntime::send_to_address(const std::string& address, wire::PeerMessage message) {
+    outbox.peers.push_back({{}, address, std::move(message)});
+}
+
+void NodeRuntime::log(Severity severity, std::string text) {
+    outbox.log.push_back({severity, std::move(text)});
+}
+
+void NodeRuntime::log_rarely(std::string_view kind, Severity severity, std::string text) {
+    outbox.log.push_back({severity, std::move(text), kind});
+}
+
+std::string NodeRuntime::name_of(const NodeId& node) const {
+    const Member* member = routes.find(node);
+    return member ? member->name : node.brief();
+}
+
+void Outbox::clear() {
+    clients.clear();
+    peers.clear();
+    ring.reset();
+    vote.reset();
+    sync = has_node_notes = false;
+    log.clear();
+    answered.clear();
+    ++commits;
+}
+
+void Outbox::take(Outbox& other) {
+    const auto append = [](auto& to, auto& from) {
+        std::ranges::move(from, std::back_inserter(to));
+    };
+    append(clients, other.clients);
+    append(peers, other.peers);
+    append(log, other.log);
+    append(answered, other.answered);
+    sync = sync || other.sync;
+    other.clear();
+}
+
+std::vector<Outbox::ToPeer> Outbox::take_early() {
+    std::vector<ToPeer> early;
+    if (ring || sync) return early;
+    std::vector<ToPeer> waiting;
+    early.reserve(peers.size());
+    waiting.reserve(peers.size());
+    for (ToPeer& to : peers)
+        (wire::traits_of(to.message).leaves_early ? early : waiting).push_back(std::move(to));
+    peers = std::move(waiting);
+    return early;
+}
+
+}  // namespace dynamo

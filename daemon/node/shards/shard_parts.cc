@@ -1,0 +1,80 @@
+#include "daemon/node/shards/shard_parts.h"
+
+#include <algorithm>
+#include <type_traits>
+#include <utility>
+#include <variant>
+
+namespace dynamo {
+namespace {
+
+/// News waits for so long after the last, because all shards stop while the node takes it.
+constexpr Duration between_news = std::chrono::milliseconds(10);
+
+template <typename Message, typename... Any>
+constexpr bool is_one_of = (std::is_same_v<Message, Any> || ...);
+
+}  // namespace
+
+ShardParts::ShardParts(NodeRuntime& its_runtime, FailureDetector& failure_detector, unsigned shards)
+    : runtime(its_runtime),
+      store(runtime),
+      handoff(runtime, store, failure_detector),
+      record_repair(runtime, store, failure_detector),
+      registers(runtime, store),
+      register_turns(runtime),
+      read_turns(shards),
+      register_copies(runtime, store.lost_registers(), registers, register_turns),
+      services{runtime, store, failure_detector, registers, register_turns, read_turns},
+      coordinator(services),
+      replica(services) {}
+
+void ShardParts::expect(std::span<const BytesView> keys) {
+    runtime.keys.expect(keys, runtime.routes, runtime.storage);
+}
+
+// NOLINTNEXTLINE(*-rvalue-reference-param-not-moved): its body is moved
+void ShardParts::on_client(ClientHandle client, wire::Request&& request, Now now) {
+    runtime.step(now);
+    std::visit(
+        [&]<typename Request>(Request& body) {
+            if constexpr (Coordinated<Request>)
+                coordinator.on(Origin{client, request.id, {}}, std::move(body), request.timeout);
+        },
+        request.body);
+}
+
+void ShardParts::on_peer(const Sender& from, const wire::PeerMessage& message, Now now) {
+    runtime.step(now);
+    std::visit(
+        [&]<typename Message>(const Message& body) {
+            if constexpr (is_one_of<Message, wire::ReadRequest, wire::WriteRequest,
+                                    wire::RegisterAsk, wire::RegisterRowsAsk>) {
+                if (!replica.on(from.node, from.ring, body)) outdated_peers.insert(from.node);
+            } else if constexpr (std::is_same_v<Message, wire::ReadReply>) {
+                if (!coordinator.on(from.node, body)) record_repair.on(from.node, body);
+            } else if constexpr (std::is_same_v<Message, wire::WriteReply>) {
+                if (!coordinator.on(from.node, body)) handoff.on(from.node, body);
+            } else if constexpr (std::is_same_v<Message, wire::RegisterRowsReply>) {
+                register_copies.on(from.node, body);
+            } else if constexpr (is_one_of<Message, wire::ForwardReply, wire::RegisterReply>) {
+                coordinator.on(from.node, body);
+            } else if constexpr (std::is_same_v<Message, wire::ForwardRequest>) {
+                coordinator.on(from.node, from.run, body);
+            }
+        },
+        message);
+}
+
+void ShardParts::on_sent(const Outbox& outbox, Instant now) {
+    runtime.note_latencies(outbox.answered, now);
+    coordinator.on_sent();
+}
+
+Instant ShardParts::wake_at() const {
+    return std::min({coordinator.wake_at(), handoff.wake_at(), record_repair.wake_at(),
+                     store.trees().wake_at(), register_copies.wake_at(),
+                     has_news() ? news_taken + between_news : Instant::max()});
+}
+
+}  // namespace dynamo

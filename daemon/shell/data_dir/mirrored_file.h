@@ -1,0 +1,66 @@
+// A small file with a checksum and a second copy: NAME and NAME.copy.
+//
+//     dynamo-NAME FORMAT CHECKSUM\n
+//     content
+//
+// NAME is always written first, and releases without copies write only NAME. So NAME.copy is never
+// newer unless NAME has lost a write. The owner acts on new content only when no older content is
+// left in either file.
+//
+// Threads: one owner at a time
+// Errors:  corrupt (no copy can be trusted), storage (a newer format, a failed write), storage_full
+#pragma once
+
+#include <cstdint>
+#include <filesystem>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "daemon/fs/ballast.h"
+#include "dynamo/error.h"
+#include "libdynamo/base/bytes.h"
+
+namespace dynamo {
+
+class MirroredFile {
+  public:
+    /// Which of two intact copies counts. `neither`: they are not versions of the same thing.
+    enum class Newer : std::uint8_t { first, second, neither };
+    using Compare = Newer (*)(BytesView first, BytesView second);
+
+    /// A copy that differed from the content in memory.
+    struct Damage {
+        std::string message;  ///< for the log: what was wrong, and what was done
+        bool is_repaired;
+    };
+
+    /// `ballast` is released if the disk is full.
+    MirroredFile(const std::filesystem::path& path, unsigned format, Ballast ballast);
+
+    /// Returns the content of the newest intact copy; nothing if both files are missing. Call
+    /// scrub() before acting on it.
+    [[nodiscard]] Result<std::optional<Bytes>> load(Compare compare);
+    /// Returns when the content is on disk. A second copy that cannot be written is removed, and
+    /// left to scrub().
+    [[nodiscard]] Result<void> save(BytesView content);
+    /// Reads both copies from the disk, and rewrites those that differ from what was loaded or
+    /// saved. Fails if NAME cannot be rewritten, or NAME.copy can neither be rewritten nor removed.
+    [[nodiscard]] Result<void> scrub(std::vector<Damage>& found);
+
+    [[nodiscard]] const std::filesystem::path& path() const { return first_; }
+    [[nodiscard]] bool has_second_copy() const;
+
+  private:
+    [[nodiscard]] Result<void> write(const std::filesystem::path& path);
+    [[nodiscard]] Result<void> remove_second_copy() const;
+
+    std::filesystem::path first_;
+    std::filesystem::path second_;
+    std::string title_;
+    unsigned format_;
+    Ballast ballast_;
+    Bytes file_;  // what both files should hold; empty: nothing was loaded or saved
+};
+
+}  // namespace dynamo

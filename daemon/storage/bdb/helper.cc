@@ -1,0 +1,224 @@
+#include "daemon/storage/bdb/helper.h"
+
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <chrono>
+#include <filesystem>
+#include <string_view>
+
+#include "daemon/fs/descriptors.h"
+#include "daemon/fs/files.h"
+#include "daemon/storage/bdb/dbt.h"
+#include "daemon/storage/bdb/hooks/memory.h"
+#include "daemon/storage/bdb/hooks/system.h"
+#include "daemon/storage/salvage/log_reader.h"
+
+namespace dynamo {
+namespace {
+
+// Even under the heaviest writes, a second adds less log than a third of the default volume.
+constexpr auto look_interval = std::chrono::seconds(1);
+// A recovery makes the tables grow by about as much as it replays, and fails if the disk is full by
+// then. So the log to replay stays below half of the free space, except for this little.
+constexpr std::uint64_t little_log_bytes = 1u << 20;
+// A checkpoint leaves the processor to requests after every few pages.
+constexpr int pages_between_pauses = 16;
+constexpr int pause_share = 8;
+constexpr std::chrono::microseconds shortest_pause{100};
+constexpr std::chrono::microseconds longest_pause{4000};
+// Meanwhile the load may rise, and this thread does not watch the disk.
+constexpr std::chrono::microseconds all_pauses = std::chrono::seconds(5);
+
+// The versions of pages add at most one part in so many to what is written.
+constexpr std::uint64_t versions_share = 16;
+
+}  // namespace
+
+BdbHelper::BdbHelper(BdbEnvironment& environment, HighWater& high_water, const BdbJournal& journal,
+                     const BdbNotes& notes, const BdbTables& tables)
+    : environment_(environment),
+      high_water_(high_water),
+      journal_(journal),
+      notes_(notes),
+      tables_(tables) {}
+
+BdbHelper::~BdbHelper() { stop(); }
+
+void BdbHelper::start() {
+    covered_bytes_ = environment_.log_bytes();  // recovery ends with a checkpoint
+    measure();
+    helper_ = std::thread([this] { run(); });
+}
+
+void BdbHelper::stop() {
+    if (!helper_.joinable()) return;
+    {
+        const std::lock_guard guard(lock_);
+        stopping_ = true;
+    }
+    wake_.notify_all();
+    set_pause({});
+    helper_.join();
+}
+
+void BdbHelper::hurry() {
+    ++hurries_;
+    const std::lock_guard guard(lock_);
+    is_woken_ = true;
+    wake_.notify_all();
+}
+
+void BdbHelper::run() {
+    bool failing = false;
+    std::unique_lock guard(lock_);
+    for (;;) {
+        wake_.wait_for(guard, look_interval, [this] { return stopping_ || is_woken_; });
+        if (stopping_) return;
+        is_woken_ = false;
+        guard.unlock();
+        measure();
+        keep_descriptors_aside();
+        environment_.lay_ballast();  // deleted at a start, perhaps, and now there is room again
+        if (is_checkpoint_due()) {
+            const auto taken = checkpoint(affordable_pause());
+            // Report it once, not every second while the disk is full.
+            if (!taken && !failing)
+                environment_.notice(StorageNotice::warning, taken.error().message);
+            failing = !taken;
+        }
+        guard.lock();
+    }
+}
+
+/// The library's own count restarts when a checkpoint ends, and so omits what came during it.
+std::uint64_t BdbHelper::pending_bytes() {
+    const std::uint64_t covered = covered_bytes_;  // first, so that it is not the larger one
+    return environment_.log_bytes() - covered;
+}
+
+bool BdbHelper::is_checkpoint_due() {
+    const std::uint64_t written = pending_bytes();
+    if (is_hurried() || written >= environment_.options().checkpoint_bytes) return true;
+    if (written < little_log_bytes) return false;
+    const auto free = free_bytes_at(environment_.options().directory);
+    return is_short_ || (free && written >= *free / 2 / environment_.options().stores);
+}
+
+/// Even with a cache full of changed pages, the pauses take a small part of the time until the next
+/// checkpoint is due. So a recovery has little more to replay.
+std::chrono::microseconds BdbHelper::affordable_pause() {
+    const StorageOptions& options = environment_.options();
+    // One that comes early is for lack of space.
+    if (is_short_ || pending_bytes() < options.checkpoint_bytes) return {};
+    const auto interval = std::chrono::duration_cast<std::chrono::microseconds>(
+        std::chrono::steady_clock::now() - last_checkpoint_);
+    const auto pages = static_cast<std::int64_t>(options.cache_bytes / options.page_bytes);
+    const auto pause = std::min(interval / pause_share, all_pauses) * pages_between_pauses / pages;
+    if (pause < shortest_pause) return {};
+    return std::min(pause, longest_pause);
+}
+
+void BdbHelper::set_pause(std::chrono::microseconds pause) {
+    (void)environment_.handle().set_mp_max_write(pause.count() == 0 ? 0 : pages_between_pauses,
+                                                 static_cast<db_timeout_t>(pause.count()));
+}
+
+void BdbHelper::measure() {
+    const std::filesystem::path& directory = environment_.options().directory;
+    const auto names = names_in(directory);
+    // The last measurement is the better estimate.
+    if (!names) return;
+    std::uint64_t bytes = 0;
+    for (const std::string& name : *names) {
+        // Log files and the ballast take their space however little is stored.
+        if (name.starts_with("log.") || name == "ballast") continue;
+        struct stat status{};
+        // A log file may be deleted between the listing and this call.
+        if (::stat((directory / name).c_str(), &status) == 0)
+            bytes += static_cast<std::uint64_t>(status.st_blocks) * 512;
+    }
+    stored_bytes_ = bytes;
+}
+
+Result<void> BdbHelper::checkpoint(std::chrono::microseconds pause) {
+    last_checkpoint_ = std::chrono::steady_clock::now();
+    ++checkpoints_;
+    // Read before the checkpoint: it makes durable what was committed when it began.
+    const std::uint64_t commits = commits_.load(std::memory_order_acquire);
+    const std::uint64_t hurries = hurries_;
+    const Lsn journals = journal_.oldest();
+    const std::uint64_t logged = environment_.log_bytes();
+    const CheckpointScope scope(environment_.options().directory, pause.count() == 0);
+    set_pause(pause);
+    const int code = environment_.handle().txn_checkpoint(0, 0, DB_FORCE);
+    set_pause({});
+    if (code != 0) return std::unexpected(environment_.error(code, "take a checkpoint"));
+    covered_bytes_ = logged;
+    // The library lets threads share a sync of the log, and the owner may have postponed it.
+    sync_late_logs();
+    if (const auto saved = save_note({.commits = commits, .journals = journals}); !saved) {
+        // The old note would name log files that are deleted now.
+        const std::lock_guard guard(note_lock_);
+        (void)::unlink((environment_.options().directory / checkpoint_note_file).c_str());
+        environment_.notice(StorageNotice::warning, saved.error().message);
+    }
+    remove_log_files(log_file_of(journals));
+    hurries_done_ = hurries;
+    return high_water_.save(commits);
+}
+
+Result<void> BdbHelper::save_note(CheckpointNote note) {
+    DbEnv& env = environment_.handle();
+    note.vital = notes_.committed();
+    note.tables = tables_.committed_tables();
+    DB_TXN_STAT* status = nullptr;
+    DbLsn place;
+    int code = env.log_flush(nullptr);
+    if (code == 0) code = env.txn_stat(&status, 0);
+    if (code == 0) static_cast<DB_LSN&>(place) = status->st_last_ckp;
+    free_from_bdb(status);
+    LogCursor cursor(env);
+    Dbt record;
+    if (code == 0) code = cursor.get(place, record, DB_SET);
+    if (code != 0)
+        return fail(Code::storage, "cannot read the last checkpoint in " + environment_.place());
+    sync_late_logs();
+    horizon_ = note.horizon = horizon_in(view_of(record));
+
+    const std::filesystem::path& directory = environment_.options().directory;
+    // The list of a large store is longer than the log between two checkpoints.
+    const std::uint64_t logged = environment_.log_bytes();
+    if (is_hurried() ||
+        environment_.versions().bytes() * versions_share <= logged - versions_saved_at_) {
+        if (auto saved = environment_.versions().save(directory, note.horizon); !saved)
+            return saved;
+        versions_saved_at_ = logged;
+    }
+    const std::lock_guard guard(note_lock_);
+    // save_vital_notes() may have saved later ones meanwhile.
+    if (saved_vital_.commits > note.vital.commits) note.vital = saved_vital_;
+    return note.save(directory);
+}
+
+void BdbHelper::save_vital_notes() {
+    const std::filesystem::path& directory = environment_.options().directory;
+    const std::lock_guard guard(note_lock_);
+    auto note = CheckpointNote::load(directory);
+    saved_vital_ = notes_.committed();
+    if (note) note->vital = saved_vital_;
+    if (!note || !note->save(directory)) hurry();
+}
+
+void BdbHelper::remove_log_files(std::uint32_t needed) {
+    char** names = nullptr;
+    if (environment_.handle().log_archive(&names, 0) != 0 || names == nullptr) return;
+    for (char** name = names; *name != nullptr; ++name) {
+        if (parse_log_name(*name).value_or(needed) < needed)
+            remove_closed_file(environment_.options().directory / *name);
+    }
+    free_from_bdb(static_cast<void*>(names));
+}
+
+}  // namespace dynamo

@@ -1,0 +1,449 @@
+#include "daemon/storage/bdb/hooks/system.h"
+
+#include <db_cxx.h>
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <atomic>
+#include <cerrno>
+#include <cstdarg>
+#include <cstdint>
+#include <cstdio>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "daemon/fs/descriptors.h"
+#include "daemon/fs/durable.h"
+#include "daemon/fs/files.h"
+#include "daemon/storage/bdb/hooks/page_guard.h"
+#include "daemon/storage/bdb/hooks/process.h"
+
+namespace dynamo {
+namespace {
+
+/// From this many files on, one sync of the file system is quicker than one per file.
+constexpr std::size_t many_files = 32;
+/// What a checkpoint without hurry gives the disk at a time, and what is not worth a step.
+constexpr std::uint64_t pages_at_once = 128;
+constexpr std::uint64_t few_pages = 4;
+
+/// The entries of a guarded directory. The numbers count files that were created or renamed.
+struct Entries {
+    FileHandle directory;
+    std::atomic<std::uint64_t> changed = 0;
+    std::atomic<std::uint64_t> synced = 0;
+};
+
+/// A file of a guarded directory, with all its descriptors. The numbers count its writes.
+struct File {
+    BdbPageGuard* guard;
+    std::string name;
+    bool is_log;
+    std::shared_ptr<Entries> entries;
+    std::atomic<std::uint64_t> written = 0;
+    /// Writes that a sync of the file system covered; whether that sync failed is not known.
+    std::atomic<std::uint64_t> flushed = 0;
+    std::atomic<std::uint64_t> synced = 0;  ///< writes that the disk has
+    std::atomic<bool> is_put_off = false;   ///< a sync was requested and postponed
+};
+using FilePointer = std::shared_ptr<File>;
+
+void raise(std::atomic<std::uint64_t>& number, std::uint64_t least) {
+    std::uint64_t before = number;
+    while (before < least && !number.compare_exchange_weak(before, least)) {
+    }
+}
+
+/// The sync of a new file does not make its name durable (fsync(2)).
+void sync_entries(Entries& entries) {
+    const std::uint64_t changed = entries.changed;
+    if (entries.synced >= changed) return;
+    (void)sync_or_end(entries.directory.get(), &::fsync);
+    raise(entries.synced, changed);
+}
+
+class Registry {
+  public:
+    void add(const std::filesystem::path& directory, BdbPageGuard& guard) {
+        const std::lock_guard hold(lock_);
+        FileHandle handle(open_needed_file(directory, O_RDONLY | O_DIRECTORY));
+        directories_[directory.string()] = {&guard, false,
+                                            std::make_shared<Entries>(std::move(handle))};
+    }
+    void remove(const std::filesystem::path& directory) {
+        const std::lock_guard hold(lock_);
+        const auto found = directories_.find(directory.string());
+        if (found == directories_.end()) return;
+        // The library leaves descriptors open when it has given up.
+        for (FilePointer& file : descriptors_)
+            if (file && file->guard == found->second.guard) file.reset();
+        std::erase_if(files_,
+                      [&](const auto& one) { return one.second->guard == found->second.guard; });
+        directories_.erase(found);
+    }
+    void opened(int descriptor, const std::filesystem::path& path, bool is_new) {
+        const std::lock_guard hold(lock_);
+        const FilePointer file = file_at(path);
+        const auto index = static_cast<std::size_t>(descriptor);
+        if (index >= descriptors_.size()) {
+            if (!file) return;
+            descriptors_.resize(index + 1);
+        }
+        if (file && is_new) ++file->written;
+        if (file && is_new) ++file->entries->changed;
+        descriptors_[index] = file;
+    }
+    void closed(int descriptor) {
+        const std::lock_guard hold(lock_);
+        const auto index = static_cast<std::size_t>(descriptor);
+        if (index < descriptors_.size()) descriptors_[index].reset();
+    }
+    void unlinked(const std::filesystem::path& path) {
+        const std::lock_guard hold(lock_);
+        const auto found = files_.find(path.string());
+        if (found == files_.end()) return;
+        found->second->guard->forget(found->second->name);
+        files_.erase(found);
+    }
+    /// The library renames a table before it removes it, and the old name may be used again: a page
+    /// that was cut must not be restored into the new file.
+    void renamed(const std::filesystem::path& before, const std::filesystem::path& after) {
+        unlinked(after);
+        const std::lock_guard hold(lock_);
+        // A new table has a temporary name first, which is not in `files_`.
+        const auto directory = directories_.find(after.parent_path().string());
+        if (directory != directories_.end()) ++directory->second.entries->changed;
+        const auto found = files_.find(before.string());
+        if (found == files_.end()) return;
+        const FilePointer old = found->second;
+        files_.erase(found);
+        old->guard->forget(old->name);
+        const auto file = std::make_shared<File>(old->guard, after.filename().string(), old->is_log,
+                                                 old->entries);
+        file->written = old->written + 1;
+        for (FilePointer& one : descriptors_)
+            if (one == old) one = file;
+        files_[after.string()] = file;
+    }
+    FilePointer find(int descriptor) {
+        const std::lock_guard hold(lock_);
+        const auto index = static_cast<std::size_t>(descriptor);
+        return index < descriptors_.size() ? descriptors_[index] : nullptr;
+    }
+    /// Returns the guard's files with writes that no sync covered, and their number of writes.
+    std::vector<std::pair<FilePointer, std::uint64_t>> unsynced(const BdbPageGuard* guard) {
+        const std::lock_guard hold(lock_);
+        std::vector<std::pair<FilePointer, std::uint64_t>> found;
+        for (const auto& [path, file] : files_)
+            if (file->guard == guard && !file->is_log &&
+                std::max<std::uint64_t>(file->synced, file->flushed) < file->written)
+                found.emplace_back(file, file->written);
+        return found;
+    }
+
+    /// Returns the files whose syncs were postponed; postpones no more until end_checkpoint().
+    std::vector<FilePointer> begin_checkpoint(const std::filesystem::path& directory) {
+        const std::lock_guard hold(lock_);
+        Directory& one = directories_.at(directory.string());
+        one.in_checkpoint = true;
+        std::vector<FilePointer> found;
+        for (const auto& [path, file] : files_)
+            if (file->guard == one.guard && file->is_put_off.exchange(false)) found.push_back(file);
+        return found;
+    }
+    void end_checkpoint(const std::filesystem::path& directory) {
+        const std::lock_guard hold(lock_);
+        directories_.at(directory.string()).in_checkpoint = false;
+    }
+    /// Returns false during a checkpoint, which relies on the sync.
+    bool put_off(File& file) {
+        const std::lock_guard hold(lock_);
+        for (const auto& [path, directory] : directories_)
+            if (directory.guard == file.guard) file.is_put_off = !directory.in_checkpoint;
+        return file.is_put_off;
+    }
+
+  private:
+    FilePointer file_at(const std::filesystem::path& path) {
+        if (const auto known = files_.find(path.string()); known != files_.end())
+            return known->second;
+        const auto guard = directories_.find(path.parent_path().string());
+        const std::string name = path.filename().string();
+        const bool is_log = name.starts_with("log.");
+        if (guard == directories_.end() || (!is_log && path.extension() != ".db")) return nullptr;
+        return files_[path.string()] =
+                   std::make_shared<File>(guard->second.guard, name, is_log, guard->second.entries);
+    }
+
+    std::mutex lock_;
+    struct Directory {
+        BdbPageGuard* guard;
+        bool in_checkpoint;
+        std::shared_ptr<Entries> entries;
+    };
+    std::map<std::string, Directory> directories_;
+    std::map<std::string, FilePointer> files_;  // by path
+    std::vector<FilePointer> descriptors_;
+};
+
+Registry& registry() {
+    static Registry instance;
+    return instance;
+}
+
+/// Log files whose syncs were postponed.
+class LateLogs {
+  public:
+    [[nodiscard]] bool has_any() const { return count_ > 0; }
+    /// Returns false when no descriptor is left for it.
+    bool add(int descriptor, const FilePointer& known) {
+        FileHandle file(::fcntl(descriptor, F_DUPFD_CLOEXEC, 0));
+        if (!file.is_open()) return false;
+        const std::lock_guard hold(lock_);
+        files_.emplace_back(std::move(file), known);
+        ++count_;
+        return true;
+    }
+    void sync() {
+        if (!has_any()) return;
+        // Whoever comes meanwhile waits until the disk has them.
+        const std::lock_guard wait(syncing_);
+        decltype(files_) files;
+        {
+            const std::lock_guard hold(lock_);
+            files.swap(files_);
+        }
+        for (const auto& [file, known] : files) {
+            (void)sync_or_end(file.get(), &::fdatasync);
+            if (known) sync_entries(*known->entries);
+        }
+        count_ -= files.size();
+    }
+
+  private:
+    std::atomic<std::size_t> count_ = 0;
+    std::mutex syncing_;
+    std::mutex lock_;  // guards files_
+    std::vector<std::pair<FileHandle, FilePointer>> files_;
+};
+
+LateLogs& late_logs() {
+    static LateLogs instance;
+    return instance;
+}
+
+/// Errno of this thread's last write; 0 when it succeeded.
+// NOLINTNEXTLINE(cppcoreguidelines-avoid-non-const-global-variables)
+thread_local int write_failure = 0;
+
+// NOLINTNEXTLINE(cppcoreguidelines-avoid-non-const-global-variables)
+thread_local bool puts_off = false;
+
+// NOLINTNEXTLINE(cppcoreguidelines-avoid-non-const-global-variables)
+thread_local bool puts_off_logs = false;
+
+/// The directory of this thread's checkpoint, until its tables were written out in steps.
+// NOLINTNEXTLINE(cppcoreguidelines-avoid-non-const-global-variables)
+thread_local const std::filesystem::path* to_write_out = nullptr;
+
+/// Repeats a call after errors that may pass, as often as the library does without a hook.
+template <typename Call>
+int error_of(const Call& call) {
+    for (int attempts = 100;; --attempts) {
+        if (call() == 0) return 0;
+        const bool may_pass = errno == EINTR || errno == EAGAIN || errno == EBUSY;
+        if (!may_pass || attempts == 0) return errno;
+    }
+}
+
+// The library's type for open() is variadic, like the system's.
+int guarded_open(const char* path, int flags, ...) {
+    va_list arguments;
+    va_start(arguments, flags);
+    const auto mode = static_cast<mode_t>(va_arg(arguments, int));
+    va_end(arguments);
+    const std::filesystem::path file(path);
+    // Tables are closed when too many are open (bdb/tables.h).
+    const bool is_log = file.filename().string().starts_with("log.");
+    const int descriptor =
+        is_log ? open_needed_file(file, flags, mode) : open_file(file, flags, mode);
+    if (descriptor >= 0) registry().opened(descriptor, file, (flags & (O_CREAT | O_TRUNC)) != 0);
+    return descriptor;
+}
+
+int guarded_close(int descriptor) {
+    registry().closed(descriptor);
+    // Linux closes it even when it reports an error, and the number may already be another file's.
+    const int number = ::close(descriptor) == 0 || errno == EINTR ? 0 : errno;
+    keep_descriptors_aside();
+    return number;
+}
+
+int guarded_unlink(const char* path) {
+    const int number = error_of([path] { return ::unlink(path); });
+    if (number == 0) registry().unlinked(path);
+    return number;
+}
+
+int guarded_rename(const char* before, const char* after) {
+    const int number = error_of([=] { return std::rename(before, after); });
+    if (number == 0) registry().renamed(before, after);
+    return number;
+}
+
+int guarded_truncate(int descriptor, off_t length) {
+    const FilePointer file = registry().find(descriptor);
+    return error_of([&] {
+        return file ? file->guard->truncate(descriptor, file->name, length)
+                    : ::ftruncate(descriptor, length);
+    });
+}
+
+int guarded_seek(int descriptor, off_t offset, int whence) {
+    if (const int number = std::exchange(write_failure, 0)) return number;
+    // Some writes of the library follow this call: the first pages of a new file.
+    if (const FilePointer file = registry().find(descriptor)) ++file->written;
+    return ::lseek(descriptor, offset, whence) == -1 ? errno : 0;
+}
+
+ssize_t guarded_write(int descriptor, const void* bytes, size_t size, off_t offset) {
+    const FilePointer file = registry().find(descriptor);
+    if (file == nullptr) return ::pwrite(descriptor, bytes, size, offset);
+    if (!file->is_log) late_logs().sync();
+    const BytesView view(static_cast<const char*>(bytes), size);
+    const ssize_t written = file->is_log ? file->guard->write_log(descriptor, view, offset)
+                                         : file->guard->write(descriptor, file->name, view, offset);
+    ++file->written;
+    // After EAGAIN a checkpoint would try again without end.
+    if (written < 0 && errno == EAGAIN) errno = EIO;
+    write_failure = written < 0 ? errno : 0;
+    return written;
+}
+
+/// The library would end the environment at a wrong checksum, and take other wrong pages for right.
+ssize_t guarded_read(int descriptor, void* bytes, size_t size, off_t offset) {
+    ssize_t count = 0;
+    const int number =
+        error_of([&] { return (count = ::pread(descriptor, bytes, size, offset)) < 0; });
+    const FilePointer file = registry().find(descriptor);
+    if (file == nullptr || file->is_log || size < min_page_bytes) return count;
+    PageVersions& versions = file->guard->versions();
+    const auto at = static_cast<std::uint64_t>(offset);
+    const std::string_view fault =
+        number != 0
+            ? "cannot be read"
+            : versions.check(file->name, at, size,
+                             {static_cast<const char*>(bytes), static_cast<std::size_t>(count)});
+    if (fault.empty()) return count;
+    versions.note_damage(file->name,
+                         "page " + std::to_string(at / size) + " " + std::string(fault));
+    write_failure = errno = EIO;
+    return -1;
+}
+
+/// Syncs the file system once instead of many files. When that fails, each file is synced by
+/// itself.
+void flush_many(int descriptor, const BdbPageGuard* guard) {
+    if (!tells_failed_writes(descriptor)) return;
+    const auto files = registry().unsynced(guard);
+    if (files.size() < many_files) return;
+    // The first failure may be an old one of another program.
+    // NOLINTNEXTLINE(misc-redundant-expression)
+    if (::syncfs(descriptor) != 0 && ::syncfs(descriptor) != 0) return;
+    for (const auto& [file, written] : files) raise(file->flushed, written);
+}
+
+/// A sync gives the disk all pages at once, and reads and commits queue behind them. After this it
+/// finds little to do.
+void write_out_tables(const std::filesystem::path& directory, const BdbPageGuard* guard) {
+    for (const auto& [file, written] : registry().unsynced(guard)) {
+        const std::uint64_t pages = written - std::min<std::uint64_t>(written, file->synced);
+        if (pages < few_pages) continue;
+        const FileHandle table(open_file(directory / file->name, O_RDONLY, 0));
+        if (!table.is_open() || !tells_failed_writes(table.get())) continue;
+        if (write_out(table.get(), pages / pages_at_once + 1) != 0) end_process(table.get(), errno);
+    }
+}
+
+int guarded_sync(int descriptor) {
+    if (WithoutSync::is_in_force()) return 0;
+    const FilePointer file = registry().find(descriptor);
+    if (file == nullptr || file->is_log) {
+        if (puts_off_logs && late_logs().add(descriptor, file)) return 0;
+        late_logs().sync();
+        (void)sync_or_end(descriptor, &::fdatasync);
+        if (file) sync_entries(*file->entries);
+        return 0;
+    }
+    // A checkpoint syncs its tables before it writes its record, after which recovery no longer
+    // creates or renames them again.
+    if (!puts_off) sync_entries(*file->entries);
+    // Read before the sync: later writes may not be part of it.
+    const std::uint64_t written = file->written;
+    if (file->synced >= written || (puts_off && registry().put_off(*file))) return 0;
+    if (const auto* directory = std::exchange(to_write_out, nullptr))
+        write_out_tables(*directory, file->guard);
+    if (file->flushed < written) flush_many(descriptor, file->guard);
+    (void)sync_or_end(descriptor, file->flushed >= written ? &wait_for_writes : &::fdatasync);
+    raise(file->synced, written);
+    return 0;
+}
+
+}  // namespace
+
+void use_guarded_system() {
+    (void)db_env_set_func_open(&guarded_open);
+    (void)db_env_set_func_close(&guarded_close);
+    (void)db_env_set_func_unlink(&guarded_unlink);
+    (void)db_env_set_func_rename(&guarded_rename);
+    (void)db_env_set_func_ftruncate(&guarded_truncate);
+    (void)db_env_set_func_seek(&guarded_seek);
+    (void)db_env_set_func_pwrite(&guarded_write);
+    (void)db_env_set_func_pread(&guarded_read);
+    (void)db_env_set_func_fsync(&guarded_sync);
+}
+
+void remove_closed_file(const std::filesystem::path& path) { (void)guarded_unlink(path.c_str()); }
+
+void guard_directory(const std::filesystem::path& directory, BdbPageGuard& guard) {
+    registry().add(directory, guard);
+}
+
+void leave_directory(const std::filesystem::path& directory) { registry().remove(directory); }
+
+PutOffSync::PutOffSync() { puts_off = true; }
+
+PutOffSync::~PutOffSync() { puts_off = false; }
+
+PutOffLogSync::PutOffLogSync() { puts_off_logs = true; }
+
+PutOffLogSync::~PutOffLogSync() { puts_off_logs = false; }
+
+bool has_late_logs() { return late_logs().has_any(); }
+
+void sync_late_logs() { late_logs().sync(); }
+
+CheckpointScope::CheckpointScope(std::filesystem::path directory, bool hurries)
+    : directory_(std::move(directory)) {
+    for (const FilePointer& file : registry().begin_checkpoint(directory_)) {
+        const int descriptor = guarded_open((directory_ / file->name).c_str(), O_RDWR, 0);
+        // The table was dropped meanwhile.
+        if (descriptor < 0) continue;
+        (void)guarded_sync(descriptor);
+        (void)guarded_close(descriptor);
+    }
+    if (!hurries) to_write_out = &directory_;
+}
+
+CheckpointScope::~CheckpointScope() {
+    to_write_out = nullptr;
+    registry().end_checkpoint(directory_);
+}
+
+}  // namespace dynamo

@@ -1,0 +1,82 @@
+// System calls of Berkeley DB, replaced by ones that protect its pages and its log.
+//
+// The library has one set of hooks per process and passes them only descriptors and paths. It does
+// not repeat an interrupted call that goes to a hook, though it repeats its own (os_open.c,
+// os_rw.c, src/dbinc/os.h), and it takes what most hooks return as the error number. So:
+//
+//     open     is not interrupted, is closed on exec, and opens the log when no descriptor is left
+//     pwrite   goes through the directory's page guard
+//     pread    checks each page of a table (salvage/page_versions.h)
+//     lseek    reports why a pwrite or pread failed: otherwise the library would try again with
+//              write(2) or read(2), which are not guarded
+//     fsync    does nothing for a file that was not written since the last sync; for hundreds of
+//              files it syncs the file system once, and asks for each file whether that succeeded;
+//              it also syncs the directory if a file was created or renamed since its last sync
+//     unlink, rename, ftruncate, close   inform the guard, and return the error number
+//
+// The library syncs every open file that was ever written: without this, a checkpoint of 16,384
+// partitions, and the end of the process, would wait for each file.
+//
+// Threads: thread-safe
+// Errors:  a sync that fails ends the process (process.h)
+#pragma once
+
+#include <filesystem>
+
+namespace dynamo {
+
+class BdbPageGuard;
+
+/// Makes the library use these functions. Further calls change nothing.
+void use_guarded_system();
+
+/// Deletes a file that the library has closed.
+void remove_closed_file(const std::filesystem::path& path);
+
+/// Writes the tables and the log in `directory` through `guard`, until leave_directory().
+/// Everything in the directory has to be durable before.
+void guard_directory(const std::filesystem::path& directory, BdbPageGuard& guard);
+void leave_directory(const std::filesystem::path& directory);
+
+/// While one exists, syncs of tables on this thread are postponed until the next checkpoint begins.
+/// The library syncs a table that it closes only if its cache holds nothing of it any more, and the
+/// next checkpoint would not sync it either.
+class PutOffSync {
+  public:
+    PutOffSync();
+    PutOffSync(const PutOffSync&) = delete;
+    PutOffSync& operator=(const PutOffSync&) = delete;
+    ~PutOffSync();
+};
+
+/// While one exists, syncs of the log on this thread are postponed. The library syncs a log file
+/// when it is full, in the middle of a write, which then waits for some 10 ms. With Durability::os
+/// nobody has to wait: it is enough that the log is on the disk before a page of a table, or a
+/// later part of the log, is synced. So these do what was postponed first.
+class PutOffLogSync {
+  public:
+    PutOffLogSync();
+    PutOffLogSync(const PutOffLogSync&) = delete;
+    PutOffLogSync& operator=(const PutOffLogSync&) = delete;
+    ~PutOffLogSync();
+};
+
+/// Whether syncs of any log were postponed.
+[[nodiscard]] bool has_late_logs();
+/// Runs them; returns when the disk has all of it.
+void sync_late_logs();
+
+/// Exists during a checkpoint of that directory: runs the postponed syncs first, and postpones none
+/// meanwhile. Unless it hurries, the disk gets the pages of the tables a few at a time.
+class CheckpointScope {
+  public:
+    CheckpointScope(std::filesystem::path directory, bool hurries);
+    CheckpointScope(const CheckpointScope&) = delete;
+    CheckpointScope& operator=(const CheckpointScope&) = delete;
+    ~CheckpointScope();
+
+  private:
+    std::filesystem::path directory_;
+};
+
+}  // namespace dynamo

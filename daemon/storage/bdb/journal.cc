@@ -1,0 +1,161 @@
+#include "daemon/storage/bdb/journal.h"
+
+#include <algorithm>
+#include <limits>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "daemon/storage/bdb/dbt.h"
+#include "daemon/storage/format/format.h"
+#include "daemon/storage/format/log_record.h"
+
+namespace dynamo {
+namespace {
+
+static_assert(LogRecord::type == DB_user_BEGIN + 1);
+constexpr Lsn none_needed = std::numeric_limits<Lsn>::max();
+
+}  // namespace
+
+void BdbJournal::open() {
+    extent_ = committed_ = {tables_.log_starts(), tables_.log_end()};
+    note_oldest();
+    has_marked_ = oldest_ != none_needed;
+    const unsigned format = format_of(environment_.options().directory);
+    kept_format_ = format >= format_with_ends ? format : 0;
+}
+
+Result<void> BdbJournal::lock_out_older_releases(unsigned format) {
+    if (kept_format_ >= format) return {};
+    auto marked = set_format(environment_.options().directory, format);
+    if (marked) kept_format_ = format;
+    return marked;
+}
+
+Result<void> BdbJournal::close() {
+    if (kept_format_ != 0 || !has_marked_ || oldest_ != none_needed) return {};
+    return set_format(environment_.options().directory, format_without_journals);
+}
+
+Result<DbLsn> BdbJournal::write(std::uint64_t commit, std::uint16_t journal, BytesView key,
+                                BytesView value) {
+    record_.clear();
+    LogRecord{commit, written_, journal, key, value}.append_to(record_);
+    const Dbt record = dbt_of(record_);
+    DbLsn place;
+    if (const int code = environment_.handle().log_put(&place, &record, 0))
+        return std::unexpected(environment_.error(code, "write the journal"));
+    ++written_;
+    extent_.end = place;
+    return place;
+}
+
+Result<void> BdbJournal::put(DbTxn* transaction, std::uint64_t commit, std::uint16_t journal,
+                             BytesView key, BytesView value) {
+    if (!has_marked_ && kept_format_ == 0) {
+        if (auto marked = set_format(environment_.options().directory, format_with_journals);
+            !marked)
+            return marked;
+        has_marked_ = true;
+    }
+    const auto place = write(commit, journal, key, value);
+    if (!place) return std::unexpected(place.error());
+    if (extent_.starts.at(journal)) return {};
+    extent_.starts.at(journal) = *place;
+    return tables_.set_log_start(transaction, journal, *place);
+}
+
+Result<void> BdbJournal::repeat(std::uint64_t commit, Table table, Entry change, BytesView key,
+                                BytesView value) {
+    if (table != Table::hints() && table != Table::notes()) return {};
+    Bytes entry;
+    append_entry(entry, change, 0, key, value);
+    append_seal(entry);
+    const auto place = write(
+        commit, table == Table::hints() ? LogRecord::of_hints : LogRecord::of_notes, {}, entry);
+    return place ? Result<void>{} : std::unexpected(place.error());
+}
+
+Result<void> BdbJournal::fill_file(std::uint64_t commit, std::uint32_t number) {
+    const Bytes filler(64u << 10, '\0');
+    while (!extent_.end || extent_.end->file <= number)
+        if (const auto place = write(commit, LogRecord::no_journal, {}, filler); !place)
+            return std::unexpected(place.error());
+    return {};
+}
+
+Result<void> BdbJournal::drop(DbTxn* transaction, std::uint16_t journal) {
+    if (!std::exchange(extent_.starts.at(journal), std::nullopt)) return {};
+    return tables_.set_log_start(transaction, journal, std::nullopt);
+}
+
+Result<std::optional<DbLsn>> BdbJournal::before_commit(std::uint64_t commit) {
+    if (written_ == 0)
+        if (const auto place = write(commit, LogRecord::no_journal, {}, {}); !place)
+            return std::unexpected(place.error());
+    const bool is_empty =
+        std::ranges::none_of(extent_.starts, [](const auto& start) { return start.has_value(); });
+    return is_empty ? std::nullopt : extent_.end;
+}
+
+void BdbJournal::committed() {
+    written_ = 0;
+    committed_ = extent_;
+    note_oldest();
+}
+
+void BdbJournal::rolled_back() {
+    written_ = 0;
+    extent_ = committed_;
+}
+
+void BdbJournal::note_oldest() {
+    Lsn oldest = none_needed;
+    for (const auto& start : committed_.starts)
+        if (start) oldest = std::min(oldest, make_lsn(start->file, start->offset));
+    oldest_ = oldest;
+}
+
+Result<void> BdbJournal::scan(std::uint16_t journal, BytesView first, std::uint64_t last,
+                              const Storage::Visit& visit) const {
+    if (!extent_.starts.at(journal)) return {};
+    DbLsn place = *extent_.starts.at(journal);
+    std::vector<std::pair<Bytes, Bytes>> rows;  // of one commit
+    const auto show = [&] {
+        const bool goes_on = std::ranges::all_of(rows, [&](const auto& row) {
+            return BytesView(row.first) < first || visit(row.first, row.second);
+        });
+        rows.clear();
+        return goes_on;
+    };
+
+    LogCursor cursor(environment_.handle());
+    Dbt bytes;
+    std::uint64_t commit = 0;
+    int code = cursor.get(place, bytes, DB_SET);
+    bool is_whole = false;
+    for (; code == 0; code = cursor.get(place, bytes, DB_NEXT)) {
+        is_whole =
+            is_whole || (place.file == extent_.end->file && place.offset == extent_.end->offset);
+        const auto record = LogRecord::parse(view_of(bytes));
+        if (!record || record->commit > last) continue;
+        if (record->commit != commit) {
+            if (!show()) return {};
+        } else if (record->which == 0) {
+            rows.clear();
+        }
+        commit = record->commit;
+        if (record->journal == journal) rows.emplace_back(record->key, record->value);
+    }
+    if (code != DB_NOTFOUND)
+        return std::unexpected(environment_.error_of_file(code, "read a journal from the log"));
+    // When it opens the log, the library takes a damaged record of the last file for the end.
+    if (!is_whole)
+        return fail(Code::corrupt, "the log in " + environment_.place() +
+                                       " is damaged: a journal in it is not whole");
+    (void)show();
+    return {};
+}
+
+}  // namespace dynamo

@@ -1,0 +1,78 @@
+#include "daemon/storage/bdb/notes.h"
+
+#include <utility>
+
+namespace dynamo {
+
+Result<void> BdbNotes::load(Storage& storage, std::uint64_t commits) {
+    present_ = {};
+    for (std::optional<Bytes> first = Bytes{}; rules_ && first;) {
+        const Bytes from = *std::exchange(first, std::nullopt);
+        auto scanned = storage.scan(Table::notes(), from, [&](BytesView key, BytesView value) {
+            for (const BytesView bulk : rules_->bulk_notes()) {
+                if (!key.starts_with(bulk)) continue;
+                // The first key behind all with that prefix.
+                ++first.emplace(bulk).back();
+                return false;
+            }
+            present_.rows.emplace(key, value);
+            return true;
+        });
+        if (!scanned) return scanned;
+    }
+    find_salvaged();
+    is_loaded_ = is_changed_ = true;
+    commit(commits);
+    return {};
+}
+
+void BdbNotes::put(BytesView key, BytesView value) {
+    if (rules_ == nullptr || !rules_->is_vital(key)) return;
+    present_.rows.insert_or_assign(Bytes(key), Bytes(value));
+    is_changed_ = true;
+    if (key.starts_with(salvaged_prefix)) find_salvaged();
+}
+
+void BdbNotes::erase(BytesView key) {
+    const auto row = present_.rows.find(key);
+    if (row == present_.rows.end()) return;
+    present_.rows.erase(row);
+    is_changed_ = true;
+    if (const auto table = salvaged_table(key)) salvaged_.erase(*table);
+}
+
+void BdbNotes::clear() {
+    present_.rows.clear();
+    salvaged_.clear();
+    is_changed_ = true;
+}
+
+void BdbNotes::commit(std::uint64_t number) {
+    const std::lock_guard hold(lock_);
+    if (std::exchange(is_changed_, false)) committed_.rows = present_.rows;
+    committed_.commits = number;
+}
+
+void BdbNotes::rollback() {
+    if (!std::exchange(is_changed_, false)) return;
+    present_ = committed();
+    find_salvaged();
+}
+
+VitalNotes BdbNotes::committed() const {
+    const std::lock_guard hold(lock_);
+    return committed_;
+}
+
+void BdbNotes::find_salvaged() {
+    salvaged_.clear();
+    for (auto row = present_.rows.lower_bound(salvaged_prefix); row != present_.rows.end(); ++row) {
+        const auto table = salvaged_table(row->first);
+        if (!table) break;
+        salvaged_[*table] = row->second == Bytes(1, static_cast<char>(Salvage::all_keys))
+                                ? Salvage::all_keys
+                                : Salvage::incomplete;
+    }
+}
+
+}  // namespace dynamo

@@ -1,0 +1,200 @@
+#include "daemon/storage/bdb/repack.h"
+
+#include <algorithm>
+#include <cstring>
+#include <filesystem>
+#include <string>
+#include <system_error>
+#include <utility>
+
+#include "daemon/fs/files.h"
+#include "daemon/storage/bdb/dbt.h"
+
+namespace dynamo {
+namespace {
+
+/// Smaller files are left as they are.
+constexpr std::uint64_t least_file_bytes = 256u << 10;
+/// Pages that an estimate is made from: enough for some 6 % of the file. If none is in memory, all
+/// requests wait for some 5 ms.
+constexpr std::uint64_t pages_in_sample = 64;
+/// Rows and bytes that are copied at once.
+constexpr std::size_t rows_at_once = 256;
+constexpr std::size_t bytes_at_once = 256u << 10;
+/// A copied row takes space in the new file, and in the log until after the next checkpoint; and so
+/// does what is written meanwhile.
+constexpr std::uint64_t log_copies = 4;
+
+/// A copy is full of rows, and the next new rows split its pages into halves. So a file that is
+/// half empty is usual, and only with more than that a copy saves space for long. `wants_all`: a
+/// quarter is enough.
+bool is_worth_it(std::uint64_t all_bytes, std::uint64_t used_bytes, bool wants_all) {
+    return wants_all ? used_bytes < all_bytes / 4 * 3 : used_bytes < all_bytes / 5 * 2;
+}
+
+/// Returns how many bytes of a page are in use. Its head is the same in all B-trees (db_page.h).
+std::uint64_t used_bytes_of(const char* page, std::uint64_t page_bytes) {
+    constexpr std::uint64_t head_bytes = 32;
+    constexpr char unused = 0;
+    constexpr char leaf = 5;
+    const auto half = [page](std::size_t at) {
+        std::uint16_t number = 0;
+        std::memcpy(&number, page + at, sizeof number);
+        return number;
+    };
+    const char type = page[25];
+    // A page that was not written yet has no number.
+    if (type == unused) return half(8) == 0 && half(10) == 0 ? page_bytes : 0;
+    if (type != leaf) return page_bytes;
+    const std::uint64_t end_of_gap = half(22) == 0 ? page_bytes : half(22);
+    const std::uint64_t begin_of_gap = head_bytes + half(20) * sizeof(std::uint16_t);
+    return page_bytes - (end_of_gap - std::min(begin_of_gap, end_of_gap));
+}
+
+}  // namespace
+
+Error BdbRepack::error(int code, Table table) const {
+    return environment_.error(code, "copy " + tables_.file_of(table));
+}
+
+Result<BdbRepack::Space> BdbRepack::estimate(Table table, Db& db) {
+    u_int32_t page_bytes = 0;
+    db_pgno_t last = 0;
+    (void)db.get_pagesize(&page_bytes);
+    DbMpoolFile& file = *db.get_mpf();
+    if (const int code = file.get_last_pgno(&last)) return std::unexpected(error(code, table));
+    const std::uint64_t pages = std::uint64_t{last} + 1;
+    const std::uint64_t looks = std::min(pages, pages_in_sample);
+    std::uint64_t used = 0;
+    for (std::uint64_t look = 0; look < looks; ++look) {
+        const std::uint64_t first = look * pages / looks;
+        const std::uint64_t end = (look + 1) * pages / looks;
+        auto number = static_cast<db_pgno_t>(first + random_.below(end - first));
+        void* page = nullptr;
+        const int code = file.get(&number, nullptr, 0, static_cast<void*>(&page));
+        if (code == DB_PAGE_NOTFOUND) {  // it was never written
+            used += page_bytes;
+            continue;
+        }
+        if (code != 0) return std::unexpected(error(code, table));
+        used += used_bytes_of(static_cast<const char*>(page), page_bytes);
+        // These pages must not drive others out of the cache.
+        if (const int failed = file.put(page, DB_PRIORITY_VERY_LOW, 0))
+            return std::unexpected(error(failed, table));
+    }
+    return Space{pages * page_bytes, used * pages / looks};
+}
+
+bool BdbRepack::is_copying(std::uint64_t room) const {
+    return is_valid() && room >= log_copies * bytes_at_once;
+}
+
+Result<bool> BdbRepack::look(std::uint64_t room, bool is_short) {
+    if (copy_) {  // it is void, or there is no room
+        tables_.remove(copy_->table, std::move(copy_->file));
+        copy_.reset();
+    }
+    const auto found = tables_.filled_from(next_);
+    next_ = found ? found->second + 1 : 0;
+    if (!found || found->first.kind == Table::Kind::journal) return false;
+    const Table table = found->first;
+    if (tables_.is_dense(table)) return false;
+    const StorageOptions& options = environment_.options();
+    const bool is_at_rest = tables_.quiet_for(table) >= options.at_rest_after;
+    std::error_code failed;
+    const auto file_bytes =
+        std::filesystem::file_size(options.directory / tables_.file_of(table), failed);
+    if (failed || file_bytes < least_file_bytes) return false;
+    const auto db = tables_.to_read(table);
+    if (!db) return std::unexpected(db.error());
+    const auto space = estimate(table, **db);
+    if (!space) return std::unexpected(space.error());
+    const bool wants_all = is_short || is_at_rest;
+    if (!is_worth_it(space->all, space->used, wants_all)) {
+        if (wants_all) tables_.note_dense(table);
+        return false;
+    }
+    if (room / log_copies < space->used) return false;
+    auto file = tables_.make_file(table);
+    if (!file) return std::unexpected(file.error());
+    copy_.emplace(Copy{.table = table, .file = std::move(*file)});
+    return true;
+}
+
+Result<void> BdbRepack::copy_some(DbTxn* transaction) {
+    Copy& copy = *copy_;
+    const auto db = tables_.to_read(copy.table);
+    if (!db) return std::unexpected(db.error());
+    Dbc* cursor = nullptr;
+    if (const int code = (*db)->cursor(transaction, &cursor, 0))
+        return std::unexpected(error(code, copy.table));
+    Dbt key = dbt_of(copy.last);
+    Dbt value;
+    int code = cursor->get(&key, &value, copy.last.empty() ? DB_FIRST : DB_SET_RANGE);
+    if (code == 0 && !copy.last.empty() && view_of(key) == copy.last)
+        code = cursor->get(&key, &value, DB_NEXT);
+    std::size_t rows = 0;
+    std::size_t bytes = 0;
+    while (code == 0 && rows < rows_at_once && bytes < bytes_at_once) {
+        code = copy.file.handle->put(transaction, &key, &value, 0);
+        if (code != 0) break;
+        ++rows;
+        bytes += key.get_size() + value.get_size();
+        copy.next_last = view_of(key);
+        code = cursor->get(&key, &value, DB_NEXT);
+    }
+    (void)cursor->close();
+    if (code == 0) return {};
+    if (code != DB_NOTFOUND) {
+        copy.is_void = true;
+        return std::unexpected(error(code, copy.table));
+    }
+    auto replaced = tables_.replace(transaction, copy.table, copy.file);
+    copy.is_table = replaced.has_value();
+    copy.is_void = !copy.is_table;
+    return replaced;
+}
+
+bool BdbRepack::has(Table table, BytesView key) const {
+    return is_valid() && copy_->table == table && key <= copy_->last;
+}
+
+Result<void> BdbRepack::also_put(DbTxn* transaction, Table table, BytesView key, BytesView value) {
+    if (!has(table, key)) return {};
+    copy_->file.is_dense = false;
+    Dbt key_dbt = dbt_of(key);
+    Dbt value_dbt = dbt_of(value);
+    const int code = copy_->file.handle->put(transaction, &key_dbt, &value_dbt, 0);
+    if (code == 0) return {};
+    copy_->is_void = true;
+    return std::unexpected(error(code, table));
+}
+
+Result<void> BdbRepack::also_erase(DbTxn* transaction, Table table, BytesView key) {
+    if (!has(table, key)) return {};
+    copy_->file.is_dense = false;
+    Dbt key_dbt = dbt_of(key);
+    const int code = copy_->file.handle->del(transaction, &key_dbt, 0);
+    if (code == 0 || code == DB_NOTFOUND) return {};
+    copy_->is_void = true;
+    return std::unexpected(error(code, table));
+}
+
+void BdbRepack::dropped(Table table) {
+    if (copy_ && copy_->table == table) copy_->is_void = true;
+}
+
+void BdbRepack::committed() {
+    if (!copy_) return;
+    if (copy_->is_table) return copy_.reset();
+    copy_->last = copy_->next_last;
+}
+
+void BdbRepack::rolled_back() {
+    if (!copy_) return;
+    // Its file is gone.
+    if (copy_->is_table) return copy_.reset();
+    copy_->next_last = copy_->last;
+}
+
+}  // namespace dynamo

@@ -1,0 +1,187 @@
+#include "daemon/storage/bdb/scrub.h"
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <array>
+#include <cerrno>
+#include <memory>
+
+#include "daemon/fs/descriptors.h"
+#include "daemon/storage/format/checkpoint_note.h"
+#include "daemon/storage/format/format.h"
+#include "daemon/storage/format/high_water.h"
+#include "daemon/storage/salvage/log_reader.h"
+
+namespace dynamo {
+namespace {
+
+/// Requests wait meanwhile.
+constexpr std::size_t step_bytes = 256u << 10;
+constexpr std::size_t files_per_step = 8;
+
+/// Reads past the kernel's cache, unless the file system cannot. Returns none if the disk cannot
+/// read it, or the file is missing.
+Result<std::optional<Bytes>> read_from_disk(const std::filesystem::path& path,
+                                            std::uint64_t offset) {
+    struct alignas(4096) Block {
+        std::array<char, step_bytes> bytes;
+    };
+    const auto block = std::make_unique_for_overwrite<Block>();
+    for (const int flags : {O_RDONLY | O_DIRECT, O_RDONLY}) {
+        const FileHandle file(open_file(path, flags));
+        const ssize_t count = file.is_open() ? ::pread(file.get(), block->bytes.data(), step_bytes,
+                                                       static_cast<off_t>(offset))
+                                             : -1;
+        if (count >= 0) return Bytes(block->bytes.data(), static_cast<std::size_t>(count));
+        if (errno == EIO || errno == ENOENT) return std::nullopt;
+        if (errno != EINVAL) break;
+    }
+    return std::unexpected(system_error("read", path, errno));
+}
+
+void drop_from_cache(const std::filesystem::path& path) {
+    const FileHandle file(open_file(path, O_RDONLY));
+    if (file.is_open()) (void)::posix_fadvise(file.get(), 0, 0, POSIX_FADV_DONTNEED);
+}
+
+}  // namespace
+
+std::uint32_t BdbScrub::first_needed_log() const {
+    return journal_.last() == 0 ? UINT32_MAX
+                                : log_file_of(std::min(journal_.oldest(), journal_.last()));
+}
+
+Result<void> BdbScrub::list_files() {
+    const auto names = names_in(environment_.options().directory);
+    if (!names) return std::unexpected(names.error());
+    names_ = {std::string(catalog_file), std::string(checkpoint_note_file),
+              std::string(format_file), std::string(high_water_file),
+              std::string(page_versions_file)};
+    // Tables by their own names, because the file may be replaced meanwhile.
+    for (const Table table : tables_.committed_tables()) names_.insert(name_of(table));
+    for (std::uint32_t number = first_needed_log(); number <= log_file_of(journal_.last());
+         ++number)
+        names_.insert(log_file_name(number));
+    for (const std::string& name : *names) {
+        if (const auto file = parse_file_name(name)) names_.insert(name_of(file->table));
+        if (parse_log_name(name)) names_.insert(name);
+    }
+    return {};
+}
+
+Result<BdbScrub::Step> BdbScrub::step(BytesView cursor) {
+    if (cursor.empty() || names_.empty())
+        if (auto listed = list_files(); !listed) return std::unexpected(listed.error());
+    const std::string first(cursor.substr(0, cursor.find('\0')));
+    auto name = names_.lower_bound(first);
+    const bool goes_on =
+        name != names_.end() && *name == first && cursor.size() == first.size() + 9;
+    std::uint64_t offset =
+        goes_on ? big_endian_at(cursor, first.size() + 1) / step_bytes * step_bytes : 0;
+    Step step;
+    for (std::size_t files = 0; name != names_.end() && files < files_per_step &&
+                                step.bytes < step_bytes && step.damaged.empty();
+         ++files) {
+        const auto table = table_named(*name);
+        const std::string file = table ? tables_.file_of(*table) : *name;
+        const auto part = read(file, offset);
+        if (!part) return std::unexpected(part.error());
+        step.bytes += part->bytes;
+        if (part->is_damaged) step.damaged = file;
+        offset = part->is_last || part->is_damaged ? 0 : offset + step_bytes;
+        if (offset == 0) ++name;
+    }
+    if (name != names_.end()) append_big_endian(step.next = *name + '\0', offset);
+    return step;
+}
+
+Result<BdbScrub::Part> BdbScrub::read(const std::string& name, std::uint64_t offset) {
+    if (name.ends_with(".db")) return read_table(name, offset);
+    if (const auto number = parse_log_name(name)) return read_log(*number, offset);
+    return Part{.is_damaged = !is_small_file_intact(name)};
+}
+
+Result<BdbScrub::Part> BdbScrub::read_table(const std::string& name, std::uint64_t offset) {
+    PageVersions& versions = environment_.versions();
+    const auto path = environment_.options().directory / name;
+    const auto table = parse_file_name(name);
+    std::error_code unknown;
+    if (table && !tables_.is_filled(table->table) && !std::filesystem::exists(path, unknown))
+        return Part{};
+    const auto meta = read_meta_page(path);
+    const std::size_t page_bytes = meta ? meta->page_bytes : environment_.options().page_bytes;
+    Part part;
+    std::string fault;
+    // A checkpoint may be writing the page: the second look keeps it waiting.
+    for (const bool is_alone : {false, true}) {
+        const auto alone = is_alone ? environment_.page_guard().hold_writes()
+                                    : std::unique_lock<std::shared_mutex>();
+        const auto bytes = read_from_disk(path, offset);
+        if (!bytes) return std::unexpected(bytes.error());
+        const BytesView read = *bytes ? BytesView(**bytes) : BytesView();
+        part = {.bytes = read.size(), .is_last = read.size() < step_bytes};
+        fault = !*bytes ? "it cannot be read" : !meta ? "its first page is damaged" : "";
+        for (std::size_t at = 0; fault.empty() && at < step_bytes && at <= read.size();
+             at += page_bytes)
+            if (const auto what =
+                    versions.check(name, offset + at, page_bytes, read.substr(at, page_bytes));
+                !what.empty())
+                fault =
+                    "page " + std::to_string((offset + at) / page_bytes) + " " + std::string(what);
+        if (fault.empty()) return part;
+    }
+    versions.note_damage(name, fault);
+    return Part{.bytes = part.bytes, .is_damaged = true};
+}
+
+/// Records span any part of a file. So the steps only fetch it from the disk, and the last one
+/// verifies all of it from the kernel's cache.
+Result<BdbScrub::Part> BdbScrub::read_log(std::uint32_t number, std::uint64_t offset) {
+    const auto path = environment_.options().directory / log_file_name(number);
+    if (offset == 0) drop_from_cache(path);
+    const FileHandle file(open_file(path, O_RDONLY));
+    // A checkpoint may have deleted it.
+    if (!file.is_open())
+        return errno == ENOENT ? Result<Part>(Part{.is_damaged = number >= first_needed_log()})
+                               : std::unexpected(system_error("read", path, errno));
+    const Lsn last = journal_.last();
+    const std::size_t fetched = read_or_zeros(file.get(), offset, step_bytes).size();
+    const bool is_past_records =
+        last != 0 && make_lsn(number, static_cast<std::uint32_t>(offset)) > last;
+    if (fetched == step_bytes && !is_past_records) return Part{.bytes = fetched, .is_last = false};
+
+    std::error_code unknown;
+    const auto size = std::filesystem::file_size(path, unknown);
+    // The records of the present transaction may be in the file only in part.
+    const bool is_open = log_file_of(last) <= number;
+    bool is_damaged = false;
+    Lsn end = 0;
+    const auto final_offset =
+        read_log_file(read_or_zeros(file.get(), 0, unknown ? 0 : size), number, is_open,
+                      [&](const LogPiece& piece) {
+                          if (piece.is_record()) end = piece.end;
+                          if (piece.kind != LogPiece::Kind::record &&
+                              (piece.lsn <= last || piece.kind != LogPiece::Kind::torn))
+                              is_damaged = true;
+                      });
+    if (log_file_of(last) == number && end <= last) is_damaged = true;
+    if (!is_open && final_offset) {
+        const FileHandle next(
+            open_file(environment_.options().directory / log_file_name(number + 1), O_RDONLY));
+        if (next.is_open() && native_at(read_or_zeros(next.get(), 0, 4), 0) != *final_offset)
+            is_damaged = true;
+    }
+    return Part{.bytes = fetched, .is_damaged = is_damaged};
+}
+
+bool BdbScrub::is_small_file_intact(const std::string& name) {
+    const std::filesystem::path& directory = environment_.options().directory;
+    drop_from_cache(directory / name);
+    if (name == format_file) return format_of(directory) != 0;
+    if (name == checkpoint_note_file) return CheckpointNote::load(directory).has_value();
+    if (name == high_water_file) return HighWater::read(directory / name, {}).has_value();
+    return PageVersions().load(directory, nullptr);
+}
+
+}  // namespace dynamo

@@ -1,0 +1,68 @@
+// The addresses that a client knows, and how each has behaved.
+//
+//     idle --connect--> connecting --connected--> connected
+//      ^                    | refused                 | closed
+//      +--------------------+-------------------------+       avoided for a while, then tried again
+//
+// An endpoint that accepts a request but does not answer (a stopped process, a lost network) is
+// `silent`: it gets no more requests until it answers a probe, because the outcome of a write sent
+// to it would be unknown. An endpoint that announces its stop is treated the same way.
+//
+// Shape:   an endpoint is an index that stays valid; addresses are unique, "host:port"
+// Threads: one owner at a time
+#pragma once
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "libdynamo/base/time.h"
+
+namespace dynamo {
+
+struct Endpoint {
+    enum class State : std::uint8_t { idle, connecting, connected };
+
+    std::string address;
+    State state = State::idle;
+    Instant connecting_since;
+    Instant heard;          ///< when it last answered
+    Instant used;           ///< when something was last sent to it
+    Instant avoid_until;    ///< it failed: until then other endpoints come first
+    unsigned failures = 0;  ///< in a row
+    bool silent = false;    ///< it took a request and has not answered since, or announced its stop
+    bool probing = false;   ///< a probe was sent and not answered yet
+    bool locked = false;    ///< it refused the last connection because of a key
+    std::vector<std::uint64_t> waiting;  ///< requests held until it is connected
+
+    [[nodiscard]] bool is_healthy(Instant now) const { return !silent && avoid_until <= now; }
+};
+
+class Endpoints {
+  public:
+    /// Returns the endpoint of this address, and adds it when it is new.
+    EndpointIndex intern(const std::string& address);
+    [[nodiscard]] Endpoint& operator[](EndpointIndex index) { return all_[index]; }
+    [[nodiscard]] const Endpoint& operator[](EndpointIndex index) const { return all_[index]; }
+    [[nodiscard]] EndpointIndex count() const { return static_cast<EndpointIndex>(all_.size()); }
+
+    /// Called when it failed: other endpoints come first for a time that doubles with each failure
+    /// in a row.
+    void avoid(EndpointIndex index, Instant now);
+    /// Called when it took a request and did not answer.
+    void suspect(EndpointIndex index, Instant now);
+    /// Called when it answered.
+    void hear(EndpointIndex index, Instant now);
+    /// Called when it announced its stop: it gets no more requests until it answers a probe
+    /// normally.
+    void leave_alone(EndpointIndex index, Instant now);
+    /// Returns the next silent endpoint that is due for a probe, or count() when there is none.
+    [[nodiscard]] EndpointIndex to_probe(Instant now) const;
+
+  private:
+    std::vector<Endpoint> all_;
+    std::map<std::string, EndpointIndex> by_address_;
+    unsigned silent_ = 0;  ///< number of silent endpoints
+};
+
+}  // namespace dynamo

@@ -1,0 +1,471 @@
+#include "libdynamo/client/session/session.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "libdynamo/base/check.h"
+#include "libdynamo/wire/state_codec.h"
+
+namespace dynamo {
+
+namespace {
+
+// Upper estimate of what a request has besides its key, value and context.
+constexpr std::size_t request_overhead = 1024;
+
+// Pause between two rounds over all endpoints, when a daemon was busy or closed the connection.
+constexpr Duration first_pause = std::chrono::milliseconds(20);
+constexpr Duration longest_pause = std::chrono::milliseconds(500);
+
+/// Returns how long an attempt may take before another endpoint is asked as well: half of the time
+/// left, so that each further endpoint still gets a share.
+Instant patience(Instant now, Instant deadline) { return now + (deadline - now) / 2; }
+
+/// Returns the timeout sent to the daemon. It is a little shorter than the caller's, so that the
+/// daemon's answer, which names the nodes that did not answer, arrives in time.
+Duration daemon_timeout(Duration left) {
+    const Duration earlier = std::min<Duration>(left / 8, std::chrono::milliseconds(100));
+    // 0 would mean the daemon's default.
+    return std::max<Duration>(left - earlier, std::chrono::milliseconds(1));
+}
+
+using Changes = wire::Traits::Changes;
+
+bool changes_something(const wire::ClientRequest& request) {
+    return wire::traits_of(request).changes != Changes::nothing;
+}
+
+/// Returns advice for a request whose outcome is unknown.
+std::string unknown_outcome(const wire::ClientRequest& request) {
+    return wire::traits_of(request).changes == Changes::ring
+               ? "the change may have been made: see dyn-ring status before asking again"
+               : "the write may have been applied: read the key before writing it again";
+}
+
+/// Returns whether the address belongs to no member of the cluster, or not to a client port.
+bool is_elsewhere(const Error& error) {
+    return error.code == Code::wrong_cluster || error.code == Code::unreachable;
+}
+
+/// Returns whether the daemon reports that it did nothing and another one may succeed.
+bool did_nothing(const Error& error) {
+    return error.applied == Applied::no &&
+           (error.code == Code::busy || error.code == Code::not_joined || is_elsewhere(error) ||
+            error.code == Code::too_few_nodes);
+}
+
+}  // namespace
+
+std::size_t bytes_of(const wire::ClientRequest& request) {
+    return std::visit(
+        [](const auto& body) {
+            std::size_t size = request_overhead;
+            if constexpr (requires { body.key; }) size += body.key.size();
+            if constexpr (requires { body.value; }) size += body.value.size();
+            if constexpr (requires { body.context; }) size += body.context.size();
+            if constexpr (requires { body.state; }) size += body.state.size();
+            return size;
+        },
+        request);
+}
+
+Session::Session(ClientOptions options)
+    : options_(std::move(options)),
+      timeout_(std::max(options_.timeout, std::chrono::milliseconds(1))),
+      router_(options_.routing, options_.seeds),
+      endpoints_(router_.endpoints()) {
+    DYN_CHECK(!options_.seeds.empty());
+}
+
+Session::Ticket Session::submit(wire::ClientRequest request, Instant now) {
+    ++submitted_;
+    ++in_flight_;
+    const Ticket ticket = start(Purpose::caller, std::move(request), {}, now);
+    keep_ring_fresh(now);
+    probe_silent(now);
+    return ticket;
+}
+
+Session::Ticket Session::submit_to(const std::string& address, wire::ClientRequest request,
+                                   Instant now) {
+    ++in_flight_;
+    return start(Purpose::caller, std::move(request), endpoints_.intern(address), now);
+}
+
+Session::Ticket Session::start(Purpose purpose, wire::ClientRequest&& body,
+                               std::optional<EndpointIndex> pinned, Instant now) {
+    const Ticket ticket = ++last_ticket_;
+    Request& request = requests_[ticket];
+    request.purpose = purpose;
+    request.body = std::move(body);
+    request.pinned = pinned;
+    request.deadline = now + timeout_;
+    const bool is_hello = std::holds_alternative<wire::HelloRequest>(request.body);
+    if (options_.cluster.empty() || !cluster_.empty() || is_hello) {
+        dispatch(ticket, now);
+        return ticket;
+    }
+    // The header has the cluster's id, and only a hello returns the id for the name.
+    request.held = true;
+    held_.push_back(ticket);
+    set_wake(ticket, request, request.deadline);
+    if (!checking_) {
+        checking_ = true;
+        start(Purpose::hello, wire::HelloRequest{options_.program}, {}, now);
+    }
+    return ticket;
+}
+
+std::optional<EndpointIndex> Session::next_for(const Request& request, Instant now) {
+    // The owner takes the outbox as a whole.
+    if (outbox_.sends.empty()) router_.on_sent();
+    if (!request.pinned) return router_.choose(request.body, request.tried, now);
+    if (request.tried.empty()) return request.pinned;
+    return std::nullopt;
+}
+
+void Session::dispatch(Ticket ticket, Instant now) {
+    Request& request = requests_.at(ticket);
+    const auto index = next_for(request, now);
+    if (!index) return on_exhausted(ticket, request, now);
+    request.tried.push_back(*index);
+    if (endpoints_[*index].state == Endpoint::State::connected)
+        send(ticket, *index, now);
+    else
+        wait_for(ticket, *index, now);
+}
+
+void Session::send(Ticket ticket, EndpointIndex index, Instant now) {
+    Request& request = requests_.at(ticket);
+    const std::uint64_t id = ++last_id_;
+    attempts_[id] = {ticket, index, now, wire::op_of(request.body)};
+    endpoints_[index].used = now;
+    request.sent.push_back(id);
+    request.waiting_on.reset();
+    const bool is_hello = std::holds_alternative<wire::HelloRequest>(request.body);
+    if (!request.pinned) router_.on_queued(index, bytes_of(request.body));
+    Send& send = outbox_.sends.emplace_back();
+    send.endpoint = index;
+    send.request.id = id;
+    send.request.timeout = daemon_timeout(request.deadline - now);
+    if (!is_hello) send.request.cluster = cluster_;
+    send.request.body = request.body;
+    request.patient_until = patience(now, request.deadline);
+    set_wake(ticket, request, silent_from(request));
+}
+
+/// Returns when all endpoints that were asked have been silent for too long. From the third on,
+/// each gets twice the time of the one before, in case all of them have become slower.
+Instant Session::silent_from(const Request& request) const {
+    if (!is_quick(request.body)) return request.patient_until;
+    Instant last;
+    for (const auto id : request.sent) {
+        const Attempt& attempt = attempts_.at(id);
+        last = std::max({last, attempt.sent_at, endpoints_[attempt.endpoint].heard});
+    }
+    const auto doublings = std::clamp<std::size_t>(request.sent.size(), 2, 7) - 2;
+    return std::min(request.patient_until, last + response_time_.limit() * (1 << doublings));
+}
+
+void Session::set_wake(Ticket ticket, Request& request, Instant at) {
+    request.wake = std::min(at, request.deadline);
+    timers_.add(request.wake, ticket);
+}
+
+// ------------------------------------------------------------------------- what the channel saw
+
+void Session::on_closed(EndpointIndex index, const std::string& reason,
+                        const std::vector<std::uint64_t>& unsent, Instant now) {
+    endpoints_.avoid(index, now);
+    Endpoint& endpoint = endpoints_[index];
+    for (const auto id : unsent) {
+        const auto found = attempts_.find(id);
+        if (found == attempts_.end() || found->second.endpoint != index) continue;
+        const Ticket ticket = found->second.ticket;
+        attempts_.erase(found);
+        Request& request = requests_.at(ticket);
+        std::erase(request.sent, id);
+        request.waiting_on = index;
+        // The daemon may be running again meanwhile.
+        request.again = true;
+        endpoint.waiting.push_back(ticket);
+    }
+    std::vector<std::uint64_t> lost;
+    for (const auto& [id, attempt] : attempts_)
+        if (attempt.endpoint == index) lost.push_back(id);
+    // In the order of sending, which the map does not keep.
+    std::ranges::sort(lost);
+    release_waiting(index, reason, now);
+    for (const auto id : lost) on_lost(id, reason, now);
+}
+
+void Session::on_lost(std::uint64_t id, const std::string& reason, Instant now) {
+    const auto found = attempts_.find(id);
+    if (found == attempts_.end()) return;
+    const auto [ticket, index, sent_at, op] = found->second;
+    attempts_.erase(found);
+    Request& request = requests_.at(ticket);
+    std::erase(request.sent, id);
+    request.unknown = true;
+    note(request, index, reason + " before it answered");
+    if (!request.sent.empty() || request.waiting_on) return;
+    if (!may_repeat(request))
+        return complete(ticket, std::unexpected(unanswered(request, false)), {}, now);
+    request.again = true;
+    dispatch(ticket, now);
+}
+
+void Session::on_reply(EndpointIndex index, wire::Reply reply, Instant now) {
+    endpoints_.hear(index, now);
+    if (reply.drained) endpoints_.leave_alone(index, now);
+    if (reply.ring > newest_seen_) {
+        newest_seen_ = reply.ring;
+        newest_at_ = index;
+    }
+    const auto found = attempts_.find(reply.id);
+    if (found == attempts_.end() || found->second.endpoint != index) return;
+    const auto [ticket, endpoint, sent_at, op] = found->second;
+    attempts_.erase(found);
+    Request& request = requests_.at(ticket);
+    std::erase(request.sent, reply.id);
+    if (is_quick(request.body)) time_reply(request, sent_at, reply.body, now);
+
+    const auto* failure = std::get_if<wire::ErrorReply>(&reply.body);
+    const auto* hello = std::get_if<wire::HelloReply>(&reply.body);
+    if (failure)
+        on_error(ticket, request, index, wire::to_error(*failure), now);
+    else if (hello && hello->cluster.empty() && request.purpose == Purpose::hello)
+        on_error(ticket, request, index,
+                 {Code::not_joined, hello->node + " at " + endpoints_[index].address +
+                                        " belongs to no cluster yet; join it with dyn-ring"},
+                 now);
+    else
+        complete(ticket, std::move(reply.body), endpoints_[index].address, now);
+    keep_ring_fresh(now);
+}
+
+/// `request.sent` has the other attempts, whose replies will be of no use.
+void Session::time_reply(const Request& request, Instant sent_at, const wire::ClientReply& reply,
+                         Instant now) {
+    if (request.sent.empty()) return response_time_.add(now - sent_at);
+    response_time_.add(now - std::min(sent_at, attempts_.at(request.sent.front()).sent_at));
+    if (const auto* got = std::get_if<wire::GetReply>(&reply))
+        for (const auto& version : got->versions)
+            response_time_.wasted(version.value.size() * request.sent.size());
+}
+
+void Session::on_error(Ticket ticket, Request& request, EndpointIndex index, Error error,
+                       Instant now) {
+    if (error.node.empty()) error.node = endpoints_[index].address;
+    if (!did_nothing(error) || request.purpose == Purpose::probe)
+        return complete(ticket, std::unexpected(std::move(error)), endpoints_[index].address, now);
+    if (error.code == Code::busy) request.again = true;
+    if (error.code == Code::not_joined || is_elsewhere(error)) endpoints_.avoid(index, now);
+    request.answer = std::move(error);
+    // Another attempt of a read may still be answered.
+    if (request.sent.empty() && !request.waiting_on) dispatch(ticket, now);
+}
+
+// ---------------------------------------------------------------------------------------- time
+
+Instant Session::wake_at() const { return timers_.first(); }
+
+void Session::tick(Instant now) {
+    while (const auto timer = timers_.take_due(now)) {
+        const auto [at, ticket] = *timer;
+        const auto found = requests_.find(ticket);
+        // If the request has ended or has a new timer, this entry is void.
+        if (found != requests_.end() && found->second.wake == at)
+            on_woken(ticket, found->second, now);
+    }
+    timers_.drop_void(requests_);
+    keep_ring_fresh(now);
+    close_unused(now);
+}
+
+void Session::on_woken(Ticket ticket, Request& request, Instant now) {
+    if (now >= request.deadline) return on_deadline(ticket, request, now);
+    if (request.paused) {
+        request.paused = false;
+        return dispatch(ticket, now);
+    }
+    if (request.waiting_on) return on_slow_connect(ticket, request, now);
+    on_silence(ticket, request, now);
+}
+
+void Session::on_silence(Ticket ticket, Request& request, Instant now) {
+    if (const Instant from = silent_from(request); now < from)
+        return set_wake(ticket, request, from);
+    const bool early = now < request.patient_until;
+    for (const auto id : request.sent) {
+        const Attempt& attempt = attempts_.at(id);
+        if (early || endpoints_[attempt.endpoint].heard < attempt.sent_at)
+            endpoints_.suspect(attempt.endpoint, now);
+    }
+    // A write is not sent twice just to be early.
+    if (early && !wire::traits_of(request.body).repeatable)
+        return set_wake(ticket, request, request.patient_until);
+    // The attempts stay open: the first answer ends the request.
+    if (!may_repeat(request) || !next_for(request, now))
+        return set_wake(ticket, request, request.deadline);
+    response_time_.repeated();
+    dispatch(ticket, now);
+}
+
+void Session::on_exhausted(Ticket ticket, Request& request, Instant now) {
+    if (!request.sent.empty()) return set_wake(ticket, request, request.deadline);
+    if (request.purpose == Purpose::caller && request.answer &&
+        request.answer->code == Code::not_joined && may_learn_ring(now)) {
+        // A daemon that does not serve clients may know the members that do.
+        if (!refreshing_) ask_ring(request.tried.back(), now);
+        request.again = true;
+    }
+    const auto pause = std::min(std::max(request.pause * 2, first_pause), longest_pause);
+    if (request.again && now + pause < request.deadline) {
+        request.again = false;
+        request.paused = true;
+        request.pause = pause;
+        request.tried.clear();
+        return set_wake(ticket, request, now + pause);
+    }
+    complete(ticket, std::unexpected(unanswered(request, false)), {}, now);
+}
+
+void Session::on_deadline(Ticket ticket, Request& request, Instant now) {
+    for (const auto id : request.sent) {
+        const Attempt attempt = attempts_.at(id);
+        if (endpoints_[attempt.endpoint].heard < attempt.sent_at)
+            endpoints_.suspect(attempt.endpoint, now);
+        note(request, attempt.endpoint, "did not answer");
+    }
+    if (request.waiting_on) {
+        // A connection that takes this long is closed; otherwise later requests would wait for it
+        // too.
+        const EndpointIndex index = *request.waiting_on;
+        const Duration spent = now - endpoints_[index].connecting_since;
+        note(request, index, "did not take the connection");
+        if (spent >= timeout_) {
+            request.waiting_on.reset();
+            endpoints_.suspect(index, now);
+            outbox_.closes.push_back(index);
+            release_waiting(index, "did not take the connection within " + text_of(spent), now);
+        }
+    }
+    complete(ticket, std::unexpected(unanswered(request, true)), {}, now);
+}
+
+// ----------------------------------------------------------------------------------- the end
+
+void Session::complete(Ticket ticket, Result<wire::ClientReply>&& result, std::string address,
+                       Instant now) {
+    const auto taken = requests_.extract(ticket);
+    const Request& request = taken.mapped();
+    // With resend_unknown an earlier attempt may have been applied although the last one was not.
+    const bool maybe = request.unknown || !request.sent.empty();
+    if (!result && !changes_something(request.body))
+        result.error().applied = Applied::no;
+    else if (!result && maybe)
+        result.error().applied = Applied::maybe;
+    // Late answers to these are ignored.
+    for (const auto id : request.sent) attempts_.erase(id);
+
+    switch (request.purpose) {
+        case Purpose::caller:
+            --in_flight_;
+            outbox_.completions.emplace_back(ticket, std::move(result), std::move(address));
+            return;
+        case Purpose::hello:
+            return on_hello(std::move(result), address, now);
+        case Purpose::ring:
+            return on_ring(result, now);
+        case Purpose::probe:
+            endpoints_[*request.pinned].probing = false;
+            return;
+    }
+}
+
+void Session::on_hello(Result<wire::ClientReply> result, const std::string& address, Instant now) {
+    checking_ = false;
+    std::optional<Error> error;
+    const auto* hello = result ? std::get_if<wire::HelloReply>(&*result) : nullptr;
+    if (!result) {
+        error = std::move(result.error());
+    } else if (!hello) {
+        error = Error{Code::internal, address + " did not return its identity", address};
+    } else if (hello->cluster != options_.cluster) {
+        error = Error{Code::wrong_cluster,
+                      hello->node + " at " + address + " belongs to cluster '" + hello->cluster +
+                          "', not '" + options_.cluster + "'; check the seeds or the name",
+                      address};
+    } else {
+        cluster_ = hello->cluster_id;
+    }
+    // Held requests have not been sent, whatever the outcome of the hello is.
+    if (error && error->code == Code::timed_out) error->code = Code::unreachable;
+    for (const Ticket ticket : std::exchange(held_, {})) {
+        const auto found = requests_.find(ticket);
+        if (found == requests_.end()) continue;
+        found->second.held = false;
+        if (error)
+            complete(ticket, std::unexpected(*error), {}, now);
+        else
+            dispatch(ticket, now);
+    }
+}
+
+std::string Session::text_of(Duration duration) {
+    return std::to_string(std::chrono::ceil<std::chrono::milliseconds>(duration).count()) + " ms";
+}
+
+void Session::note(Request& request, EndpointIndex index, std::string what) {
+    std::erase_if(request.failures, [index](const Failure& old) { return old.endpoint == index; });
+    request.failures.push_back({index, std::move(what)});
+}
+
+bool Session::may_repeat(const Request& request) const {
+    const wire::Traits traits = wire::traits_of(request.body);
+    return traits.repeatable || (options_.resend_unknown && !traits.adds_up);
+}
+
+Error Session::unanswered(const Request& request, bool deadline) const {
+    const bool maybe =
+        changes_something(request.body) && (request.unknown || !request.sent.empty());
+    if (request.answer && !maybe) return *request.answer;
+
+    std::string who;
+    std::string node;
+    std::string advice;  // of the last failure that has some: they are mostly the same
+    for (const auto& failure : request.failures) {
+        node = endpoints_[failure.endpoint].address;
+        const auto end = failure.what.find("; ");
+        who += (who.empty() ? "" : "; ") + node + " " + failure.what.substr(0, end);
+        if (end != std::string::npos) advice = failure.what.substr(end);
+    }
+    if (request.held) who = "no seed has returned the name of its cluster";
+    if (request.answer) who += (who.empty() ? "" : "; ") + request.answer->message;
+    if (deadline) who += " within " + text_of(timeout_);
+    if (maybe)
+        return {Code::timed_out, who + "; " + unknown_outcome(request.body), node, Applied::maybe};
+    if (deadline && !request.sent.empty())
+        return {Code::timed_out, who + "; try again, or give it more time", node};
+    const bool is_locked_out =
+        !request.failures.empty() && std::ranges::all_of(request.failures, [this](const auto& one) {
+            return endpoints_[one.endpoint].locked;
+        });
+    return {is_locked_out ? Code::not_permitted : Code::unreachable,
+            who + (advice.empty() ? "; is dynamod running there?" : advice), node};
+}
+
+// ------------------------------------------------------------------------------------- lookups
+
+std::string_view Session::op_of(EndpointIndex index, std::uint64_t id) const {
+    const auto found = attempts_.find(id);
+    if (found == attempts_.end() || found->second.endpoint != index) return {};
+    return found->second.op;
+}
+
+const std::string& Session::address_of(EndpointIndex index) const {
+    return endpoints_[index].address;
+}
+
+}  // namespace dynamo

@@ -1,0 +1,198 @@
+// Decides where each request goes, when it is sent again, and how it ends.
+//
+// It uses no socket and no clock: it is called with the channel's events and the time, and fills an
+// outbox. A request lives through
+//
+//     submit -> [held until the cluster's name is checked] -> an endpoint is chosen
+//            -> [waiting: the endpoint is not connected yet; nothing has been sent]
+//            -> sent -> reply | closed | timeout -> completed, or another endpoint is chosen
+//
+// Another endpoint is chosen:
+// - always, while the request was only waiting;
+// - when the daemon reports that it did nothing (`busy`, `not_joined`, `too_few_nodes`);
+// - after a closed connection or a timeout, if the request changes nothing or the caller allows it
+//   (`resend_unknown`);
+// - for a read, soon after its answer is late, if the endpoint has been silent since.
+// A write that was sent and whose answer is lost ends as timed_out, Applied::maybe.
+//
+// Threads: one owner at a time
+// Errors:  every ticket completes exactly once, with a reply or an error that names the endpoint
+#pragma once
+
+#include <optional>
+#include <unordered_map>
+
+#include "libdynamo/base/timers.h"
+#include "libdynamo/client/session/response_time.h"
+#include "libdynamo/client/session/router.h"
+#include "libdynamo/wire/frames.h"
+
+namespace dynamo {
+
+/// Returns an upper bound of the bytes that a request adds to a frame.
+[[nodiscard]] std::size_t bytes_of(const wire::ClientRequest& request);
+
+class Session {
+  public:
+    using Ticket = std::uint64_t;
+
+    struct Send {
+        EndpointIndex endpoint = 0;
+        wire::Request request;
+    };
+    struct Completion {
+        Ticket ticket = 0;
+        Result<wire::ClientReply> result;
+        std::string address;  ///< address that answered; empty when none did
+    };
+    /// What the session wants the owner to do, in this order. The owner takes all of it.
+    struct Outbox {
+        std::vector<EndpointIndex> closes;    ///< connections to close
+        std::vector<EndpointIndex> connects;  ///< each is answered by on_connected or on_refused
+        std::vector<Send> sends;              ///< to connected endpoints only
+        std::vector<Completion> completions;
+
+        [[nodiscard]] bool empty() const {
+            return closes.empty() && connects.empty() && sends.empty() && completions.empty();
+        }
+        void clear() {
+            closes.clear();
+            connects.clear();
+            sends.clear();
+            completions.clear();
+        }
+    };
+
+    /// `options.seeds` are canonical addresses ("host:port"), at least one.
+    explicit Session(ClientOptions options);
+
+    Ticket submit(wire::ClientRequest request, Instant now);
+    /// Sends the request to exactly this address.
+    Ticket submit_to(const std::string& address, wire::ClientRequest request, Instant now);
+
+    void on_connected(EndpointIndex index, Instant now);
+    /// Called when the endpoint could not be connected: requests that waited for it have not been
+    /// sent. `reason` reads after the address: "refused the connection". `code`: not_permitted if
+    /// the reason is a key.
+    void on_refused(EndpointIndex index, const std::string& reason, Instant now,
+                    Code code = Code::unreachable);
+    /// Called when the connection was closed: requests may have arrived, except those with ids in
+    /// `unsent`, which the channel could not send any more.
+    void on_closed(EndpointIndex index, const std::string& reason,
+                   const std::vector<std::uint64_t>& unsent, Instant now);
+    /// Ignores a reply to an id that is not (or no longer) expected from this endpoint.
+    void on_reply(EndpointIndex index, wire::Reply reply, Instant now);
+    /// A message has only replies that nothing waits for any more.
+    void on_late_replies(EndpointIndex index, Instant now) { endpoints_.hear(index, now); }
+    /// The caller has received this ring. Ignores one that is older than the cached ring.
+    void learn(const RingState& ring, Instant now);
+    void tick(Instant now);
+    /// Returns when tick() has something to do; Instant::max() when nothing is due.
+    [[nodiscard]] Instant wake_at() const;
+
+    [[nodiscard]] Outbox& outbox() { return outbox_; }
+    /// Returns the operation that a reply with this id answers; empty when none is expected.
+    [[nodiscard]] std::string_view op_of(EndpointIndex index, std::uint64_t id) const;
+    [[nodiscard]] const std::string& address_of(EndpointIndex index) const;
+    /// Returns the number of requests that are submitted and not completed.
+    [[nodiscard]] std::size_t in_flight() const { return in_flight_; }
+    /// Returns the cached ring; it has no members before the first one has arrived.
+    [[nodiscard]] const Routes& routes() const { return router_.routes(); }
+
+  private:
+    /// Why a request is sent: for a caller, or for the session itself.
+    enum class Purpose : std::uint8_t { caller, hello, ring, probe };
+    struct Failure {
+        EndpointIndex endpoint = 0;
+        std::string what;
+    };
+    struct Request {
+        Purpose purpose = Purpose::caller;
+        wire::ClientRequest body;
+        std::optional<EndpointIndex> pinned;
+        Instant deadline;
+        Instant wake;           ///< its next timer
+        Instant patient_until;  ///< the endpoint has failed if it has not answered by then
+        bool held = false;      ///< held until the cluster's name is checked
+        bool paused = false;    ///< waiting between two rounds
+        std::optional<EndpointIndex> waiting_on;
+        std::vector<std::uint64_t> sent;   ///< attempts that may still be answered
+        bool unknown = false;              ///< an attempt was sent and its answer was lost
+        std::vector<EndpointIndex> tried;  ///< endpoints tried in this round
+        bool again = false;  ///< a failure in this round may be temporary: start another round
+        Duration pause{0};   ///< length of the pause before the last round
+        std::vector<Failure> failures;  ///< the latest one of each endpoint
+        std::optional<Error> answer;    ///< the latest error that a daemon returned
+    };
+    struct Attempt {
+        Ticket ticket = 0;
+        EndpointIndex endpoint = 0;
+        Instant sent_at;
+        std::string_view op;
+    };
+
+    Ticket start(Purpose purpose, wire::ClientRequest&& body, std::optional<EndpointIndex> pinned,
+                 Instant now);
+    std::optional<EndpointIndex> next_for(const Request& request, Instant now);
+    void dispatch(Ticket ticket, Instant now);
+    void send(Ticket ticket, EndpointIndex index, Instant now);
+    void connect(EndpointIndex index, Instant now);
+    void wait_for(Ticket ticket, EndpointIndex index, Instant now);
+    void set_wake(Ticket ticket, Request& request, Instant at);
+    [[nodiscard]] Instant silent_from(const Request& request) const;
+
+    void on_woken(Ticket ticket, Request& request, Instant now);
+    void on_slow_connect(Ticket ticket, Request& request, Instant now);
+    void on_silence(Ticket ticket, Request& request, Instant now);
+    void on_exhausted(Ticket ticket, Request& request, Instant now);
+    void on_deadline(Ticket ticket, Request& request, Instant now);
+    void release_waiting(EndpointIndex index, const std::string& reason, Instant now);
+    void on_lost(std::uint64_t id, const std::string& reason, Instant now);
+    void time_reply(const Request& request, Instant sent_at, const wire::ClientReply& reply,
+                    Instant now);
+    void on_error(Ticket ticket, Request& request, EndpointIndex index, Error error, Instant now);
+
+    void complete(Ticket ticket, Result<wire::ClientReply>&& result, std::string address,
+                  Instant now);
+    void on_hello(Result<wire::ClientReply> result, const std::string& address, Instant now);
+    void on_ring(const Result<wire::ClientReply>& result, Instant now);
+    void keep_ring_fresh(Instant now);
+    void ask_ring(std::optional<EndpointIndex> from, Instant now);
+    [[nodiscard]] bool may_learn_ring(Instant now) const;
+    void probe_silent(Instant now);
+    void close_unused(Instant now);
+
+    static void note(Request& request, EndpointIndex index, std::string what);
+    /// Returns the duration for people.
+    [[nodiscard]] static std::string text_of(Duration duration);
+    [[nodiscard]] bool may_repeat(const Request& request) const;
+    [[nodiscard]] Error unanswered(const Request& request, bool deadline) const;
+
+    ClientOptions options_;
+    Duration timeout_;
+    ResponseTime response_time_;  ///< of requests about one key
+    Router router_;
+    Endpoints& endpoints_;  ///< the router's
+    Outbox outbox_;
+
+    std::unordered_map<Ticket, Request> requests_;
+    std::unordered_map<std::uint64_t, Attempt> attempts_;
+    std::uint64_t last_ticket_ = 0;
+    std::uint64_t last_id_ = 0;
+    std::size_t in_flight_ = 0;
+    Timers timers_;
+
+    Bytes cluster_;             ///< 16 bytes, sent with every request once it is known
+    bool checking_ = false;     ///< a hello was sent and not answered yet
+    std::vector<Ticket> held_;  ///< in order of submission
+
+    Instant unused_due_;  ///< when to look for connections that nothing needs
+    std::uint64_t submitted_ = 0;
+    bool refreshing_ = false;
+    Instant refresh_due_;            ///< when the cached ring has to be refreshed
+    Instant refresh_not_before_;     ///< no refresh before this, even if the ring is outdated
+    std::uint64_t newest_seen_ = 0;  ///< highest ring version seen in a reply
+    EndpointIndex newest_at_ = 0;    ///< the endpoint that sent it
+};
+
+}  // namespace dynamo
