@@ -11,13 +11,13 @@ dynamo_layer(dynamo_node
     coordination/register_operation.cc coordination/register_request.cc
     coordination/replica.cc coordination/trace.cc coordination/watches.cc coordination/write_rules.cc
     local/change_feed.cc local/given_state.cc local/local_store.cc local/lost_registers.cc
-    local/local_store_hints.cc local/record.cc local/reducible.cc local/shown.cc local/stored_trees.cc local/subtotals.cc local/tree.cc
-    local/local_store_salvage.cc local/notes.cc local/row_rules.cc
+    local/record.cc local/reducible.cc local/shown.cc local/stored_trees.cc local/subtotals.cc local/tree.cc
+    local/notes.cc local/row_rules.cc
     local/trees.cc local/local_stores.cc local/shard_set.cc local/shard_set_moves.cc
     membership/announcer.cc membership/change.cc runtime/failure_detector.cc membership/identity.cc
     membership/membership.cc membership/rule_change.cc membership/seeds.cc membership/vote.cc membership/whereabouts.cc
     registers/copies.cc registers/voter.cc
-    repair/anti_entropy.cc repair/anti_entropy_trees.cc repair/anti_entropy_turns.cc
+    repair/anti_entropy.cc
     repair/compare.cc repair/hinted_handoff.cc repair/jobs.cc repair/key_scope.cc
     repair/progress.cc repair/rebuilds.cc repair/record_repair.cc repair/tombstone_collector.cc
     repair/loss_keeper.cc repair/salvages.cc repair/scrubber.cc repair/transfer.cc

@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <chrono>
 #include <iterator>
+#include <utility>
 
 #include "daemon/shell/message_parts.h"
 #include "daemon/shell/packing.h"
@@ -16,7 +17,6 @@
 #include "libdynamo/wire/peer_frames.h"
 
 namespace dynamo {
-
 namespace {
 
 /// Limits of one drain: enough to fill a commit, and little enough that others wait only
@@ -76,6 +76,27 @@ std::optional<Error> refusal(const Received& from, const wire::ClientRequest& re
     if (from.role < role_for(request)) return not_permitted(from.role, request);
     return from.limit == nullptr ? std::nullopt : from.limit->refuses(request);
 }
+
+constexpr auto load_interval = std::chrono::seconds(1);
+/// Free space is also checked each time this fraction of --min-free has arrived: a fast disk can
+/// fill up within one interval. Small records may take several times their own size.
+constexpr std::uint64_t looks_per_min_free = 16;
+constexpr std::uint64_t least_bytes_between_looks = 256u << 10;
+/// With less free than so many times --min-free, it is checked more often: a delete is a small
+/// message, but the log gets the value too.
+constexpr std::uint64_t nearly_full = 4;
+constexpr auto load_interval_if_nearly_full = std::chrono::milliseconds(50);
+constexpr auto turn_interval = std::chrono::seconds(30);
+constexpr auto directory_scrub_interval = std::chrono::minutes(1);
+/// How often the storage engine is asked whether it has work of its own, and one part in how many
+/// of the time this work takes.
+constexpr Duration tidy_interval = std::chrono::seconds(1);
+constexpr Duration tidy_interval_if_full = std::chrono::milliseconds(20);
+constexpr int tidy_share = 50;
+constexpr int tidy_share_if_full = 2;
+
+/// Much shorter than --replica-timeout.
+constexpr Duration long_wait = std::chrono::milliseconds(20);
 
 }  // namespace
 
@@ -447,6 +468,215 @@ void Loop::send_outbox() {
     });
     node_.on_sent(outbox, now_of_system().instant);
     outbox.clear();
+}
+
+// ------------------------------------------------------------------------------------------ upkeep
+
+// What the loop does besides requests: it watches the disk, and lets the storage engine tidy up.
+
+std::uint64_t Loop::bytes_between_looks() const {
+    return std::max(options_.min_free_bytes / looks_per_min_free, least_bytes_between_looks);
+}
+
+void Loop::sample_load(Instant now) {
+    next_load_ = now + load_interval;
+    taken_bytes_ = 0;
+    options_.still_runs(now);
+    if (now >= next_directory_scrub_) scrub_directory(now);
+    if (now >= next_turn_) {
+        next_turn_ = now + turn_interval;
+        stats_.iteration.turn();
+        stats_.commit.turn();
+    }
+    LoadSample sample;
+    if (const auto usage = storage_.usage()) {
+        usage_ = *usage;
+        sample.free_bytes = usage->free_bytes;
+        sample.stored_bytes = usage->stored_bytes;
+        const bool was_full = is_full_;
+        // Writes are accepted again only above a slightly higher mark, so that the state does not
+        // change with every file.
+        const auto least = options_.min_free_bytes + (was_full ? options_.min_free_bytes / 8 : 0);
+        is_full_ = usage->free_bytes < least;
+        if (usage->free_bytes < options_.min_free_bytes * nearly_full)
+            next_load_ = now + load_interval_if_nearly_full;
+        if (is_full_ && !was_full)
+            log_.write(Severity::error,
+                       fmt::format("refuses writes: {} bytes are free at {}, and --min-free is "
+                                   "{}; delete keys, or free other space",
+                                   usage->free_bytes, directory_.path().string(),
+                                   options_.min_free_bytes));
+        if (!is_full_ && was_full)
+            log_.write(Severity::info,
+                       fmt::format("accepts writes again: {} bytes are free", usage->free_bytes));
+    } else {
+        log_.write_rarely("usage", Severity::warning, usage.error().message);
+    }
+    sample.refuse_writes = is_full_;
+    sample.refuse_deletes = is_full_ && sample.free_bytes < options_.min_free_bytes / 2;
+    sample.last_commit = last_commit_;
+    sample.gauges = gauges();
+    node_.on_load(sample);
+}
+
+void Loop::scrub_directory(Instant now) {
+    next_directory_scrub_ = now + directory_scrub_interval;
+    for (const std::string& damage : directory_.scrub()) log_.write(Severity::warning, damage);
+}
+
+std::vector<std::pair<std::string, double>> Loop::gauges() const {
+    auto gauges = gauges_of(stats_, transport_);
+    gauges.emplace_back("storage.shards", static_cast<double>(storage_.shards().size()));
+    gauges.emplace_back("storage.set_aside", static_cast<double>(options_.shards_set_aside));
+    gauges.emplace_back("storage.repaired_copies",
+                        static_cast<double>(directory_.repaired_copies()));
+    gauges.emplace_back("storage.merged_records", static_cast<double>(usage_.merged_rows));
+    gauges.emplace_back("storage.checkpoints", static_cast<double>(usage_.checkpoints));
+    return gauges;
+}
+
+void Loop::tidy() {
+    const Instant began = now_of_system().instant;
+    // Tombstone GC waits for a flush.
+    if (began < next_tidy_ && !(is_tidy_idle_ && storage_.is_flushing())) return;
+    const auto more = storage_.tidy({is_full_, options_.min_free_bytes / 2});
+    const Instant now = now_of_system().instant;
+    is_tidy_idle_ = more && !*more && !storage_.is_flushing();
+    next_tidy_ = now + (is_full_ || storage_.is_flushing() ? tidy_interval_if_full : tidy_interval);
+    if (!more)
+        log_.write_rarely("tidy", Severity::warning,
+                          "the storage engine cannot do its upkeep: " + more.error().message);
+    else if (*more)
+        next_tidy_ = now + (now - began) * ((is_full_ ? tidy_share_if_full : tidy_share) - 1);
+}
+
+// ------------------------------------------------------------------------------------------ shards
+
+// What the loop does if the shards have loops of their own: it routes messages to them, sends what
+// they have packed, and halts them for the steps of the whole node.
+
+Result<void> Loop::start_shards() {
+    if (auto opened = bell_.open(); !opened) return opened;
+    for (unsigned shard = 0; shard < storage_.shards().size(); ++shard)
+        shard_loops_.push_back(
+            std::make_unique<ShardLoop>(node_, shard, options_.durability, bell_));
+    resume_shards();
+    return {};
+}
+
+Result<void> Loop::route(bool is_last) {
+    take_reports();
+    const Now began = now_of_system();
+    receive(began);
+    for (const auto& loop : shard_loops_) wait_for([&] { return loop->hand_over(); });
+    const bool is_quiet = noticed_.empty() && from_peers_.empty() && arrived_.empty() &&
+                          rejections_.empty() && taken_bytes_ < bytes_between_looks();
+    if (is_quiet && !is_last && now_of_system().instant < next_due()) return {};
+
+    if (auto halted = halt_shards(); !halted) return halted;
+    const Now now = now_of_system();
+    const auto noticed = std::exchange(noticed_, {});
+    follow(noticed, now);
+    for (wire::PeerFrame& frame : from_peers_) serve(frame, now);
+    from_peers_.clear();
+    serve_arrived(now);
+    forget(noticed.gone);
+    // The peers have answered meanwhile. If a timer came first, they would seem to be down.
+    if (now.instant - began.instant >= long_wait) {
+        (void)transport_.wait(Duration(0), bell_.descriptor());
+        more_ = !receive_peers(now, false) || more_;
+    }
+    do_what_is_due(now);
+    if (auto finished = finish(now.instant); !finished) return finished;
+    ++stats_.halts;
+    resume_shards();
+    return {};
+}
+
+/// The rest of the frame is handled later, as if the network had held it back.
+void Loop::pass_on(wire::PeerFrame frame, Instant now) {
+    const Sender sender(frame.envelope);
+    std::vector<wire::PeerMessage> rest;
+    for (wire::PeerMessage& message : frame.messages) {
+        if (const auto shard = node_.shard_for(frame.envelope, message, now))
+            shard_loops_[*shard]->add(sender, std::move(message));
+        else
+            rest.push_back(std::move(message));
+    }
+    if (!rest.empty()) from_peers_.push_back({std::move(frame.envelope), std::move(rest)});
+}
+
+/// No request overtakes one of the same client that waits for the whole node.
+void Loop::pass_on_last_arrived() {
+    auto& [from, requests] = arrived_.back();
+    if (std::any_of(arrived_.begin(), arrived_.end() - 1,
+                    [&](const Arrived& earlier) { return earlier.from.sender == from.sender; }))
+        return;
+    const bool batches = batching_.contains(from.sender);
+    auto next = requests.begin();
+    for (; next != requests.end(); ++next) {
+        auto* const request = std::get_if<wire::Request>(&*next);
+        const auto shard = request ? node_.shard_for(*request) : std::nullopt;
+        if (!shard) break;
+        if (admits(from, *request))
+            shard_loops_[*shard]->add(from.sender, batches, std::move(*request));
+    }
+    requests.erase(requests.begin(), next);
+    if (requests.empty()) arrived_.pop_back();
+}
+
+void Loop::take_reports() {
+    bell_.clear();
+    for (const auto& loop : shard_loops_) {
+        ShardLoop::Report report = loop->take_report();
+        write_log(report.log);
+        for (auto& [address, node, frames] : report.peers)
+            (void)transport_.send_peer(address, node, std::move(frames));
+        for (auto& [client, frames] : report.clients)
+            (void)transport_.send_client(client, std::move(frames));
+        for (const auto& [step, commit] : report.times) {
+            ++stats_.iterations;
+            stats_.iteration.record(step);
+            count_commit(commit);
+        }
+    }
+    Transport::Noticed noticed = transport_.take_noticed();
+    if (noticed.empty()) return;
+    for (const auto& loop : shard_loops_) loop->tell(noticed.paces);
+    noticed_.add(noticed);
+}
+
+/// It sends meanwhile: the peers wait for it, and the shards for room in their reports.
+void Loop::wait_for(const std::function<bool()>& is_done) {
+    while (!is_done()) {
+        bell_.wait();
+        take_reports();
+    }
+}
+
+/// Returns when all shards have handled and sent all that they were given.
+Result<void> Loop::halt_shards() {
+    for (;;) {
+        std::optional<Error> failure;
+        for (const auto& loop : shard_loops_) {
+            wait_for([&] { return loop->is_idle(); });
+            auto failed = loop->failure();
+            if (failed && (!failure || failure->code == Code::storage_full))
+                failure = std::move(failed);
+        }
+        take_reports();
+        if (!failure) return {};
+        auto goes_on = commit_failed(*failure, now_of_system().instant);
+        if (auto settled = settle(); !settled) return settled;
+        if (!goes_on) return goes_on;
+        for (const auto& [client, is_slow] : noticed_.paces) node_.on_slow(client, is_slow);
+        resume_shards();
+    }
+}
+
+void Loop::resume_shards() {
+    node_wakes_at_ = node_.own_wake_at();
+    for (const auto& loop : shard_loops_) loop->resume();
 }
 
 }  // namespace dynamo

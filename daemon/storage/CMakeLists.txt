@@ -1,6 +1,6 @@
 # These know no outside library, so the simulator links them alone.
 dynamo_layer(dynamo_storage_memory storage.cc memory.cc LINKS dynamo_base)
-dynamo_layer(dynamo_storage_buffer buffer/buffer.cc buffer/round.cc buffer/rows.cc LINKS dynamo_storage_memory)
+dynamo_layer(dynamo_storage_buffer buffer/buffer.cc buffer/rows.cc LINKS dynamo_storage_memory)
 
 find_path(DB_CXX_INCLUDE_DIR db_cxx.h REQUIRED)
 find_library(DB_CXX_LIBRARY NAMES db_cxx db_cxx-5.3 REQUIRED)

@@ -1,4 +1,4 @@
-// What a process does with several shards, as daemon/shell/loop_shards.cc and shard_loop.cc do.
+// What a process does with several shards, as daemon/shell/loop.cc and shard_loop.cc do.
 #include <utility>
 
 #include "daemon/node/shards/shard_parts.h"

@@ -60,6 +60,8 @@ Clock without(const Clock& clock, const Actor& actor) {
     return rest;
 }
 
+constexpr std::size_t owner_bytes = 16;
+
 }  // namespace
 
 RecordLocation RecordLocation::of(const Routes& routes, BytesView key, const NodeId& hint_for) {
@@ -515,6 +517,90 @@ Result<bool> LocalStore::holds_data() {
         if (!scanned) return std::unexpected(scanned.error());
     }
     return found;
+}
+
+// ------------------------------------------------------------------------------------------- hints
+
+// The hints that the local store keeps for other nodes (paper section 4.6).
+
+Result<bool> LocalStore::erase_hint(const RecordLocation& slot, const Digest& expected) {
+    DYN_CHECK(!slot.hint_for.is_none());
+    const auto stored = runtime_.storage.get(slot.table(), slot.storage_key());
+    if (!stored) return std::unexpected(stored.error());
+    if (!stored->has_value()) return false;
+    if (digest(**stored) != expected) return false;
+    seen_.is_current = false;
+    if (const auto erased = runtime_.storage.erase(slot.table(), slot.storage_key()); !erased)
+        return std::unexpected(erased.error());
+    const auto held = hints_.find(slot.hint_for);
+    if (held != hints_.end() && --held->second == 0) hints_.erase(held);
+    return true;
+}
+
+std::uint64_t LocalStore::hints_held() const {
+    std::uint64_t held = 0;
+    for (const auto& [owner, count] : hints_) held += count;
+    return held;
+}
+
+std::uint64_t LocalStore::hints_held_for(const NodeId& owner) const {
+    const auto at = hints_.find(owner);
+    return at == hints_.end() ? 0 : at->second;
+}
+
+std::vector<NodeId> LocalStore::hint_owners() const {
+    std::vector<NodeId> owners;
+    for (const auto& [owner, count] : hints_) owners.push_back(owner);
+    return owners;
+}
+
+Result<void> LocalStore::scan_hints(const NodeId& owner, BytesView first_row,
+                                    const VisitRow& visit) {
+    const Bytes prefix(owner.bytes());
+    return runtime_.storage.scan(
+        Table::hints(), prefix + Bytes(first_row), [&](BytesView key, BytesView value) {
+            return key.starts_with(prefix) && visit(key.substr(owner_bytes), value);
+        });
+}
+
+Result<void> LocalStore::count_hints() {
+    hints_.clear();
+    auto counted = runtime_.storage.scan(Table::hints(), {}, [&](BytesView key, BytesView) {
+        if (key.size() > owner_bytes + position_bytes)
+            ++hints_[NodeId::from(key.substr(0, owner_bytes))];
+        return true;
+    });
+    hints_counted_ = counted.has_value();
+    return counted;
+}
+
+// ----------------------------------------------------------------------------------------- salvage
+
+// What the local store does after the storage engine has salvaged a table.
+
+Result<void> LocalStore::review(std::uint16_t partition) {
+    forget_seen();
+    std::vector<RecordLocation> damaged;
+    std::vector<std::pair<RecordLocation, Changing>> reducibles;
+    const auto scanned = scan_objects(partition, {}, [&](BytesView row, BytesView bytes) {
+        auto record = decode_record(row, bytes);
+        if (!record || record->partial) {
+            damaged.push_back({partition, {}, Bytes(row)});
+        } else if (dynamo::reducible(record->object) || first_end(record->object) != 0) {
+            for (Sibling& sibling : record->object.siblings) Bytes().swap(sibling.value);
+            reducibles.emplace_back(RecordLocation{partition, {}, Bytes(row)},
+                                    Changing{.record = std::move(*record)});
+        }
+        return true;
+    });
+    if (!scanned) return scanned;
+    for (const RecordLocation& slot : damaged) note_damage(slot);
+    runtime_.counters.add("storage.damaged_records", damaged.size());
+    if (auto dropped = trees_.drop(partition); !dropped) return dropped;
+    if (auto dropped = reducible_.drop(partition); !dropped) return dropped;
+    for (const auto& [slot, changing] : reducibles)
+        if (auto noted = note_reducible(slot, changing); !noted) return noted;
+    return {};
 }
 
 }  // namespace dynamo

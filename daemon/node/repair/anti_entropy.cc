@@ -22,6 +22,15 @@ std::size_t bytes_of(const std::vector<wire::ExchangeState>& states) {
     return bytes;
 }
 
+constexpr Duration until_sure = std::chrono::milliseconds(50);
+
+/// Levels that one offer goes down in a tree, and the most nodes that it contains.
+constexpr unsigned levels_at_once = 4;
+constexpr std::size_t max_nodes_offered = 2048;
+/// Up to this many equal leaves between two differing ones are read as well: this costs less than
+/// another offer and its reply. They have 2 to 8 records each.
+constexpr std::uint32_t leaves_read_over = 8;
+
 }  // namespace
 
 AntiEntropy::AntiEntropy(NodeRuntime& runtime, LocalStores& stores,
@@ -407,6 +416,252 @@ void AntiEntropy::on(const NodeId& from, std::uint64_t ring, const wire::Exchang
     const Duration rest =
         runtime_.throttle.owed(BackgroundThrottle::Kind::exchange, runtime_.now.instant);
     reply.rest_us = static_cast<std::uint64_t>(rest.count());
+    runtime_.send(from, std::move(reply));
+}
+
+// ------------------------------------------------------------------------------------------- turns
+
+// Decides which partition is compared with which owner next, and when.
+
+// ------------------------------------------------------------------------------ following the ring
+
+Result<void> AntiEntropy::on_ring(RingAdoption came) {
+    pass_.reset();
+    progress_.on_ring();
+    auto followed = rebuilds_.on_ring(came);
+    begin_round();
+    return followed;
+}
+
+void AntiEntropy::begin_round() {
+    const auto& owned = runtime_.routes.served_by(runtime_.self());
+    turn_ = runtime_.random.below(std::max<std::size_t>(1, owned.size()));
+    turn_owner_ = 0;
+    next_turn_ = runtime_.now.instant;
+    if (rebuilds_.empty()) next_turn_ += between_turns();
+}
+
+void AntiEntropy::on_lists() {
+    progress_.on_ring();
+    rebuilds_.on_lists();
+    // Partitions that are not served any more accept no data; they are handed over unchanged.
+    if (pass_ && !runtime_.routes.serves(runtime_.self(), pass_->partition) && !hands_over())
+        pass_.reset();
+}
+
+Result<void> AntiEntropy::rebuild(const std::set<std::uint16_t>& partitions, OwnCopy own) {
+    if (own == OwnCopy::lost && pass_ && partitions.contains(pass_->partition)) pass_.reset();
+    next_turn_ = runtime_.now.instant;
+    return rebuilds_.begin(partitions, own);
+}
+
+void AntiEntropy::rolled_back() {
+    pass_.reset();
+    next_turn_ = runtime_.now.instant + runtime_.options.exchange_interval;
+    progress_.rolled_back();
+    rebuilds_.rolled_back();
+}
+
+Result<void> AntiEntropy::given_up() {
+    pass_.reset();
+    next_turn_ = runtime_.now.instant;
+    progress_.given_up();
+    return rebuilds_.given_up();
+}
+
+// ------------------------------------------------------------------------------------ the schedule
+
+Duration AntiEntropy::between_turns() const {
+    const std::size_t pairs = progress_.entries().size();
+    if (pairs == 0) return runtime_.options.exchange_interval;
+    const auto turns = static_cast<Duration::rep>(2 * pairs);
+    return std::min(
+        runtime_.options.exchange_interval,
+        std::max<Duration>(runtime_.options.exchange_pass / turns, std::chrono::milliseconds(1)));
+}
+
+void AntiEntropy::tick() {
+    if (rebuilds_.tick()) begin_round();
+    if (pass_ && pass_->resting) {
+        if (runtime_.now.instant >= pass_->rests_until) go_on(Duration{0});
+        return;
+    }
+    if (pass_) {
+        if (runtime_.now.instant < pass_->sent + runtime_.options.replica_timeout) return;
+        if (!std::exchange(pass_->resent, true) && !pass_->all_compared) {
+            offer();
+            return;
+        }
+        failure_detector_.silent_since(pass_->partner, pass_->sent);
+        abandon_pass();
+    }
+    const Instant now = runtime_.now.instant;
+    if (now < next_start()) return;
+    const auto put_off = [&](Instant then) {
+        next_turn_ = std::max(next_turn_, then);
+        transfers_rest_until_ = std::max(transfers_rest_until_, then);
+        jobs_.rest_until(then);
+    };
+    if (runtime_.fence.unsure())  // nothing could be stored yet; one answer of a member ends this
+        return put_off(now + until_sure);
+    const Instant ready = runtime_.throttle.ready(BackgroundThrottle::Kind::exchange, now);
+    if (ready > now) return put_off(ready);
+    if (runtime_.fence.out_of_date()) return put_off(now + between_turns());
+    if (runtime_.load.refuse_writes) {  // only handing over continues
+        next_turn_ = std::max(next_turn_, now + between_turns());
+        jobs_.rest_until(now + between_turns());
+    }
+    // A regular comparison that is due comes first, so that jobs and transfers cannot delay them.
+    std::optional<Turn> turn;
+    if (now >= next_regular()) {
+        next_turn_ = now + between_turns();
+        turn = rebuilds_.next();
+        if (!turn) turn = next_in_turn();
+    }
+    if (!turn && now >= transfers_rest_until_) turn = transfer_.next();
+    if (!turn) turn = jobs_.next();
+    if (!turn && now >= transfers_rest_until_) turn = progress_.take_wanted();
+    if (turn) start(*turn);
+}
+
+Instant AntiEntropy::next_regular() const {
+    // Without the notes nothing is known about the copies here.
+    const bool none = progress_.entries().empty() || rebuilds_.notes_unread();
+    return none ? Instant::max() : next_turn_;
+}
+
+Instant AntiEntropy::next_start() const {
+    const Instant ready = progress_.has_wanted() ? runtime_.now.instant : transfer_.ready_at();
+    return std::min({std::max(ready, transfers_rest_until_), next_regular(), jobs_.ready_at()});
+}
+
+Instant AntiEntropy::wake_at() const {
+    if (pass_ && pass_->resting) return pass_->rests_until;
+    if (pass_) return pass_->sent + runtime_.options.replica_timeout;
+    return std::min(next_start(), rebuilds_.wake_at());
+}
+
+std::optional<Turn> AntiEntropy::next_in_turn() {
+    const auto& owned = runtime_.routes.served_by(runtime_.self());
+    for (std::size_t looked = 0; !owned.empty() && looked <= owned.size();) {
+        const std::uint16_t partition = owned[turn_ % owned.size()];
+        const auto owners = runtime_.routes.serving(partition);
+        if (turn_owner_ >= owners.size()) {
+            turn_owner_ = 0;
+            ++turn_;
+            ++looked;
+            continue;
+        }
+        const NodeId& owner = owners[turn_owner_++];
+        if (owner != runtime_.self() && failure_detector_.healthy(owner))
+            return Turn{partition, owner};
+    }
+    return std::nullopt;
+}
+
+// ------------------------------------------------------------------------------------------- trees
+
+// Compares Merkle trees from the top down: the first half of anti-entropy (paper section 4.7).
+
+void AntiEntropy::begin_with(const Tree& tree) {
+    pass_->level = std::min(levels_at_once, tree.depth());
+    for (std::uint32_t node = 0; node < std::uint32_t{1} << pass_->level; ++node)
+        pass_->nodes.push_back(node);
+}
+
+void AntiEntropy::offer_nodes(const Tree& tree) {
+    wire::TreeOffer offer;
+    pass_->id = offer.id = runtime_.next_id();
+    pass_->sent = runtime_.now.instant;
+    offer.partition = pass_->partition;
+    offer.depth = static_cast<std::uint8_t>(tree.depth());
+    offer.level = static_cast<std::uint8_t>(pass_->level);
+    offer.nodes = pass_->nodes;
+    for (const std::uint32_t node : pass_->nodes)
+        append_sum(offer.sums, tree.node(pass_->level, node));
+    runtime_.counters.add("exchange.tree_offers");
+    runtime_.send(pass_->partner, std::move(offer));
+}
+
+void AntiEntropy::on(const NodeId& from, const wire::TreeReply& reply) {
+    if (!pass_ || pass_->id != reply.id || pass_->partner != from || pass_->nodes.empty()) return;
+    if (reply.status == wire::PeerStatusCode::not_owner ||
+        reply.status == wire::PeerStatusCode::behind)
+        return abandon_pass();
+    if (!std::ranges::includes(pass_->nodes, reply.nodes)) {
+        runtime_.counters.add("exchange.odd");
+        return;
+    }
+    pass_->resent = false;
+    const Tree* tree = stores_.of(pass_->partition).trees().want(pass_->partition);
+    if (!tree || reply.status != wire::PeerStatusCode::ok) return compare_all_rows();
+    runtime_.losses.merge({pass_->partition, reply.lost_ms});
+    if (reply.nodes.empty()) return finish_pass();
+    descend(*tree, reply);
+}
+
+void AntiEntropy::descend(const Tree& tree, const wire::TreeReply& reply) {
+    const unsigned deepest = std::min<unsigned>(tree.depth(), reply.depth);
+    if (pass_->level >= deepest) return compare_rows_under(tree, reply.nodes);
+    const unsigned level = std::min(pass_->level + levels_at_once, deepest);
+    const unsigned deeper = level - pass_->level;
+    // With this many nodes, comparing them costs as much as comparing rows.
+    if (reply.nodes.size() << deeper > max_nodes_offered)
+        return compare_rows_under(tree, reply.nodes);
+    pass_->level = level;
+    pass_->nodes.clear();
+    for (const std::uint32_t node : reply.nodes)
+        for (std::uint32_t child = 0; child < std::uint32_t{1} << deeper; ++child)
+            pass_->nodes.push_back(node << deeper | child);
+    offer();
+}
+
+void AntiEntropy::compare_rows_under(const Tree& tree, const std::vector<std::uint32_t>& nodes) {
+    runtime_.counters.add("exchange.nodes_different", nodes.size());
+    const unsigned bits = stores_.of(pass_->partition).trees().partition_bits();
+    // The tree may have been replaced since the offer, and be less deep.
+    const unsigned below = std::max(tree.depth(), pass_->level) - pass_->level;
+    const std::uint32_t nodes_read_over = leaves_read_over >> below;
+    std::uint32_t next = 0;
+    for (const std::uint32_t node : nodes) {
+        RowRange range = rows_under(bits, pass_->partition, pass_->level, node);
+        if (!pass_->ranges.empty() && node - next <= nodes_read_over)
+            pass_->ranges.back().last = range.last;
+        else
+            pass_->ranges.push_back(std::move(range));
+        next = node + 1;
+    }
+    std::ranges::reverse(pass_->ranges);
+    pass_->nodes.clear();
+    next_range() ? offer() : finish_pass();
+}
+
+void AntiEntropy::compare_all_rows() {
+    pass_->nodes.clear();
+    offer();
+}
+
+void AntiEntropy::on(const NodeId& from, std::uint64_t ring, const wire::TreeOffer& offer) {
+    if (!is_sound(offer)) {
+        runtime_.counters.add("exchange.odd");
+        return;
+    }
+    wire::TreeReply reply;
+    reply.id = offer.id;
+    reply.lost_ms = runtime_.losses.since(offer.partition);
+    const Tree* tree = nullptr;
+    reply.status = takes_part(from, ring, offer.partition);
+    // A node whose data may be outdated must not confirm anything. The other end then offers rows,
+    // and the reply to those carries the fence number.
+    if (reply.status == wire::PeerStatusCode::ok &&
+        !stores_.of(offer.partition).rebuilding(offer.partition))
+        tree = stores_.of(offer.partition).trees().want(offer.partition);
+    if (tree && offer.level <= tree->depth()) {
+        reply.depth = static_cast<std::uint8_t>(tree->depth());
+        reply.nodes = different_nodes(*tree, offer);
+    } else if (reply.status == wire::PeerStatusCode::ok) {
+        reply.status = wire::PeerStatusCode::not_ready;
+    }
     runtime_.send(from, std::move(reply));
 }
 

@@ -7,7 +7,6 @@
 #include "libdynamo/wire/state_codec.h"
 
 namespace dynamo {
-
 namespace {
 
 // Upper estimate of what a request has besides its key, value and context.
@@ -53,6 +52,22 @@ bool did_nothing(const Error& error) {
            (error.code == Code::busy || error.code == Code::not_joined || is_elsewhere(error) ||
             error.code == Code::too_few_nodes);
 }
+
+// A connection in the same region takes less. After a longer one the next endpoint is tried as
+// well, which costs little: so a tool waits no longer for a seed that hangs.
+constexpr Duration usual_connect = std::chrono::milliseconds(20);
+
+// For a process that makes only a few requests, asking a seed is faster than fetching the ring
+// first.
+constexpr std::uint64_t requests_before_ring = 4;
+
+// Pause between two refreshes that replies caused, and after a failed one.
+constexpr Duration refresh_pause = std::chrono::milliseconds(100);
+constexpr Duration refresh_failed_pause = std::chrono::milliseconds(1000);
+
+// A connection takes two descriptors, and in a large cluster a client may have contacted every node
+// once.
+constexpr Duration unused_bound = std::chrono::minutes(1);
 
 }  // namespace
 
@@ -466,6 +481,144 @@ std::string_view Session::op_of(EndpointIndex index, std::uint64_t id) const {
 
 const std::string& Session::address_of(EndpointIndex index) const {
     return endpoints_[index].address;
+}
+
+// ------------------------------------------------------------------------------------- connections
+
+// How requests wait for a connection, and go elsewhere when it does not come.
+
+void Session::connect(EndpointIndex index, Instant now) {
+    endpoints_[index].state = Endpoint::State::connecting;
+    endpoints_[index].connecting_since = now;
+    outbox_.connects.push_back(index);
+}
+
+void Session::wait_for(Ticket ticket, EndpointIndex index, Instant now) {
+    Request& request = requests_.at(ticket);
+    Endpoint& endpoint = endpoints_[index];
+    request.waiting_on = index;
+    endpoint.waiting.push_back(ticket);
+    if (endpoint.state == Endpoint::State::idle) connect(index, now);
+    request.patient_until = now + (request.deadline - now) / 4;
+    set_wake(ticket, request, std::min(request.patient_until, now + usual_connect));
+}
+
+void Session::on_connected(EndpointIndex index, Instant now) {
+    Endpoint& endpoint = endpoints_[index];
+    endpoint.state = Endpoint::State::connected;
+    endpoint.locked = false;
+    for (const Ticket ticket : std::exchange(endpoint.waiting, {}))
+        if (const auto found = requests_.find(ticket);
+            found != requests_.end() && found->second.waiting_on == index)
+            send(ticket, index, now);
+}
+
+void Session::on_refused(EndpointIndex index, const std::string& reason, Instant now, Code code) {
+    endpoints_.avoid(index, now);
+    endpoints_[index].locked = code == Code::not_permitted;
+    release_waiting(index, reason, now);
+}
+
+void Session::release_waiting(EndpointIndex index, const std::string& reason, Instant now) {
+    Endpoint& endpoint = endpoints_[index];
+    endpoint.state = Endpoint::State::idle;
+    for (const Ticket ticket : std::exchange(endpoint.waiting, {})) {
+        const auto found = requests_.find(ticket);
+        if (found == requests_.end() || found->second.waiting_on != index) continue;
+        found->second.waiting_on.reset();
+        note(found->second, index, reason);
+        dispatch(ticket, now);
+    }
+}
+
+/// Nothing was sent yet, so it is always safe to try another endpoint, if there is one.
+void Session::on_slow_connect(Ticket ticket, Request& request, Instant now) {
+    const EndpointIndex index = *request.waiting_on;
+    const auto other = next_for(request, now);
+    if (!other) return set_wake(ticket, request, request.deadline);
+    if (now < request.patient_until) {
+        // The connection may still come. Another endpoint is connected too, and the request goes to
+        // the first that is ready.
+        if (endpoints_[*other].state == Endpoint::State::connected) {
+            endpoints_.suspect(index, now);
+            request.waiting_on.reset();
+            request.again = true;
+            return dispatch(ticket, now);
+        }
+        if (endpoints_[*other].state == Endpoint::State::idle) connect(*other, now);
+        return set_wake(ticket, request, std::min(request.patient_until, now + usual_connect / 10));
+    }
+    const Duration spent = now - endpoints_[index].connecting_since;
+    endpoints_.suspect(index, now);
+    outbox_.closes.push_back(index);
+    release_waiting(index, "did not take the connection within " + text_of(spent), now);
+}
+
+// ------------------------------------------------------------------------------------ own requests
+
+// The session's own requests: it refreshes the ring, probes endpoints that do not answer, and
+// closes unused connections.
+
+void Session::keep_ring_fresh(Instant now) {
+    if (options_.routing != Routing::coordinator || refreshing_ || in_flight_ == 0) return;
+    if (now < refresh_not_before_ || (!options_.cluster.empty() && cluster_.empty())) return;
+    const bool is_behind = router_.has_ring() && newest_seen_ > routes().number();
+    const bool is_due =
+        (router_.has_ring() || submitted_ > requests_before_ring) && now >= refresh_due_;
+    // The node that reported the newer version has the ring for it.
+    if (is_behind || is_due) ask_ring(is_behind ? std::optional(newest_at_) : std::nullopt, now);
+}
+
+bool Session::may_learn_ring(Instant now) const {
+    return options_.routing == Routing::coordinator && !router_.has_ring() &&
+           (refreshing_ || now >= refresh_not_before_);
+}
+
+void Session::ask_ring(std::optional<EndpointIndex> from, Instant now) {
+    refreshing_ = true;
+    start(Purpose::ring, wire::RingRequest{true}, from, now);
+}
+
+void Session::on_ring(const Result<wire::ClientReply>& result, Instant now) {
+    refreshing_ = false;
+    refresh_not_before_ = now + refresh_failed_pause;
+    const auto* reply = result ? std::get_if<wire::RingReply>(&*result) : nullptr;
+    if (!reply) return;
+    const auto state = wire::decode_ring(reply->state);
+    if (!state || state->epochs.empty()) return;
+    // Ignores the ring of a seed in another cluster, which would misdirect requests.
+    if (!cluster_.empty() && state->cluster.bytes() != cluster_) return;
+    learn(*state, now);
+}
+
+void Session::learn(const RingState& ring, Instant now) {
+    cluster_ = ring.cluster.bytes();
+    router_.adopt(ring);
+    newest_seen_ = routes().number();
+    refresh_not_before_ = now + refresh_pause;
+    refresh_due_ = now + options_.ring_refresh;
+}
+
+void Session::probe_silent(Instant now) {
+    const EndpointIndex index = endpoints_.to_probe(now);
+    if (index == endpoints_.count()) return;
+    endpoints_[index].probing = true;
+    start(Purpose::probe, wire::HelloRequest{options_.program}, index, now);
+}
+
+void Session::close_unused(Instant now) {
+    if (now < unused_due_) return;
+    unused_due_ = now + unused_bound / 4;
+    for (EndpointIndex index = 0; index < endpoints_.count(); ++index) {
+        Endpoint& endpoint = endpoints_[index];
+        if (endpoint.state != Endpoint::State::connected || endpoint.used + unused_bound > now)
+            continue;
+        const bool is_asked = std::ranges::any_of(
+            attempts_, [index](const auto& entry) { return entry.second.endpoint == index; });
+        if (is_asked) continue;
+        endpoint.state = Endpoint::State::idle;
+        outbox_.closes.push_back(index);
+    }
 }
 
 }  // namespace dynamo
