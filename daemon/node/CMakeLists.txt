@@ -2,7 +2,7 @@
 dynamo_layer(dynamo_node
     shards/all_shards.cc runtime/background_throttle.cc runtime/cluster_time.cc runtime/counters.cc runtime/expected_keys.cc runtime/fence.cc
     runtime/losses.cc node.cc
-    node_undo.cc runtime/runtime.cc shards/shard_parts.cc
+    node_undo.cc round.cc runtime/runtime.cc shards/shard_parts.cc
     answers/gc.cc answers/inspect.cc answers/status.cc answers/stored_keys.cc
     answers/lost.cc answers/upkeep.cc
     coordination/active_preference_list.cc coordination/claims.cc coordination/coordinator.cc

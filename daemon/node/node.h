@@ -3,24 +3,19 @@
 // SANS-IO: no socket, clock, thread, file or library call. The loop (daemon/shell) and the
 // simulator (tests/sim) run this identical code the same way:
 //
-//     drain → step → ask peers → commit → send
+//     drain → step → commit → send
 //
 //     on_client / on_peer / on_unreachable / on_load / tick     any number of times
-//     send outbox().take_early()          requests to peers, which promise nothing
-//     storage.commit(); save outbox().ring and vote durably if they are set
-//     send outbox(); on_sent(); clear it  no reply is sent before its write is durable
-//
-// When the commit fails, the loop calls commit_failed() instead of sending.
+//     finish_round()                      commits, and sends the outbox (round.h)
 //
 // A node may divide its partitions among several shards, each with a storage of its own. The steps
 // above are then those of the whole node, and commit all shards (local/shard_set.h). Between two
 // of them the shards can take steps side by side, for the messages that are about one key:
 //
-//     shard_for(message) ──► shard(i).on_client / on_peer ──► commit its storage, send its outbox
+//     shard_for(message) ──► shard(i).on_client / on_peer ──► finish_round() of the shard
 //                       └──► none: wait until all shards have sent, then a step of the whole node
 //
-// When the commit of a shard fails, it takes no further step before commit_failed().
-//
+
 // Threads: one owner at a time. While shards take steps, each has an owner of its own, and the
 //          node's owner may call only shard_for(), self() and is_ready(); they may call envelope().
 // Errors:  a bad request gets an error reply; a message between peers that makes no sense is

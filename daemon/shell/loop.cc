@@ -149,7 +149,8 @@ Result<void> Loop::turn(int signals, bool& signalled) {
     step(began);
     // A commit that waits for the disk includes messages that have arrived since. But it costs less
     // than one large value.
-    for (int more = 0; more < shared_steps && took_ && !took_much_ && will_sync(); ++more) {
+    for (int more = 0; more < shared_steps && took_ && !took_much_; ++more) {
+        if (!will_sync(node_.outbox(), *this, options_.durability)) break;
         const Now now = now_of_system();
         if (now.instant - began.instant >= longest_drain) break;
         signalled = wait(Duration(0), signals) || signalled;
@@ -369,41 +370,20 @@ void Loop::reject(ClientHandle client, const wire::Rejected& rejected) {
 // ------------------------------------------------------------------------------------------ settle
 
 Result<void> Loop::settle() {
-    // Peers can work while this node waits for its disk. Otherwise it costs less to send them one
-    // frame after the commit than two.
-    if (will_sync()) send_to_peers(node_.outbox().take_early());
-    const auto committed = commit();
-    if (node_.outbox().ring) {
-        if (auto saved = directory_.save_ring(*node_.outbox().ring); !saved) {
-            saved.error().message = "cannot save the ring: " + saved.error().message;
-            return saved;
-        }
-    }
-    if (node_.outbox().vote) {
-        if (auto saved = directory_.save_vote(*node_.outbox().vote); !saved) {
-            saved.error().message = "cannot save a vote: " + saved.error().message;
-            return saved;
-        }
-    }
-    send_outbox();
-    if (!committed) return committed;
+    if (auto finished = finish_round(node_, *this, options_.durability); !finished) return finished;
+    if (fatal_) return std::unexpected(*fatal_);
     // Check this after reads too: otherwise each read would fail, and the process would go on
     // forever.
     if (auto broken = storage_.broken()) return std::unexpected(std::move(*broken));
     return {};
 }
 
-Durability Loop::durability() {
-    return node_.outbox().sync ? Durability::sync : options_.durability;
-}
-
-bool Loop::will_sync() { return storage_.has_changes() && durability() == Durability::sync; }
-
-Result<void> Loop::commit() {
+Result<void> Loop::commit(Durability durability, bool has_node_notes) {
     const auto began = now_of_system().instant;
-    const auto committed = storage_.commit(durability(), node_.outbox().has_node_notes);
+    auto committed = storage_.commit(durability, has_node_notes);
     count_commit(now_of_system().instant - began);
-    return committed ? committed : commit_failed(committed.error(), began);
+    if (!committed) note_failed_commit(committed.error(), began);
+    return committed;
 }
 
 void Loop::count_commit(Duration took) {
@@ -416,10 +396,10 @@ void Loop::count_commit(Duration took) {
                                       in_milliseconds(took)));
 }
 
-Result<void> Loop::commit_failed(const Error& error, Instant began) {
+void Loop::note_failed_commit(const Error& error, Instant began) {
     ++stats_.commit_failures;
     log_.write_rarely("commit", Severity::error, "commit failed: " + error.message);
-    node_.commit_failed(error);
+
     if (error.code == Code::storage_full) {
         // Refuse writes until the next check of the disk; the engine itself still works.
         is_full_ = true;
@@ -429,14 +409,13 @@ Result<void> Loop::commit_failed(const Error& error, Instant began) {
         sample.refuse_deletes = true;
         sample.gauges = gauges();
         node_.on_load(sample);
-        return {};
+        return;
     }
     // Compare times instead of counting consecutive failures: empty commits in between always
     // succeed.
     const bool is_second = last_failure_ && began - *last_failure_ < failure_memory;
     last_failure_ = began;
-    if (error.code == Code::corrupt || is_second) return std::unexpected(error);
-    return {};
+    if (error.code == Code::corrupt || is_second) fatal_ = error;
 }
 
 void Loop::write_log(const std::vector<Outbox::LogLine>& lines) {
@@ -456,8 +435,7 @@ void Loop::send_to_peers(const std::vector<Outbox::ToPeer>& messages) {
                    });
 }
 
-void Loop::send_outbox() {
-    Outbox& outbox = node_.outbox();
+Instant Loop::send(Outbox& outbox) {
     write_log(outbox.log);
     send_to_peers(outbox.peers);
     outbox.clients.insert(outbox.clients.begin(), std::move_iterator(rejections_.begin()),
@@ -466,8 +444,7 @@ void Loop::send_outbox() {
     pack_for_clients(outbox.clients, batching_, [&](ClientHandle client, wire::Frames frames) {
         return transport_.send_client(client, std::move(frames));
     });
-    node_.on_sent(outbox, now_of_system().instant);
-    outbox.clear();
+    return now_of_system().instant;
 }
 
 // ------------------------------------------------------------------------------------------ upkeep
@@ -666,9 +643,9 @@ Result<void> Loop::halt_shards() {
         }
         take_reports();
         if (!failure) return {};
-        auto goes_on = commit_failed(*failure, now_of_system().instant);
+        note_failed_commit(*failure, now_of_system().instant);
+        node_.commit_failed(*failure);
         if (auto settled = settle(); !settled) return settled;
-        if (!goes_on) return goes_on;
         for (const auto& [client, is_slow] : noticed_.paces) node_.on_slow(client, is_slow);
         resume_shards();
     }

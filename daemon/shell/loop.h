@@ -29,7 +29,7 @@
 #include <vector>
 
 #include "daemon/node/local/shard_set.h"
-#include "daemon/node/node.h"
+#include "daemon/node/round.h"
 #include "daemon/shell/data_dir/data_directory.h"
 #include "daemon/shell/process/log.h"
 #include "daemon/shell/shard_loop.h"
@@ -53,7 +53,7 @@ struct LoopOptions {
     std::function<void()> on_access = [] {};
 };
 
-class Loop {
+class Loop final : private NodeRoundIo {
   public:
     Loop(Node& node, ShardSet& storage, DataDirectory& directory, Transport& transport, Log& log,
          LoopOptions options);
@@ -105,16 +105,23 @@ class Loop {
     void scrub_directory(Instant now);
     [[nodiscard]] std::uint64_t bytes_between_looks() const;
     [[nodiscard]] Result<void> settle();
-    [[nodiscard]] Durability durability();
-    [[nodiscard]] bool will_sync();
-    [[nodiscard]] Result<void> commit();
+    [[nodiscard]] bool has_changes() const override { return storage_.has_changes(); }
+    [[nodiscard]] Result<void> commit(Durability durability, bool has_node_notes) override;
+    [[nodiscard]] Result<void> save_ring(const RingState& ring) override {
+        return directory_.save_ring(ring);
+    }
+    [[nodiscard]] Result<void> save_vote(const wire::Ballots& vote) override {
+        return directory_.save_vote(vote);
+    }
+    void send_early(std::vector<Outbox::ToPeer> requests) override { send_to_peers(requests); }
+    [[nodiscard]] Instant send(Outbox& outbox) override;
     void count_commit(Duration took);
-    /// Returns the error if the loop has to end.
-    [[nodiscard]] Result<void> commit_failed(const Error& error, Instant began);
+    /// Sets `fatal_` if the loop has to end.
+    void note_failed_commit(const Error& error, Instant began);
     /// Gives the storage engine a small share of the time for its own work.
     void tidy();
     void send_to_peers(const std::vector<Outbox::ToPeer>& messages);
-    void send_outbox();
+
     void write_log(const std::vector<Outbox::LogLine>& lines);
     [[nodiscard]] std::vector<std::pair<std::string, double>> gauges() const;
     [[nodiscard]] Duration patience(Instant now) const;
@@ -149,6 +156,7 @@ class Loop {
     bool is_full_ = false;
     Usage usage_;  // at the last look at the load
     std::optional<Instant> last_failure_;
+    std::optional<Error> fatal_;  // ends the loop when the replies are sent
     Duration last_commit_{0};
     Instant next_load_{};
     std::uint64_t taken_bytes_ = 0;  // since the last look at the load

@@ -141,37 +141,38 @@ std::optional<Error> ShardLoop::step() {
         handle_next_few(now);
         if (shard_.read_turns.has_read_much() || now.instant - began.instant >= longest_step) break;
     }
-    Outbox& outbox = shard_.runtime.outbox;
-    Storage& storage = shard_.runtime.storage;
-    const Durability durability = outbox.sync ? Durability::sync : durability_;
-    // Peers can work while this shard waits for its disk.
-    if (durability == Durability::sync && storage.has_changes()) {
-        Report early;
-        pack(outbox.take_early(), early);
-        if (!early.peers.empty()) {
-            publish(std::move(early));
-            bell_.ring();
-        }
-    }
-    const Instant commits = now_of_system().instant;
-    auto committed = storage.commit(durability);
-    const Instant now = now_of_system().instant;
-    Report report;
-    report.times.push_back({now - began.instant, now - commits});
-    if (committed) {
-        pack(outbox.peers, report);
-        pack_for_clients(outbox.clients, batching_, [&](ClientHandle client, wire::Frames frames) {
-            report.bytes += frames.body.size();
-            report.clients.emplace_back(client, std::move(frames));
-            return true;
-        });
-        report.log = std::move(outbox.log);
-        shard_.on_sent(outbox, now);
-        outbox.clear();
-    }
-    report.wake_at = committed && !storage.broken() ? shard_.wake_at() : now;
-    publish(std::move(report));
-    return committed ? std::nullopt : std::optional(std::move(committed.error()));
+    auto finished = finish_round(shard_, *this, durability_);
+    round_.times.push_back({commit_ended_ - began.instant, commit_ended_ - commit_began_});
+    round_.wake_at =
+        finished && !shard_.runtime.storage.broken() ? shard_.wake_at() : commit_ended_;
+    publish(std::exchange(round_, {}));
+    return finished ? std::nullopt : std::optional(std::move(finished.error()));
+}
+
+void ShardLoop::send_early(std::vector<Outbox::ToPeer> requests) {
+    Report early;
+    pack(requests, early);
+    if (early.peers.empty()) return;
+    publish(std::move(early));
+    bell_.ring();
+}
+
+Result<void> ShardLoop::commit(Durability durability, bool /*has_node_notes*/) {
+    commit_began_ = now_of_system().instant;
+    auto committed = shard_.runtime.storage.commit(durability);
+    commit_ended_ = now_of_system().instant;
+    return committed;
+}
+
+Instant ShardLoop::send(Outbox& outbox) {
+    pack(outbox.peers, round_);
+    pack_for_clients(outbox.clients, batching_, [&](ClientHandle client, wire::Frames frames) {
+        round_.bytes += frames.body.size();
+        round_.clients.emplace_back(client, std::move(frames));
+        return true;
+    });
+    round_.log = std::move(outbox.log);
+    return commit_ended_;
 }
 
 void ShardLoop::handle_next_few(Now now) {

@@ -21,14 +21,14 @@
 #include <variant>
 #include <vector>
 
-#include "daemon/node/node.h"
+#include "daemon/node/round.h"
 #include "daemon/node/shards/shard_parts.h"
 #include "daemon/shell/bell.h"
 #include "daemon/shell/transport/transport.h"
 
 namespace dynamo {
 
-class ShardLoop {
+class ShardLoop final : private RoundIo {
   public:
     /// What the steps since the last report have produced.
     struct Report {
@@ -54,7 +54,7 @@ class ShardLoop {
     ShardLoop(const ShardLoop&) = delete;
     ShardLoop& operator=(const ShardLoop&) = delete;
     /// Ends after the present step.
-    ~ShardLoop();
+    ~ShardLoop() override;
 
     /// `batches`: the client understands batches.
     void add(ClientHandle client, bool batches, wire::Request&& request);
@@ -97,6 +97,10 @@ class ShardLoop {
     /// Handles taken messages until a step is full. Returns the error of its commit.
     [[nodiscard]] std::optional<Error> step();
     void handle_next_few(Now now);
+    [[nodiscard]] bool has_changes() const override { return shard_.runtime.storage.has_changes(); }
+    [[nodiscard]] Result<void> commit(Durability durability, bool has_node_notes) override;
+    void send_early(std::vector<Outbox::ToPeer> requests) override;
+    [[nodiscard]] Instant send(Outbox& outbox) override;
     void pack(const std::vector<Outbox::ToPeer>& messages, Report& report) const;
     void publish(Report report);
 
@@ -114,6 +118,9 @@ class ShardLoop {
     std::size_t handled_ = 0;  ///< of `taken_`
     std::vector<BytesView> keys_;
     std::set<ClientHandle> batching_;
+    Report round_;  ///< of the present step
+    Instant commit_began_;
+    Instant commit_ended_;
 
     std::mutex lock_;                  // guards what follows
     std::condition_variable to_work_;  // the thread waits for it

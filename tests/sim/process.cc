@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "daemon/node/round.h"
 #include "daemon/node/shards/shard_parts.h"
 #include "libdynamo/wire/state_codec.h"
 #include "tests/sim/describe.h"
@@ -289,45 +290,142 @@ void Process::serve(Part part, const wire::PeerEnvelope& envelope, wire::PeerMes
     if (repairs && disk_.changes().size() > changes_before) world_.marks.hit(Mark::read_repair);
 }
 
-bool Process::store(Part part, Outbox& outbox, Boundary crash_at) {
-    if (crash_at == Boundary::before_commit) {
-        crash(crash_at);
-        return false;
+/// The disk and the network during one round. The node has to outlive the round, so a process that
+/// dies in it has no further effect, and is removed by end().
+class Process::Round final : public NodeRoundIo {
+  public:
+    Round(Process& process, Part part)
+        : process_(process),
+          world_(process.world_),
+          part_(part),
+          wrote_(process.has_changes(part)),
+          crash_at_(process.crash_in(part)) {
+        if (wrote_) process_.around_.announced(process_.index_, process_.disk_.changes());
     }
-    if (crash_at == Boundary::between_shards) {
-        crash_between_shards();
-        return false;
+
+    [[nodiscard]] bool has_changes() const override {
+        return !is_committed_ ? wrote_ : !forgot_failure_ && stores_changes();
     }
-    if (const auto committed = commit(part); !committed) {
-        const bool synced = committed.error().code != Code::storage;
-        if (!synced && !has_bug(Bug::failed_sync_forgotten)) {
+
+    void send_early(std::vector<Outbox::ToPeer> requests) override {
+        Outbox early;
+        early.peers = std::move(requests);
+        if (world_.setup.sends_exactly_w) process_.keep_exactly_w(early.peers);
+        process_.send(early, process_.node_->envelope(), Boundary::none);
+    }
+
+    Result<void> commit(Durability durability, bool has_node_notes) override {
+        is_committed_ = true;
+        if (reaches(Boundary::before_commit)) return fail(Code::storage, "the process has died");
+        if (reaches(Boundary::between_shards))
+            process_.disk_.allow_commits(1 + chance(Stream::disk).below(process_.loops_ - 1));
+        auto committed = part_ ? process_.shards_->shards()[*part_]->commit(durability)
+                               : process_.shards_->commit(durability, has_node_notes);
+        if (is_dead_) return fail(Code::storage, "the process has died");
+        if (!committed) {
+            const bool synced = committed.error().code != Code::storage;
+            forgot_failure_ = !synced && has_bug(Bug::failed_sync_forgotten);
+            is_dead_ = sync_failed_ = !synced && !forgot_failure_;
+            if (world_.trace.wordy())
+                world_.say(process_.options_.self.name +
+                           " cannot commit: " + committed.error().message);
+            if (is_dead_ || (synced && part_)) return committed;
+        }
+        if (chance(Stream::disk).chance(0.05)) process_.disk_.flush();
+        (void)reaches(Boundary::before_ring);
+        return forgot_failure_ ? Result<void>{} : committed;
+    }
+
+    Result<void> save_ring(const RingState& ring) override {
+        if (is_dead_) return {};
+        process_.ring_ = wire::encode(ring);
+        process_.around_.saved_ring(process_.index_, ring);
+        return {};
+    }
+
+    Result<void> save_vote(const wire::Ballots& vote) override {
+        if (!is_dead_) process_.vote_ = vote;
+        return {};
+    }
+
+    Instant send(Outbox& outbox) override {
+        const Instant now = process_.now().instant;
+        if (is_dead_) return now;
+        Outbox said;
+        said.clients = std::exchange(outbox.clients, {});
+        said.peers = std::exchange(outbox.peers, {});
+        const wire::PeerEnvelope envelope = process_.node_->envelope();
+        if (!is_committed_) {
+            process_.send(said, envelope, Boundary::none);
+            return now;
+        }
+        for (const Outbox::LogLine& line : outbox.log)
+            if (world_.trace.wordy())
+                world_.say(process_.options_.self.name + " logs: " + line.text);
+        if (reaches(Boundary::before_send)) return now;
+        if (wrote_) return now + send_after_commit(std::move(said), envelope);
+        process_.send(said, envelope, crash_at_);
+        is_dead_ = crash_at_ != Boundary::none;
+        return now;
+    }
+
+    void end(const Result<void>& finished) {
+        if (sync_failed_) {
             world_.marks.hit(Mark::sync_failed);
-            die_of("a sync failed");
-            return false;
+            process_.die_of("a sync failed");
+        } else if (is_dead_) {
+            process_.crash(crash_at_);
+        } else if (!finished) {
+            process_.shard_failure_ = finished.error();
+        } else {
+            process_.wake_for_work();
         }
-        if (world_.trace.wordy())
-            world_.say(options_.self.name + " cannot commit: " + committed.error().message);
-        if (synced && part) {
-            shard_failure_ = committed.error();
-            return false;
-        }
-        if (synced) node_->commit_failed(committed.error());
     }
-    Random random = world_.chance.at(Stream::disk, index_, turns_);
-    if (random.chance(0.05)) disk_.flush();
-    outbox = std::move(outbox_of(part));
-    outbox_of(part).clear();
-    if (crash_at == Boundary::before_ring) {
-        crash(crash_at);
-        return false;
+
+  private:
+    [[nodiscard]] Random chance(Stream stream) const {
+        return world_.chance.at(stream, process_.index_, process_.turns_);
     }
-    if (outbox.ring) {
-        ring_ = wire::encode(*outbox.ring);
-        around_.saved_ring(index_, *outbox.ring);
+    [[nodiscard]] bool stores_changes() const {
+        return part_ ? process_.shards_->shards()[*part_]->has_changes()
+                     : process_.shards_->has_changes();
     }
-    if (outbox.vote && !has_bug(Bug::vote_forgets)) vote_ = *outbox.vote;
-    return true;
-}
+    /// Returns whether the process dies here.
+    [[nodiscard]] bool reaches(Boundary boundary) {
+        is_dead_ = is_dead_ || crash_at_ == boundary;
+        return crash_at_ == boundary;
+    }
+
+    /// Returns how long the commit takes.
+    Duration send_after_commit(Outbox said, const wire::PeerEnvelope& envelope) {
+        if (world_.setup.sends_exactly_w && world_.setup.durability == Durability::os)
+            process_.keep_exactly_w(said.peers);
+        const bool slow = world_.timeline.now() < process_.slow_until_;
+        const auto most =
+            slow ? 2'000'000u : static_cast<std::uint64_t>(world_.setup.commit_most.count());
+        const Duration takes(static_cast<std::int64_t>(20 + chance(Stream::turn).below(most)));
+        ++process_.sending_;
+        world_.timeline.after(takes, [&process = process_, said = std::move(said), envelope,
+                                      crash_at = crash_at_, run = process_.runs_] {
+            if (run != process.runs_ || !process.node_) return;
+            --process.sending_;
+            process.send(said, envelope, crash_at);
+            if (crash_at != Boundary::none) return process.crash(crash_at);
+            process.wake_for_work();
+        });
+        return takes;
+    }
+
+    Process& process_;
+    World& world_;
+    Part part_;
+    bool wrote_;
+    Boundary crash_at_;
+    bool is_committed_ = false;
+    bool is_dead_ = false;
+    bool sync_failed_ = false;
+    bool forgot_failure_ = false;
+};
 
 void Process::keep_exactly_w(std::vector<Outbox::ToPeer>& peers) {
     std::erase_if(peers, [&](const Outbox::ToPeer& to) {
@@ -353,61 +451,16 @@ void Process::keep_exactly_w(std::vector<Outbox::ToPeer>& peers) {
 void Process::settle(Part part) {
     ++turns_;
     for (const wire::LostPartition& loss : lost()) world_.ever_lost.insert(loss.partition);
-    const bool wrote = has_changes(part);
-    const Boundary crash_at = crash_in(part);
-    wire::PeerEnvelope envelope = node_->envelope();
-    Outbox outbox;
     if (disk_.is_broken()) {
         world_.marks.hit(Mark::engine_broke);
         return die_of("the engine is broken");
     }
-    if (has_bug(Bug::acknowledged_before_commit)) {
-        // The planted bug: everything is said first, and the commit comes when the turn is over.
-        Outbox early = outbox_of(part);
-        early.ring.reset();
-        send(part, early, envelope, Boundary::none);
-        if (!node_) return;
-        outbox_of(part).clients.clear();
-        outbox_of(part).peers.clear();
-    }
-    if (wrote) {
-        // As the loop does: questions to peers leave before the commit.
-        around_.announced(index_, disk_.changes());
-        Outbox early;
-        early.peers = outbox_of(part).take_early();
-        if (has_bug(Bug::acknowledged_early))
-            std::erase_if(outbox_of(part).peers, [&](const Outbox::ToPeer& to) {
-                const bool acknowledges = std::holds_alternative<wire::WriteReply>(to.message);
-                if (acknowledges) early.peers.push_back(to);
-                return acknowledges;
-            });
-        if (world_.setup.sends_exactly_w) keep_exactly_w(early.peers);
-        send(part, early, envelope, Boundary::none);
-    }
-    if (!store(part, outbox, crash_at)) return;
-    envelope = node_->envelope();  // it says nothing of what was undone
-    for (const Outbox::LogLine& line : outbox.log)
-        if (world_.trace.wordy()) world_.say(options_.self.name + " logs: " + line.text);
-    if (crash_at == Boundary::before_send) return crash(crash_at);
-    if (!wrote) {
-        send(part, outbox, envelope, crash_at);
-    } else {
-        Random random = world_.chance.at(Stream::turn, index_, turns_);
-        const bool slow = world_.timeline.now() < slow_until_;
-        const auto most =
-            slow ? 2'000'000u : static_cast<std::uint64_t>(world_.setup.commit_most.count());
-        ++sending_;
-        world_.timeline.after(
-            Duration(static_cast<std::int64_t>(20 + random.below(most))),
-            [this, part, outbox = std::move(outbox), envelope, crash_at, run = runs_] {
-                if (run != runs_ || !node_) return;
-                --sending_;
-                send(part, outbox, envelope, crash_at);
-                if (node_) wake(inbox_.empty() ? node_->wake_at() : world_.timeline.now());
-            });
-    }
-    if (node_) wake(inbox_.empty() ? node_->wake_at() : world_.timeline.now());
+    Round round(*this, part);
+    round.end(part ? finish_round(node_->shard(*part), round, world_.setup.durability)
+                   : finish_round(*node_, round, world_.setup.durability));
 }
+
+void Process::wake_for_work() { wake(inbox_.empty() ? node_->wake_at() : world_.timeline.now()); }
 
 /// Some nodes hear of rings late: what they coordinate and answer by then, they do by an old one.
 bool Process::is_unheard(const Outbox::ToPeer& to) const {
@@ -418,8 +471,7 @@ bool Process::is_unheard(const Outbox::ToPeer& to) const {
     return world_.chance.at(Stream::ring, receiver ^ turns_, index_).chance(0.93);
 }
 
-void Process::send(Part part, const Outbox& outbox, const wire::PeerEnvelope& envelope,
-                   Boundary crash_at) {
+void Process::send(const Outbox& outbox, const wire::PeerEnvelope& envelope, Boundary crash_at) {
     // One frame for each destination, in the order of first mention, as the transport does.
     std::vector<std::pair<std::string, wire::PeerFrame>> frames;
     for (const Outbox::ToPeer& peer : outbox.peers) {
@@ -435,20 +487,15 @@ void Process::send(Part part, const Outbox& outbox, const wire::PeerEnvelope& en
     }
     std::size_t left = crash_at == Boundary::mid_send ? frames.size() / 2 : SIZE_MAX;
     for (const auto& [address, frame] : frames) {
-        if (left-- == 0) return crash(crash_at);
+        if (left-- == 0) return;
         around_.send_peer(index_, address, wire::encode_peer(frame));
     }
-    if (crash_at == Boundary::mid_send) return crash(crash_at);
+    if (crash_at == Boundary::mid_send) return;
     for (const Outbox::ToClient& client : outbox.clients) {
         const bool passed_on = passed_on_.erase(client.reply.id) > 0;
         around_.replied(index_, client.client, client.reply, passed_on);
         around_.send_client(index_, client.client, wire::encode_replies({client.reply}, false));
     }
-    if (part)
-        node_->shard(*part).on_sent(outbox, now().instant);
-    else
-        node_->on_sent(outbox, now().instant);
-    if (crash_at == Boundary::after_send) crash(crash_at);
 }
 
 }  // namespace dynamo::sim

@@ -4,8 +4,8 @@
 //           ▲      ▲        ▲               ▲  ▲ in the middle
 //           └──────┴────────┴───────────────┴──┴── where a crash can be armed
 //
-// The same order as daemon/shell/loop; time passes between the commit and the sending, so that
-// packets queue up and are taken as a batch.
+// The order is the daemon's own code (daemon/node/round.h). Time passes between the commit and the
+// sending, so that packets queue up and are taken as a batch.
 //
 // With several shards, each takes its own step for the messages that are routed to it. The turn
 // of the whole node follows if anything is left for it.
@@ -130,9 +130,11 @@ class Process {
     };
     /// A shard that takes a step by itself; none: the whole node.
     using Part = std::optional<unsigned>;
+    class Round;
 
     [[nodiscard]] Now now() const;
     void wake(Instant when);
+    void wake_for_work();
     void turn();
     void take(const Input& input);
     void take_client(const Packet& packet);
@@ -146,17 +148,18 @@ class Process {
     [[nodiscard]] Outbox& outbox_of(Part part);
     [[nodiscard]] bool has_changes(Part part);
     [[nodiscard]] bool seals();
-    [[nodiscard]] Result<void> commit(Part part);
+
     [[nodiscard]] Boundary crash_in(Part part);
-    void crash_between_shards();
+
     /// Of the requests of one put, those to more than W - 1 others are lost: only anti-entropy
     /// finds the rest.
     void keep_exactly_w(std::vector<Outbox::ToPeer>& peers);
     /// The second half of a turn: commit, save the ring, send.
     void settle(Part part = {});
-    [[nodiscard]] bool store(Part part, Outbox& outbox, Boundary crash);
+
     [[nodiscard]] bool is_unheard(const Outbox::ToPeer& to) const;
-    void send(Part part, const Outbox& outbox, const wire::PeerEnvelope& envelope, Boundary crash);
+    /// Sends only some of it if the process crashes meanwhile.
+    void send(const Outbox& outbox, const wire::PeerEnvelope& envelope, Boundary crash);
     void crash(Boundary at);
     void stop();
     /// The storage is of no use any more: ends, and starts again a little later.

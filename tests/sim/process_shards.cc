@@ -59,25 +59,12 @@ bool Process::has_changes(Part part) {
 
 bool Process::seals() { return loops_ > 1 && node_->outbox().has_node_notes; }
 
-Result<void> Process::commit(Part part) {
-    const Outbox& outbox = outbox_of(part);
-    const Durability durability = outbox.sync ? Durability::sync : world_.setup.durability;
-    return part ? shards_->shards()[*part]->commit(durability)
-                : shards_->commit(durability, outbox.has_node_notes);
-}
-
 Boundary Process::crash_in(Part part) {
     if (armed_ == Boundary::between_shards) return !part && seals() ? armed_ : Boundary::none;
     const Outbox& said = outbox_of(part);
     const bool speaks = !said.clients.empty() || !said.peers.empty();
     return has_changes(part) || (speaks && armed_ > Boundary::before_ring) ? armed_
                                                                            : Boundary::none;
-}
-
-void Process::crash_between_shards() {
-    disk_.allow_commits(1 + world_.chance.at(Stream::disk, index_, turns_).below(loops_ - 1));
-    (void)commit({});
-    crash(Boundary::between_shards);
 }
 
 }  // namespace dynamo::sim

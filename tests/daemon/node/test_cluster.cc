@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "daemon/node/local/local_store.h"
+#include "daemon/node/round.h"
 #include "libdynamo/base/check.h"
 #include "libdynamo/wire/state_codec.h"
 #include "tests/libdynamo/ring/settled.h"
@@ -113,6 +114,7 @@ void TestCluster::start(std::size_t index) {
     machine.node = std::make_unique<Node>(machine.options, machine.ring,
                                           std::vector<Storage*>{machine.storage.get()},
                                           Random(seed_++ * 7919), now_of(index));
+    machine.node->recall(machine.vote);
     flush(index);
 }
 
@@ -139,25 +141,52 @@ std::size_t TestCluster::index_of(const NodeId& id) const {
     return machines_.size();
 }
 
-void TestCluster::flush(std::size_t index) {
-    Machine& machine = *machines_[index];
-    Outbox& outbox = machine.node->outbox();
-    DYN_CHECK(machine.storage->commit(Durability::sync).has_value());
-    if (outbox.ring) machine.ring = outbox.ring;
-    for (auto& to : outbox.peers) {
-        std::size_t target = index_of(to.node);
-        if (to.node.is_none())
-            for (std::size_t i = 0; i < machines_.size(); ++i)
-                if (address_of(i) == to.address) target = i;
-        if (target == machines_.size()) continue;
-        auto envelope = machine.node->envelope();
-        if (!to.node.is_none()) envelope.to = Bytes(to.node.bytes());
-        letters_.push_back({index, target, std::move(envelope), std::move(to.message)});
+class TestCluster::Round final : public NodeRoundIo {
+  public:
+    Round(TestCluster& cluster, std::size_t index)
+        : cluster_(cluster), index_(index), machine_(*cluster.machines_[index]) {}
+
+    [[nodiscard]] bool has_changes() const override { return machine_.storage->has_changes(); }
+    Result<void> commit(Durability durability, bool /*has_node_notes*/) override {
+        return machine_.storage->commit(durability);
     }
-    for (auto& to : outbox.clients) answers_[to.reply.id] = std::move(to.reply.body);
-    machine.log.insert(machine.log.end(), outbox.log.begin(), outbox.log.end());
-    machine.node->on_sent(outbox, now_.instant);
-    outbox.clear();
+    Result<void> save_ring(const RingState& ring) override {
+        machine_.ring = ring;
+        return {};
+    }
+    Result<void> save_vote(const wire::Ballots& vote) override {
+        machine_.vote = vote;
+        return {};
+    }
+    void send_early(std::vector<Outbox::ToPeer> requests) override {
+        for (auto& to : requests) {
+            std::size_t target = cluster_.index_of(to.node);
+            if (to.node.is_none())
+                for (std::size_t i = 0; i < cluster_.machines_.size(); ++i)
+                    if (address_of(i) == to.address) target = i;
+            if (target == cluster_.machines_.size()) continue;
+            auto envelope = machine_.node->envelope();
+            if (!to.node.is_none()) envelope.to = Bytes(to.node.bytes());
+            cluster_.letters_.push_back(
+                {index_, target, std::move(envelope), std::move(to.message)});
+        }
+    }
+    Instant send(Outbox& outbox) override {
+        send_early(std::move(outbox.peers));
+        for (auto& to : outbox.clients) cluster_.answers_[to.reply.id] = std::move(to.reply.body);
+        machine_.log.insert(machine_.log.end(), outbox.log.begin(), outbox.log.end());
+        return cluster_.now_.instant;
+    }
+
+  private:
+    TestCluster& cluster_;
+    std::size_t index_;
+    Machine& machine_;
+};
+
+void TestCluster::flush(std::size_t index) {
+    Round round(*this, index);
+    DYN_CHECK(finish_round(*machines_[index]->node, round, Durability::sync).has_value());
 }
 
 std::size_t TestCluster::ask(std::size_t node, wire::ClientRequest request, ClientHandle client) {

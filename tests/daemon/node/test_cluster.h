@@ -108,10 +108,12 @@ class TestCluster {
         NodeOptions options;
         std::unique_ptr<MemoryStorage> storage;
         std::optional<RingState> ring;
+        wire::Ballots vote;
         std::unique_ptr<Node> node;
         WallMs behind = 0;
         std::vector<Outbox::LogLine> log;
     };
+    class Round;
     struct Letter {
         std::size_t from;
         std::size_t to;
