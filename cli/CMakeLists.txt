@@ -13,7 +13,7 @@ dynamo_layer(cli_common
     common/tool/manual.cc common/lists/object_finder.cc
     common/tool/options.cc common/io/output.cc common/io/output_file.cc common/cluster/pace.cc common/kv/pair_line.cc
     common/args/parse.cc common/args/profile.cc common/io/progress.cc common/lists/source.cc common/tool/spec.cc common/io/terminal.cc
-    common/lists/text_decoder.cc common/lists/text_finder.cc common/kv/ttl.cc common/bulk/write_options.cc
+    ../libdynamo/text/text_decoder.cc common/lists/text_finder.cc common/kv/ttl.cc common/bulk/write_options.cc
     LINKS dynamo_client dynamo_text fmt::fmt nlohmann_json::nlohmann_json)
 target_link_libraries(cli_common PRIVATE CLI11::CLI11)
 # What nearly every file of the tools reads, and reads for longer than it is compiled.

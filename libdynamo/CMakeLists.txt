@@ -6,7 +6,7 @@ pkg_check_modules(ZMQ REQUIRED IMPORTED_TARGET GLOBAL libzmq)
 set_target_properties(PkgConfig::ZMQ PROPERTIES INTERFACE_INCLUDE_DIRECTORIES "${ZMQ_INCLUDEDIR}"
                                                 INTERFACE_COMPILE_OPTIONS "")
 
-dynamo_layer(dynamo_base base/address.cc base/bytes.cc base/check.cc base/error.cc base/hash.cc
+dynamo_layer(dynamo_base base/address.cc text/encodings.cc base/check.cc base/error.cc base/hash.cc
              base/histogram.cc base/quote.cc
              LINKS PkgConfig::MD PkgConfig::XXHASH)
 dynamo_layer(dynamo_text text/units.cc)

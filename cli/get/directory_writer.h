@@ -12,7 +12,7 @@
 #include <string>
 #include <string_view>
 
-#include "cli/common/io/descriptor.h"
+#include "libdynamo/os/descriptor.h"
 #include "dynamo/error.h"
 
 namespace dynamo::cli {

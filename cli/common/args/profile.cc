@@ -14,7 +14,7 @@
 #include "cli/common/io/files.h"
 #include "cli/common/io/output.h"
 #include "cli/common/lists/line.h"
-#include "cli/common/lists/text_decoder.h"
+#include "libdynamo/text/text_decoder.h"
 
 namespace dynamo::cli {
 namespace {

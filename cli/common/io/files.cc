@@ -14,7 +14,7 @@
 #include <ctime>
 #include <utility>
 
-#include "cli/common/io/descriptor.h"
+#include "libdynamo/os/descriptor.h"
 #include "cli/common/io/interrupt.h"
 #include "cli/common/io/output_file.h"
 

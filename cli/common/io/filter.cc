@@ -14,7 +14,7 @@
 #include <utility>
 
 #include "cli/common/io/command.h"
-#include "cli/common/io/descriptor.h"
+#include "libdynamo/os/descriptor.h"
 #include "cli/common/io/exit.h"
 #include "cli/common/io/files.h"
 #include "cli/common/io/interrupt.h"

@@ -13,7 +13,7 @@
 #include <filesystem>
 #include <utility>
 
-#include "cli/common/io/descriptor.h"
+#include "libdynamo/os/descriptor.h"
 #include "cli/common/io/interrupt.h"
 #include "cli/common/io/output.h"
 

@@ -6,7 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "cli/common/lists/json_item.h"
-#include "cli/common/lists/text_decoder.h"
+#include "libdynamo/text/text_decoder.h"
 #include "cli/common/lists/text_finder.h"
 
 namespace dynamo::cli {

@@ -10,7 +10,7 @@
 #include <string>
 #include <string_view>
 
-#include "cli/common/lists/text_decoder.h"
+#include "libdynamo/text/text_decoder.h"
 #include "dynamo/error.h"
 
 namespace dynamo::cli {

@@ -1,4 +1,4 @@
-#include "cli/common/lists/text_decoder.h"
+#include "libdynamo/text/text_decoder.h"
 
 #include <fmt/format.h>
 
