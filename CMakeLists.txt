@@ -1,7 +1,8 @@
 # Dynamo: a daemon, its tools and the library between them. One target per layer; an arrow of the
 # house is a link line here, and tests/tidy holds the includes to it.
 cmake_minimum_required(VERSION 3.25)
-project(dynamo VERSION 0.1.0 LANGUAGES C CXX)
+# The minor version rises with each new data format or wire feature.
+project(dynamo VERSION 0.7.0 LANGUAGES C CXX)
 
 set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
@@ -9,7 +10,14 @@ set(CMAKE_CXX_EXTENSIONS OFF)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 if(NOT CMAKE_BUILD_TYPE)
-    set(CMAKE_BUILD_TYPE RelWithDebInfo)
+    set(CMAKE_BUILD_TYPE Release)
+    set(CMAKE_CXX_FLAGS_RELEASE "-O2 -DNDEBUG")
+endif()
+find_program(DYNAMO_CCACHE ccache)
+if(DYNAMO_CCACHE AND NOT DEFINED CMAKE_CXX_COMPILER_LAUNCHER)
+    # Without these settings it caches nothing that uses a precompiled header.
+    set(CMAKE_CXX_COMPILER_LAUNCHER
+        env CCACHE_SLOPPINESS=pch_defines,time_macros ${DYNAMO_CCACHE})
 endif()
 
 set(DYNAMO_SANITIZE "" CACHE STRING "Sanitizers to build with, as -fsanitize= takes them")
@@ -41,12 +49,49 @@ if(DYNAMO_SANITIZE)
     target_link_options(dynamo_flags INTERFACE -fsanitize=${DYNAMO_SANITIZE})
 endif()
 
-# dynamo_layer(NAME sources... LINKS targets...): one layer, one static library.
-function(dynamo_layer name)
-    cmake_parse_arguments(LAYER "" "" "LINKS" ${ARGN})
-    add_library(${name} STATIC ${LAYER_UNPARSED_ARGUMENTS})
-    target_link_libraries(${name} PUBLIC dynamo_flags ${LAYER_LINKS})
+# dynamo_unite_folders(TARGET): each folder of its sources is compiled as one file.
+function(dynamo_unite_folders target)
+    set_target_properties(${target} PROPERTIES UNITY_BUILD_MODE GROUP)
+    get_target_property(sources ${target} SOURCES)
+    foreach(source ${sources})
+        cmake_path(ABSOLUTE_PATH source NORMALIZE)
+        cmake_path(GET source PARENT_PATH folder)
+        cmake_path(GET folder FILENAME folder)
+        set_source_files_properties(${source} PROPERTIES UNITY_GROUP ${folder})
+    endforeach()
 endfunction()
+
+# dynamo_layer(NAME sources... FOLDERS folders... LINKS targets... [COLD]): a static library of these
+# sources and of all in these folders. COLD code is on the path of no request and no batch, so it is
+# compiled quickly rather than well.
+function(dynamo_layer name)
+    cmake_parse_arguments(LAYER "COLD" "" "FOLDERS;LINKS" ${ARGN})
+    set(sources ${LAYER_UNPARSED_ARGUMENTS})
+    foreach(folder ${LAYER_FOLDERS})
+        file(GLOB found RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} CONFIGURE_DEPENDS ${folder}/*.cc)
+        list(APPEND sources ${found})
+    endforeach()
+    add_library(${name} STATIC ${sources})
+    target_link_libraries(${name} PUBLIC dynamo_flags ${LAYER_LINKS})
+    dynamo_unite_folders(${name})
+    if(LAYER_COLD AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+        target_compile_options(${name} PRIVATE $<$<NOT:$<CONFIG:Debug>>:-Og>)
+    endif()
+endfunction()
+
+# What --version prints. A source archive has no commit.
+execute_process(COMMAND git rev-parse --short=7 HEAD WORKING_DIRECTORY ${PROJECT_SOURCE_DIR}
+                OUTPUT_VARIABLE commit ERROR_QUIET OUTPUT_STRIP_TRAILING_WHITESPACE)
+if(NOT commit OR NOT EXISTS ${PROJECT_SOURCE_DIR}/.git)
+    set(commit unknown)
+elseif(EXISTS ${PROJECT_SOURCE_DIR}/.git/logs/HEAD)
+    set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS .git/logs/HEAD)
+endif()
+file(CONFIGURE OUTPUT release.cc CONTENT [[
+#include "libdynamo/text/release.h"
+const char* dynamo::release_text() { return "@PROJECT_VERSION@ (@commit@)"; }
+]] @ONLY)
+dynamo_layer(dynamo_release ${CMAKE_CURRENT_BINARY_DIR}/release.cc)
 
 # Comes first, so that the rules after it find what they install.
 install(CODE "include(\"${CMAKE_CURRENT_BINARY_DIR}/build_what_is_missing.cmake\")" ALL_COMPONENTS)
@@ -54,9 +99,9 @@ add_subdirectory(libdynamo)
 add_subdirectory(daemon)
 add_subdirectory(cli)
 # What ./quickstart builds, and all that is installed.
-add_custom_target(daemon_and_tools DEPENDS ${DYNAMO_LIBRARIES} dynamod ${DYNAMO_TOOLS})
+add_custom_target(daemon_and_tools DEPENDS ${DYNAMO_LIBRARIES} dynamod dyn dyn-bench)
 set(installed)
-foreach(target ${DYNAMO_LIBRARIES} dynamod ${DYNAMO_TOOLS})
+foreach(target ${DYNAMO_LIBRARIES} dynamod dyn dyn-bench)
     list(APPEND installed $<TARGET_FILE:${target}>)
 endforeach()
 file(GENERATE OUTPUT build_what_is_missing.cmake CONTENT "

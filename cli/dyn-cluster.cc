@@ -437,9 +437,10 @@ bool ClusterTool::is_there(const std::string& file) const {
 }
 
 }  // namespace
-}  // namespace dynamo::cli
 
-int main(int count, char** words) {
-    dynamo::cli::ClusterTool tool;
-    return dynamo::cli::run_tool(tool.spec(), count, words);
+int cluster_main(int count, char** words) {
+    ClusterTool tool;
+    return run_tool(tool.spec(), count, words);
 }
+
+}  // namespace dynamo::cli

@@ -316,9 +316,10 @@ bool DelTool::delete_page(Client& client, const KeyPage& page) {
 }
 
 }  // namespace
-}  // namespace dynamo::cli
 
-int main(int count, char** words) {
-    dynamo::cli::DelTool tool;
-    return dynamo::cli::run_tool(tool.spec(), count, words);
+int del_main(int count, char** words) {
+    DelTool tool;
+    return run_tool(tool.spec(), count, words);
 }
+
+}  // namespace dynamo::cli

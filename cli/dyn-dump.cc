@@ -323,9 +323,10 @@ int DumpTool::dump() {
 }
 
 }  // namespace
-}  // namespace dynamo::cli
 
-int main(int count, char** words) {
-    dynamo::cli::DumpTool tool;
-    return dynamo::cli::run_tool(tool.spec(), count, words);
+int dump_main(int count, char** words) {
+    DumpTool tool;
+    return run_tool(tool.spec(), count, words);
 }
+
+}  // namespace dynamo::cli

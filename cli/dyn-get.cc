@@ -486,9 +486,10 @@ Outcome GetTool::failure_of(const Line& line, const std::string& key, const Erro
 }
 
 }  // namespace
-}  // namespace dynamo::cli
 
-int main(int count, char** words) {
-    dynamo::cli::GetTool tool;
-    return dynamo::cli::run_tool(tool.spec(), count, words);
+int get_main(int count, char** words) {
+    GetTool tool;
+    return run_tool(tool.spec(), count, words);
 }
+
+}  // namespace dynamo::cli

@@ -216,9 +216,10 @@ int IncrTool::run_batch() {
 }
 
 }  // namespace
-}  // namespace dynamo::cli
 
-int main(int count, char** words) {
-    dynamo::cli::IncrTool tool;
-    return dynamo::cli::run_tool(tool.spec(), count, words);
+int incr_main(int count, char** words) {
+    IncrTool tool;
+    return run_tool(tool.spec(), count, words);
 }
+
+}  // namespace dynamo::cli

@@ -81,9 +81,10 @@ int KeygenTool::print_key(const std::string& file, const KeyPair& pair) const {
 }
 
 }  // namespace
-}  // namespace dynamo::cli
 
-int main(int count, char** words) {
-    dynamo::cli::KeygenTool tool;
-    return dynamo::cli::run_tool(tool.spec(), count, words);
+int keygen_main(int count, char** words) {
+    KeygenTool tool;
+    return run_tool(tool.spec(), count, words);
 }
+
+}  // namespace dynamo::cli

@@ -204,9 +204,10 @@ int KeysTool::run() {
 }
 
 }  // namespace
-}  // namespace dynamo::cli
 
-int main(int count, char** words) {
-    dynamo::cli::KeysTool tool;
-    return dynamo::cli::run_tool(tool.spec(), count, words);
+int keys_main(int count, char** words) {
+    KeysTool tool;
+    return run_tool(tool.spec(), count, words);
 }
+
+}  // namespace dynamo::cli

@@ -452,9 +452,10 @@ int LoadTool::run() {
 }
 
 }  // namespace
-}  // namespace dynamo::cli
 
-int main(int count, char** words) {
-    dynamo::cli::LoadTool tool;
-    return dynamo::cli::run_tool(tool.spec(), count, words);
+int load_main(int count, char** words) {
+    LoadTool tool;
+    return run_tool(tool.spec(), count, words);
 }
+
+}  // namespace dynamo::cli

@@ -309,9 +309,10 @@ int LockTool::take_away() {
 }
 
 }  // namespace
-}  // namespace dynamo::cli
 
-int main(int count, char** words) {
-    dynamo::cli::LockTool tool;
-    return dynamo::cli::run_tool(tool.spec(), count, words);
+int lock_main(int count, char** words) {
+    LockTool tool;
+    return run_tool(tool.spec(), count, words);
 }
+
+}  // namespace dynamo::cli

@@ -251,9 +251,10 @@ int MergeTool::report(const std::string& key, std::size_t siblings, std::size_t 
 }
 
 }  // namespace
-}  // namespace dynamo::cli
 
-int main(int count, char** words) {
-    dynamo::cli::MergeTool tool;
-    return dynamo::cli::run_tool(tool.spec(), count, words);
+int merge_main(int count, char** words) {
+    MergeTool tool;
+    return run_tool(tool.spec(), count, words);
 }
+
+}  // namespace dynamo::cli

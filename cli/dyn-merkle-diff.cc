@@ -339,9 +339,10 @@ int MerkleDiff::run() {
 }
 
 }  // namespace
-}  // namespace dynamo::cli
 
-int main(int count, char** words) {
-    dynamo::cli::MerkleDiff tool;
-    return dynamo::cli::run_tool(tool.spec(), count, words);
+int merkle_diff_main(int count, char** words) {
+    MerkleDiff tool;
+    return run_tool(tool.spec(), count, words);
 }
+
+}  // namespace dynamo::cli

@@ -379,9 +379,10 @@ int PutTool::run_batch() {
 }
 
 }  // namespace
-}  // namespace dynamo::cli
 
-int main(int count, char** words) {
-    dynamo::cli::PutTool tool;
-    return dynamo::cli::run_tool(tool.spec(), count, words);
+int put_main(int count, char** words) {
+    PutTool tool;
+    return run_tool(tool.spec(), count, words);
 }
+
+}  // namespace dynamo::cli

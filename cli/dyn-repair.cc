@@ -432,9 +432,10 @@ int RepairTool::run() {
 }
 
 }  // namespace
-}  // namespace dynamo::cli
 
-int main(int count, char** words) {
-    dynamo::cli::RepairTool tool;
-    return dynamo::cli::run_tool(tool.spec(), count, words);
+int repair_main(int count, char** words) {
+    RepairTool tool;
+    return run_tool(tool.spec(), count, words);
 }
+
+}  // namespace dynamo::cli

@@ -221,9 +221,10 @@ int RingTool::where() {
 }
 
 }  // namespace
-}  // namespace dynamo::cli
 
-int main(int count, char** words) {
-    dynamo::cli::RingTool tool;
-    return dynamo::cli::run_tool(tool.spec(), count, words);
+int ring_main(int count, char** words) {
+    RingTool tool;
+    return run_tool(tool.spec(), count, words);
 }
+
+}  // namespace dynamo::cli

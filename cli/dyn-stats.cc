@@ -273,9 +273,10 @@ int StatsTool::run() {
 }
 
 }  // namespace
-}  // namespace dynamo::cli
 
-int main(int count, char** words) {
-    dynamo::cli::StatsTool tool;
-    return dynamo::cli::run_tool(tool.spec(), count, words);
+int stats_main(int count, char** words) {
+    StatsTool tool;
+    return run_tool(tool.spec(), count, words);
 }
+
+}  // namespace dynamo::cli

@@ -279,9 +279,10 @@ int TopTool::run() {
 }
 
 }  // namespace
-}  // namespace dynamo::cli
 
-int main(int count, char** words) {
-    dynamo::cli::TopTool tool;
-    return dynamo::cli::run_tool(tool.spec(), count, words);
+int top_main(int count, char** words) {
+    TopTool tool;
+    return run_tool(tool.spec(), count, words);
 }
+
+}  // namespace dynamo::cli

@@ -171,9 +171,10 @@ int UpdateTool::print(const std::string& key, const Updated& updated) const {
 }
 
 }  // namespace
-}  // namespace dynamo::cli
 
-int main(int count, char** words) {
-    dynamo::cli::UpdateTool tool;
-    return dynamo::cli::run_tool(tool.spec(), count, words);
+int update_main(int count, char** words) {
+    UpdateTool tool;
+    return run_tool(tool.spec(), count, words);
 }
+
+}  // namespace dynamo::cli

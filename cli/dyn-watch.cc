@@ -344,9 +344,10 @@ int WatchTool::finish(int exit) {
 }
 
 }  // namespace
-}  // namespace dynamo::cli
 
-int main(int count, char** words) {
-    dynamo::cli::WatchTool tool;
-    return dynamo::cli::run_tool(tool.spec(), count, words);
+int watch_main(int count, char** words) {
+    WatchTool tool;
+    return run_tool(tool.spec(), count, words);
 }
+
+}  // namespace dynamo::cli

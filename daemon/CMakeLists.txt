@@ -1,19 +1,19 @@
 add_subdirectory(storage)
 add_subdirectory(node)
 add_subdirectory(shell)
-dynamo_layer(dynamo_salvage salvage/directory.cc LINKS dynamo_node dynamo_storage_salvage)
+dynamo_layer(dynamo_salvage FOLDERS salvage LINKS dynamo_node dynamo_storage_salvage COLD)
 
 find_path(CLI11_INCLUDE_DIR CLI/CLI.hpp REQUIRED)
 find_path(TOMLPLUSPLUS_INCLUDE_DIR toml++/toml.h REQUIRED)
-dynamo_layer(dynamo_config config/config.cc config/file.cc config/finish.cc config/options.cc config/text.cc
-             config/values.cc
-             LINKS dynamo_shell dynamo_text)
+dynamo_layer(dynamo_config FOLDERS config LINKS dynamo_shell dynamo_release COLD)
 target_include_directories(dynamo_config SYSTEM PRIVATE ${CLI11_INCLUDE_DIR}
                                                         ${TOMLPLUSPLUS_INCLUDE_DIR})
 target_compile_definitions(dynamo_config PUBLIC DYNAMO_VERSION="${PROJECT_VERSION}")
 
 add_executable(dynamod main.cc)
-target_link_libraries(dynamod PRIVATE dynamo_config dynamo_shell)
+# Of an inline function the linker keeps the first copy, so cold code comes last.
+target_link_libraries(dynamod PRIVATE dynamo_shell dynamo_node dynamo_storage dynamo_storage_buffer
+                                      dynamo_storage_bdb dynamo_wire dynamo_config)
 # Messages live for a millisecond and come in many sizes: jemalloc spares a tenth of a busy node's
 # time. The sanitizers bring allocators of their own.
 if(NOT DYNAMO_SANITIZE)

@@ -6,18 +6,19 @@ pkg_check_modules(ZMQ REQUIRED IMPORTED_TARGET GLOBAL libzmq)
 set_target_properties(PkgConfig::ZMQ PROPERTIES INTERFACE_INCLUDE_DIRECTORIES "${ZMQ_INCLUDEDIR}"
                                                 INTERFACE_COMPILE_OPTIONS "")
 
-dynamo_layer(dynamo_base base/address.cc text/encodings.cc base/check.cc base/error.cc base/hash.cc
-             base/histogram.cc base/quote.cc
-             LINKS PkgConfig::MD PkgConfig::XXHASH)
-dynamo_layer(dynamo_text text/units.cc)
-dynamo_layer(dynamo_keys keys/keys.cc LINKS dynamo_base PkgConfig::ZMQ)
-dynamo_layer(dynamo_version version/clock.cc version/counter.cc version/siblings.cc LINKS dynamo_base)
+# A plain path: find_package(msgpack) finds the C package as readily as the C++ one.
+find_path(MSGPACK_INCLUDE_DIR msgpack.hpp REQUIRED)
 
-add_subdirectory(ring)
-add_subdirectory(wire)
-dynamo_layer(dynamo_watch watch/follower.cc watch/lost_feeds.cc watch/place.cc watch/reported_states.cc
-             LINKS dynamo_wire)
-add_subdirectory(client)
+dynamo_layer(dynamo_base FOLDERS base text LINKS PkgConfig::MD PkgConfig::XXHASH)
+dynamo_layer(dynamo_os FOLDERS os)
+dynamo_layer(dynamo_keys FOLDERS keys LINKS dynamo_base PkgConfig::ZMQ)
+dynamo_layer(dynamo_version FOLDERS version LINKS dynamo_base)
+dynamo_layer(dynamo_ring FOLDERS ring LINKS dynamo_base)
+dynamo_layer(dynamo_wire FOLDERS wire LINKS dynamo_ring dynamo_version)
+target_include_directories(dynamo_wire SYSTEM PRIVATE ${MSGPACK_INCLUDE_DIR})
+dynamo_layer(dynamo_watch FOLDERS watch LINKS dynamo_wire)
+dynamo_layer(dynamo_client FOLDERS client client/session client/channel archive admin
+             LINKS dynamo_watch dynamo_keys dynamo_os PkgConfig::ZMQ)
 
 # What is installed: one archive of all layers, the headers of include/dynamo, and what finds them.
 add_library(dynamo STATIC)
@@ -36,7 +37,7 @@ if(DYNAMO_SHARED)
     target_link_options(dynamo_shared PRIVATE
                         -Wl,--version-script=${CMAKE_CURRENT_SOURCE_DIR}/exports.map -Wl,--no-undefined)
     target_link_libraries(dynamo_shared PRIVATE PkgConfig::ZMQ PkgConfig::MD PkgConfig::XXHASH)
-    foreach(layer base keys version ring wire watch client)
+    foreach(layer base os keys version ring wire watch client)
         set_target_properties(dynamo_${layer} PROPERTIES POSITION_INDEPENDENT_CODE ON)
         target_compile_options(dynamo_${layer} PRIVATE -fno-semantic-interposition)
     endforeach()
@@ -44,7 +45,7 @@ if(DYNAMO_SHARED)
 endif()
 set(DYNAMO_LIBRARIES ${DYNAMO_LIBRARIES} PARENT_SCOPE)
 foreach(library ${DYNAMO_LIBRARIES})
-    foreach(layer base keys version ring wire watch client)
+    foreach(layer base os keys version ring wire watch client)
         target_sources(${library} PRIVATE $<TARGET_OBJECTS:dynamo_${layer}>)
     endforeach()
     set_target_properties(${library} PROPERTIES LINKER_LANGUAGE CXX)
@@ -60,7 +61,7 @@ include(CMakePackageConfigHelpers)
 set(DYNAMO_CMAKE_DIR ${CMAKE_INSTALL_LIBDIR}/cmake/dynamo)
 configure_package_config_file(dynamoConfig.cmake.in dynamoConfig.cmake
                               INSTALL_DESTINATION ${DYNAMO_CMAKE_DIR})
-write_basic_package_version_file(dynamoConfigVersion.cmake COMPATIBILITY SameMinorVersion)
+write_basic_package_version_file(dynamoConfigVersion.cmake COMPATIBILITY AnyNewerVersion)
 
 # The prefix is where dynamo.pc lies, wherever it was installed to or moved since. Directories that
 # were configured as whole paths stay what they are.

@@ -1,5 +1,5 @@
 # Tests are compiled quickly rather than well; the simulator, whose time is its running, is not.
-if(CMAKE_BUILD_TYPE STREQUAL "RelWithDebInfo" AND NOT DYNAMO_SANITIZE)
+if(NOT DYNAMO_SANITIZE)
     set(DYNAMO_TEST_SPEED -O0)
 endif()
 
@@ -40,7 +40,7 @@ function(dynamo_test name)
     set_tests_properties(${name} PROPERTIES TIMEOUT ${TEST_TIMEOUT} LABELS "${TEST_LABELS}")
 endfunction()
 
-foreach(area libdynamo daemon bench paper sim cluster hosts cli interop install packages release tidy fuzz)
+foreach(area support libdynamo daemon bench paper sim cluster hosts cli interop install packages release tidy fuzz)
     if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${area}/CMakeLists.txt)
         add_subdirectory(${area})
     endif()

@@ -61,7 +61,7 @@ void BenchOptions::declare_mix(App& run) {
                whole(settings.reads_percent, 0, 100));
     run.option({.letter = "",
                 .name = "--distribution",
-                .help = "distribution of the keys; default: uniform",
+                .help = "distribution of the keys, by default the first",
                 .value = "NAME",
                 .choices = {"uniform", "zipf"}},
                [this](const std::string& name) -> Result<void> {

@@ -53,10 +53,10 @@ bool replace(int parent, const std::string& name, std::string_view bytes, const 
     const Descriptor file(::openat(parent, partial.c_str(),
                                    O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW,
                                    as_umask_says));
-    if (file.open() && old != nullptr) {
+    if (file.is_open() && old != nullptr) {
         make_alike(file.get(), *old);
     }
-    if (file.open() && write_whole(file.get(), bytes) &&
+    if (file.is_open() && write_whole(file.get(), bytes) &&
         ::renameat(parent, partial.c_str(), parent, name.c_str()) == 0) {
         return true;
     }
@@ -100,8 +100,8 @@ Result<void> DirectoryWriter::open(const std::string& directory) {
     path_ = directory;
     std::error_code error;
     std::filesystem::create_directories(directory, error);
-    root_.set(::open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-    return root_.open() ? Result<void>() : cannot_write(directory);
+    root_ = Descriptor(::open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+    return root_.is_open() ? Result<void>() : cannot_write(directory);
 }
 
 Result<bool> DirectoryWriter::write(const std::string& name, std::string_view bytes) {
@@ -119,7 +119,7 @@ Result<bool> DirectoryWriter::write(const std::string& name, std::string_view by
             return cannot_write_here(name);
         }
         parent.close();
-        parent.set(next);
+        parent = Descriptor(next);
         begin = end + 1;
     }
     const std::string last = name.substr(begin);

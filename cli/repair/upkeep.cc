@@ -81,8 +81,8 @@ void Upkeep::build(App& app) {
         app.verb("hints", "list or deliver hints, the writes that nodes hold for others");
     hints_verb.operands(
         {.name = "list|flush",
-         .help = "list: how many hints each node holds for which owner, and how old they are; "
-                 "flush: deliver them now, and wait until they are delivered",
+         .help = "with list: how many hints each node holds for which owner, and how old they are; "
+                 "with flush: deliver them now, and wait until they are delivered",
          .least = 1,
          .most = 1,
          .complete =

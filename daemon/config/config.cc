@@ -18,6 +18,7 @@
 #include "daemon/config/options.h"
 #include "daemon/config/text.h"
 #include "daemon/shell/process/process.h"
+#include "libdynamo/text/release.h"
 
 namespace dynamo {
 
@@ -334,7 +335,7 @@ CommandLine read_command_line(std::span<const std::string> arguments,
         return line;
     }
     if (given->contains("version")) {
-        line.out = "dynamod " DYNAMO_VERSION "\n";
+        line.out = fmt::format("dynamod {}\n", release_text());
         return line;
     }
     auto config = make_config(*given, environment);

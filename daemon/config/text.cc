@@ -1,10 +1,12 @@
 #include "daemon/config/text.h"
 
 #include <fmt/format.h>
-#include <iconv.h>
 
 #include <algorithm>
 #include <array>
+
+#include "libdynamo/text/text_decoder.h"
+#include "libdynamo/text/utf8.h"
 
 namespace dynamo {
 
@@ -21,34 +23,14 @@ const char* wide_encoding(std::string_view bytes) {
     return bytes[1] == '\0' ? "UTF-16LE" : "UTF-16BE";
 }
 
-Result<std::string> from_wide(std::string bytes, const char* encoding) {
-    iconv_t converter = iconv_open("UTF-8", encoding);
-    std::string out(bytes.size() * 2, '\0');  // a unit of two bytes becomes three at most
-    char* from = bytes.data();
-    char* to = out.data();
-    std::size_t from_left = bytes.size();
-    std::size_t to_left = out.size();
-    const std::size_t converted = iconv(converter, &from, &from_left, &to, &to_left);
-    iconv_close(converter);
-    if (converted == static_cast<std::size_t>(-1))
+Result<std::string> from_wide(std::string_view bytes, std::string_view encoding) {
+    using Coding = TextDecoder::Coding;
+    std::string out;
+    if (!TextDecoder(encoding == "UTF-16LE" ? Coding::little : Coding::big)
+             .decode(bytes, true, out))
         return fail(Code::bad_request,
                     fmt::format("is damaged {} text; save it as UTF-8", encoding));
-    out.resize(out.size() - to_left);
     return out;
-}
-
-/// Returns how many bytes the first character of `text` has; 0 when it is not UTF-8.
-std::size_t character_size(std::string_view text) {
-    const auto byte = [&](std::size_t at) { return static_cast<unsigned char>(text[at]); };
-    const std::size_t size = byte(0) < 0x80                      ? 1
-                             : byte(0) >= 0xC2 && byte(0) < 0xE0 ? 2
-                             : byte(0) >= 0xE0 && byte(0) < 0xF0 ? 3
-                             : byte(0) >= 0xF0 && byte(0) < 0xF5 ? 4
-                                                                 : 0;
-    if (size == 0 || text.size() < size) return 0;
-    for (std::size_t at = 1; at < size; ++at)
-        if ((byte(at) & 0xC0) != 0x80) return 0;
-    return size;
 }
 
 /// Recognizes no-break, wide and zero-width spaces, and a byte-order mark in the middle of joined
@@ -116,13 +98,6 @@ std::string_view doubt_about(std::string_view value) {
 
 }  // namespace
 
-std::string_view trimmed(std::string_view text) {
-    constexpr std::string_view spaces = " \t\r\n";
-    const auto first = text.find_first_not_of(spaces);
-    if (first == std::string_view::npos) return {};
-    return text.substr(first, text.find_last_not_of(spaces) - first + 1);
-}
-
 std::string lower_case(std::string_view text) {
     std::string out(text);
     for (char& byte : out)
@@ -132,7 +107,7 @@ std::string lower_case(std::string_view text) {
 
 Result<std::string> plain_text(std::string bytes) {
     if (const char* encoding = wide_encoding(bytes)) {
-        auto converted = from_wide(std::move(bytes), encoding);
+        auto converted = from_wide(bytes, encoding);
         if (!converted) return converted;
         bytes = std::move(*converted);
     }
@@ -154,7 +129,7 @@ Result<std::string> without_comment(std::string_view line) {
         const char here = line.front();
         const bool after_space = out.empty() || out.back() == ' ' || out.back() == '\t';
         if (quote == '\0' && here == '#' && after_space) break;
-        const auto size = character_size(line);
+        const auto size = utf8_length(line);
         if (size == 0)
             return fail(Code::bad_request,
                         "a character that is not UTF-8; save the file as UTF-8, or leave the "

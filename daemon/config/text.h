@@ -11,6 +11,7 @@
 #include <string_view>
 
 #include "dynamo/error.h"
+#include "libdynamo/text/words.h"
 
 namespace dynamo {
 
@@ -34,8 +35,6 @@ struct BareSetting {
 /// `line` comes from without_comment(). Refuses a line that can be read in two ways.
 [[nodiscard]] Result<BareSetting> bare_setting(std::string_view line);
 
-/// Returns the text without white space around it.
-[[nodiscard]] std::string_view trimmed(std::string_view text);
 /// Changes ASCII letters only.
 [[nodiscard]] std::string lower_case(std::string_view text);
 

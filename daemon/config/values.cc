@@ -1,7 +1,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <numeric>
 #include <utility>
 
 #include "daemon/config/config.h"
@@ -9,27 +8,6 @@
 #include "libdynamo/text/units.h"
 
 namespace dynamo {
-
-namespace {
-
-/// Returns how many bytes must be inserted, removed, replaced or swapped with a neighbour to get
-/// from one word to the other.
-std::size_t edits_between(std::string_view from, std::string_view to) {
-    std::vector<std::vector<std::size_t>> edits(from.size() + 1,
-                                                std::vector<std::size_t>(to.size() + 1));
-    for (std::size_t i = 0; i <= from.size(); ++i) edits[i][0] = i;
-    std::iota(edits[0].begin(), edits[0].end(), std::size_t{0});
-    for (std::size_t i = 1; i <= from.size(); ++i)
-        for (std::size_t j = 1; j <= to.size(); ++j) {
-            const std::size_t replaced = edits[i - 1][j - 1] + (from[i - 1] == to[j - 1] ? 0 : 1);
-            edits[i][j] = std::min({replaced, edits[i - 1][j] + 1, edits[i][j - 1] + 1});
-            if (i > 1 && j > 1 && from[i - 1] == to[j - 2] && from[i - 2] == to[j - 1])
-                edits[i][j] = std::min(edits[i][j], edits[i - 2][j - 2] + 1);
-        }
-    return edits[from.size()][to.size()];
-}
-
-}  // namespace
 
 Result<std::uint64_t> parse_size(std::string_view text) {
     if (const auto size = size_in(trimmed(text))) return *size;

@@ -29,7 +29,7 @@ void Ballast::lay() {
     if (bytes_ == 0 || ::stat(file_.c_str(), &status) == 0) return;
     const auto room = free_bytes_at(directory_);
     if (!room || *room / least_free < bytes_) return;
-    const FileHandle file(::open(file_.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0600));
+    const Descriptor file(::open(file_.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0600));
     if (!file.is_open()) return;
     if (::posix_fallocate(file.get(), 0, static_cast<off_t>(bytes_)) != 0) release();
 }

@@ -43,7 +43,7 @@ Result<Lost> ask_each(const std::filesystem::path& directory, const std::vector<
         const auto path = directory / name;
         struct stat status{};
         if (::lstat(path.c_str(), &status) != 0 || !S_ISREG(status.st_mode)) continue;
-        const FileHandle file(open_needed_file(path, O_RDONLY | O_NOFOLLOW));
+        const Descriptor file(open_needed_file(path, O_RDONLY | O_NOFOLLOW));
         if (!file.is_open()) return std::unexpected(system_error("open", path, errno));
         if (repeat(sync, file.get()) == 0) continue;
         lost.number = errno;
@@ -56,7 +56,7 @@ Result<Lost> ask_each(const std::filesystem::path& directory, const std::vector<
 /// that is not on the disk.
 void forget_cached(const std::filesystem::path& directory, const std::vector<std::string>& names) {
     for (const std::string& name : names) {
-        const FileHandle file(open_needed_file(directory / name, O_RDONLY | O_NOFOLLOW));
+        const Descriptor file(open_needed_file(directory / name, O_RDONLY | O_NOFOLLOW));
         if (file.is_open()) (void)::posix_fadvise(file.get(), 0, 0, POSIX_FADV_DONTNEED);
     }
 }
@@ -65,7 +65,7 @@ void forget_cached(const std::filesystem::path& directory, const std::vector<std
 
 Result<Synced> sync_files(const std::filesystem::path& directory,
                           bool (*matters)(std::string_view name)) {
-    const FileHandle handle(open_needed_file(directory, O_RDONLY | O_DIRECTORY));
+    const Descriptor handle(open_needed_file(directory, O_RDONLY | O_DIRECTORY));
     if (!handle.is_open()) return std::unexpected(system_error("open", directory, errno));
     const bool all_taken = repeat(&::syncfs, handle.get()) == 0;
     auto names = names_in(directory);

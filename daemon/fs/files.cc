@@ -61,7 +61,7 @@ Result<std::vector<std::string>> names_in(const std::filesystem::path& directory
 }
 
 Result<std::optional<Bytes>> read_small_file(const std::filesystem::path& path) {
-    const FileHandle file(open_needed_file(path, O_RDONLY));
+    const Descriptor file(open_needed_file(path, O_RDONLY));
     if (!file.is_open()) {
         if (errno == ENOENT) return std::nullopt;
         return std::unexpected(system_error("read", path, errno));
@@ -82,7 +82,7 @@ Result<void> replace_file(const std::filesystem::path& path, BytesView content) 
     std::filesystem::path beside = path;
     beside += ".new";
     {
-        const FileHandle file(open_needed_file(beside, O_WRONLY | O_CREAT | O_TRUNC));
+        const Descriptor file(open_needed_file(beside, O_WRONLY | O_CREAT | O_TRUNC));
         if (!file.is_open()) return std::unexpected(system_error("make", beside, errno));
         if (!write_all(file.get(), content, 0) || ::fsync(file.get()) != 0) {
             const int number = errno;
@@ -99,7 +99,7 @@ Result<void> replace_file(const std::filesystem::path& path, BytesView content) 
 }
 
 Result<void> sync_directory(const std::filesystem::path& directory) {
-    const FileHandle handle(open_needed_file(directory, O_RDONLY | O_DIRECTORY));
+    const Descriptor handle(open_needed_file(directory, O_RDONLY | O_DIRECTORY));
     if (!handle.is_open() || ::fsync(handle.get()) != 0)
         return std::unexpected(system_error("sync the directory", directory, errno));
     return {};
@@ -115,18 +115,6 @@ Result<std::uint64_t> disk_bytes_at(const std::filesystem::path& directory) {
     const auto status = measure(directory);
     if (!status) return std::unexpected(status.error());
     return std::uint64_t{status->f_blocks} * status->f_frsize;
-}
-
-FileHandle::FileHandle(FileHandle&& other) noexcept
-    : descriptor_(std::exchange(other.descriptor_, -1)) {}
-
-FileHandle& FileHandle::operator=(FileHandle&& other) noexcept {
-    std::swap(descriptor_, other.descriptor_);
-    return *this;
-}
-
-FileHandle::~FileHandle() {
-    if (is_open()) (void)::close(descriptor_);
 }
 
 bool write_all(int descriptor, BytesView bytes, off_t offset, std::size_t* taken) {

@@ -15,6 +15,7 @@
 
 #include "dynamo/error.h"
 #include "libdynamo/base/bytes.h"
+#include "libdynamo/os/descriptor.h"
 
 namespace dynamo {
 
@@ -44,24 +45,6 @@ namespace dynamo {
 
 /// Returns the size of the whole disk, free or not.
 [[nodiscard]] Result<std::uint64_t> disk_bytes_at(const std::filesystem::path& directory);
-
-/// A file descriptor that closes itself.
-class FileHandle {
-  public:
-    FileHandle() = default;
-    explicit FileHandle(int descriptor) : descriptor_(descriptor) {}
-    FileHandle(FileHandle&& other) noexcept;
-    FileHandle& operator=(FileHandle&& other) noexcept;
-    FileHandle(const FileHandle&) = delete;
-    FileHandle& operator=(const FileHandle&) = delete;
-    ~FileHandle();
-
-    [[nodiscard]] int get() const { return descriptor_; }
-    [[nodiscard]] bool is_open() const { return descriptor_ >= 0; }
-
-  private:
-    int descriptor_ = -1;
-};
 
 /// Writes all of `bytes` at `offset`; returns false with errno set when that fails. Adds the number
 /// of bytes written to `taken`.

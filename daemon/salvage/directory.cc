@@ -56,9 +56,9 @@ Result<std::vector<std::filesystem::path>> find_shards(const std::filesystem::pa
 }
 
 /// Keeps a daemon from starting meanwhile.
-Result<FileHandle> lock(const std::filesystem::path& shard) {
+Result<Descriptor> lock(const std::filesystem::path& shard) {
     const auto data = shard.parent_path();
-    FileHandle file(shard.filename().string().size() == shard_name_bytes
+    Descriptor file(shard.filename().string().size() == shard_name_bytes
                         ? open_file(data / "lock", O_RDONLY)
                         : -1);
     if (file.is_open() && ::flock(file.get(), LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK)

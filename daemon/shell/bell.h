@@ -18,7 +18,7 @@ namespace dynamo {
 class Bell {
   public:
     [[nodiscard]] Result<void> open() {
-        file_ = FileHandle(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK));
+        file_ = Descriptor(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK));
         if (!file_.is_open()) return std::unexpected(system_error("create", "an eventfd", errno));
         return {};
     }
@@ -41,7 +41,7 @@ class Bell {
     }
 
   private:
-    FileHandle file_;
+    Descriptor file_;
     std::mutex lock_;
     bool rings_ = false;
 };

@@ -21,7 +21,7 @@ constexpr std::size_t most_queued_bytes = 2u << 20;
 /// With so much in the report, the thread takes no step: the clients may not fetch it.
 constexpr std::size_t most_reported_bytes = 2u << 20;
 /// Messages whose keys are expected together. After each few the time is checked.
-constexpr std::size_t few_messages = 64;
+constexpr std::size_t prefetched_messages = 64;
 constexpr Duration longest_step = std::chrono::milliseconds(20);
 
 template <typename T>
@@ -177,7 +177,7 @@ Instant ShardLoop::send(Outbox& outbox) {
 
 void ShardLoop::handle_next_few(Now now) {
     const auto left = std::span(taken_.messages).subspan(handled_);
-    const auto few = left.first(std::min(left.size(), few_messages));
+    const auto few = left.first(std::min(left.size(), prefetched_messages));
     keys_.clear();
     for (const auto& one : few) {
         const auto* const asked = std::get_if<FromClient>(&one);

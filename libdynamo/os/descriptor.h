@@ -5,18 +5,23 @@
 
 #include <utility>
 
-namespace dynamo::cli {
+namespace dynamo {
 
 /// poll() ignores a closed one.
 class Descriptor {
   public:
-    explicit Descriptor(int number = -1) : number_(number) {}
+    Descriptor() = default;
+    explicit Descriptor(int number) : number_(number) {}
+    Descriptor(Descriptor&& other) noexcept : number_(std::exchange(other.number_, -1)) {}
+    Descriptor& operator=(Descriptor&& other) noexcept {
+        std::swap(number_, other.number_);
+        return *this;
+    }
     Descriptor(const Descriptor&) = delete;
     Descriptor& operator=(const Descriptor&) = delete;
     ~Descriptor() { close(); }
     [[nodiscard]] int get() const { return number_; }
-    [[nodiscard]] bool open() const { return number_ >= 0; }
-    void set(int number) { number_ = number; }
+    [[nodiscard]] bool is_open() const { return number_ >= 0; }
     void close() {
         if (number_ >= 0) {
             ::close(std::exchange(number_, -1));
@@ -24,7 +29,7 @@ class Descriptor {
     }
 
   private:
-    int number_;
+    int number_ = -1;
 };
 
-}  // namespace dynamo::cli
+}  // namespace dynamo

@@ -1,6 +1,6 @@
-#include "libdynamo/base/bytes.h"
+#include "libdynamo/text/encodings.h"
 
-#include <array>
+#include <algorithm>
 #include <cstdint>
 
 namespace dynamo {
@@ -28,7 +28,7 @@ int base64_value(char c) {
 
 }  // namespace
 
-std::string to_hex(BytesView bytes) {
+std::string to_hex(std::string_view bytes) {
     std::string out;
     out.reserve(bytes.size() * 2);
     for (const char byte : bytes) {
@@ -39,9 +39,9 @@ std::string to_hex(BytesView bytes) {
     return out;
 }
 
-bool from_hex(std::string_view hex, Bytes& out) {
+bool from_hex(std::string_view hex, std::string& out) {
     if (hex.size() % 2 != 0) return false;
-    Bytes bytes;
+    std::string bytes;
     bytes.reserve(hex.size() / 2);
     for (std::size_t i = 0; i < hex.size(); i += 2) {
         const int high = hex_value(hex[i]);
@@ -53,7 +53,7 @@ bool from_hex(std::string_view hex, Bytes& out) {
     return true;
 }
 
-std::string to_base64(BytesView bytes) {
+std::string to_base64(std::string_view bytes) {
     std::string out;
     out.reserve((bytes.size() * 4 + 2) / 3);
     std::uint32_t bits = 0;
@@ -70,13 +70,29 @@ std::string to_base64(BytesView bytes) {
     return out;
 }
 
-bool from_base64(std::string_view text, Bytes& out) {
+std::string to_padded_base64(std::string_view bytes) {
+    std::string out = to_base64(bytes);
+    std::ranges::replace(out, '-', '+');
+    std::ranges::replace(out, '_', '/');
+    out.resize((out.size() + 3) / 4 * 4, '=');
+    return out;
+}
+
+bool from_base64(std::string_view text, std::string& out) {
     if (text.ends_with('=')) {  // padding, if there is any, completes a group of four
         if (text.size() % 4 != 0) return false;
         text.remove_suffix(text.ends_with("==") ? 2 : 1);
     }
+    if (text.ends_with('=')) return false;
+    const auto spare_bits = text.size() * 6 % 8;  // they belong to no byte
+    if (spare_bits != 0 && (base64_value(text.back()) & ((1 << spare_bits) - 1)) != 0) return false;
+    return from_loose_base64(text, out);
+}
+
+bool from_loose_base64(std::string_view text, std::string& out) {
+    while (text.ends_with('=')) text.remove_suffix(1);
     if (text.size() % 4 == 1) return false;
-    Bytes bytes;
+    std::string bytes;
     bytes.reserve(text.size() * 3 / 4);
     std::uint32_t bits = 0;
     int held = 0;
@@ -90,7 +106,7 @@ bool from_base64(std::string_view text, Bytes& out) {
             bytes += static_cast<char>(bits >> held & 255);
         }
     }
-    if ((bits & ((1U << held) - 1)) != 0) return false;  // bits that belong to no byte
+
     out = std::move(bytes);
     return true;
 }

@@ -1,11 +1,9 @@
 #include "libdynamo/text/text_decoder.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <utility>
 
-namespace dynamo::cli {
+namespace dynamo {
 namespace {
 
 void append_utf8(unsigned point, std::string& out) {
@@ -70,9 +68,8 @@ Result<void> TextDecoder::take_unit(unsigned unit, std::string& out) {
     const bool is_high = unit >= 0xD800 && unit < 0xDC00;
     const bool is_low = unit >= 0xDC00 && unit < 0xE000;
     if (is_low != (high_half_ != 0)) {
-        return fail(Code::bad_request,
-                    fmt::format("the list is damaged UTF-16: half a character at byte {}",
-                                2 * (units_ - 1)));
+        return fail(Code::bad_request, "the text is damaged UTF-16: half a character at byte " +
+                                           std::to_string(2 * (units_ - 1)));
     }
     if (is_low) {
         append_utf8(0x10000 + ((high_half_ - 0xD800) << 10u) + (unit - 0xDC00), out);
@@ -114,9 +111,9 @@ Result<void> TextDecoder::decode(std::string_view bytes, bool last, std::string&
     }
     rest_.erase(0, whole);
     if (last && (!rest_.empty() || high_half_ != 0)) {
-        return fail(Code::bad_request, "the list is UTF-16 and ends within a character");
+        return fail(Code::bad_request, "the text is UTF-16 and ends within a character");
     }
     return {};
 }
 
-}  // namespace dynamo::cli
+}  // namespace dynamo

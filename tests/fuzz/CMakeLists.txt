@@ -47,8 +47,9 @@ if(DYNAMO_FUZZ)
         ${PROJECT_SOURCE_DIR}/daemon/shell/data_dir/data_directory.cc
         ${PROJECT_SOURCE_DIR}/daemon/shell/auth/key_limit.cc ${PROJECT_SOURCE_DIR}/daemon/shell/data_dir/mirrored_file.cc
         ${PROJECT_SOURCE_DIR}/daemon/shell/process/log.cc ${PROJECT_SOURCE_DIR}/daemon/shell/process/process.cc
-        ${PROJECT_SOURCE_DIR}/daemon/fs/ballast.cc)
-    target_link_libraries(dynamo_fuzzed PUBLIC dynamo_flags md xxhash zmq fmt::fmt)
+        )
+    dynamo_unite_folders(dynamo_fuzzed)
+    target_link_libraries(dynamo_fuzzed PUBLIC dynamo_flags dynamo_release md xxhash zmq fmt::fmt)
     target_include_directories(dynamo_fuzzed SYSTEM PRIVATE
         ${MSGPACK_INCLUDE_DIR} ${CLI11_INCLUDE_DIR} ${TOMLPLUSPLUS_INCLUDE_DIR})
     target_compile_definitions(dynamo_fuzzed PRIVATE DYNAMO_VERSION="${PROJECT_VERSION}" ${places})
@@ -89,8 +90,7 @@ find_program(DYNAMO_FUZZ_CLANG clang++-19)
 if(DYNAMO_FUZZ_CLANG AND NOT DYNAMO_FUZZ AND NOT DYNAMO_SANITIZE)
     set(run ${CMAKE_CURRENT_SOURCE_DIR}/run --build ${CMAKE_BINARY_DIR}/fuzz)
     add_test(NAME fuzz_build
-             COMMAND ${CMAKE_COMMAND} -E env
-                     CMAKE_CXX_COMPILER_LAUNCHER=${CMAKE_CXX_COMPILER_LAUNCHER} ${run} --build-only)
+             COMMAND ${run} --build-only)
     set_tests_properties(fuzz_build PROPERTIES FIXTURES_SETUP fuzzers PROCESSORS 2 TIMEOUT 3600
                                                COST 1000 LABELS long)
     # As many executions as take a few seconds.

@@ -41,7 +41,7 @@ class FileInMemory {
     }
 
   private:
-    FileHandle handle_;
+    Descriptor handle_;
 };
 
 CommandLine read_options(BytesView text) {

@@ -21,9 +21,9 @@ target_include_directories(dynamo_node_planted PUBLIC ${CMAKE_BINARY_DIR})
 target_compile_options(dynamo_node_planted PRIVATE -Wno-misleading-indentation)
 target_precompile_headers(dynamo_node_planted REUSE_FROM dynamo_node)
 
-dynamo_layer(dynamo_sim
-    network.cc disk.cc disk_pages.cc ledger.cc setup.cc process.cc process_shards.cc describe.cc cluster.cc workload.cc answers.cc
-    fault_atlas.cc wrecker.cc loss_checks.cc ambush.cc contest.cc counting.cc nemesis.cc checkers.cc change_watch.cc job_watch.cc ring_changes.cc forger.cc simulation.cc shrink.cc runner.cc scenario.cc recording.cc
+file(GLOB sim_sources RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} CONFIGURE_DEPENDS *.cc)
+list(FILTER sim_sources EXCLUDE REGEX "^main.cc$|_test.cc$")
+dynamo_layer(dynamo_sim ${sim_sources}
     LINKS dynamo_node_planted dynamo_watch Threads::Threads)
 target_precompile_headers(dynamo_sim REUSE_FROM dynamo_node)
 

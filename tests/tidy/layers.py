@@ -18,7 +18,7 @@ MAX_FILES = 35
 # Each folder, and those that it may include beside itself, directly or through them.
 LAYERS = {
     "libdynamo/include/dynamo": [],
-    "libdynamo/text": [],
+    "libdynamo/text": ["libdynamo/include/dynamo"],
     "libdynamo/os": [],
     "libdynamo/base": ["libdynamo/include/dynamo", "libdynamo/text"],
     "libdynamo/version": ["libdynamo/base"],

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "cli/common/args/profile.h"
+#include "libdynamo/text/words.h"
 
 namespace dynamo::cli {
 namespace {
@@ -317,26 +318,6 @@ std::string sentence_of(const CLI::ParseError& error) {
 }  // namespace
 
 std::string nearest(const std::string& word, const std::vector<std::string>& among) {
-    // Edit distance; swapped neighbours count once, and a prefix counts as similar.
-    const auto distance = [](const std::string& a, const std::string& b) {
-        std::vector<std::vector<std::size_t>> rows(a.size() + 1,
-                                                   std::vector<std::size_t>(b.size() + 1));
-        for (std::size_t i = 0; i <= a.size(); ++i) {
-            for (std::size_t j = 0; j <= b.size(); ++j) {
-                if (i == 0 || j == 0) {
-                    rows[i][j] = i + j;
-                    continue;
-                }
-                const std::size_t change = a[i - 1] == b[j - 1] ? 0 : 1;
-                rows[i][j] =
-                    std::min({rows[i - 1][j] + 1, rows[i][j - 1] + 1, rows[i - 1][j - 1] + change});
-                if (i > 1 && j > 1 && a[i - 1] == b[j - 2] && a[i - 2] == b[j - 1]) {
-                    rows[i][j] = std::min(rows[i][j], rows[i - 2][j - 2] + 1);
-                }
-            }
-        }
-        return rows[a.size()][b.size()];
-    };
     // All single letters are similar, so there is nothing to suggest.
     if (word.size() < 3) {
         return {};
@@ -345,7 +326,7 @@ std::string nearest(const std::string& word, const std::vector<std::string>& amo
     std::size_t best_distance = std::max<std::size_t>(1, word.size() / 3) + 1;
     for (const std::string& candidate : among) {
         const bool begins = word.size() > 3 && candidate.starts_with(word);
-        const std::size_t away = begins ? 1 : distance(word, candidate);
+        const std::size_t away = begins ? 1 : edits_between(word, candidate);
         if (away < best_distance) {
             best_distance = away;
             best = candidate;

@@ -15,6 +15,7 @@
 #include "cli/common/io/output.h"
 #include "cli/common/lists/line.h"
 #include "libdynamo/text/text_decoder.h"
+#include "libdynamo/text/words.h"
 
 namespace dynamo::cli {
 namespace {
@@ -25,15 +26,6 @@ constexpr std::array<std::string_view, 5> known = {"DYN_SEEDS", "DYN_CLUSTER", "
 std::string variable(const char* name) {
     const char* const value = std::getenv(name);
     return value == nullptr ? "" : value;
-}
-
-std::string_view trimmed(std::string_view text) {
-    constexpr std::string_view blank = " \t\r";
-    const auto first = text.find_first_not_of(blank);
-    if (first == std::string_view::npos) {
-        return {};
-    }
-    return text.substr(first, text.find_last_not_of(blank) - first + 1);
 }
 
 using Settings = std::map<std::string, std::string>;

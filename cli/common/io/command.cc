@@ -27,12 +27,12 @@ constexpr std::array passed_on = {SIGINT, SIGQUIT, SIGTERM, SIGHUP};
 // A signal handler can use only global variables.
 // NOLINTBEGIN(cppcoreguidelines-avoid-non-const-global-variables)
 volatile std::sig_atomic_t guard_socket = -1;
-volatile std::sig_atomic_t from_terminal = 0;  ///< the last signal that the terminal has sent
+volatile std::sig_atomic_t terminal_signal = 0;  ///< the last signal that the terminal has sent
 // NOLINTEND(cppcoreguidelines-avoid-non-const-global-variables)
 
 void pass_on(int signal, siginfo_t* info, void* /*context*/) {
     if (info->si_code == SI_KERNEL) {
-        from_terminal = signal;
+        terminal_signal = signal;
         // The command has got it too. But a terminal that closes tells only the session's leader.
         if (signal != SIGHUP || ::getsid(0) != ::getpid()) {
             return;
@@ -182,7 +182,7 @@ std::optional<GuardReport> Command::wait_until(Moment time) {
 }
 
 void end_like(const GuardReport& ending) {
-    if (ending.signal != 0 && ending.signal == from_terminal) {
+    if (ending.signal != 0 && ending.signal == terminal_signal) {
         std::signal(ending.signal, SIG_DFL);
         std::raise(ending.signal);
     }

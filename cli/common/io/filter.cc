@@ -14,11 +14,11 @@
 #include <utility>
 
 #include "cli/common/io/command.h"
-#include "libdynamo/os/descriptor.h"
 #include "cli/common/io/exit.h"
 #include "cli/common/io/files.h"
 #include "cli/common/io/interrupt.h"
 #include "cli/common/io/output.h"
+#include "libdynamo/os/descriptor.h"
 
 namespace dynamo::cli {
 namespace {
@@ -90,8 +90,8 @@ Result<void> Run::start(const std::vector<std::string>& words,
     }
     const Descriptor its_input(in[0]);
     const Descriptor its_output(out[1]);
-    to_.set(in[1]);
-    from_.set(out[0]);
+    to_ = Descriptor(in[1]);
+    from_ = Descriptor(out[0]);
     auto command = Command::prepare({.words = words, .input = in[0], .output = out[1]});
     if (!command) {
         return std::unexpected(command.error());
@@ -157,7 +157,7 @@ Result<void> Run::wait_for_something() {
 Result<std::string> Run::finish() {
     const NoPipeSignal quiet;
     const auto failed = [this] { return ending_ && ending_->exit != 0; };
-    while (!ended() || (from_.open() && !failed())) {
+    while (!ended() || (from_.is_open() && !failed())) {
         if (interrupted()) {
             return fail(Code::bad_request, fmt::format("'{}' was interrupted", name_));
         }

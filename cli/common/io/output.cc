@@ -13,6 +13,7 @@
 
 #include "cli/common/io/exit.h"
 #include "cli/common/io/interrupt.h"
+#include "libdynamo/text/utf8.h"
 
 namespace dynamo::cli {
 namespace {
@@ -36,38 +37,6 @@ bool write_all(int descriptor, std::string_view octets) {
     return true;
 }
 
-/// Returns the length of the UTF-8 sequence at the beginning of `bytes`, or 0 if there is none.
-std::size_t sequence_length(std::string_view octets) {
-    const auto octet = [&octets](std::size_t at) { return static_cast<unsigned char>(octets[at]); };
-    const unsigned lead = octet(0);
-    if (lead < 0x80) {
-        return 1;
-    }
-    const std::size_t length = lead >= 0xC2 && lead <= 0xDF   ? 2
-                               : lead >= 0xE0 && lead <= 0xEF ? 3
-                               : lead >= 0xF0 && lead <= 0xF4 ? 4
-                                                              : 0;
-    if (length == 0 || octets.size() < length) {
-        return 0;
-    }
-    for (std::size_t at = 1; at < length; ++at) {
-        if ((octet(at) & 0xC0u) != 0x80) {
-            return 0;
-        }
-    }
-    // Refuse overlong forms, surrogates, and code points above U+10FFFF.
-    const unsigned second = octet(1);
-    const bool wrong = (lead == 0xE0 && second < 0xA0) || (lead == 0xED && second > 0x9F) ||
-                       (lead == 0xF0 && second < 0x90) || (lead == 0xF4 && second > 0x8F);
-    return wrong ? 0 : length;
-}
-
-/// U+0080 to U+009F are control characters for terminals, like ESC.
-bool is_c1_control(std::string_view octets) {
-    return octets.size() >= 2 && octets[0] == '\xC2' &&
-           static_cast<unsigned char>(octets[1]) < 0xA0;
-}
-
 /// Escapes control characters that JSON leaves as they are.
 std::string without_controls(std::string json) {
     const auto is_suspect = [](char c) { return c == '\x7F' || c == '\xC2'; };
@@ -88,29 +57,6 @@ std::string without_controls(std::string json) {
                    : std::string(at, next);
         from = at = next;
     }
-}
-
-int base64_digit(char c) {
-    if (c >= 'A' && c <= 'Z') {
-        return c - 'A';
-    }
-    if (c >= 'a' && c <= 'z') {
-        return c - 'a' + 26;
-    }
-    if (c >= '0' && c <= '9') {
-        return c - '0' + 52;
-    }
-    return c == '+' || c == '-' ? 62 : c == '/' || c == '_' ? 63 : -1;
-}
-
-int hex_digit(char c) {
-    if (c >= '0' && c <= '9') {
-        return c - '0';
-    }
-    if (c >= 'a' && c <= 'f') {
-        return c - 'a' + 10;
-    }
-    return c >= 'A' && c <= 'F' ? c - 'A' + 10 : -1;
 }
 
 }  // namespace
@@ -141,7 +87,7 @@ void silence_notes() { notes_are_silent = true; }
 
 bool is_utf8(std::string_view octets) {
     while (!octets.empty()) {
-        const std::size_t length = sequence_length(octets);
+        const std::size_t length = utf8_length(octets);
         if (length == 0) {
             return false;
         }
@@ -153,7 +99,7 @@ bool is_utf8(std::string_view octets) {
 std::string as_utf8(std::string_view octets) {
     std::string out;
     while (!octets.empty()) {
-        const std::size_t length = sequence_length(octets);
+        const std::size_t length = utf8_length(octets);
         out += length == 0 ? "\xEF\xBF\xBD" : octets.substr(0, length);
         octets.remove_prefix(std::max<std::size_t>(length, 1));
     }
@@ -163,7 +109,7 @@ std::string as_utf8(std::string_view octets) {
 std::string printable(std::string_view octets) {
     std::string out;
     while (!octets.empty()) {
-        const std::size_t length = sequence_length(octets);
+        const std::size_t length = utf8_length(octets);
         const auto first = static_cast<unsigned char>(octets.front());
         if (length == 0 || first < 0x20 || first == 0x7F) {
             out += fmt::format("\\x{:02x}", first);
@@ -202,66 +148,18 @@ std::string padded(std::string_view text, std::size_t width) {
     return out;
 }
 
-std::string base64_of(std::string_view octets) {
-    constexpr std::string_view digits =
-        "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-    std::string out;
-    for (std::size_t at = 0; at < octets.size(); at += 3) {
-        const std::size_t count = std::min<std::size_t>(3, octets.size() - at);
-        unsigned group = 0;
-        for (std::size_t index = 0; index < 3; ++index) {
-            const auto octet = index < count ? static_cast<unsigned char>(octets[at + index]) : 0u;
-            group = (group << 8u) | octet;
-        }
-        for (std::size_t index = 0; index < 4; ++index) {
-            out += index <= count ? digits[(group >> (18 - 6 * index)) & 63u] : '=';
-        }
-    }
-    return out;
-}
-
 Result<std::string> from_base64_text(std::string_view text) {
-    while (text.ends_with('=')) {
-        text.remove_suffix(1);
-    }
-    if (text.size() % 4 == 1) {
+    std::string out;
+    if (!from_loose_base64(text, out)) {
         return fail(Code::bad_request, "this is not base64");
-    }
-    std::string out;
-    unsigned group = 0;
-    unsigned bits = 0;
-    for (const char c : text) {
-        const int digit = base64_digit(c);
-        if (digit < 0) {
-            return fail(Code::bad_request, "this is not base64");
-        }
-        group = (group << 6u) | static_cast<unsigned>(digit);
-        bits += 6;
-        if (bits >= 8) {
-            bits -= 8;
-            out += static_cast<char>((group >> bits) & 0xFFu);
-        }
-    }
-    return out;
-}
-
-std::string hex_of(std::string_view octets) {
-    std::string out;
-    for (const char c : octets) {
-        out += fmt::format("{:02x}", static_cast<unsigned char>(c));
     }
     return out;
 }
 
 Result<std::string> from_hex_text(std::string_view text) {
     std::string out;
-    for (std::size_t at = 0; at < text.size(); at += 2) {
-        const int high = hex_digit(text[at]);
-        const int low = at + 1 < text.size() ? hex_digit(text[at + 1]) : -1;
-        if (high < 0 || low < 0) {
-            return fail(Code::bad_request, "this is not an even number of hexadecimal digits");
-        }
-        out += static_cast<char>(high * 16 + low);
+    if (!from_hex(text, out)) {
+        return fail(Code::bad_request, "this is not an even number of hexadecimal digits");
     }
     return out;
 }
@@ -306,7 +204,7 @@ void put_bytes(nlohmann::ordered_json& object, const std::string& name, std::str
     if (is_utf8(octets)) {
         object[name] = std::string(octets);
     } else {
-        object[name + "_b64"] = base64_of(octets);
+        object[name + "_b64"] = to_padded_base64(octets);
     }
 }
 

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "dynamo/error.h"
+#include "libdynamo/text/encodings.h"
 
 namespace dynamo::cli {
 
@@ -46,11 +47,9 @@ void silence_notes();
 /// Pads `text` with spaces to `width` columns.
 [[nodiscard]] std::string padded(std::string_view text, std::size_t width);
 
-/// Encodes in standard base64 with padding, like base64(1) and jq.
-[[nodiscard]] std::string base64_of(std::string_view octets);
 /// Decodes both base64 alphabets, with or without padding.
 [[nodiscard]] Result<std::string> from_base64_text(std::string_view text);
-[[nodiscard]] std::string hex_of(std::string_view octets);
+
 [[nodiscard]] Result<std::string> from_hex_text(std::string_view text);
 
 /// Returns "12.3 KiB".

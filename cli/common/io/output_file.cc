@@ -13,9 +13,9 @@
 #include <filesystem>
 #include <utility>
 
-#include "libdynamo/os/descriptor.h"
 #include "cli/common/io/interrupt.h"
 #include "cli/common/io/output.h"
+#include "libdynamo/os/descriptor.h"
 
 namespace dynamo::cli {
 namespace {
@@ -131,13 +131,13 @@ std::unexpected<Error> cannot_write(const std::string& name, const std::string& 
 bool sync_name(const std::string& path) {
     const auto parent = std::filesystem::path(path).parent_path() / ".";
     const Descriptor directory(::open(parent.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-    if (directory.open()) {
+    if (directory.is_open()) {
         // Some network file systems cannot sync a directory.
         return ::fsync(directory.get()) == 0 || errno == EINVAL;
     }
     // A directory may take new files and still not be readable.
     const Descriptor file(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
-    return !file.open() || ::syncfs(file.get()) == 0;
+    return !file.is_open() || ::syncfs(file.get()) == 0;
 }
 
 std::string behind_links(const std::string& name) {

@@ -219,7 +219,10 @@ ItemsOfVerbs repeated_options(const App& app) {
 }
 
 std::string mdoc_operand(const OperandText& operand) {
-    return sentence(operand.name + ": " + operand.help);
+    // The help of a choice names each word itself.
+    return sentence(operand.name.contains('|') && operand.help.contains(": ")
+                        ? operand.help
+                        : operand.name + ": " + operand.help);
 }
 
 std::string mdoc_verbs(const App& app) {

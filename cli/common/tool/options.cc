@@ -148,8 +148,8 @@ Result<std::string> CommonOptions::key_from_text(std::string_view text) const {
 }
 
 std::string CommonOptions::key_text(std::string_view key) const {
-    return encoding_ == KeyEncoding::hex      ? hex_of(key)
-           : encoding_ == KeyEncoding::base64 ? base64_of(key)
+    return encoding_ == KeyEncoding::hex      ? to_hex(key)
+           : encoding_ == KeyEncoding::base64 ? to_padded_base64(key)
                                               : std::string(key);
 }
 

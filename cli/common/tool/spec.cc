@@ -16,6 +16,7 @@
 #include "cli/common/io/exit.h"
 #include "cli/common/io/interrupt.h"
 #include "cli/common/io/output.h"
+#include "libdynamo/text/release.h"
 
 namespace dynamo::cli {
 namespace {
@@ -125,7 +126,7 @@ int run_words(const Spec& spec, const std::vector<std::string>& arguments) {
         return print(help_of(spec, *parsed->command));
     }
     if (parsed->version) {
-        return print(fmt::format("{} {}\n", spec.name, DYNAMO_VERSION));
+        return print(fmt::format("{} {}\n", spec.name, release_text()));
     }
     if (const auto ready = check_keys(*parsed->command, profile); !ready) {
         return Reporter(spec.name, wants_json(arguments)).error(ready.error());

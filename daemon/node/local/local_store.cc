@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "daemon/node/local/partition_key.h"
 #include "daemon/node/local/shown.h"
 #include "daemon/node/local/subtotals.h"
 #include "libdynamo/base/check.h"
@@ -59,8 +60,6 @@ Clock without(const Clock& clock, const Actor& actor) {
         if (entry.actor != actor) rest.add(entry.actor, entry.interval);
     return rest;
 }
-
-constexpr std::size_t owner_bytes = 16;
 
 }  // namespace
 

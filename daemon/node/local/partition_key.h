@@ -6,6 +6,8 @@
 namespace dynamo {
 
 inline constexpr std::size_t partition_bytes = 2;
+/// The key of a hint begins with the node that it is for.
+inline constexpr std::size_t owner_bytes = 16;
 
 [[nodiscard]] inline Bytes partition_key(std::uint32_t partition) {
     Bytes key;

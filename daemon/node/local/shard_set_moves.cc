@@ -12,7 +12,6 @@ namespace {
 
 /// What one commit moves, besides its last row.
 constexpr std::size_t batch_bytes = 4u << 20;
-constexpr std::size_t owner_bytes = 16;
 
 /// Returns the partition that a row is about; none if it is about the node.
 std::optional<std::uint16_t> partition_of_row(Table table, BytesView key,

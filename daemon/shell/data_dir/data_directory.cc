@@ -167,7 +167,7 @@ Result<DataDirectory> DataDirectory::open(const std::filesystem::path& directory
 
 Result<void> DataDirectory::take_lock() {
     const auto file = directory_ / "lock";
-    lock_ = FileHandle(::open(file.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600));
+    lock_ = Descriptor(::open(file.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600));
     if (!lock_.is_open()) return std::unexpected(system_error("open", file, errno));
     if (flock(lock_.get(), LOCK_EX | LOCK_NB) != 0) {
         if (errno != EWOULDBLOCK) return std::unexpected(system_error("lock", file, errno));

@@ -66,7 +66,7 @@ class DataDirectory {
     [[nodiscard]] std::unexpected<Error> with_advice(Error error, std::string_view advice) const;
 
     std::filesystem::path directory_;
-    FileHandle lock_;
+    Descriptor lock_;
     MirroredFile identity_;
     MirroredFile ring_;
     MirroredFile vote_;

@@ -38,7 +38,7 @@ struct Copy {
 Copy read_copy(const std::filesystem::path& path, std::string_view title, unsigned max_format) {
     // The page cache would hide damage until the next boot. The file is synced, so all its pages
     // can be dropped.
-    if (const FileHandle cached(open_file(path, O_RDONLY)); cached.is_open())
+    if (const Descriptor cached(open_file(path, O_RDONLY)); cached.is_open())
         (void)::posix_fadvise(cached.get(), 0, 0, POSIX_FADV_DONTNEED);
     Copy copy;
     copy.name = path.string();

@@ -361,7 +361,7 @@ Error ShardDirectories::suspect(Error error, WallMs now) {
     auto noted = replace_file(suspect_note_, text);
     if (!noted) {
         // A full disk has room for a file name at least.
-        const FileHandle file(::open(suspect_note_.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0600));
+        const Descriptor file(::open(suspect_note_.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0600));
         if (file.is_open()) noted = sync_directory(directory_);
     }
     error.message = "the storage engine is broken: " + error.message;

@@ -36,7 +36,7 @@ class LongStep {
     Kind kind_;
     int signals_;
     Log& log_;
-    FileHandle over_;  // an eventfd that becomes readable at the end
+    Descriptor over_;  // an eventfd that becomes readable at the end
     std::thread helper_;
 };
 

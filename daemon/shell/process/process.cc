@@ -54,14 +54,14 @@ std::uint64_t resident_bytes() {
     return resident * static_cast<std::uint64_t>(sysconf(_SC_PAGESIZE));
 }
 
-FileHandle take_signals() {
+Descriptor take_signals() {
     sigset_t signals;
     sigemptyset(&signals);
     for (const int number : {SIGTERM, SIGINT, SIGHUP}) sigaddset(&signals, number);
     sigprocmask(SIG_BLOCK, &signals, nullptr);
     // If the log's reader has ended, the store must not end too.
     (void)signal(SIGPIPE, SIG_IGN);
-    return FileHandle(signalfd(-1, &signals, SFD_NONBLOCK | SFD_CLOEXEC));
+    return Descriptor(signalfd(-1, &signals, SFD_NONBLOCK | SFD_CLOEXEC));
 }
 
 void execute_again(const std::vector<std::string>& arguments) {
@@ -116,7 +116,7 @@ void notify(std::string_view state) {
     std::strcpy(address.sun_path, path);
     // A leading @ means an abstract socket, whose name begins with a zero byte.
     if (address.sun_path[0] == '@') address.sun_path[0] = '\0';
-    const FileHandle socket(::socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0));
+    const Descriptor socket(::socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0));
     const auto size = static_cast<socklen_t>(offsetof(sockaddr_un, sun_path) + std::strlen(path));
     (void)sendto(socket.get(), state.data(), state.size(), MSG_NOSIGNAL,
                  reinterpret_cast<const sockaddr*>(&address), size);

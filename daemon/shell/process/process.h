@@ -28,7 +28,7 @@ namespace dynamo {
 
 /// Blocks SIGTERM, SIGINT and SIGHUP and returns a non-blocking signalfd to read them from; ignores
 /// SIGPIPE. Call it before any thread starts, so that all threads inherit this.
-[[nodiscard]] FileHandle take_signals();
+[[nodiscard]] Descriptor take_signals();
 
 /// Replaces this process by a new run of its program. Returns only if that fails.
 void execute_again(const std::vector<std::string>& arguments);

@@ -36,7 +36,7 @@ Heartbeats& heartbeats() {
 
 /// Returns the bytes that a thread has written, or read from a disk (proc_pid_io(5)). Reads from
 /// the page cache are left out: a loop that follows a cycle of damaged pages makes them for ever.
-std::uint64_t io_bytes(const FileHandle& io_file) {
+std::uint64_t io_bytes(const Descriptor& io_file) {
     std::array<char, 512> text{};
     if (::pread(io_file.get(), text.data(), text.size() - 1, 0) <= 0) return 0;
     std::istringstream lines(text.data());

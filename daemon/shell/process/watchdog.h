@@ -39,7 +39,7 @@ class Heartbeat {
     friend class Watchdog;
 
     std::optional<unsigned> shard_;
-    FileHandle io_file_;  // the kernel's I/O counters of the thread
+    Descriptor io_file_;  // the kernel's I/O counters of the thread
     std::uint64_t iterations_ = 0;
     std::atomic<std::uint64_t> iteration_ = 0;  // 0 while idle
 

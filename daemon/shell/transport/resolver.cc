@@ -1,7 +1,6 @@
 #include "daemon/shell/transport/resolver.h"
 
 #include <arpa/inet.h>
-#include <netdb.h>
 #include <sys/eventfd.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -12,6 +11,8 @@
 #include <thread>
 #include <utility>
 
+#include "libdynamo/os/addresses.h"
+
 namespace dynamo {
 namespace {
 
@@ -21,22 +22,7 @@ constexpr int most_under_way = 32;
 }  // namespace
 
 std::vector<std::string> look_up(const std::string& host) {
-    addrinfo hints{};
-    hints.ai_family = AF_UNSPEC;
-    hints.ai_socktype = SOCK_STREAM;
-    addrinfo* found = nullptr;
-    if (getaddrinfo(host.c_str(), nullptr, &hints, &found) != 0) return {};
-    std::vector<std::string> hosts;
-    for (const addrinfo* entry = found; entry != nullptr; entry = entry->ai_next) {
-        std::array<char, NI_MAXHOST> text{};
-        if (getnameinfo(entry->ai_addr, entry->ai_addrlen, text.data(), text.size(), nullptr, 0,
-                        NI_NUMERICHOST) != 0)
-            continue;
-        std::string number(text.data());
-        if (std::ranges::find(hosts, number) == hosts.end()) hosts.push_back(std::move(number));
-    }
-    freeaddrinfo(found);
-    return hosts;
+    return addresses_of(host).value_or(std::vector<std::string>{});
 }
 
 bool is_numeric(const std::string& host) {
@@ -49,7 +35,7 @@ bool is_numeric(const std::string& host) {
 
 Resolver::Resolver(LookUp look_up) : shared_(std::make_shared<Shared>()) {
     shared_->look_up = std::move(look_up);
-    shared_->wake = FileHandle(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK));
+    shared_->wake = Descriptor(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK));
 }
 
 std::shared_ptr<const Resolver::Lookup> Resolver::begin(const std::string& host) {

@@ -47,7 +47,7 @@ class Resolver {
   private:
     struct Shared {
         LookUp look_up;
-        FileHandle wake;
+        Descriptor wake;
         std::atomic<int> under_way = 0;
     };
     std::shared_ptr<Shared> shared_;

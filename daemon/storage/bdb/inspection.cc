@@ -24,7 +24,7 @@ Result<void> visit_tables(const std::filesystem::path& directory, const VisitFil
     if (!names) return std::unexpected(names.error());
     for (const std::string& name : *names) {
         if (name != catalog_file && !parse_file_name(name)) continue;
-        const FileHandle file(open_needed_file(directory / name, O_RDONLY));
+        const Descriptor file(open_needed_file(directory / name, O_RDONLY));
         if (!file.is_open() && errno != EIO)
             return std::unexpected(system_error("read", directory / name, errno));
         std::error_code failed;

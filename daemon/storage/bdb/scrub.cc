@@ -29,7 +29,7 @@ Result<std::optional<Bytes>> read_from_disk(const std::filesystem::path& path,
     };
     const auto block = std::make_unique_for_overwrite<Block>();
     for (const int flags : {O_RDONLY | O_DIRECT, O_RDONLY}) {
-        const FileHandle file(open_file(path, flags));
+        const Descriptor file(open_file(path, flags));
         const ssize_t count = file.is_open() ? ::pread(file.get(), block->bytes.data(), step_bytes,
                                                        static_cast<off_t>(offset))
                                              : -1;
@@ -41,7 +41,7 @@ Result<std::optional<Bytes>> read_from_disk(const std::filesystem::path& path,
 }
 
 void drop_from_cache(const std::filesystem::path& path) {
-    const FileHandle file(open_file(path, O_RDONLY));
+    const Descriptor file(open_file(path, O_RDONLY));
     if (file.is_open()) (void)::posix_fadvise(file.get(), 0, 0, POSIX_FADV_DONTNEED);
 }
 
@@ -140,7 +140,7 @@ Result<BdbScrub::Part> BdbScrub::read_table(const std::string& name, std::uint64
 Result<BdbScrub::Part> BdbScrub::read_log(std::uint32_t number, std::uint64_t offset) {
     const auto path = environment_.options().directory / log_file_name(number);
     if (offset == 0) drop_from_cache(path);
-    const FileHandle file(open_file(path, O_RDONLY));
+    const Descriptor file(open_file(path, O_RDONLY));
     // A checkpoint may have deleted it.
     if (!file.is_open())
         return errno == ENOENT ? Result<Part>(Part{.is_damaged = number >= first_needed_log()})
@@ -167,7 +167,7 @@ Result<BdbScrub::Part> BdbScrub::read_log(std::uint32_t number, std::uint64_t of
                       });
     if (log_file_of(last) == number && end <= last) is_damaged = true;
     if (!is_open && final_offset) {
-        const FileHandle next(
+        const Descriptor next(
             open_file(environment_.options().directory / log_file_name(number + 1), O_RDONLY));
         if (next.is_open() && native_at(read_or_zeros(next.get(), 0, 4), 0) != *final_offset)
             is_damaged = true;

@@ -50,12 +50,12 @@ std::optional<Slot> read_slot(BytesView content, std::size_t index) {
 
 }  // namespace
 
-HighWater::HighWater(std::filesystem::path file, Bytes boot, FileHandle handle)
+HighWater::HighWater(std::filesystem::path file, Bytes boot, Descriptor handle)
     : file_(std::move(file)), boot_(std::move(boot)), handle_(std::move(handle)) {}
 
 Result<std::unique_ptr<HighWater>> HighWater::open(std::filesystem::path file, Bytes boot) {
     const bool is_new = ::access(file.c_str(), F_OK) != 0;
-    FileHandle handle(::open(file.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600));
+    Descriptor handle(::open(file.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600));
     if (!handle.is_open()) return std::unexpected(system_error("open", file, errno));
     std::unique_ptr<HighWater> mark(
         new HighWater(std::move(file), std::move(boot), std::move(handle)));
@@ -67,7 +67,7 @@ Result<std::unique_ptr<HighWater>> HighWater::open(std::filesystem::path file, B
 }
 
 std::optional<std::uint64_t> HighWater::read(const std::filesystem::path& file, Bytes boot) {
-    HighWater mark(file, std::move(boot), FileHandle());
+    HighWater mark(file, std::move(boot), Descriptor());
     return mark.load() && mark.sequence_ > 0 ? std::optional(mark.must_reach_) : std::nullopt;
 }
 
@@ -104,7 +104,7 @@ Result<void> HighWater::begin(std::uint64_t commit) {
 }
 
 Result<void> HighWater::renew() {
-    const FileHandle fresh(::open(file_.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600));
+    const Descriptor fresh(::open(file_.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600));
     // The number stays, because the helper thread may be syncing it.
     if (!fresh.is_open() || ::dup3(fresh.get(), handle_.get(), O_CLOEXEC) < 0)
         return std::unexpected(system_error("open", file_, errno));

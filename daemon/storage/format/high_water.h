@@ -62,14 +62,14 @@ class HighWater {
     [[nodiscard]] Result<void> save(std::uint64_t commit);
 
   private:
-    HighWater(std::filesystem::path file, Bytes boot, FileHandle handle);
+    HighWater(std::filesystem::path file, Bytes boot, Descriptor handle);
     [[nodiscard]] Result<void> load();
     [[nodiscard]] Result<void> sync_file() const;
     [[nodiscard]] bool write_slot();
 
     std::filesystem::path file_;
     Bytes boot_;
-    FileHandle handle_;
+    Descriptor handle_;
     std::uint64_t must_reach_ = 0;
     // Guards what follows: a helper thread calls save() while the owner calls note().
     std::mutex lock_;

@@ -203,7 +203,7 @@ Result<void> read_log(const std::filesystem::path& directory, const VisitLog& vi
     std::uint32_t previous = 0;
     for (const std::uint32_t number : *numbers) {
         const auto path = directory / log_file_name(number);
-        const FileHandle file(open_needed_file(path, O_RDONLY));
+        const Descriptor file(open_needed_file(path, O_RDONLY));
         // A checkpoint may have deleted it since.
         if (!file.is_open() && errno == ENOENT) continue;
         std::error_code failed;

@@ -102,7 +102,7 @@ std::optional<MetaPage> parse_meta_page(BytesView bytes) {
 
 std::optional<MetaPage> read_meta_page(const std::filesystem::path& file) {
     std::optional<MetaPage> meta;
-    if (const FileHandle handle(open_needed_file(file, O_RDONLY)); handle.is_open())
+    if (const Descriptor handle(open_needed_file(file, O_RDONLY)); handle.is_open())
         meta = parse_meta_page(read_or_zeros(handle.get(), 0, min_page_bytes));
     keep_descriptors_aside();
     return meta;

@@ -130,7 +130,7 @@ SalvagedTable result_of(FoundRows found, Table table, bool is_complete) {
 Result<SalvagedTable> salvage_table(const TableSource& source, const RowRules& rules,
                                     const GetLogRows& get_log) {
     const Table table = source.file.table;
-    const FileHandle file(open_needed_file(source.path, O_RDONLY));
+    const Descriptor file(open_needed_file(source.path, O_RDONLY));
     if (!file.is_open() && errno != ENOENT && errno != EIO)
         return std::unexpected(system_error("read", source.path, errno));
     std::error_code missing;

@@ -12,32 +12,11 @@
 #include <system_error>
 #include <thread>
 
+#include "libdynamo/os/addresses.h"
+
 namespace dynamo {
 
 namespace {
-
-std::expected<Lookup::Hosts, std::string> ask(const std::string& host, int flags) {
-    addrinfo hints{};
-    hints.ai_family = AF_UNSPEC;
-    hints.ai_socktype = SOCK_STREAM;
-    hints.ai_flags = flags;
-    addrinfo* found = nullptr;
-    if (const int failed = ::getaddrinfo(host.c_str(), nullptr, &hints, &found); failed != 0)
-        return std::unexpected(std::string("cannot be looked up: ") + (failed == EAI_SYSTEM
-                                                                           ? std::strerror(errno)
-                                                                           : gai_strerror(failed)));
-    const std::unique_ptr<addrinfo, decltype(&::freeaddrinfo)> all(found, &::freeaddrinfo);
-    Lookup::Hosts hosts;
-    for (const addrinfo* one = found; one; one = one->ai_next) {
-        char text[NI_MAXHOST];
-        if (::getnameinfo(one->ai_addr, one->ai_addrlen, text, sizeof text, nullptr, 0,
-                          NI_NUMERICHOST) == 0 &&
-            std::ranges::find(hosts, text) == hosts.end())
-            hosts.emplace_back(text);
-    }
-    if (hosts.empty()) return std::unexpected("has no address");
-    return hosts;
-}
 
 /// While one exists, new threads are started with signals blocked, so that other threads get them.
 class SignalsElsewhere {
@@ -80,7 +59,7 @@ struct Lookup::Shared {
 
 std::optional<Lookup::Hosts> Lookup::known(const std::string& host) {
     if (host == "localhost") return Hosts{"127.0.0.1", "::1"};
-    auto numeric = ask(host, AI_NUMERICHOST);
+    auto numeric = addresses_of(host, AI_NUMERICHOST);
     if (!numeric) return std::nullopt;
     return std::move(*numeric);
 }
@@ -93,7 +72,7 @@ Lookup::Lookup(const std::string& host) : shared_(std::make_shared<Shared>()) {
     }
     const SignalsElsewhere elsewhere;
     try {
-        std::thread([host, shared = shared_] { shared->settle(ask(host, 0)); }).detach();
+        std::thread([host, shared = shared_] { shared->settle(addresses_of(host)); }).detach();
     } catch (const std::system_error& error) {
         shared_->settle(std::unexpected(failed + error.what()));
     }

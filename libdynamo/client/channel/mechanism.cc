@@ -10,6 +10,7 @@
 
 #include "libdynamo/base/bytes.h"
 #include "libdynamo/client/channel/clock.h"
+#include "libdynamo/os/descriptor.h"
 
 namespace dynamo {
 namespace {
@@ -19,40 +20,25 @@ constexpr std::size_t signature_bytes = 10;
 constexpr std::size_t greeting_bytes = 64;
 constexpr std::size_t mechanism_place = 12;
 
-/// Closes itself.
-class Socket {
-  public:
-    explicit Socket(int family)
-        : descriptor_(::socket(family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0)) {}
-    Socket(const Socket&) = delete;
-    Socket& operator=(const Socket&) = delete;
-    ~Socket() {
-        if (descriptor_ >= 0) ::close(descriptor_);
-    }
-    [[nodiscard]] int get() const { return descriptor_; }
-    /// Returns false when the time is over.
-    [[nodiscard]] bool wait(short events, Instant until) const {
-        const auto left =
-            std::chrono::ceil<std::chrono::milliseconds>(until - steady_now()).count();
-        pollfd item{descriptor_, events, 0};
-        return left > 0 && ::poll(&item, 1, static_cast<int>(left)) > 0;
-    }
-
-  private:
-    int descriptor_;
-};
+/// Returns false when the time is over.
+bool wait_for(const Descriptor& socket, short events, Instant until) {
+    const auto left = std::chrono::ceil<std::chrono::milliseconds>(until - steady_now()).count();
+    pollfd item{socket.get(), events, 0};
+    return left > 0 && ::poll(&item, 1, static_cast<int>(left)) > 0;
+}
 
 Bytes greeting_of(const addrinfo& place) {
     const Instant until = steady_now() + patience;
-    const Socket socket(place.ai_family);
+    const Descriptor socket(
+        ::socket(place.ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
     (void)::connect(socket.get(), place.ai_addr, place.ai_addrlen);
     // Signature and version: the daemon then sends the rest of its greeting.
     constexpr BytesView hello("\xff\0\0\0\0\0\0\0\0\x7f\x03", signature_bytes + 1);
-    if (!socket.wait(POLLOUT, until) ||
+    if (!wait_for(socket, POLLOUT, until) ||
         ::send(socket.get(), hello.data(), hello.size(), MSG_NOSIGNAL) < 0)
         return {};
     Bytes greeting;
-    while (greeting.size() < greeting_bytes && socket.wait(POLLIN, until)) {
+    while (greeting.size() < greeting_bytes && wait_for(socket, POLLIN, until)) {
         Bytes part(greeting_bytes - greeting.size(), '\0');
         const ssize_t count = ::recv(socket.get(), part.data(), part.size(), 0);
         if (count <= 0) break;

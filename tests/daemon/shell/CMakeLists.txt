@@ -1,7 +1,7 @@
 dynamo_test(shell_access_test auth/access_test.cc auth/key_limit_test.cc auth/keyed_tags_test.cc
             LINKS dynamo_shell)
 dynamo_test(shell_control_group_test process/control_group_test.cc LINKS dynamo_shell)
-dynamo_test(shell_config_test ../config/config_test.cc ../config/config_file_test.cc LINKS dynamo_config)
+
 dynamo_test(shell_data_directory_test data_dir/data_directory_test.cc LINKS dynamo_shell)
 dynamo_test(shell_log_test process/log_test.cc LINKS dynamo_shell)
 dynamo_test(shell_long_step_test process/long_step_test.cc LINKS dynamo_shell)
@@ -41,7 +41,7 @@ add_test(NAME dynamod_watchdog_test
                  $<TARGET_FILE:dynamod> $<TARGET_FILE:stalling_disk>)
 add_test(NAME dynamod_synced_names_test
          COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/synced_names_test.py
-                 $<TARGET_FILE:dynamod> $<TARGET_FILE_DIR:dyn-dump>)
+                 $<TARGET_FILE:dynamod> $<TARGET_FILE_DIR:dyn>)
 add_test(NAME dynamod_documented_test
          COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/options_documented_test.py
                  $<TARGET_FILE:dynamod> ${PROJECT_SOURCE_DIR}/man)

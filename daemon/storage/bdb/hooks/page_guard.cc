@@ -80,7 +80,7 @@ bool BdbPageGuard::begins_with(int file, const Slot& held) {
            std::memcmp(there.data(), held.page.data(), size) == 0;
 }
 
-BdbPageGuard::BdbPageGuard(std::filesystem::path directory, FileHandle file)
+BdbPageGuard::BdbPageGuard(std::filesystem::path directory, Descriptor file)
     : directory_(std::move(directory)),
       file_(std::move(file)),
       slots_(std::make_unique<Slot[]>(slot_count)) {}
@@ -114,7 +114,7 @@ Result<std::unique_ptr<BdbPageGuard>> BdbPageGuard::open(const std::filesystem::
     // wrong.
     auto content = read_small_file(path);
     if (!content && ::unlink(path.c_str()) != 0) return std::unexpected(content.error());
-    FileHandle file(open_needed_file(path, O_RDWR | O_CREAT));
+    Descriptor file(open_needed_file(path, O_RDWR | O_CREAT));
     if (!file.is_open()) return std::unexpected(system_error("open", path, errno));
     // All blocks are reserved now, because the slots are needed when the disk is full.
     if (const int number = ::posix_fallocate(file.get(), 0, bytes))
@@ -149,7 +149,7 @@ Result<void> BdbPageGuard::restore(bool same_boot) {
             continue;
         }
         const auto path = directory_ / held.file_name();
-        const FileHandle file(open_needed_file(path, O_RDWR));
+        const Descriptor file(open_needed_file(path, O_RDWR));
         if (!file.is_open() && errno != ENOENT)
             return std::unexpected(system_error("open", path, errno));
         const BytesView page(held.page.data(), std::min<std::size_t>(held.size, held.page.size()));

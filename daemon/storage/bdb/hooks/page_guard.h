@@ -83,7 +83,7 @@ class BdbPageGuard {
     struct Slot;
     static constexpr std::size_t slot_count = 8;
 
-    BdbPageGuard(std::filesystem::path directory, FileHandle file);
+    BdbPageGuard(std::filesystem::path directory, Descriptor file);
     [[nodiscard]] off_t place_of(const Slot& held) const;
     /// Returns false when the slot's file cannot be written.
     [[nodiscard]] bool mark(Slot& held);
@@ -100,7 +100,7 @@ class BdbPageGuard {
     [[nodiscard]] static bool begins_with(int file, const Slot& held);
 
     std::filesystem::path directory_;
-    FileHandle file_;
+    Descriptor file_;
     std::unique_ptr<Slot[]> slots_;  // as in the file
     PageVersions versions_;
     std::atomic<int> last_failure_ = 0;

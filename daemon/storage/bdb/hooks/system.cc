@@ -35,7 +35,7 @@ constexpr std::uint64_t few_pages = 4;
 
 /// The entries of a guarded directory. The numbers count files that were created or renamed.
 struct Entries {
-    FileHandle directory;
+    Descriptor directory;
     std::atomic<std::uint64_t> changed = 0;
     std::atomic<std::uint64_t> synced = 0;
 };
@@ -72,7 +72,7 @@ class Registry {
   public:
     void add(const std::filesystem::path& directory, BdbPageGuard& guard) {
         const std::lock_guard hold(lock_);
-        FileHandle handle(open_needed_file(directory, O_RDONLY | O_DIRECTORY));
+        Descriptor handle(open_needed_file(directory, O_RDONLY | O_DIRECTORY));
         directories_[directory.string()] = {&guard, false,
                                             std::make_shared<Entries>(std::move(handle))};
     }
@@ -203,7 +203,7 @@ class LateLogs {
     [[nodiscard]] bool has_any() const { return count_ > 0; }
     /// Returns false when no descriptor is left for it.
     bool add(int descriptor, const FilePointer& known) {
-        FileHandle file(::fcntl(descriptor, F_DUPFD_CLOEXEC, 0));
+        Descriptor file(::fcntl(descriptor, F_DUPFD_CLOEXEC, 0));
         if (!file.is_open()) return false;
         const std::lock_guard hold(lock_);
         files_.emplace_back(std::move(file), known);
@@ -230,7 +230,7 @@ class LateLogs {
     std::atomic<std::size_t> count_ = 0;
     std::mutex syncing_;
     std::mutex lock_;  // guards files_
-    std::vector<std::pair<FileHandle, FilePointer>> files_;
+    std::vector<std::pair<Descriptor, FilePointer>> files_;
 };
 
 LateLogs& late_logs() {
@@ -365,7 +365,7 @@ void write_out_tables(const std::filesystem::path& directory, const BdbPageGuard
     for (const auto& [file, written] : registry().unsynced(guard)) {
         const std::uint64_t pages = written - std::min<std::uint64_t>(written, file->synced);
         if (pages < few_pages) continue;
-        const FileHandle table(open_file(directory / file->name, O_RDONLY, 0));
+        const Descriptor table(open_file(directory / file->name, O_RDONLY, 0));
         if (!table.is_open() || !tells_failed_writes(table.get())) continue;
         if (write_out(table.get(), pages / pages_at_once + 1) != 0) end_process(table.get(), errno);
     }

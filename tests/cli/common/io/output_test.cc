@@ -15,11 +15,11 @@ using namespace std::string_literals;
 TEST(utf8, accepts_what_is_and_nothing_else) {
     for (const std::string& good :
          {""s, "abc"s, "ä€😀"s, "\0x"s, "\xEF\xBF\xBD"s, "\xF4\x8F\xBF\xBF"s}) {
-        EXPECT_TRUE(is_utf8(good)) << hex_of(good);
+        EXPECT_TRUE(is_utf8(good)) << to_hex(good);
     }
     for (const std::string& bad : {"\x80"s, "\xC3"s, "\xC0\xAF"s, "\xE0\x80\xAF"s, "\xED\xA0\x80"s,
                                    "\xF4\x90\x80\x80"s, "\xFF"s, "a\xE2\x82"s}) {
-        EXPECT_FALSE(is_utf8(bad)) << hex_of(bad);
+        EXPECT_FALSE(is_utf8(bad)) << to_hex(bad);
     }
 }
 
@@ -28,13 +28,13 @@ TEST(printable, shows_control_characters_and_broken_bytes) {
 }
 
 TEST(base64, is_read_as_it_was_written) {
-    EXPECT_EQ(base64_of(""), "");
-    EXPECT_EQ(base64_of("f"), "Zg==");
-    EXPECT_EQ(base64_of("fo"), "Zm8=");
-    EXPECT_EQ(base64_of("foo"), "Zm9v");
-    EXPECT_EQ(base64_of("\xff\xfe\xfd"), "//79");
+    EXPECT_EQ(to_padded_base64(""), "");
+    EXPECT_EQ(to_padded_base64("f"), "Zg==");
+    EXPECT_EQ(to_padded_base64("fo"), "Zm8=");
+    EXPECT_EQ(to_padded_base64("foo"), "Zm9v");
+    EXPECT_EQ(to_padded_base64("\xff\xfe\xfd"), "//79");
     for (const std::string& bytes : {""s, "a"s, "\0\0"s, "\xff\x00\x80\x7f"s}) {
-        EXPECT_EQ(from_base64_text(base64_of(bytes)), bytes);
+        EXPECT_EQ(from_base64_text(to_padded_base64(bytes)), bytes);
     }
     EXPECT_EQ(from_base64_text("__79"), "\xff\xfe\xfd");
     EXPECT_FALSE(from_base64_text("A"));
@@ -42,7 +42,7 @@ TEST(base64, is_read_as_it_was_written) {
 }
 
 TEST(hex, is_read_as_it_was_written) {
-    EXPECT_EQ(hex_of("\x00\xAf"s), "00af");
+    EXPECT_EQ(to_hex("\x00\xAf"s), "00af");
     EXPECT_EQ(from_hex_text("00aF"), "\x00\xAf"s);
     EXPECT_FALSE(from_hex_text("0"));
     EXPECT_FALSE(from_hex_text("0g"));

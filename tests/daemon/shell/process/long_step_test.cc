@@ -23,7 +23,7 @@ TEST(long_step, asks_systemd_for_more_time_while_it_works) {
         std::filesystem::path(testing::TempDir()) / ("long-step-" + std::to_string(::getpid()));
     std::filesystem::create_directories(directory);
     const std::string path = directory / "notify";
-    const FileHandle systemd(::socket(AF_UNIX, SOCK_DGRAM, 0));
+    const Descriptor systemd(::socket(AF_UNIX, SOCK_DGRAM, 0));
     sockaddr_un address{};
     address.sun_family = AF_UNIX;
     ASSERT_LT(path.size(), sizeof address.sun_path);
@@ -32,7 +32,7 @@ TEST(long_step, asks_systemd_for_more_time_while_it_works) {
               0);
     ::setenv("NOTIFY_SOCKET", path.c_str(), 1);
 
-    const FileHandle signals(::eventfd(0, EFD_CLOEXEC));  // none comes
+    const Descriptor signals(::eventfd(0, EFD_CLOEXEC));  // none comes
     Log log(Severity::error);
     std::array<char, 128> message{};
     {

@@ -279,7 +279,7 @@ TEST_F(bdb_fault, a_lost_catalog_is_noticed) {
 
 TEST_F(bdb_fault, a_disk_that_does_not_sync_ends_the_process_with_a_message) {
     const auto path = scratch_.path() / "file";
-    const FileHandle handle(::open(path.c_str(), O_RDWR | O_CREAT, 0600));
+    const Descriptor handle(::open(path.c_str(), O_RDWR | O_CREAT, 0600));
     const auto broken = [](int) {
         errno = EIO;
         return -1;
@@ -327,7 +327,7 @@ class bdb_full_disk : public TmpfsTest {
     }
     // Gives the blocks of a file from `offset` on back.
     static void punch(const std::filesystem::path& path, off_t offset) {
-        const FileHandle handle(::open(path.c_str(), O_RDWR));
+        const Descriptor handle(::open(path.c_str(), O_RDWR));
         const auto size = static_cast<off_t>(std::filesystem::file_size(path));
         ASSERT_LT(offset, size);
         ASSERT_EQ(::fallocate(handle.get(), FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, offset,

@@ -193,7 +193,7 @@ class TmpfsTest : public BdbTest {
         const auto room = free_bytes_at(disk_);
         ASSERT_TRUE(room);
         if (*room <= left) return;
-        const FileHandle handle(
+        const Descriptor handle(
             ::open((disk_ / "filler").c_str(), O_WRONLY | O_CREAT | O_TRUNC, 0600));
         ASSERT_EQ(::posix_fallocate(handle.get(), 0, static_cast<off_t>(*room - left)), 0);
     }

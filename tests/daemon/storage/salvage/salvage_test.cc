@@ -43,7 +43,7 @@ bool write(Storage& storage, Table to, const Rows& rows) {
 }
 
 Bytes content_of(const std::filesystem::path& path) {
-    const FileHandle file(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
+    const Descriptor file(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
     return read_or_zeros(file.get(), 0, std::filesystem::file_size(path));
 }
 

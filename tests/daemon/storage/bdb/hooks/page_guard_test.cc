@@ -67,7 +67,7 @@ class page_guard : public testing::Test {
         const pid_t child = ::fork();
         if (child == 0) {
             auto guard = BdbPageGuard::open(scratch_.path(), "boot");
-            const FileHandle file(::open(table_.c_str(), O_RDWR));
+            const Descriptor file(::open(table_.c_str(), O_RDWR));
             if (!guard || !limit_to(limit)) ::_exit(1);
             ::_exit(work(**guard, file.get()) ? 0 : 1);
         }
@@ -124,7 +124,7 @@ TEST_F(page_guard, puts_no_page_back_from_a_slot_that_is_damaged) {
         ASSERT_NE(place, Bytes::npos);
         const std::size_t mark = place - 16;
         (*octets)[cut ? place + 100 : mark] ^= 1;
-        const FileHandle file(::open(slots.c_str(), O_WRONLY));
+        const Descriptor file(::open(slots.c_str(), O_WRONLY));
         ASSERT_TRUE(write_all(file.get(), *octets, 0));
         open_guard("boot");
         EXPECT_EQ(content(), page('x') + page('y'));
@@ -159,7 +159,7 @@ TEST_F(page_guard, completes_after_another_boot_only_what_the_disk_has_begun) {
     // What had not reached the disk when the machine stopped, or has been written over since.
     cut();
     {
-        const FileHandle file(::open(table_.c_str(), O_RDWR));
+        const Descriptor file(::open(table_.c_str(), O_RDWR));
         ASSERT_TRUE(write_all(file.get(), page('x'), page_bytes));
     }
     open_guard("yet another boot");

@@ -121,7 +121,7 @@ TEST_F(bdb_system, syncs_many_tables_at_once_and_none_twice) {
     options_.partitions = partitions;
     options_.cache_bytes = 16u << 20;
     open();
-    const FileHandle directory(::open(options_.directory.c_str(), O_RDONLY | O_DIRECTORY));
+    const Descriptor directory(::open(options_.directory.c_str(), O_RDONLY | O_DIRECTORY));
     if (!tells_failed_writes(directory.get())) GTEST_SKIP() << "not on this file system";
     put_to_each(partitions, "value");
     std::atomic<int> each = 0;
@@ -140,7 +140,7 @@ TEST_F(bdb_system, ends_the_process_when_one_of_many_tables_was_not_taken) {
     options_.partitions = 60;
     options_.cache_bytes = 16u << 20;
     open();
-    const FileHandle directory(::open(options_.directory.c_str(), O_RDONLY | O_DIRECTORY));
+    const Descriptor directory(::open(options_.directory.c_str(), O_RDONLY | O_DIRECTORY));
     if (!tells_failed_writes(directory.get())) GTEST_SKIP() << "not on this file system";
     close();
     const auto write_and_close = [this] {
@@ -176,7 +176,7 @@ TEST_F(bdb_system, commits_while_another_thread_syncs_the_log) {
 
 TEST_F(bdb_system, ends_the_process_when_a_step_of_a_checkpoint_was_not_taken) {
     options_.checkpoint_bytes = 100'000;
-    const FileHandle directory(::open(scratch_.path().c_str(), O_RDONLY | O_DIRECTORY));
+    const Descriptor directory(::open(scratch_.path().c_str(), O_RDONLY | O_DIRECTORY));
     if (!tells_failed_writes(directory.get())) GTEST_SKIP() << "not on this file system";
     const auto write_and_wait = [this] {
         options_.log = nullptr;

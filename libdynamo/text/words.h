@@ -1,0 +1,17 @@
+// Words as people type them.
+//
+// Threads: thread-safe
+#pragma once
+
+#include <cstddef>
+#include <string_view>
+
+namespace dynamo {
+
+/// Returns the text without white space around it.
+[[nodiscard]] std::string_view trimmed(std::string_view text);
+
+/// Returns the edit distance; swapped neighbours count once.
+[[nodiscard]] std::size_t edits_between(std::string_view from, std::string_view to);
+
+}  // namespace dynamo

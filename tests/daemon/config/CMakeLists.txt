@@ -1,0 +1,1 @@
+dynamo_test(config_test config_test.cc config_file_test.cc LINKS dynamo_config)

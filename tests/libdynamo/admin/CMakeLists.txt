@@ -1,0 +1,1 @@
+dynamo_test(admin_test admin_test.cc LINKS dynamo_client_fixture)

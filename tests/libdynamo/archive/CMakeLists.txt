@@ -1,0 +1,3 @@
+foreach(name dump saved_tree)
+    dynamo_test(${name}_test ${name}_test.cc LINKS dynamo_client)
+endforeach()
