@@ -172,7 +172,8 @@ TEST(parse, refuses_numbers_that_are_none) {
     Tool tool;
     EXPECT_EQ(tool.error_of({"k", "-r", "-1"}), "-r: '-1' is not a number");
     EXPECT_EQ(tool.error_of({"k", "-r", "4294967296"}), "-r: 4294967296 is more than 4294967295");
-    EXPECT_EQ(tool.error_of({"k", "-r", ""}), "-r: '' is not a number");
+    EXPECT_EQ(tool.error_of({"k", "-r", ""}),
+              "-r: the value is empty, perhaps from a variable that is not set; write -r N");
 }
 
 TEST(parse, finds_help_whatever_else_is_missing) {
