@@ -9,3 +9,10 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND NOT DYNAMO_SANITIZE)
              COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/instructions $<TARGET_FILE:costs>)
     set_tests_properties(bench_instructions PROPERTIES SKIP_RETURN_CODE 77)
 endif()
+
+# A benchmark's figures are no test; that it names the keys which differ, and for less than a scan
+# costs, is.
+add_test(NAME bench_diff
+         COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/diff --bin ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}
+                 --keys 2000 --differences 0,10,100 --partitions 16 --runs 1)
+set_tests_properties(bench_diff PROPERTIES LABELS cluster TIMEOUT 900)

@@ -23,10 +23,3 @@ add_test(NAME cluster_campaign
          COMMAND ${here}/campaign --bin ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} --jobs 2
                  --seeds 2,6,11,15,16,18,20,22,24,34,130)
 set_tests_properties(cluster_campaign PROPERTIES LABELS cluster TIMEOUT 900)
-
-# A benchmark's figures are no test; that it names the keys which differ, and for less than a scan
-# costs, is.
-add_test(NAME cluster_bench_diff
-         COMMAND ${here}/bench_diff --bin ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} --keys 2000
-                 --differences 0,10,100 --partitions 16 --runs 1)
-set_tests_properties(cluster_bench_diff PROPERTIES LABELS cluster TIMEOUT 900)

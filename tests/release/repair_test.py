@@ -11,7 +11,7 @@ import sys
 import unittest
 
 HERE = pathlib.Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE.parent / "cluster"))
+sys.path[:0] = [str(HERE.parent / "bench"), str(HERE.parent / "cluster")]
 
 import cleanup  # noqa: E402
 from bench import Local  # noqa: E402

@@ -10,11 +10,14 @@ import subprocess
 import sys
 import time
 
-import cleanup
-from cluster import Stuck, eventually  # which finds tests/interop too
-from ports import free_base_port
+TESTS = pathlib.Path(__file__).resolve().parents[1]
+sys.path += [str(TESTS / "cluster"), str(TESTS / "interop")]
 
-BUILT = pathlib.Path(__file__).resolve().parents[2] / "build" / "bin"
+import cleanup  # noqa: E402
+from cluster import Stuck, eventually  # noqa: E402
+from ports import free_base_port  # noqa: E402
+
+BUILT = TESTS.parent / "build" / "bin"
 # No benchmark waits for less time than it takes a busy machine.
 PATIENCE = 600
 TICKS = os.sysconf("SC_CLK_TCK")
