@@ -11,11 +11,11 @@ import sys
 import time
 
 TESTS = pathlib.Path(__file__).resolve().parents[1]
-sys.path += [str(TESTS / "cluster"), str(TESTS / "interop")]
+sys.path += [str(TESTS), str(TESTS / "cluster"), str(TESTS / "interop")]
 
 import cleanup  # noqa: E402
 from cluster import Stuck, eventually  # noqa: E402
-from ports import free_base_port  # noqa: E402
+from support import free_base_port  # noqa: E402
 
 BUILT = TESTS.parent / "build" / "bin"
 # No benchmark waits for less time than it takes a busy machine.

@@ -15,8 +15,7 @@ import urllib.error
 import urllib.parse
 import urllib.request
 
-from harness import Tools
-from ports import free_base_port
+from harness import Tools, free_base_port
 
 PACKAGING = pathlib.Path(__file__).resolve().parents[2] / "daemon/packaging"
 MOST = {"percentunit": 1, "s": 60}  # in microseconds, a latency would seem to take longer

@@ -9,8 +9,7 @@ import pathlib
 import pty
 import unittest
 
-from harness import Tools
-from ports import free_base_port
+from harness import Tools, free_base_port
 
 
 class SavedLists(Tools):

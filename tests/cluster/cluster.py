@@ -5,10 +5,13 @@ import re
 import shutil
 import signal
 import subprocess
+import sys
 import time
 
-from wire import Wire  # which finds tests/interop too
-from ports import free_base_port
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1]))
+
+from support import free_base_port  # noqa: E402
+from wire import Wire  # noqa: E402
 
 PATIENCE = 120  # seconds: a deadline, not an expectation
 # What a sanitizer or a broken promise of the code itself leaves in a log.

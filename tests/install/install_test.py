@@ -12,10 +12,10 @@ import tempfile
 import unittest
 
 HERE = pathlib.Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE.parent / "interop"))
+sys.path.append(str(HERE.parent))
 
-from ports import free_base_port  # noqa: E402
 from project import make_project  # noqa: E402
+from support import free_base_port  # noqa: E402
 
 if len(sys.argv) != 5:
     sys.exit(__doc__)

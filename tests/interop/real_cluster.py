@@ -1,13 +1,18 @@
 """A cluster of real daemons, run by dyn-cluster, and what tests wait for."""
 import json
 import os
+import pathlib
 import shutil
 import subprocess
+import sys
 import tempfile
 import time
 
 from dynamo_client import Client, Failure
-from ports import free_base_port
+
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1]))
+
+from support import free_base_port  # noqa: E402
 
 PATIENCE = 120  # seconds: a deadline, not an expectation
 

@@ -20,8 +20,8 @@ import unittest
 import msgpack
 import zmq
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "interop"))
-from ports import free_base_port  # noqa: E402
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[2]))
+from support import free_base_port  # noqa: E402
 
 DYNAMOD = None
 PATIENCE = 60  # seconds: a deadline, not an expectation
