@@ -1,4 +1,9 @@
 """What the Python tests share. A script puts tests/ on sys.path to import it."""
+from .daemon import Daemon
+from .environment import clean_environment
 from .ports import free_base_port
+from .programs import LocalCluster, Programs
+from .waiting import PATIENCE, Stuck, eventually
 
-__all__ = ["free_base_port"]
+__all__ = ["PATIENCE", "Daemon", "LocalCluster", "Programs", "Stuck", "clean_environment",
+           "eventually", "free_base_port"]
