@@ -8,6 +8,7 @@ import subprocess
 from campaign_files import CACHES, MIRRORED, Disk, kind_of
 from campaign_judge import CONSISTENT, LOST, History, Judge, live_values
 from cluster import Cluster, Node, Stuck, eventually
+from support import clean_environment
 from ledger import FAILED
 from wire import CONTEXT, Ring
 
@@ -85,7 +86,8 @@ class Round:
     def tool(self, name, *words):
         seeds = ",".join(node.client_address for node in self.nodes)
         return subprocess.run([self.binaries / name, "--seed", seeds, "--timeout", "10s", *words],
-                              capture_output=True, timeout=2 * TIMEOUT, check=False)
+                              capture_output=True, timeout=2 * TIMEOUT, check=False,
+                              env=clean_environment())
 
     def expect(self, status, *words):
         done = self.tool(*words)

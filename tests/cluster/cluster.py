@@ -4,56 +4,37 @@ import pathlib
 import re
 import shutil
 import signal
-import subprocess
 import sys
-import time
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[1]))
 
-from support import free_base_port  # noqa: E402
+from support import Daemon, Stuck, eventually, free_base_port  # noqa: E402
 from wire import Wire  # noqa: E402
 
-PATIENCE = 120  # seconds: a deadline, not an expectation
 # What a sanitizer or a broken promise of the code itself leaves in a log.
 DEFECT = re.compile(r"Sanitizer|runtime error:|terminate called|Assertion|std::abort|dumped core")
 
 
-class Stuck(Exception):
-    """Something that must happen did not, in a time that is long on any machine."""
-
-
-def eventually(condition, what, seconds=PATIENCE, pause=0.02):
-    end = time.monotonic() + seconds
-    while not (value := condition()):
-        if time.monotonic() > end:
-            raise Stuck(f"never: {what() if callable(what) else what}")
-        time.sleep(pause)
-    return value
-
-
-class Node:
+class Node(Daemon):
     """One daemon, its directory and its log. `incarnation` changes with every start and end."""
 
-    def __init__(self, cluster, number, host="127.0.0.1", prefix=(), environment=None):
+    def __init__(self, cluster, number, host="127.0.0.1", prefix=()):
+        super().__init__(f"n{number}", os.path.join(cluster.directory, f"n{number}.log"))
         self.cluster = cluster
-        self.name = f"n{number}"
         self.parent = os.path.join(cluster.directory, self.name)
         self.directory = os.path.join(self.parent, "data")
         os.makedirs(self.parent, exist_ok=True)
-        self.log_path = os.path.join(cluster.directory, self.name + ".log")
         # A network namespace of its own has all ports free.
         port = free_base_port(1) if host == "127.0.0.1" else 7100
         self.client_address, self.peer_address = f"{host}:{port}", f"{host}:{port + 1}"
-        self.prefix, self.environment = prefix, environment
+        self.prefix = prefix
         self.daemon = cluster.daemon
         self.options = []
         self.loops = 1
-        self.process = None
         self.incarnation = 0
         self.up = False       # worth asking
         self.member = True    # of the ring, or about to be
         self.paused = False
-        self.started_at = 0   # length of the log then
 
     def command(self):
         # Ended by the kernel should this process be killed.
@@ -63,29 +44,13 @@ class Node:
                 *(("--loops", str(self.loops)) if self.loops > 1 else ())]
 
     def start(self):
+        """Does not wait: faults strike a node that starts, too."""
         self.loops = self.cluster.loops_for(self)
-        self.started_at = os.path.getsize(self.log_path) if os.path.exists(self.log_path) else 0
-        with open(self.log_path, "ab") as log:
-            self.process = subprocess.Popen(self.command(), stdin=subprocess.DEVNULL, stdout=log,
-                                            stderr=log, env=self.environment)
+        self.launch()
         self.incarnation += 1
 
-    def said(self):
-        """What the present process has logged."""
-        with open(self.log_path, "rb") as log:
-            log.seek(self.started_at)
-            return log.read().decode(errors="replace")
-
-    def ended(self):
-        return self.process is None or self.process.poll() is not None
-
-    def is_ready(self):
-        return "ready: clients at" in self.said()
-
-    def wait_ready(self, seconds=PATIENCE):
-        """Whether it serves; False if it ended instead."""
-        eventually(lambda: self.is_ready() or self.ended(), f"{self.name} ready", seconds, 0.01)
-        self.up = not self.ended()
+    def wait_ready(self):
+        self.up = super().wait_ready()
         return self.up
 
     def must_start(self):
@@ -106,8 +71,7 @@ class Node:
     def end(self):
         """SIGTERM, and its end. Clients take what it still answers."""
         self.up = False
-        self.process.terminate()
-        self.process.wait(PATIENCE)
+        self.stop()
         self.incarnation += 1
 
     def reap(self):

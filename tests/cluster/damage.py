@@ -8,7 +8,7 @@ import pathlib
 import signal
 import time
 
-from cluster import PATIENCE, Stuck, eventually
+from cluster import Stuck, eventually
 from session import Session
 from wire import Ring
 
@@ -101,7 +101,7 @@ def stop(session, node):
     node.up = False
     if session.chance.random() < 0.6:
         node.process.send_signal(signal.SIGTERM)
-        eventually(node.ended, f"{node.name} stops", PATIENCE, 0.005)
+        eventually(node.ended, f"{node.name} stops", pause=0.005)
     node.kill()
     node.reap()
 

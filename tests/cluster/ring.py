@@ -1,11 +1,11 @@
 """Changes of the ring under load, made with the tools, while nodes are killed and paused."""
-import os
 import pathlib
 import shutil
 import subprocess
 
 from cluster import Stuck, eventually
 from session import Session
+from support import clean_environment
 
 SIZES = (3, 5, 4)  # the ring goes round through these
 
@@ -119,7 +119,7 @@ class Change:
     def tool(self, *words):
         session = self.session
         seeds = ",".join(node.client_address for node in session.members)
-        environment = dict(os.environ, DYN_SEEDS=seeds, DYN_TIMEOUT="5s", LC_ALL="C.UTF-8")
+        environment = clean_environment(DYN_SEEDS=seeds, DYN_TIMEOUT="5s")
         program = pathlib.Path(session.cluster.daemon).parent / "dyn-ring"
         return subprocess.run([program, *words], env=environment, capture_output=True, timeout=300,
                               check=False)

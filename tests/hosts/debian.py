@@ -10,10 +10,10 @@ import socket
 import subprocess
 
 import cleanup
-from cluster import eventually
 from debs import run
 from network import bridge, ip, machine
 from private import make_devices
+from support import eventually
 
 CACHE = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache") / "dynamo"
 ROOT = CACHE / "debian-12"

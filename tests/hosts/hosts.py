@@ -10,15 +10,15 @@ import shutil
 import signal
 import subprocess
 import sys
-import time
 import unittest
 
 HERE = pathlib.Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE.parent / "cluster"))
+sys.path[:0] = [str(HERE.parent / "cluster"), str(HERE.parent)]
 
 import cleanup  # noqa: E402
 from network import bridge, ip, machine  # noqa: E402
 from private import become_private, is_private  # noqa: E402
+from support import Daemon, clean_environment, eventually  # noqa: E402
 
 COUNT = 6
 PATIENCE = 90  # seconds: a deadline, not an expectation
@@ -31,7 +31,7 @@ class Host:
         self.number, self.name = number, f"h{number}"
         self.pid = machine(self.name, "hosts")
         self.address = None
-        self.process = None
+        self.daemon = None
 
     def take_address(self, last):
         ip("addr", "flush", "dev", "eth0", host=self.pid)
@@ -39,10 +39,8 @@ class Host:
         ip("addr", "add", f"{self.address}/24", "dev", "eth0", host=self.pid)
 
     def kill(self):
-        if self.process:
-            self.process.kill()
-            self.process.wait()
-            self.process = None
+        if self.daemon:
+            self.daemon.kill()
 
 
 def make_network(scratch):
@@ -69,9 +67,9 @@ class OnHosts(unittest.TestCase):
         self.disks = self.scratch / self.id().rsplit(".", 1)[-1]
         self.disks.mkdir()
         self.addCleanup(shutil.rmtree, self.disks, ignore_errors=True)
-        self.environment = dict(os.environ, PATH=f"{self.bin}:{os.environ['PATH']}",
-                                DYN_SEEDS=",".join(f"h{number}:7100" for number in self.hosts),
-                                TMPDIR=str(self.disks), LC_ALL="C.UTF-8")
+        self.environment = clean_environment(
+            self.bin, DYN_SEEDS=",".join(f"h{number}:7100" for number in self.hosts),
+            TMPDIR=str(self.disks))
         for number, host in self.hosts.items():
             self.move(number, number)
             self.addCleanup(host.kill)
@@ -92,17 +90,14 @@ class OnHosts(unittest.TestCase):
         """The daemon of a host, as dynamo-operations(7) starts it. Returns once it is ready."""
         host = self.hosts[number]
         host.kill()
-        log = self.log(number)
-        with open(log, "wb") as out:
-            host.process = subprocess.Popen(
-                ["setpriv", "--pdeathsig", "KILL", "nsenter", "-t", str(host.pid), "-n", "--",
-                 str(self.bin / "dynamod"), "--data-dir", str(disk or self.disk(number)), "--name",
-                 name or host.name, "--listen", host.address, "--allow-insecure", "--partitions",
-                 "32", "--durability", "os", *options],
-                stdin=subprocess.DEVNULL, stdout=out, stderr=out)
-        self.eventually(lambda: b"ready: clients at" in log.read_bytes()
-                        or host.process.poll() is not None, f"{host.name} is ready")
-        self.assertIsNone(host.process.poll(), log.read_text())
+        self.log(number).unlink(missing_ok=True)
+        host.daemon = Daemon(
+            host.name, self.log(number),
+            ["setpriv", "--pdeathsig", "KILL", "nsenter", "-t", str(host.pid), "-n", "--",
+             str(self.bin / "dynamod"), "--data-dir", str(disk or self.disk(number)), "--name",
+             name or host.name, "--listen", host.address, "--allow-insecure", "--partitions",
+             "32", "--durability", "os", *options], patience=PATIENCE)
+        host.daemon.start()
 
     def disk(self, number):
         return self.disks / f"h{number}"
@@ -138,13 +133,12 @@ class OnHosts(unittest.TestCase):
                         lambda: f"healthy: {self.check()}")
 
     def eventually(self, condition, what):
-        end = time.monotonic() + PATIENCE
-        while not condition():
-            if time.monotonic() > end:
-                logs = "".join(f"\n{log.name}:\n{log.read_text()[-1500:]}"
-                               for log in sorted(self.disks.glob("*.log")))
-                self.fail(f"never: {what() if callable(what) else what}{logs}")
-            time.sleep(0.1)
+        def with_logs():
+            logs = "".join(f"\n{log.name}:\n{log.read_text()[-1500:]}"
+                           for log in sorted(self.disks.glob("*.log")))
+            return f"{what() if callable(what) else what}{logs}"
+
+        eventually(condition, with_logs, PATIENCE, 0.1)
 
     # ------------------------------------------------------------------------------ the writer
 

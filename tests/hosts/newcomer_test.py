@@ -15,14 +15,14 @@ import sys
 import unittest
 
 HERE = pathlib.Path(__file__).resolve().parent
-sys.path[:0] = [str(HERE.parent / "cluster"), str(HERE.parent / "packages")]
+sys.path[:0] = [str(HERE.parent / "cluster"), str(HERE.parent / "packages"), str(HERE.parent)]
 
 import cleanup  # noqa: E402
-from cluster import eventually  # noqa: E402
 from debs import newer  # noqa: E402
 from debian import ENVIRONMENT, MEMORY, Host, Operator, lacks, make_root, take_memory  # noqa: E402
 from page import commands, rows  # noqa: E402
 from private import MARK, become_private, is_private  # noqa: E402
+from support import eventually  # noqa: E402
 
 ROWS = rows()
 [SET_UP, JOIN], [KEYS, *_] = commands("SET UP SEVERAL HOSTS"), commands("KEYS")

@@ -284,7 +284,7 @@ class FailingSync(DamageTest):
         trigger = os.path.join(self.parent, "fail")
         # The sanitizers want to come first, and need not here.
         node = self.daemon("n1", "--copies", "1", environment={
-            **os.environ, "LD_PRELOAD": FAILING_DISK, "FAILING_DISK_SYNC": trigger,
+            "LD_PRELOAD": FAILING_DISK, "FAILING_DISK_SYNC": trigger,
             "ASAN_OPTIONS": "verify_asan_link_order=0"})
         node.start()
         for attempt in range(3):
@@ -314,7 +314,7 @@ class SlowSync(DamageTest):
         trigger = pathlib.Path(self.parent, "slow")
         node = self.form("--loops", "2")[0]
         self.assertEqual(node.stop(), 0)
-        node.environment = {**os.environ, "LD_PRELOAD": FAILING_DISK,
+        node.environment = {"LD_PRELOAD": FAILING_DISK,
                             "FAILING_DISK_SLOW": str(trigger),
                             "ASAN_OPTIONS": "verify_asan_link_order=0"}
         self.fill(node.start(), 0, 20)

@@ -5,6 +5,7 @@ Usage: dynamod_test.py DYNAMOD [unittest options]
 """
 
 import contextlib
+import functools
 import os
 import pathlib
 import re
@@ -14,26 +15,20 @@ import socket
 import subprocess
 import sys
 import tempfile
-import time
 import unittest
 
 import msgpack
 import zmq
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[2]))
-from support import free_base_port  # noqa: E402
+import support  # noqa: E402
+from support import eventually, free_base_port  # noqa: E402
 
 DYNAMOD = None
 PATIENCE = 60  # seconds: a deadline, not an expectation
 FEW_PARTITIONS = None  # a file, so that a test may still give --partitions
 
-
-def wait_until(condition, what):
-    deadline = time.monotonic() + PATIENCE
-    while not condition():
-        if time.monotonic() > deadline:
-            raise AssertionError(f"not in time: {what}")
-        time.sleep(0.01)
+wait_until = functools.partial(eventually, seconds=PATIENCE, pause=0.01)
 
 
 def once_quorum(ask):
@@ -46,17 +41,16 @@ def once_quorum(ask):
         return None
 
 
-class Daemon:
+class Daemon(support.Daemon):
     """One dynamod; its log goes to a file."""
 
     def __init__(self, directory, *options, environment=None):
+        super().__init__(os.path.basename(directory), directory + ".log", environment=environment,
+                         patience=PATIENCE)
         self.directory = directory
         self.client_port = free_base_port(1)
         self.peer_port = self.client_port + 1
         self.options = options
-        self.environment = environment
-        self.log_path = directory + ".log"
-        self.process = None
 
     def command(self):
         # Few partitions, because each is a file that a first start has to make.
@@ -64,31 +58,6 @@ class Daemon:
                 "--listen", f"127.0.0.1:{self.client_port}",
                 "--listen-peer", f"127.0.0.1:{self.peer_port}", "--name",
                 os.path.basename(self.directory), *self.options]
-
-    def start(self):
-        with open(self.log_path, "ab") as log:
-            self.process = subprocess.Popen(self.command(), stdin=subprocess.DEVNULL,
-                                            stdout=log, stderr=log,
-                                            env=self.environment)
-        ready = self.log().count("ready: ")
-        wait_until(lambda: self.log().count("ready: ") > ready or self.process.poll() is not None,
-                   "ready")
-        if self.process.poll() is not None:
-            raise AssertionError("did not start:\n" + self.log())
-        return self
-
-    def log(self):
-        with open(self.log_path, encoding="utf-8") as log:
-            return log.read()
-
-    def kill(self):
-        if self.process is not None:
-            self.process.kill()
-            self.process.wait()
-
-    def stop(self):
-        self.process.send_signal(signal.SIGTERM)
-        return self.process.wait(PATIENCE)
 
     def resident(self):
         with open(f"/proc/{self.process.pid}/status", encoding="utf-8") as status:
@@ -251,7 +220,7 @@ class Life(DaemonTest):
         with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as receiver:
             receiver.bind(path)
             receiver.settimeout(PATIENCE)
-            self.daemon("n1", environment={**os.environ, "NOTIFY_SOCKET": path}).start()
+            self.daemon("n1", environment={"NOTIFY_SOCKET": path}).start()
             self.assertEqual(receiver.recv(100), b"EXTEND_TIMEOUT_USEC=3600000000")
             self.assertEqual(receiver.recv(100), b"READY=1")
 

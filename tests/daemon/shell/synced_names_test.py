@@ -12,10 +12,11 @@ import sys
 
 import dynamod_test
 from dynamod_test import PATIENCE, Daemon, DaemonTest, wait_until
+from support import clean_environment
 
 TOOLS = None
 # The leak sanitizer cannot run under a tracer.
-ENVIRONMENT = {**os.environ, "LSAN_OPTIONS": "detect_leaks=0"}
+ENVIRONMENT = {"LSAN_OPTIONS": "detect_leaks=0"}
 
 
 def strace(output):
@@ -87,8 +88,8 @@ class SyncedNames(DaemonTest):
                                         (r"new\.key.*O_CREAT", "dyn-keygen", "new.key")):
             with self.subTest(tool=tool):
                 subprocess.run([*strace(trace), os.path.join(TOOLS, tool), *arguments],
-                               cwd=self.parent, env=ENVIRONMENT | seeds, check=True,
-                               capture_output=True, timeout=PATIENCE)
+                               cwd=self.parent, env=clean_environment(**ENVIRONMENT, **seeds),
+                               check=True, capture_output=True, timeout=PATIENCE)
                 self.assertTrue(is_synced(trace, event, self.parent))
 
 

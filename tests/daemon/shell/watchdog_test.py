@@ -30,7 +30,7 @@ class Watchdog(DaemonTest):
             options += ("--stall-timeout", "2s")
         # The sanitizers want to come first, and need not here.
         return self.daemon(name, "--copies", "1", *options, environment={
-            **os.environ, "LD_PRELOAD": STALLING_DISK, "STALLING_DISK": str(self.triggers),
+            "LD_PRELOAD": STALLING_DISK, "STALLING_DISK": str(self.triggers),
             "NOTIFY_SOCKET": str(self.triggers / "notify"), "WATCHDOG_USEC": "400000",
             "ASAN_OPTIONS": "verify_asan_link_order=0"}).start()
 
