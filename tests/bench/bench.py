@@ -14,8 +14,7 @@ TESTS = pathlib.Path(__file__).resolve().parents[1]
 sys.path += [str(TESTS), str(TESTS / "cluster"), str(TESTS / "interop")]
 
 import cleanup  # noqa: E402
-from cluster import Stuck, eventually  # noqa: E402
-from support import free_base_port  # noqa: E402
+from support import LocalCluster, Stuck, eventually  # noqa: E402
 
 BUILT = TESTS.parent / "build" / "bin"
 # No benchmark waits for less time than it takes a busy machine.
@@ -23,27 +22,19 @@ PATIENCE = 600
 TICKS = os.sysconf("SC_CLK_TCK")
 
 
-class Local:
+class Local(LocalCluster):
     """Daemons n1, n2 and so on, in a directory that goes when this process does. `daemon` is a
     program that runs dynamod, if it is not run directly."""
 
     def __init__(self, binaries, nodes, *options, daemon=None):
-        self.binaries = pathlib.Path(binaries).resolve()
+        super().__init__(binaries, cleanup.scratch_directory(), nodes, patience=PATIENCE,
+                         DYN_TIMEOUT="60s")
         self.names = [f"n{number + 1}" for number in range(nodes)]
-        self.scratch = cleanup.scratch_directory()
-        base = free_base_port(nodes)
-        self.addresses = {name: f"127.0.0.1:{base + 10 * at}"
-                          for at, name in enumerate(self.names)}
-        self.environment = dict(os.environ, PATH=f"{self.binaries}:{os.environ['PATH']}",
-                                DYN_CLUSTER_DIR=f"{self.scratch}/cluster", DYN_TIMEOUT="60s",
-                                DYN_SEEDS=",".join(self.addresses.values()))
-        for name in ("DYN_CLUSTER", "DYNAMOD"):
-            self.environment.pop(name, None)
+        self.address_of = dict(zip(self.names, self.addresses))
         if daemon:
             self.environment["DYNAMOD"] = daemon
-        cleanup.later(self.tool, "dyn-cluster", "clean")
-        self.must("dyn-cluster", "--wait", "120s", "start", "--nodes", str(nodes), "--base-port",
-                  str(base), "--", *options)
+        cleanup.later(self.clean)
+        self.start(*options)
 
     # ------------------------------------------------------------------------------------ tools
 

@@ -58,7 +58,7 @@ class ClusterWithKeys(Keys):
 
     def test_a_client_without_a_key_gets_nothing(self):
         self.ok("dyn-put", "a", "1")
-        del self.environment["DYN_PROFILE"]
+        self.environment["DYN_PROFILE"] = "/dev/null"
         self.fails(9, "accepts only clients with a key", "dyn-get", "a")
         self.fails(9, "see KEYS in dyn(1)", "dyn-ring", "status")
 
@@ -193,7 +193,7 @@ class ClusterThatGetsKeys(Keys):
         self.trust(newer)
         self.assertEqual(self.ok("dyn-get", "k"), b"n3")
         self.eventually(lambda: self.tool("dyn-ring", "check").returncode == 0, "all is well")
-        del self.environment["DYN_PROFILE"]
+        self.environment["DYN_PROFILE"] = "/dev/null"
         self.fails(9, "accepts only clients with a key", "dyn-get", "k")
 
 

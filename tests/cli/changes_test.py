@@ -5,10 +5,10 @@
 """
 import json
 import pathlib
-import subprocess
 import unittest
 
 from harness import BIN, Tools, free_base_port
+from support import Daemon
 
 KEYS = 300
 
@@ -53,11 +53,9 @@ class Changing(Tools):
     def start(self, name, directory, client, peer, *options):
         command = [BIN / "dynamod", "--data-dir", directory, "--name", name,
                    "--listen", f"127.0.0.1:{client}", "--listen-peer", f"127.0.0.1:{peer}", *options]
-        log = open(f"{self.scratch}/{name}.log", "wb")
-        self.addClassCleanup(log.close)
-        daemon = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
-        self.addClassCleanup(daemon.wait)
-        self.addClassCleanup(daemon.terminate)
+        daemon = Daemon(name, f"{self.scratch}/{name}.log", command)
+        daemon.launch()
+        self.addClassCleanup(daemon.stop)
         return f"127.0.0.1:{client}"
 
 

@@ -17,6 +17,7 @@ import time
 import unittest
 
 from harness import BIN, Tools, free_base_port
+from support import clean_environment
 
 
 class Data(Tools):
@@ -472,7 +473,7 @@ class Failures(unittest.TestCase):
     def start(self, *words, **environment):
         return subprocess.run(
             ["dyn-cluster", "--dir", self.directory, "start", "--nodes", "2", *words],
-            env=dict(os.environ, PATH=f"{BIN}:{os.environ['PATH']}", **environment),
+            env=clean_environment(BIN, **environment),
             capture_output=True, timeout=120, stdin=subprocess.DEVNULL)
 
     def test_a_taken_port_is_named(self):
@@ -512,7 +513,7 @@ class Failures(unittest.TestCase):
     def test_options_reach_every_daemon(self):
         done = self.start("--base-port", str(free_base_port(2)), "--wait", "60s", "--", "--cluster",
                           "mine", "--partitions", "16", "--copies", "2")
-        base_environment = dict(os.environ, PATH=f"{BIN}:{os.environ['PATH']}")
+        base_environment = clean_environment(BIN)
         try:
             self.assertEqual(done.returncode, 0, done.stderr)
             listed = subprocess.run(["dyn-cluster", "--dir", self.directory, "env"],

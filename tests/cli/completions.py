@@ -5,12 +5,15 @@
 
 Exits with 77 when the shell is not installed.
 """
-import os
 import pathlib
 import shutil
 import subprocess
 import sys
 import tempfile
+
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1]))
+
+from support import clean_environment  # noqa: E402
 
 # What stands before the cursor, candidates that must be offered, and some that must not be.
 CASES = [
@@ -78,8 +81,7 @@ def main():
     if not shutil.which(shell):
         print(f"{shell} is not installed")
         sys.exit(77)
-    environment = dict(os.environ, PATH=f"{pathlib.Path(sys.argv[1]).resolve()}:{os.environ['PATH']}")
-    environment.pop("DYN_SEEDS", None)
+    environment = clean_environment(sys.argv[1])
     with tempfile.TemporaryDirectory() as scratch:
         for name in ("photo.jpg", "two words"):
             pathlib.Path(scratch, name).touch()

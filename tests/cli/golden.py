@@ -13,10 +13,14 @@ import subprocess
 import sys
 import tempfile
 
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1]))
+
+from support import clean_environment  # noqa: E402
+
 
 def run(command, bin_directory, scratch):
-    environment = {"PATH": f"{bin_directory}:{os.environ['PATH']}", "HOME": scratch,
-                   "TMPDIR": scratch, "TERM": "dumb", "LC_ALL": "C.UTF-8"}
+    environment = clean_environment(bin_directory, {"PATH": os.environ["PATH"]}, HOME=scratch,
+                                    TMPDIR=scratch, TERM="dumb")
     done = subprocess.run(["sh", "-c", command], env=environment, cwd=scratch,
                           stdin=subprocess.DEVNULL, capture_output=True, timeout=60)
     out = done.stdout.decode("utf-8", "backslashreplace")

@@ -3,19 +3,19 @@
 The script that imports it is called as: SCRIPT BIN [TEST...]
 """
 import json
-import os
 import pathlib
 import shutil
 import subprocess
 import sys
 import tempfile
-import time
 import unittest
 
 TESTS = pathlib.Path(__file__).resolve().parents[1]
 sys.path += [str(TESTS), str(TESTS / "interop")]
 
-from support import free_base_port  # noqa: E402
+from support import LocalCluster, eventually, free_base_port  # noqa: E402
+
+__all__ = ["BIN", "Tools", "free_base_port"]
 
 BIN = pathlib.Path(sys.argv.pop(1)).resolve() if len(sys.argv) > 1 else sys.exit(__doc__)
 
@@ -29,23 +29,12 @@ class Tools(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.scratch = tempfile.mkdtemp(prefix="dyn-cli-test-")
-        cls.directory = f"{cls.scratch}/cluster"
-        cls.environment = dict(os.environ, PATH=f"{BIN}:{os.environ['PATH']}", TMPDIR=cls.scratch,
-                               DYN_CLUSTER_DIR=cls.directory, LC_ALL="C.UTF-8",
-                               DYN_TIMEOUT="20s",  # no test depends on the machine's speed
-                               XDG_CONFIG_HOME=cls.scratch)
-        for name in ("DYN_SEEDS", "DYN_CLUSTER", "DYNAMOD", "DYN_KEY", "DYN_DAEMON_KEYS"):
-            cls.environment.pop(name, None)
-        cls.base = free_base_port(cls.nodes + 2)
         cls.addClassCleanup(shutil.rmtree, cls.scratch, ignore_errors=True)
-        cls.addClassCleanup(cls.tool, "dyn-cluster", "clean")
-        started = cls.tool("dyn-cluster", "start", "--nodes", str(cls.nodes), "--base-port",
-                           str(cls.base), "--wait", "60s", *cls.start_options, "--",
-                           *cls.daemon_options)
-        if started.returncode != 0:
-            raise RuntimeError(started.stderr.decode())
-        cls.environment["DYN_SEEDS"] = ",".join(
-            f"127.0.0.1:{cls.base + 10 * node}" for node in range(cls.nodes))
+        cluster = LocalCluster(BIN, cls.scratch, cls.nodes, spare=2, XDG_CONFIG_HOME=cls.scratch,
+                               DYN_TIMEOUT="20s")  # no test depends on the machine's speed
+        cls.directory, cls.environment, cls.base = cluster.directory, cluster.environment, cluster.base
+        cls.addClassCleanup(cluster.clean)
+        cluster.start(*cls.daemon_options, start_options=cls.start_options, wait=60)
 
     @classmethod
     def tool(cls, *words, stdin=b"", timeout=120):
@@ -67,11 +56,7 @@ class Tools(unittest.TestCase):
         return done.stdout
 
     def eventually(self, condition, what, seconds=60):
-        end = time.monotonic() + seconds
-        while not condition():
-            if time.monotonic() > end:
-                self.fail(f"never: {what}")
-            time.sleep(0.1)
+        eventually(condition, what, seconds, 0.1)
 
     def nodes_listed(self):
         return {node["name"]: node

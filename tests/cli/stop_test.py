@@ -12,6 +12,7 @@ import tempfile
 import unittest
 
 from harness import BIN
+from support import clean_environment
 
 # In place of a daemon with much data: it works on after SIGTERM. Its command line names the data
 # directory, by which dyn-cluster knows it.
@@ -58,7 +59,7 @@ class Stop(unittest.TestCase):
                  "formed": True, "nodes": nodes}
         (self.directory / "cluster.json").write_text(json.dumps(state))
         done = subprocess.run([BIN / "dyn-cluster", "--dir", self.directory, "stop", *options],
-                              capture_output=True, text=True, timeout=300)
+                              capture_output=True, text=True, timeout=300, env=clean_environment())
         self.assertEqual(done.returncode, 0, done.stderr)
         return done.stderr, [daemon.wait(10) for daemon in daemons]
 

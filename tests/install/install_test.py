@@ -15,7 +15,7 @@ HERE = pathlib.Path(__file__).resolve().parent
 sys.path.append(str(HERE.parent))
 
 from project import make_project  # noqa: E402
-from support import free_base_port  # noqa: E402
+from support import clean_environment, free_base_port  # noqa: E402
 
 if len(sys.argv) != 5:
     sys.exit(__doc__)
@@ -28,8 +28,8 @@ class Installed(unittest.TestCase):
         cls.scratch = pathlib.Path(tempfile.mkdtemp(prefix="dyn-install-"))
         cls.addClassCleanup(shutil.rmtree, cls.scratch, ignore_errors=True)
         # Nobody has more on the PATH who has just installed something in a place of their own.
-        cls.environment = {"PATH": "/usr/local/bin:/usr/bin:/bin", "HOME": str(cls.scratch),
-                           "TMPDIR": str(cls.scratch), "LC_ALL": "C.UTF-8"}
+        cls.environment = clean_environment(inherited={}, PATH="/usr/local/bin:/usr/bin:/bin",
+                                            HOME=str(cls.scratch), TMPDIR=str(cls.scratch))
         # ./quickstart, or `cmake --build --target dyn-get`, leaves some of it unbuilt.
         pathlib.Path(BUILD, "libdynamo/libdynamo.a").unlink(missing_ok=True)
         cls.run_ok(CMAKE, "--install", BUILD, "--prefix", cls.scratch / "first",

@@ -1,61 +1,30 @@
 """A cluster of real daemons, run by dyn-cluster, and what tests wait for."""
+import functools
 import json
-import os
 import pathlib
 import shutil
-import subprocess
 import sys
 import tempfile
-import time
 
 from dynamo_client import Client, Failure
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[1]))
 
-from support import free_base_port  # noqa: E402
+import support  # noqa: E402
+from support import PATIENCE, LocalCluster  # noqa: E402
 
-PATIENCE = 120  # seconds: a deadline, not an expectation
-
-
-def eventually(condition, what):
-    """The first true value of `condition`."""
-    end = time.monotonic() + PATIENCE
-    while not (value := condition()):
-        if time.monotonic() > end:
-            raise AssertionError(f"never: {what}")
-        time.sleep(0.05)
-    return value
+eventually = functools.partial(support.eventually, pause=0.05)
 
 
-class Cluster:
+class Cluster(LocalCluster):
     def __init__(self, bin_directory, nodes, *options):
-        self.scratch = tempfile.mkdtemp(prefix="dyn-interop-")
-        bin_directory = os.path.abspath(bin_directory)
-        self.environment = dict(os.environ, PATH=f"{bin_directory}:{os.environ['PATH']}",
-                                TMPDIR=self.scratch, DYN_CLUSTER_DIR=f"{self.scratch}/cluster",
-                                LC_ALL="C.UTF-8")
-        for name in ("DYN_SEEDS", "DYN_CLUSTER", "DYNAMOD"):
-            self.environment.pop(name, None)
-        # Room for one node more.
-        base = free_base_port(nodes + 1)
-        self.addresses = [f"127.0.0.1:{base + 10 * node}" for node in range(nodes)]
-        started = self.run("dyn-cluster", "start", "--nodes", str(nodes), "--base-port", str(base),
-                           "--wait", f"{PATIENCE}s", "--", "--partitions", "16", "--durability",
-                           "os", *options)
-        if started.returncode != 0:
+        super().__init__(bin_directory, tempfile.mkdtemp(prefix="dyn-interop-"), nodes, spare=1,
+                         patience=3 * PATIENCE)
+        try:
+            self.start("--partitions", "16", "--durability", "os", *options)
+        except BaseException:
             self.end()
-            raise RuntimeError(started.stderr.decode())
-        self.environment["DYN_SEEDS"] = ",".join(self.addresses)
-
-    def run(self, *words, stdin=b""):
-        return subprocess.run(words, input=stdin, capture_output=True, env=self.environment,
-                              cwd=self.scratch, timeout=3 * PATIENCE)
-
-    def ok(self, *words, stdin=b""):
-        done = self.run(*words, stdin=stdin)
-        if done.returncode != 0:
-            raise AssertionError(f"{words}: {done.returncode} {done.stdout!r} {done.stderr!r}")
-        return done.stdout
+            raise
 
     def warm_up(self):
         """Waits until every node reaches every other one."""
@@ -90,5 +59,5 @@ class Cluster:
         return [node["name"] for node in place["nodes"]]
 
     def end(self):
-        self.run("dyn-cluster", "clean")
+        self.clean()
         shutil.rmtree(self.scratch, ignore_errors=True)

@@ -19,15 +19,15 @@ import sys
 import unittest
 
 HERE = pathlib.Path(__file__).resolve().parent
-sys.path[:0] = [str(HERE.parent / "cluster"), str(HERE.parent / "install")]
+sys.path[:0] = [str(HERE.parent / "cluster"), str(HERE.parent / "install"), str(HERE.parent)]
 
 from debs import newer, pack, run  # noqa: E402
 from private import become_private, is_private, make_devices  # noqa: E402
 from project import make_project  # noqa: E402
+from support import PATIENCE, clean_environment  # noqa: E402
 
 SCRATCH = pathlib.Path("/mnt")
-PATIENCE = 120  # seconds: a deadline, not an expectation
-ENVIRONMENT = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "LC_ALL": "C.UTF-8"}
+ENVIRONMENT = clean_environment(inherited={}, PATH="/usr/sbin:/usr/bin:/sbin:/bin")
 CONFIGURATION = "etc/dynamo/dynamod.conf"
 DATA = "var/lib/dynamo"
 

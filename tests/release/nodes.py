@@ -1,42 +1,35 @@
 """Three daemons at addresses that the released data names: the loopback has a net of its own."""
-import os
+import functools
 import pathlib
 import shutil
 import signal
 import socket
-import subprocess
+import sys
 import tempfile
-import time
+
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1]))
+
+import support  # noqa: E402
+from support import Daemon, Programs  # noqa: E402
 
 PATIENCE = 300  # seconds: a deadline, not an expectation
 PORT = 27500
+
+eventually = functools.partial(support.eventually, seconds=PATIENCE, pause=0.05)
 
 
 def address(number):
     return f"127.24.73.{number}:{PORT}"
 
 
-def eventually(condition, what):
-    """The first true value of `condition`."""
-    end = time.monotonic() + PATIENCE
-    while not (value := condition()):
-        if time.monotonic() > end:
-            raise AssertionError(f"never: {what}")
-        time.sleep(0.05)
-    return value
-
-
-class Nodes:
+class Nodes(Programs):
     """n1, n2 and n3, each with its data directory in `self.scratch`."""
 
     def __init__(self, bin_directory):
         self.bin = pathlib.Path(bin_directory).resolve()
-        self.scratch = pathlib.Path(tempfile.mkdtemp(prefix="dyn-released-"))
+        super().__init__(self.bin, pathlib.Path(tempfile.mkdtemp(prefix="dyn-released-")), PATIENCE,
+                         DYN_TIMEOUT="20s", DYN_SEEDS=",".join(map(address, (1, 2, 3))))
         self.daemons = {}
-        self.environment = dict(os.environ, PATH=f"{self.bin}:{os.environ['PATH']}",
-                                LC_ALL="C.UTF-8", DYN_TIMEOUT="20s",
-                                DYN_SEEDS=",".join(map(address, (1, 2, 3))))
-        self.environment.pop("DYN_CLUSTER", None)
         # Only one test at a time can have the addresses, whatever checkout it belongs to.
         self.turn = socket.socket(socket.AF_UNIX)
         eventually(self.takes_turn, "the addresses are free")
@@ -49,41 +42,28 @@ class Nodes:
         return True
 
     def start(self, number, *options):
-        log = open(self.scratch / f"n{number}.log", "wb")
-        self.daemons[number] = subprocess.Popen(
+        log = self.scratch / f"n{number}.log"
+        log.unlink(missing_ok=True)
+        self.daemons[number] = Daemon(
+            f"n{number}", log,
             [self.bin / "dynamod", "--data-dir", self.scratch / f"n{number}",
              "--name", f"n{number}", "--listen", address(number), "--durability", "os",
              "--cache-size", "16MiB", "--purge-interval", "8760h", *options],
-            stdin=subprocess.DEVNULL, stdout=log, stderr=log)
-        log.close()
-        eventually(lambda: self.is_ready(number), f"n{number} is ready")
-
-    def is_ready(self, number):
-        log = (self.scratch / f"n{number}.log").read_text()
-        if self.daemons[number].poll() is not None:
-            raise AssertionError(f"n{number} has ended: {log}")
-        return "ready: clients at" in log
+            patience=PATIENCE)
+        self.daemons[number].start()
 
     def end(self, number, how=signal.SIGTERM):
-        daemon = self.daemons.pop(number)
-        daemon.send_signal(how)
-        daemon.wait()
+        self.daemons[number].stop(how)
+        del self.daemons[number]
 
     def close(self):
-        for number in list(self.daemons):
-            self.end(number, signal.SIGKILL)
+        for daemon in self.daemons.values():
+            daemon.kill()
         self.turn.close()
         shutil.rmtree(self.scratch, ignore_errors=True)
 
-    def run(self, *words, stdin=b""):
-        return subprocess.run([str(word) for word in words], input=stdin, capture_output=True,
-                              env=self.environment, cwd=self.scratch, timeout=PATIENCE)
-
     def ok(self, *words, stdin=b"", code=0):
-        done = self.run(*words, stdin=stdin)
-        if done.returncode != code:
-            raise AssertionError(f"{words}: {done.returncode} {done.stdout!r} {done.stderr!r}")
-        return done.stdout.decode()
+        return super().ok(*words, stdin=stdin, code=code).decode()
 
     def hints(self, *numbers):
         """How many the nodes keep for others."""

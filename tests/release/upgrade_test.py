@@ -7,21 +7,20 @@ No acknowledged write may be lost, and nothing deleted may return (tests/cluster
 step the tools of both releases must work with the nodes of both. Exits 77 without the commit.
 """
 import argparse
-import os
+import contextlib
 import pathlib
 import random
 import subprocess
 import sys
-import time
 
 HERE = pathlib.Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE.parent / "cluster"))
+sys.path[:0] = [str(HERE.parent / "cluster"), str(HERE.parent)]
 
 import cleanup  # noqa: E402
 import run as runs  # noqa: E402
 from builds import NoHistory, programs_of  # noqa: E402
-from cluster import PATIENCE  # noqa: E402
 from session import Session  # noqa: E402
+from support import PATIENCE, Stuck, clean_environment, eventually  # noqa: E402
 
 KEYS = 300  # of the list that dyn-repair gets
 
@@ -31,8 +30,8 @@ class Tools:
 
     def __init__(self, session, programs):
         self.session, self.programs = session, programs
-        self.environment = dict(
-            os.environ, PATH=f"{programs}:{os.environ['PATH']}", LC_ALL="C.UTF-8", DYN_TIMEOUT="20s",
+        self.environment = clean_environment(
+            programs, DYN_TIMEOUT="20s",
             DYN_SEEDS=",".join(node.client_address for node in session.nodes))
 
     def run(self, words, stdin=""):
@@ -54,9 +53,8 @@ class Tools:
         self.expect([1], ["dyn-get", key])
         self.expect([0], ["dyn-ring", "status"], "n3")
         # Hints for the node that was changed last may still be on their way.
-        latest = time.monotonic() + PATIENCE
-        while self.run(["dyn-ring", "check"]).returncode and time.monotonic() < latest:
-            time.sleep(0.2)
+        with contextlib.suppress(Stuck):  # the next line reports it
+            eventually(lambda: self.run(["dyn-ring", "check"]).returncode == 0, "healthy", pause=0.2)
         self.expect([0], ["dyn-ring", "check"], "healthy")
         keys = "".join(f"recreate:{number}\n" for number in range(KEYS))
         self.expect([0], ["dyn-repair", "run", "--keys-from", "-"], "0 failed", stdin=keys)
