@@ -4,11 +4,13 @@
     usage: golden.py [--update] BIN FILE...
 
 A file is a list of blocks: `$ COMMAND`, what it prints (`! ` before a line of stderr), `exit N`.
-With --update the file is rewritten with what the commands print now.
+With --update the file is rewritten with what the commands print now. What --version prints changes
+with every commit, so it stands there as `VERSION (COMMIT)`.
 """
 import difflib
 import os
 import pathlib
+import re
 import subprocess
 import sys
 import tempfile
@@ -24,6 +26,7 @@ def run(command, bin_directory, scratch):
     done = subprocess.run(["sh", "-c", command], env=environment, cwd=scratch,
                           stdin=subprocess.DEVNULL, capture_output=True, timeout=60)
     out = done.stdout.decode("utf-8", "backslashreplace")
+    out = re.sub(r"\A(dyn\S*) \d+\.\d+\.\d+ \(.+\)$", r"\1 VERSION (COMMIT)", out)
     errors = done.stderr.decode("utf-8", "backslashreplace")
     lines = out.split("\n")[:-1] if out.endswith("\n") else out.split("\n") if out else []
     lines += [f"! {line}" for line in errors.split("\n")[:-1]]

@@ -90,7 +90,8 @@ class Installed(unittest.TestCase):
         return staged
 
     def test_completions_are_where_shells_look(self):
-        tools = sorted(tool.name for tool in (self.prefix / "bin").iterdir())
+        tools = sorted(tool.name for tool in (self.prefix / "bin").iterdir()
+                       if tool.name != "dyn")  # the program that the tools are links to
         share = self.prefix / "share"
         self.assertEqual(sorted(os.listdir(share / "bash-completion/completions")), tools)
         self.assertEqual(sorted(os.listdir(share / "fish/vendor_completions.d")),
