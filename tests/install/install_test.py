@@ -12,10 +12,10 @@ import tempfile
 import unittest
 
 HERE = pathlib.Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE.parent / "interop"))
+sys.path.append(str(HERE.parent))
 
-from ports import free_base_port  # noqa: E402
 from project import make_project  # noqa: E402
+from support import clean_environment, free_base_port  # noqa: E402
 
 if len(sys.argv) != 5:
     sys.exit(__doc__)
@@ -28,8 +28,8 @@ class Installed(unittest.TestCase):
         cls.scratch = pathlib.Path(tempfile.mkdtemp(prefix="dyn-install-"))
         cls.addClassCleanup(shutil.rmtree, cls.scratch, ignore_errors=True)
         # Nobody has more on the PATH who has just installed something in a place of their own.
-        cls.environment = {"PATH": "/usr/local/bin:/usr/bin:/bin", "HOME": str(cls.scratch),
-                           "TMPDIR": str(cls.scratch), "LC_ALL": "C.UTF-8"}
+        cls.environment = clean_environment(inherited={}, PATH="/usr/local/bin:/usr/bin:/bin",
+                                            HOME=str(cls.scratch), TMPDIR=str(cls.scratch))
         # ./quickstart, or `cmake --build --target dyn-get`, leaves some of it unbuilt.
         pathlib.Path(BUILD, "libdynamo/libdynamo.a").unlink(missing_ok=True)
         cls.run_ok(CMAKE, "--install", BUILD, "--prefix", cls.scratch / "first",
@@ -90,7 +90,8 @@ class Installed(unittest.TestCase):
         return staged
 
     def test_completions_are_where_shells_look(self):
-        tools = sorted(tool.name for tool in (self.prefix / "bin").iterdir())
+        tools = sorted(tool.name for tool in (self.prefix / "bin").iterdir()
+                       if tool.name != "dyn")  # the program that the tools are links to
         share = self.prefix / "share"
         self.assertEqual(sorted(os.listdir(share / "bash-completion/completions")), tools)
         self.assertEqual(sorted(os.listdir(share / "fish/vendor_completions.d")),
