@@ -98,6 +98,7 @@ install(CODE "include(\"${CMAKE_CURRENT_BINARY_DIR}/build_what_is_missing.cmake\
 add_subdirectory(libdynamo)
 add_subdirectory(daemon)
 add_subdirectory(cli)
+add_subdirectory(man)
 # What ./quickstart builds, and all that is installed.
 add_custom_target(daemon_and_tools DEPENDS ${DYNAMO_LIBRARIES} dynamod dyn dyn-bench)
 set(installed)

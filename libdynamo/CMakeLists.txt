@@ -61,7 +61,7 @@ include(CMakePackageConfigHelpers)
 set(DYNAMO_CMAKE_DIR ${CMAKE_INSTALL_LIBDIR}/cmake/dynamo)
 configure_package_config_file(dynamoConfig.cmake.in dynamoConfig.cmake
                               INSTALL_DESTINATION ${DYNAMO_CMAKE_DIR})
-write_basic_package_version_file(dynamoConfigVersion.cmake COMPATIBILITY AnyNewerVersion)
+write_basic_package_version_file(dynamoConfigVersion.cmake COMPATIBILITY SameMajorVersion)
 
 # The prefix is where dynamo.pc lies, wherever it was installed to or moved since. Directories that
 # were configured as whole paths stay what they are.

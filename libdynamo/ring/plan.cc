@@ -13,12 +13,12 @@ namespace {
 
 /// Returns the sort key for the order in which operations take effect. It is the same on every
 /// node.
-auto order_of(const MemberOp& operation) {
+auto issue_order(const MemberOp& operation) {
     return std::tie(operation.issued, operation.issuer, operation.seq);
 }
 
 std::vector<MemberOp> in_order(std::vector<MemberOp> operations) {
-    std::ranges::sort(operations, {}, order_of);
+    std::ranges::sort(operations, {}, issue_order);
     return operations;
 }
 

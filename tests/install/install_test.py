@@ -76,7 +76,7 @@ class Installed(unittest.TestCase):
 
     def test_pages_and_the_license_are_there(self):
         source = HERE.parent.parent
-        pages = {page.name for page in (source / "man").iterdir()}
+        pages = {page.name for page in (source / "man").glob("*.[1-8]")}
         installed = {page.name: page.parent.name
                      for page in (self.prefix / "share/man").glob("man*/*")}
         self.assertEqual(installed, {page: f"man{page[-1]}" for page in pages})

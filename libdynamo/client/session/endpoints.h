@@ -16,6 +16,7 @@
 #include <string>
 #include <vector>
 
+#include "libdynamo/base/address.h"
 #include "libdynamo/base/time.h"
 
 namespace dynamo {

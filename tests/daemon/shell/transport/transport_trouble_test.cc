@@ -72,6 +72,12 @@ rlim_t address_space() {
 
 // --------------------------------------------------------------------------- broken connections
 
+TEST(replaced_calls, are_tested_with_this_libzmq) {
+    EXPECT_EQ(zmq::version(), std::tuple(4, 3, 4))
+        << "Check daemon/shell/transport/calls.h against the sources of this version, and run the "
+           "other tests of this file. Then name it here and in dynamod(8).";
+}
+
 TEST(broken_connections, with_heartbeats_behind_full_queues_end_nothing) {
     TestCluster rig;
     std::size_t sent = 0;
