@@ -75,7 +75,8 @@ function(dynamo_layer name)
     target_link_libraries(${name} PUBLIC dynamo_flags ${LAYER_LINKS})
     dynamo_unite_folders(${name})
     if(LAYER_COLD AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-        target_compile_options(${name} PRIVATE $<$<NOT:$<CONFIG:Debug>>:-Og>)
+        # At this level g++ takes the members of a std::variant for uninitialized.
+        target_compile_options(${name} PRIVATE $<$<NOT:$<CONFIG:Debug>>:-Og> -Wno-maybe-uninitialized)
     endif()
 endfunction()
 
