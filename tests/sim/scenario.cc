@@ -20,7 +20,7 @@
 namespace dynamo::sim {
 namespace {
 
-using Words = std::vector<std::string>;
+using LineWords = std::vector<std::string>;
 
 constexpr std::int64_t hour_ms = 3'600'000;
 
@@ -37,30 +37,30 @@ class Story {
     }
 
     /// What is wrong with a line; empty when it came true.
-    std::string line(const Words& words);
+    std::string line(const LineWords& words);
     std::string finish();
 
   private:
-    std::string cluster(const Words& words);
-    std::string operation(const Words& words, const Words& expected, bool wait);
-    std::string options_of(const Words& words, Operation& operation) const;
-    std::string concluded(std::uint64_t number, const Words& expected);
-    std::string fault(const Words& words);
-    std::string damage(const Words& words);
-    std::string network(const Words& words);
-    std::string ring(const Words& words, const Words& expected);
+    std::string cluster(const LineWords& words);
+    std::string operation(const LineWords& words, const LineWords& expected, bool wait);
+    std::string options_of(const LineWords& words, Operation& operation) const;
+    std::string concluded(std::uint64_t number, const LineWords& expected);
+    std::string fault(const LineWords& words);
+    std::string damage(const LineWords& words);
+    std::string network(const LineWords& words);
+    std::string ring(const LineWords& words, const LineWords& expected);
     [[nodiscard]] std::optional<wire::ClientRequest> ring_request(const std::string& verb,
                                                                   unsigned via,
                                                                   const Process* subject) const;
-    std::string expect(const Words& words);
-    std::string announced(const Words& words);
-    std::string invent(const Words& words);
-    std::string shown_as(const WriteSet& set, const Words& expected) const;
+    std::string expect(const LineWords& words);
+    std::string announced(const LineWords& words);
+    std::string invent(const LineWords& words);
+    std::string shown_as(const WriteSet& set, const LineWords& expected) const;
     [[nodiscard]] std::optional<unsigned> node(const std::string& name) const;
     [[nodiscard]] Process& process(unsigned index) { return cluster_->process(index); }
     void cut(unsigned from, unsigned to);
     void heal();
-    std::string watch(const Words& words);
+    std::string watch(const LineWords& words);
     std::string violated() const;
 
     Trace::Mode mode_;
@@ -89,7 +89,7 @@ unsigned number_in(const std::string& text) {
     return value;
 }
 
-std::string Story::cluster(const Words& words) {
+std::string Story::cluster(const LineWords& words) {
     for (std::size_t i = 1; i < words.size(); ++i) {
         const std::string& word = words[i];
         if (const auto v = setting(word, "nodes"))
@@ -145,7 +145,7 @@ std::optional<unsigned> Story::node(const std::string& name) const {
     return list[place - 1];
 }
 
-std::string Story::options_of(const Words& words, Operation& operation) const {
+std::string Story::options_of(const LineWords& words, Operation& operation) const {
     for (std::size_t i = 0; i < words.size(); ++i) {
         const std::string& word = words[i];
         if (word == "via" && i + 1 < words.size()) {
@@ -172,7 +172,7 @@ std::string Story::options_of(const Words& words, Operation& operation) const {
     return {};
 }
 
-std::string Story::operation(const Words& words, const Words& expected, bool wait) {
+std::string Story::operation(const LineWords& words, const LineWords& expected, bool wait) {
     Operation operation;
     operation.number = ++operations_;
     operation.key = key_;
@@ -187,7 +187,7 @@ std::string Story::operation(const Words& words, const Words& expected, bool wai
     if (words.size() < fixed) return "too few words";
     operation.session =
         sessions_.emplace(words[1], static_cast<unsigned>(sessions_.size())).first->second;
-    const Words rest(words.begin() + static_cast<std::ptrdiff_t>(fixed), words.end());
+    const LineWords rest(words.begin() + static_cast<std::ptrdiff_t>(fixed), words.end());
     if (auto wrong = options_of(rest, operation); !wrong.empty()) return wrong;
     workload_->begin(operation, puts ? words[2] : Bytes{});
     if (!wait) return violated();
@@ -196,7 +196,7 @@ std::string Story::operation(const Words& words, const Words& expected, bool wai
     return concluded(operation.number, expected);
 }
 
-std::string Story::concluded(std::uint64_t number, const Words& expected) {
+std::string Story::concluded(std::uint64_t number, const LineWords& expected) {
     if (auto wrong = violated(); !wrong.empty()) return wrong;
     const LogEntry& entry = workload_->entry(number);
     const bool shows = entry.operation.kind == Operation::Kind::get ||
@@ -213,7 +213,7 @@ std::string Story::concluded(std::uint64_t number, const Words& expected) {
     return "answered " + told + (entry.told.empty() ? "" : " (" + entry.told + ")");
 }
 
-std::string Story::shown_as(const WriteSet& set, const Words& expected) const {
+std::string Story::shown_as(const WriteSet& set, const LineWords& expected) const {
     std::set<std::string> shown;
     for (const std::size_t number : set.members()) {
         const Write& write = world_->ledger.writes(key_)[number];
@@ -224,7 +224,7 @@ std::string Story::shown_as(const WriteSet& set, const Words& expected) const {
     return shown == right ? std::string{} : "shows " + world_->ledger.show(key_, set);
 }
 
-std::string Story::fault(const Words& words) {
+std::string Story::fault(const LineWords& words) {
     const auto index = words.size() > 1 ? node(words[1]) : std::nullopt;
     if (!index) return "which node?";
     Process& struck = process(*index);
@@ -270,7 +270,7 @@ std::string Story::fault(const Words& words) {
     return {};
 }
 
-std::string Story::damage(const Words& words) {
+std::string Story::damage(const LineWords& words) {
     const auto index = words.size() > 1 ? node(words[1]) : std::nullopt;
     if (!index) return "which node?";
     const std::string what = words.size() > 2 ? words[2] : "rows";
@@ -313,7 +313,7 @@ void Story::heal() {
     cuts_.clear();
 }
 
-std::string Story::network(const Words& words) {
+std::string Story::network(const LineWords& words) {
     if (words[0] == "heal") {
         heal();
         return {};
@@ -365,7 +365,7 @@ std::optional<wire::ClientRequest> Story::ring_request(const std::string& verb, 
 
 /// join n4, leave n2, lost n2, discard, cancel, commit; each "via n1", else via the first that is
 /// up.
-std::string Story::ring(const Words& words, const Words& expected) {
+std::string Story::ring(const LineWords& words, const LineWords& expected) {
     const auto at = std::ranges::find(words, "via");
     std::optional<unsigned> via;
     if (at != words.end() && at + 1 != words.end()) {
@@ -390,7 +390,7 @@ std::string Story::ring(const Words& words, const Words& expected) {
     return told == (expected.empty() ? "ok" : expected[0]) ? std::string{} : "answered " + told;
 }
 
-std::string Story::announced(const Words& words) {
+std::string Story::announced(const LineWords& words) {
     const auto via = node(words.back());
     if (!via) return "by which node?";
     const Instant end = world_->timeline.now() + wire::longest_announcement;
@@ -404,7 +404,7 @@ std::string Story::announced(const Words& words) {
     return "a member has not confirmed the change";
 }
 
-std::string Story::expect(const Words& words) {
+std::string Story::expect(const LineWords& words) {
     Scene scene{*world_, *cluster_, {}, {key_}};
     for (unsigned i = 0; i < cluster_->size(); ++i)
         if (process(i).up()) scene.alive.push_back(i);
@@ -424,7 +424,7 @@ std::string Story::expect(const Words& words) {
     }
     if (words[1] == "replica") {
         const auto object = cluster_->stored(*index, key_);
-        const Words values(words.begin() + 3, words.end());
+        const LineWords values(words.begin() + 3, words.end());
         return shown_as(object ? world_->ledger.read(key_, *object).siblings : WriteSet{}, values);
     }
     const auto owner = words.size() == 5 ? node(words[3]) : std::nullopt;
@@ -434,7 +434,7 @@ std::string Story::expect(const Words& words) {
 }
 
 /// invent ahead=N [merge] [cut=o2] [unheard=o2]
-std::string Story::invent(const Words& words) {
+std::string Story::invent(const LineWords& words) {
     key_ = forged_key;
     Forger::Attack attack;
     for (std::size_t i = 1; i < words.size(); ++i) {
@@ -453,7 +453,7 @@ std::string Story::invent(const Words& words) {
     return violated();
 }
 
-std::string Story::watch(const Words& words) {
+std::string Story::watch(const LineWords& words) {
     if (!watch_) {
         watch_ = std::make_unique<ChangeWatch>(*world_, *cluster_);
         watch_->begin();
@@ -488,7 +488,7 @@ std::string Story::finish() {
     return violated();
 }
 
-std::string Story::line(const Words& words) {
+std::string Story::line(const LineWords& words) {
     if (words[0] == "cluster") return cluster(words);
     if (!world_)
         if (auto wrong = cluster({}); !wrong.empty()) return wrong;
@@ -500,8 +500,8 @@ std::string Story::line(const Words& words) {
         words[0] == "restore") {
         const auto arrow = std::ranges::find(words, "->");
         const bool wait = words.back() != "&";
-        const Words asked(words.begin(), wait ? arrow : words.end() - 1);
-        const Words expected(arrow == words.end() ? words.end() : arrow + 1, words.end());
+        const LineWords asked(words.begin(), wait ? arrow : words.end() - 1);
+        const LineWords expected(arrow == words.end() ? words.end() : arrow + 1, words.end());
         return operation(asked, expected, wait);
     }
     if (words[0] == "run" && words.size() == 2) {
@@ -551,7 +551,7 @@ bool run_scenario(const std::string& file, Bug bug, unsigned loops, bool trace) 
     while (wrong.empty() && std::getline(in, text)) {
         ++number;
         std::istringstream words_in(text.substr(0, text.find('#')));
-        Words words;
+        LineWords words;
         for (std::string word; words_in >> word;) words.push_back(word);
         if (!words.empty()) wrong = story.line(words);
         if (!wrong.empty())

@@ -6,11 +6,11 @@
 #include <numeric>
 #include <span>
 
-#include "fake_daemon.h"
 #include "libdynamo/admin/ring_view.h"
 #include "libdynamo/ring/route.h"
 #include "libdynamo/wire/state_codec.h"
-#include "session_fixture.h"
+#include "tests/libdynamo/client/fake_daemon.h"
+#include "tests/libdynamo/client/session/session_fixture.h"
 #include "tests/libdynamo/ring/settled.h"
 
 namespace dynamo {

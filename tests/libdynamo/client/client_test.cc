@@ -9,7 +9,7 @@
 #include "fake_daemon.h"
 #include "libdynamo/client/channel/channel.h"
 #include "libdynamo/wire/state_codec.h"
-#include "session_fixture.h"
+#include "tests/libdynamo/client/session/session_fixture.h"
 
 namespace dynamo {
 namespace {
