@@ -1,10 +1,11 @@
 #include "libdynamo/wire/codec.h"
 
+#define MSGPACK_NO_BOOST
 #include <algorithm>
 #include <array>
 #include <bit>
 #include <cstring>
-#include <type_traits>
+#include <msgpack.hpp>
 #include <utility>
 
 #include "libdynamo/base/check.h"
@@ -97,10 +98,10 @@ class Keys {
 thread_local std::vector<Token> spare_tape;
 constexpr std::size_t most_spare_tokens = 4096;
 
-/// Appends the elements that scan() finds to the tape, and refuses the first invalid one. Every
-/// element has a byte of its own, so the number of claimed elements and the bytes of strings
+/// Appends the elements that msgpack's parser finds to the tape, and refuses the first invalid one.
+/// Every element has a byte of its own, so the number of claimed elements and the bytes of strings
 /// together never exceed the input's length.
-class TapeBuilder {
+class TapeBuilder : public msgpack::null_visitor {
   public:
     TapeBuilder(std::vector<Token>& tape, std::size_t size) : tape_(tape), left_(size) {}
 
@@ -133,7 +134,8 @@ class TapeBuilder {
                                                         : 9;
         return add({Token::Kind::negative, 0, static_cast<std::uint64_t>(value)}, octets);
     }
-    bool visit_real(double value) {
+    bool visit_float32(float value) { return visit_float64(static_cast<double>(value)); }
+    bool visit_float64(double value) {
         return add({Token::Kind::real, 0, std::bit_cast<std::uint64_t>(value)}, 9);
     }
     bool visit_str(const char* octets, std::uint32_t size) {
@@ -144,6 +146,7 @@ class TapeBuilder {
         const std::size_t head = size <= UINT8_MAX ? 2 : size <= UINT16_MAX ? 3 : 5;
         return add_string(Token::Kind::bin, octets, size, head);
     }
+    bool visit_ext(const char*, std::uint32_t) { return refuse("extension types are not used"); }
     bool start_array(std::uint32_t count) { return open(Token::Kind::array, count, count); }
     bool start_map(std::uint32_t count) {
         return open(Token::Kind::map, count, std::size_t{count} * 2);
@@ -164,12 +167,14 @@ class TapeBuilder {
         return keys.distinct() || refuse("a map has a key twice");
     }
 
+    void parse_error(std::size_t, std::size_t) { (void)refuse("not msgpack"); }
+    void insufficient_bytes(std::size_t, std::size_t) { (void)refuse("truncated"); }
+
+  private:
     bool refuse(std::string_view reason) {
         if (reason_.empty()) reason_ = reason;
         return false;
     }
-
-  private:
     bool claim(std::size_t octets) {
         if (octets > left_) return refuse("a container claims more elements than there are bytes");
         left_ -= octets;
@@ -202,153 +207,6 @@ class TapeBuilder {
     std::string_view reason_;
 };
 
-/// Finds the elements of msgpack bytes. msgpack's own parser takes three times as many
-/// instructions, and a put decodes a dozen messages and records.
-class Scanner {
-  public:
-    Scanner(BytesView bytes, TapeBuilder& to) : rest_(bytes), to_(to) {}
-
-    /// Reads one element with all that it contains.
-    bool scan() {
-        struct Open {
-            std::size_t left = 0;
-            bool is_map = false;
-        };
-        std::array<Open, max_depth> open;
-        std::size_t depth = 0;
-        for (;;) {
-            std::size_t inside = 0;
-            bool is_map = false;
-            if (!element(inside, is_map)) return false;
-            if (inside > 0) {
-                open[depth++] = {inside, is_map};
-                continue;
-            }
-            for (;; --depth) {
-                if (depth == 0) return true;
-                Open& last = open[depth - 1];
-                if (--last.left > 0) break;
-                if (!(last.is_map ? to_.end_map() : to_.end_array())) return false;
-            }
-        }
-    }
-    [[nodiscard]] bool at_end() const { return rest_.empty(); }
-
-  private:
-    template <typename Number>
-    bool take(Number& number) {
-        if (rest_.size() < sizeof number) return to_.refuse("truncated");
-        // NOLINTNEXTLINE(bugprone-suspicious-stringview-data-usage): the size is checked above
-        std::memcpy(&number, rest_.data(), sizeof number);
-        if constexpr (std::endian::native == std::endian::little) number = std::byteswap(number);
-        rest_.remove_prefix(sizeof number);
-        return true;
-    }
-    template <typename Number>
-    bool number() {
-        Number value = 0;
-        if (!take(value)) return false;
-        if constexpr (std::is_signed_v<Number>) return to_.visit_negative_integer(value);
-        return to_.visit_positive_integer(static_cast<std::uint64_t>(value));
-    }
-    template <typename Bits, typename Real>
-    bool real() {
-        Bits bits = 0;
-        return take(bits) && to_.visit_real(static_cast<double>(std::bit_cast<Real>(bits)));
-    }
-    bool string(bool is_bin, std::uint32_t size) {
-        if (rest_.size() < size) return to_.refuse("truncated");
-        const char* const bytes = rest_.data();
-        rest_.remove_prefix(size);
-        return is_bin ? to_.visit_bin(bytes, size) : to_.visit_str(bytes, size);
-    }
-    template <typename Size>
-    bool string(bool is_bin) {
-        Size size = 0;
-        return take(size) && string(is_bin, static_cast<std::uint32_t>(size));
-    }
-    bool array(std::uint32_t count, std::size_t& inside) {
-        inside = count;
-        return to_.start_array(count) && (count > 0 || to_.end_array());
-    }
-    bool map(std::uint32_t count, std::size_t& inside, bool& is_map) {
-        inside = std::size_t{count} * 2;
-        is_map = true;
-        return to_.start_map(count) && (count > 0 || to_.end_map());
-    }
-    template <typename Size>
-    bool container(bool as_map, std::size_t& inside, bool& is_map) {
-        Size size = 0;
-        if (!take(size)) return false;
-        return as_map ? map(size, inside, is_map) : array(size, inside);
-    }
-
-    /// Sets `inside` to the number of elements that follow in it.
-    bool element(std::size_t& inside, bool& is_map) {
-        std::uint8_t head = 0;
-        if (!take(head)) return false;
-        if (head < 0x80) return to_.visit_positive_integer(head);
-        if (head < 0x90) return map(head & 0x0fU, inside, is_map);
-        if (head < 0xa0) return array(head & 0x0fU, inside);
-        if (head < 0xc0) return string(false, head & 0x1fU);
-        if (head >= 0xe0) return to_.visit_negative_integer(static_cast<std::int8_t>(head));
-        switch (head) {
-            case 0xc0:
-                return to_.visit_nil();
-            case 0xc2:
-            case 0xc3:
-                return to_.visit_boolean(head == 0xc3);
-            case 0xc4:
-                return string<std::uint8_t>(true);
-            case 0xc5:
-                return string<std::uint16_t>(true);
-            case 0xc6:
-                return string<std::uint32_t>(true);
-            case 0xca:
-                return real<std::uint32_t, float>();
-            case 0xcb:
-                return real<std::uint64_t, double>();
-            case 0xcc:
-                return number<std::uint8_t>();
-            case 0xcd:
-                return number<std::uint16_t>();
-            case 0xce:
-                return number<std::uint32_t>();
-            case 0xcf:
-                return number<std::uint64_t>();
-            case 0xd0:
-                return number<std::int8_t>();
-            case 0xd1:
-                return number<std::int16_t>();
-            case 0xd2:
-                return number<std::int32_t>();
-            case 0xd3:
-                return number<std::int64_t>();
-            case 0xd9:
-                return string<std::uint8_t>(false);
-            case 0xda:
-                return string<std::uint16_t>(false);
-            case 0xdb:
-                return string<std::uint32_t>(false);
-            case 0xdc:
-                return container<std::uint16_t>(false, inside, is_map);
-            case 0xdd:
-                return container<std::uint32_t>(false, inside, is_map);
-            case 0xde:
-                return container<std::uint16_t>(true, inside, is_map);
-            case 0xdf:
-                return container<std::uint32_t>(true, inside, is_map);
-            case 0xc1:
-                return to_.refuse("not msgpack");
-            default:
-                return to_.refuse("extension types are not used");
-        }
-    }
-
-    BytesView rest_;
-    TapeBuilder& to_;
-};
-
 }  // namespace
 
 Reader::~Reader() {
@@ -367,10 +225,16 @@ void Reader::reset(BytesView bytes) {
     reason_.clear();
 
     TapeBuilder builder(tape_, bytes.size());
-    Scanner scanner(bytes, builder);
-    if (!builder.start() || !scanner.scan())
+    std::size_t end = 0;
+    bool parsed = false;
+    try {
+        parsed = builder.start() && msgpack::parse(bytes.data(), bytes.size(), end, builder);
+    } catch (const msgpack::unpack_error& error) {
+        fail(error.what());
+    }
+    if (!parsed)
         fail(std::string(bytes.empty() ? "empty" : builder.reason()));
-    else if (!scanner.at_end())
+    else if (end != bytes.size())
         fail("bytes after the end");
     shortest_ = !failed_ && builder.shortest() == bytes.size();
 }

@@ -1,9 +1,9 @@
 // Memory on huge pages for the cache of Berkeley DB.
 //
-// Random reads in a large cache mostly miss the processor's address cache (TLB); on 2 MiB pages the
-// same work takes 15 to 25 % less time. The library allocates its cache page by page, so blocks of
-// a page's size are cut from large regions that the kernel is advised to back with huge pages. All
-// other memory comes from malloc.
+// The library allocates its cache page by page, each with a small header, and malloc rounds such a
+// size up: a node with a cache of 256 MiB then takes 6 % more memory. So blocks of a page's size
+// are cut from large regions that the kernel is advised to back with huge pages. All other memory
+// comes from malloc.
 //
 // Shape:   blocks of 4 KiB to 80 KiB come from regions of 8 MiB, which are kept and used again
 // Threads: thread-safe
