@@ -12,8 +12,8 @@
 #include <string>
 #include <string_view>
 
-#include "libdynamo/os/descriptor.h"
 #include "dynamo/error.h"
+#include "libdynamo/os/descriptor.h"
 
 namespace dynamo::cli {
 

@@ -48,7 +48,7 @@ class LayersTest(unittest.TestCase):
         self.assertEqual(errors_with({}), [])
 
     def test_refuses_an_arrow_upwards(self):
-        self.expect("libdynamo/text/encodings.cc", '#include "libdynamo/ring/ring.h"\n', ":1:",
+        self.expect("libdynamo/base/bytes.cc", '#include "libdynamo/ring/ring.h"\n', ":1:",
                     "base must not include libdynamo/ring")
 
     def test_refuses_neighbours_that_know_each_other(self):

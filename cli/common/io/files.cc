@@ -14,9 +14,9 @@
 #include <ctime>
 #include <utility>
 
-#include "libdynamo/os/descriptor.h"
 #include "cli/common/io/interrupt.h"
 #include "cli/common/io/output_file.h"
+#include "libdynamo/os/descriptor.h"
 
 namespace dynamo::cli {
 namespace {

@@ -6,8 +6,8 @@
 #include <nlohmann/json.hpp>
 
 #include "cli/common/lists/json_item.h"
-#include "libdynamo/text/text_decoder.h"
 #include "cli/common/lists/text_finder.h"
+#include "libdynamo/text/text_decoder.h"
 
 namespace dynamo::cli {
 namespace {

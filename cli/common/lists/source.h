@@ -10,8 +10,8 @@
 #include <string>
 #include <string_view>
 
-#include "libdynamo/text/text_decoder.h"
 #include "dynamo/error.h"
+#include "libdynamo/text/text_decoder.h"
 
 namespace dynamo::cli {
 
