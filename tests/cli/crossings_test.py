@@ -4,6 +4,7 @@
     usage: crossings_test.py BIN [TEST...]
 """
 import contextlib
+import json
 import os
 import pathlib
 import pty
@@ -215,6 +216,9 @@ class Inputs(Crossing):
         self.exits(7, "dyn-incr", "--batch", "-", stdin='{"key":"sold","value":3\n')
         self.exits(7, "dyn-incr", "-0", "--batch", "-", stdin='{"key":"sold","value":3}\0')
         self.assertEqual(self.ok("dyn-get", "sold"), b"140")
+        for indent in (None, 2):
+            self.ok("dyn-incr", "--batch", "-", stdin=json.dumps([{"key": "sold", "value": 5}], indent=indent))
+        self.assertEqual(self.ok("dyn-get", "sold"), b"150")
         self.ok("dyn-incr", "--batch", "-", stdin='{"key":"calls","ttl":"1h"}\n')
         self.assertGreater(int(self.ok("dyn-get", "--ttl", "calls")), 3000)
 

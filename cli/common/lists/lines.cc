@@ -113,10 +113,11 @@ Result<void> LineReader::check_file() {
     return {};
 }
 
-/// Treats a list of keys as JSON if it begins with an object over several lines, or with an array,
+/// Treats keys or pairs as JSON if it begins with an object over several lines, or with an array,
 /// and as CSV if that is wanted and its first line has a title for the keys.
 bool LineReader::knows_form() {
-    if (knows_form_ || (kind_ != ListKind::keys && kind_ != ListKind::csv_keys)) {
+    if (knows_form_ ||
+        (kind_ != ListKind::keys && kind_ != ListKind::csv_keys && kind_ != ListKind::pairs)) {
         return true;
     }
     if (kind_ == ListKind::csv_keys) {
@@ -132,7 +133,8 @@ bool LineReader::knows_form() {
     std::string_view here = source_.here();
     here.remove_prefix(here.starts_with(byte_order_mark) ? byte_order_mark.size() : 0);
     here.remove_prefix(std::min(here.find_first_not_of("\r\n"), here.size()));
-    const JsonStart start = json_start(here, source_.ended());
+    const bool is_pair = kind_ == ListKind::pairs && here.substr(0, here.find('\n')).contains('\t');
+    const JsonStart start = is_pair ? JsonStart::no : json_start(here, source_.ended());
     if (start == JsonStart::unknown) {
         return false;
     }
