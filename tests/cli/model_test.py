@@ -284,8 +284,9 @@ class Model(Tools):
         minutes = float(os.environ.get("DYN_MODEL_MINUTES", 0))
         end = time.monotonic() + 60 * minutes
         seed = int(os.environ.get("DYN_MODEL_SEED", random.randrange(10**6) if minutes else 1))
+        # Hypothesis begins with ten sequences of only a few steps.
         settings = hypothesis.settings(
-            max_examples=4, stateful_step_count=50, deadline=None, database=None,
+            max_examples=24 if minutes else 14, stateful_step_count=50, deadline=None, database=None,
             phases=[hypothesis.Phase.generate], suppress_health_check=list(hypothesis.HealthCheck))
         while True:
             print(f"seed {seed}", flush=True)
@@ -294,6 +295,7 @@ class Model(Tools):
             if time.monotonic() >= end:
                 break
         print(dict(Machine.counts))
+        self.assertGreater(Machine.counts.total(), 120, "the sequences are too short to find anything")
 
 
 if __name__ == "__main__":
