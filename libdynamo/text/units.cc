@@ -55,9 +55,9 @@ constexpr std::array<Unit, 23> duration_units = {{{"us", 1},
                                                   {"d", 86400 * second},
                                                   {"day", 86400 * second},
                                                   {"days", 86400 * second},
-                                                  {"w", 7 * 86400 * second},
-                                                  {"week", 7 * 86400 * second},
-                                                  {"weeks", 7 * 86400 * second}}};
+                                                  {"w", 7 * (86400 * second)},
+                                                  {"week", 7 * (86400 * second)},
+                                                  {"weeks", 7 * (86400 * second)}}};
 
 /// Removes digits from the front of `text` and returns them.
 std::string_view take_digits(std::string_view& text) {
