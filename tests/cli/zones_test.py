@@ -91,6 +91,11 @@ class Zones(Tools):
 
     def test_4_a_machine_is_emptied_and_no_partition_moves_twice(self):
         # One node after the other, the second would first be given what the first had.
+        def is_saved_at_rest():
+            # The node that is asked may hear of the end of the last change a gossip round later.
+            self.ok("dyn-ring", "save", "ring.saved")
+            return self.tool("dyn-ring", "plan", "--simulate", "ring.saved", "--leave", "n2").returncode == 0
+        self.eventually(is_saved_at_rest, "a saved ring without a change under way")
         before = json.loads(self.ok("dyn-ring", "save", "ring.saved", "--format", "json"))["ring"]
         one = json.loads(self.ok("dyn-ring", "plan", "--simulate", "ring.saved", "--leave", "n2",
                                  "--format", "json"))
