@@ -27,7 +27,7 @@ class Local(LocalCluster):
     program that runs dynamod, if it is not run directly."""
 
     def __init__(self, binaries, nodes, *options, daemon=None):
-        super().__init__(binaries, cleanup.scratch_directory(), nodes, patience=PATIENCE,
+        super().__init__(binaries, cleanup.scratch_directory(), nodes, timeout=PATIENCE,
                          DYN_TIMEOUT="60s")
         self.names = [f"n{number + 1}" for number in range(nodes)]
         self.address_of = dict(zip(self.names, self.addresses))

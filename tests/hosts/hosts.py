@@ -96,7 +96,7 @@ class OnHosts(unittest.TestCase):
             ["setpriv", "--pdeathsig", "KILL", "nsenter", "-t", str(host.pid), "-n", "--",
              str(self.bin / "dynamod"), "--data-dir", str(disk or self.disk(number)), "--name",
              name or host.name, "--listen", host.address, "--allow-insecure", "--partitions",
-             "32", "--durability", "os", *options], patience=PATIENCE)
+             "32", "--durability", "os", *options], timeout=PATIENCE)
         host.daemon.start()
 
     def disk(self, number):

@@ -11,7 +11,7 @@ from dynamo_client import Client, Failure
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[1]))
 
 import support  # noqa: E402
-from support import PATIENCE, LocalCluster  # noqa: E402
+from support import TIMEOUT as PATIENCE, LocalCluster  # noqa: E402
 
 eventually = functools.partial(support.eventually, pause=0.05)
 
@@ -19,7 +19,7 @@ eventually = functools.partial(support.eventually, pause=0.05)
 class Cluster(LocalCluster):
     def __init__(self, bin_directory, nodes, *options):
         super().__init__(bin_directory, tempfile.mkdtemp(prefix="dyn-interop-"), nodes, spare=1,
-                         patience=3 * PATIENCE)
+                         timeout=3 * PATIENCE)
         try:
             self.start("--partitions", "16", "--durability", "os", *options)
         except BaseException:

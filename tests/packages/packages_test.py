@@ -24,7 +24,7 @@ sys.path[:0] = [str(HERE.parent / "cluster"), str(HERE.parent / "install"), str(
 from debs import newer, pack, run  # noqa: E402
 from private import become_private, is_private, make_devices  # noqa: E402
 from project import make_project  # noqa: E402
-from support import PATIENCE, clean_environment  # noqa: E402
+from support import TIMEOUT, clean_environment  # noqa: E402
 
 SCRATCH = pathlib.Path("/mnt")
 ENVIRONMENT = clean_environment(inherited={}, PATH="/usr/sbin:/usr/bin:/sbin:/bin")
@@ -62,7 +62,7 @@ class Packages(unittest.TestCase):
 
     @classmethod
     def inside(cls, *words):
-        return run("chroot", cls.root, *words, timeout=PATIENCE,
+        return run("chroot", cls.root, *words, timeout=TIMEOUT,
                    env=dict(ENVIRONMENT, DEBIAN_FRONTEND="noninteractive", HOME="/root"))
 
     def install(self, *packages):
@@ -87,7 +87,7 @@ class Packages(unittest.TestCase):
             path.unlink(missing_ok=True)
             notices.bind(str(path))
             path.chmod(0o777)
-            notices.settimeout(PATIENCE)
+            notices.settimeout(TIMEOUT)
             daemon = subprocess.Popen(
                 ["chroot", str(cls.root), "setpriv", f"--reuid={service['User']}",
                  f"--regid={service['User']}", "--clear-groups", "--pdeathsig=KILL",
@@ -101,7 +101,7 @@ class Packages(unittest.TestCase):
         while cls.daemons:
             daemon = cls.daemons.pop()
             daemon.send_signal(signal.SIGTERM)
-            daemon.wait(PATIENCE)
+            daemon.wait(TIMEOUT)
 
     # ------------------------------------------------------------------------------ the tests
 

@@ -49,7 +49,7 @@ class Nodes(Programs):
             [self.bin / "dynamod", "--data-dir", self.scratch / f"n{number}",
              "--name", f"n{number}", "--listen", address(number), "--durability", "os",
              "--cache-size", "16MiB", "--purge-interval", "8760h", *options],
-            patience=PATIENCE)
+            timeout=PATIENCE)
         self.daemons[number].start()
 
     def end(self, number, how=signal.SIGTERM):

@@ -20,7 +20,7 @@ import cleanup  # noqa: E402
 import run as runs  # noqa: E402
 from builds import NoHistory, programs_of  # noqa: E402
 from session import Session  # noqa: E402
-from support import PATIENCE, Stuck, clean_environment, eventually  # noqa: E402
+from support import TIMEOUT, Stuck, clean_environment, eventually  # noqa: E402
 
 KEYS = 300  # of the list that dyn-repair gets
 
@@ -36,7 +36,7 @@ class Tools:
 
     def run(self, words, stdin=""):
         return subprocess.run(words, input=stdin, capture_output=True, text=True, check=False,
-                              env=self.environment, cwd=self.session.directory, timeout=PATIENCE)
+                              env=self.environment, cwd=self.session.directory, timeout=TIMEOUT)
 
     def expect(self, codes, words, shown="", stdin=""):
         done = self.run(words, stdin)

@@ -3,7 +3,7 @@ from .daemon import Daemon
 from .environment import clean_environment
 from .ports import free_base_port
 from .programs import LocalCluster, Programs
-from .waiting import PATIENCE, Stuck, eventually
+from .waiting import TIMEOUT, Stuck, eventually
 
-__all__ = ["PATIENCE", "Daemon", "LocalCluster", "Programs", "Stuck", "clean_environment",
+__all__ = ["TIMEOUT", "Daemon", "LocalCluster", "Programs", "Stuck", "clean_environment",
            "eventually", "free_base_port"]

@@ -3,7 +3,7 @@ import signal
 import subprocess
 
 from .environment import clean_environment
-from .waiting import PATIENCE, Stuck, eventually
+from .waiting import TIMEOUT, Stuck, eventually
 
 
 class Daemon:
@@ -11,12 +11,12 @@ class Daemon:
 
     `environment` holds variables to add to a clean one."""
 
-    def __init__(self, name, log_path, words=(), environment=None, patience=PATIENCE):
+    def __init__(self, name, log_path, words=(), environment=None, timeout=TIMEOUT):
         self.name = name
         self.log_path = log_path
         self.words = words
         self.environment = environment
-        self.patience = patience
+        self.timeout = timeout
         self.process = None
         self.started_at = 0  # length of the log then
 
@@ -34,7 +34,7 @@ class Daemon:
     def wait_ready(self):
         """Returns whether it serves; False if it ended instead."""
         eventually(lambda: self.is_ready() or self.ended(),
-                   lambda: f"{self.name} is ready\n{self.said()[-2000:]}", self.patience, 0.01)
+                   lambda: f"{self.name} is ready\n{self.said()[-2000:]}", self.timeout, 0.01)
         return not self.ended()
 
     def start(self):
@@ -47,7 +47,7 @@ class Daemon:
     def stop(self, how=signal.SIGTERM):
         """Returns its exit status."""
         self.process.send_signal(how)
-        return self.process.wait(self.patience)
+        return self.process.wait(self.timeout)
 
     def kill(self):
         if self.process:

@@ -46,7 +46,7 @@ class Daemon(support.Daemon):
 
     def __init__(self, directory, *options, environment=None):
         super().__init__(os.path.basename(directory), directory + ".log", environment=environment,
-                         patience=PATIENCE)
+                         timeout=PATIENCE)
         self.directory = directory
         self.client_port = free_base_port(1)
         self.peer_port = self.client_port + 1
