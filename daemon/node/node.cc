@@ -236,6 +236,7 @@ void Node::Parts::hear(const wire::PeerEnvelope& envelope, const Heard& heard) {
         // One of the two was started, and does not know the other's release.
         runtime.restarted(heard.from);
         membership.greet(heard.from);
+        tombstones.on_heard_again();
     }
     failure_detector.set_drained(heard.from, heard.drained);
     tombstones.on_member(heard.from, heard.fence, run != 0 && run != heard.run);

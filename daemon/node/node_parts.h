@@ -88,6 +88,7 @@ struct Node::Parts {
             anti_entropy.on_lists();
             tombstones.on_peers();
         } else {
+            last_heard = {};  // its fence number may count now
             known_ring = runtime.routes.number();
             report(anti_entropy.on_ring(RingAdoption::just_now));
             jobs.on_ring();

@@ -130,6 +130,9 @@ class Format3(unittest.TestCase):
         nodes.ok("dyn-get", "over", code=1)
         ends = json.loads(nodes.ok("dyn-get", "--stat", "--format", "json", "session"))
         self.assertGreater(ends["versions"][0]["ends_ms"], 4_000_000_000_000)
+        # An addition cannot be sent again.
+        eventually(lambda: nodes.run("dyn-put", "--overwrite", "probe", "1").returncode == 0,
+                   "both nodes take writes")
         self.assertEqual(nodes.ok("dyn-incr", "visits"), "43\n")
 
 

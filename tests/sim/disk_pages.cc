@@ -16,7 +16,8 @@ void Disk::damage_pages(Table table, Salvage salvage, double share, Random rando
         Damage damage{table, shard, salvage, {}, random.chance(0.3)};
         for (const auto& [key, value] : image_[table])
             if (shard_of(table, key) == shard && (is_cache || random.chance(share)) &&
-                (table != Table::notes() || partition_of_note(key)))
+                (table != Table::notes() ||
+                 (partition_of_note(key) && !key.starts_with("register-used/"))))
                 damage.keys.insert(key);
         damage_.push_back(std::move(damage));
     }

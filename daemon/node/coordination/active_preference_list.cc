@@ -74,6 +74,7 @@ void ActivePreferenceList::replace(const NodeRuntime& runtime,
                             because == Because::silent});
     place.asked = {};
     place.asks = 0;
+    place.is_starting = false;
     place.settled = true;
     place.asked_at = runtime.now.instant;
     const auto fallbacks = runtime.routes.fallbacks(partition_);

@@ -31,8 +31,9 @@ class ActivePreferenceList {
         NodeId owner;  ///< the preference list's node
         NodeId asked;  ///< the owner, a fallback, or none
         Instant asked_at;
-        int asks = 0;          ///< how often the node in `asked` was asked
-        bool settled = false;  ///< no further reply is expected from `asked`
+        int asks = 0;              ///< how often the node in `asked` was asked
+        bool settled = false;      ///< no further reply is expected from `asked`
+        bool is_starting = false;  ///< `asked` has answered that it takes no writes yet
         [[nodiscard]] bool by_stand_in() const { return asked != owner; }
         [[nodiscard]] bool by_nobody() const { return asked.is_none(); }
     };

@@ -243,7 +243,9 @@ void Put::fill(ActivePreferenceList::Place& place) {
 }
 
 Result<void> Put::merge(const RecordLocation& slot) {
-    if (!services_.runtime.fence.takes(stamp_))
+    // A higher number is from before all members lost theirs.
+    const Fence& fence = services_.runtime.fence;
+    if (!fence.takes(stamp_) || stamp_ > fence.number() + 1)
         return fail(Code::refused,
                     "the state was read too long ago: tombstones that supersede it may be gone");
     const auto changed = services_.objects.merge_given(slot, object_, intent_.value, stamp_);
@@ -346,7 +348,8 @@ void Put::refused_by(ActivePreferenceList::Place& place, wire::PeerStatusCode st
     // The node's ring is outdated; it has been sent ours in the meantime.
     if (status == wire::PeerStatusCode::behind && place.asks < most_asks) return ask(place);
     // The node has just started, and is asking for the fence number. It counts as silent.
-    if (status == wire::PeerStatusCode::not_ready && place.asks < 2) return;
+    place.is_starting = status == wire::PeerStatusCode::not_ready;
+    if (place.is_starting && place.asks < most_asks) return;
     // This node's ring is outdated: the next ring asks the place again or removes it.
     if (status == wire::PeerStatusCode::not_owner && !place.by_stand_in()) return;
     replace(place, ActivePreferenceList::Because::refused);
@@ -441,7 +444,7 @@ void Put::on_timer() {
         if (at_deadline()) {
             place.settled = true;
             keep_hint(place.owner);
-        } else if (suspected || place.asks >= 2) {
+        } else if (suspected || place.asks >= (place.is_starting ? most_asks : 2)) {
             replace(place, ActivePreferenceList::Because::silent);
         } else {
             ask(place);

@@ -11,6 +11,7 @@ namespace dynamo {
 namespace {
 
 constexpr std::string_view lost_prefix = "register-lost/";
+constexpr std::string_view used_prefix = "register-used/";
 
 }  // namespace
 
@@ -19,7 +20,8 @@ Bytes register_key(std::uint16_t partition, BytesView row) {
 }
 
 std::optional<std::uint16_t> partition_of_note(BytesView key) {
-    for (const BytesView prefix : {register_prefix, lost_prefix, salvaged_prefix, lost_key_prefix})
+    for (const BytesView prefix :
+         {register_prefix, lost_prefix, used_prefix, salvaged_prefix, lost_key_prefix})
         if (key.starts_with(prefix) && key.size() >= prefix.size() + partition_bytes)
             return partition_in(key.substr(prefix.size()));
     return std::nullopt;
@@ -27,6 +29,12 @@ std::optional<std::uint16_t> partition_of_note(BytesView key) {
 
 Result<void> drop_registers(Storage& storage, std::uint16_t partition) {
     return erase_notes(storage, register_key(partition));
+}
+
+Result<void> note_registers_used(Storage& storage, std::uint16_t partition) {
+    const Bytes key = partition_note(used_prefix, partition);
+    if (const auto noted = storage.get(Table::notes(), key); noted && *noted) return {};
+    return storage.put(Table::notes(), key, "1");
 }
 
 Result<void> LostRegisters::read(Storage& storage) {
@@ -48,7 +56,21 @@ void LostRegisters::add(std::uint16_t partition) {
     if (!noted_.contains(partition)) unnoted_.insert(partition);
 }
 
+void LostRegisters::add_unknown(std::uint16_t partition) {
+    add(partition);
+    unknown_.insert(partition);
+}
+
+Result<bool> LostRegisters::was_used(Storage& storage, std::uint16_t partition) const {
+    if (unknown_.contains(partition)) return true;
+    const auto noted = storage.get(Table::notes(), partition_note(used_prefix, partition));
+    if (!noted) return std::unexpected(noted.error());
+    return noted->has_value();
+}
+
 Result<void> LostRegisters::note(Storage& storage) {
+    for (const std::uint16_t partition : unknown_)
+        if (auto noted = note_registers_used(storage, partition); !noted) return noted;
     for (const std::uint16_t partition : unnoted_)
         if (auto put = storage.put(Table::notes(), partition_note(lost_prefix, partition), "1");
             !put)
@@ -63,8 +85,10 @@ Result<void> LostRegisters::note(Storage& storage) {
 
 Result<void> LostRegisters::remove(Storage& storage, std::uint16_t partition) {
     auto erased = storage.erase(Table::notes(), partition_note(lost_prefix, partition));
-    if (erased) noted_.erase(partition);
-    return erased;
+    if (!erased) return erased;
+    noted_.erase(partition);
+    unknown_.erase(partition);
+    return {};
 }
 
 }  // namespace dynamo

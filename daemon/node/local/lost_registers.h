@@ -2,6 +2,7 @@
 // them (daemon/node/registers/copies.h): an empty voter could outvote a value that was chosen.
 //
 //     notes "register-lost/" partition
+//     notes "register-used/" partition     it may have registers: kept twice, unlike them
 //
 // A loss counts at once, whether storage takes its note or not: the disk of a node that has lost
 // its data may well be full or failing. Rebuilds (daemon/node/repair/rebuilds.h) reads and writes
@@ -24,6 +25,8 @@ namespace dynamo {
 /// Returns the partition that a row of the notes is about; none if it is about the node.
 [[nodiscard]] std::optional<std::uint16_t> partition_of_note(BytesView key);
 [[nodiscard]] Result<void> drop_registers(Storage& storage, std::uint16_t partition);
+/// Call it when a register gets a value.
+[[nodiscard]] Result<void> note_registers_used(Storage& storage, std::uint16_t partition);
 
 class LostRegisters {
   public:
@@ -34,6 +37,8 @@ class LostRegisters {
     [[nodiscard]] bool is_known() const { return is_known_; }
 
     void add(std::uint16_t partition);
+    /// The same if all notes are lost, so that it is unknown whether it had registers.
+    void add_unknown(std::uint16_t partition);
     [[nodiscard]] bool may_contain(std::uint16_t partition) const {
         return !is_known_ || noted_.contains(partition) || unnoted_.contains(partition);
     }
@@ -43,12 +48,15 @@ class LostRegisters {
     [[nodiscard]] Result<void> note(Storage& storage);
     /// Returns the partitions that are ready to be copied.
     [[nodiscard]] const std::set<std::uint16_t>& noted() const { return noted_; }
+    /// Returns whether a register of the partition may ever have had a value here.
+    [[nodiscard]] Result<bool> was_used(Storage& storage, std::uint16_t partition) const;
     /// Enough of the partition was copied.
     [[nodiscard]] Result<void> remove(Storage& storage, std::uint16_t partition);
 
   private:
     std::set<std::uint16_t> noted_;
     std::set<std::uint16_t> unnoted_;
+    std::set<std::uint16_t> unknown_;
     bool is_known_ = false;
 };
 

@@ -129,9 +129,11 @@ bool RegisterCopies::settle(std::uint16_t partition, Job& job) {
         if (runtime_.rebuilding.contains(partition) || restored_bytes_ >= max_restored_bytes)
             return false;
         const auto restored = voter_.restore(partition);
-        if (!restored) return false;
+        const auto was_used = lost_.was_used(runtime_.storage, partition);
+        if (!restored || !was_used) return false;
         restored_bytes_ += restored->bytes;
-        if (restored->has_values) runtime_.note_restored(partition, false);
+        // A value may have been chosen that no record has yet.
+        if (restored->has_values || *was_used) runtime_.note_restored(partition, false);
     }
     job.is_settled = true;
     runtime_.losses.merge({partition, job.lost_ms});

@@ -143,6 +143,8 @@ Result<void> RegisterVoter::store(std::uint16_t partition, BytesView row, const 
     for (const RegisterBallot& ballot : before) append(body, ballot);
     body += changed.value.object;
     const Bytes key = register_key(partition, row);
+    if (!changed.value.is_none())
+        if (auto noted = note_registers_used(runtime_.storage, partition); !noted) return noted;
     runtime_.outbox.sync = true;
     return runtime_.storage.put(Table::notes(), key, with_checksum(key, std::move(body)));
 }

@@ -29,8 +29,12 @@ Result<void> Rebuilds::on_ring(RingAdoption came) {
         rebuilds_.clear();
         runtime_.rebuilding.clear();
         notes_unread_ = notes_due_ = false;
+        is_new_ = runtime_.routes.number() == 0;
         return {};
     }
+    // Before any read, which may fail: without this note the next start takes the storage for lost.
+    if (std::exchange(is_new_, false))
+        (void)runtime_.node_notes().put(Table::notes(), formed_row, "1");
     Result<void> read;
     if (std::exchange(notes_unread_, false) || came == RingAdoption::at_start)
         read = read_notes();
@@ -94,7 +98,7 @@ void Rebuilds::lose_registers_and_hints() {
     for (std::uint16_t partition = 0; partition < runtime_.routes.partitions(); ++partition)
         runtime_.note_lost_hints(partition);
     for (const std::uint16_t partition : runtime_.routes.served_by(runtime_.self()))
-        stores_.of(partition).lost_registers().add(partition);
+        stores_.of(partition).lost_registers().add_unknown(partition);
 }
 
 Result<void> Rebuilds::write_notes() {

@@ -100,6 +100,7 @@ class Rebuilds {
     Transfer& transfer_;
     std::map<std::uint16_t, Rebuild> rebuilds_;
     std::uint16_t next_ = 0;  ///< the partition that is tried first
+    bool is_new_ = false;     ///< the node has no ring yet, so it cannot have lost anything
     bool notes_unread_ = false;
     bool notes_due_ = false;  ///< the notes in storage are outdated
     Instant notes_at_;        ///< when the notes are read or written again

@@ -61,6 +61,7 @@ bool TombstoneCollector::is_alone() const {
 
 void TombstoneCollector::on_ring() {
     note_if_left();
+    if (has_left_ && runtime_.routes.find(runtime_.self())) runtime_.fence.doubt();
     asked_.clear();
     heard_.clear();
     reached_.clear();
@@ -131,8 +132,9 @@ void TombstoneCollector::on_heard_again() {
 
 void TombstoneCollector::on(const NodeId& from, const wire::FenceAsk& ask) {
     if (!runtime_.losses.unhealed().empty()) runtime_.send(from, runtime_.losses.table());
-    runtime_.send(from, wire::FenceReply{ask.id, runtime_.fence.number(), settled(),
-                                         runtime_.fence.is_noted()});
+    // Two nodes that return together must not confirm each other's old number.
+    const bool is_noted = runtime_.fence.is_noted() && !(has_left_ && runtime_.fence.unsure());
+    runtime_.send(from, wire::FenceReply{ask.id, runtime_.fence.number(), settled(), is_noted});
 }
 
 void TombstoneCollector::on(const NodeId& from, const wire::FenceReply& reply, bool same_ring) {

@@ -67,7 +67,7 @@ class TombstoneCollector {
     void rolled_back();
     /// A member was heard: its fence number, and whether its run is a new one.
     void on_member(const NodeId& from, std::uint64_t fence, bool new_run);
-    /// A member that was suspected answers.
+    /// A member that was suspected, or not heard in this run, answers.
     void on_heard_again();
     void on(const NodeId& from, const wire::FenceAsk& ask);
     /// `same_ring`: the sender has the same ring as this node.

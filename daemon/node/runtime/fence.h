@@ -51,6 +51,8 @@ class Fence {
 
     [[nodiscard]] bool unsure() const { return unsure_; }
     void sure() { unsure_ = false; }
+    /// The number may have risen without this node.
+    void doubt() { unsure_ = true; }
     /// Writes the number in the present transaction.
     [[nodiscard]] Result<void> set(Storage& storage, std::uint64_t number);
 
