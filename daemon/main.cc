@@ -23,6 +23,7 @@
 #include "daemon/shell/process/watchdog.h"
 #include "daemon/shell/transport/transport.h"
 #include "daemon/storage/open.h"
+#include "libdynamo/wire/state_codec.h"
 
 /// Options of jemalloc. Records are read all over the memory, and with small pages the processor
 /// would spend a tenth of a busy node's time on finding the pages. Without the background thread an
@@ -52,13 +53,15 @@ Result<void> compare_with_ring(const Config& config, const RingState& ring, Log&
         if (std::ranges::find(config.founding_given, option) != config.founding_given.end() &&
             given != present)
             log.write(Severity::warning,
-                      fmt::format("--{} {} has no effect: cluster '{}' was created with {}", option,
-                                  given, settings.name, present));
+                      fmt::format(
+                          "--{} {} has no effect: cluster '{}' {} {}", option, given, settings.name,
+                          wire::has_replication(ring) ? "has" : "was created with", present));
     };
-    compare("copies", config.founding.copies, settings.copies);
+    const Replication replication = replication_of(settings, ring.head());
+    compare("copies", config.founding.copies, replication.copies);
     compare("partitions", config.founding.partitions, settings.partitions);
-    compare("read-quorum", config.founding.read_quorum, settings.read_quorum);
-    compare("write-quorum", config.founding.write_quorum, settings.write_quorum);
+    compare("read-quorum", config.founding.read_quorum, replication.read_quorum);
+    compare("write-quorum", config.founding.write_quorum, replication.write_quorum);
     const auto how = [](bool last_wins) { return last_wins ? "last-write-wins" : "siblings"; };
     compare("conflicts", how(config.founding.last_write_wins), how(settings.last_write_wins));
     return {};

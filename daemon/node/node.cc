@@ -51,8 +51,7 @@ bool Node::Parts::admits(const Origin& origin, const wire::Request& request) {
     if (membership.joined() || ((asks_ring || asks_changes) && membership.ring()) || for_any_node)
         return true;
     if (membership.ring()) {
-        services.answer(
-            origin, Error{Code::not_joined, "this node was removed from its cluster; ask another"});
+        services.answer(origin, Error{Code::not_joined, membership.removal_text()});
         return false;
     }
     services.answer(origin, Error{Code::not_joined, membership.waits_for()});
@@ -151,6 +150,11 @@ bool Node::Parts::accepts(const wire::PeerEnvelope& envelope, const wire::PeerMe
     // whether it is there.
     if (cluster.is_none() || runtime.cluster.is_none())
         return wire::traits_of(message).for_any_node;
+    if (cluster == runtime.cluster && !is_gossip(message) && membership.shuts_out(envelope)) {
+        runtime.counters.add("peers.shut_out");
+        membership.on_other_ring(envelope);
+        return false;
+    }
     if (cluster == runtime.cluster) return is_gossip(message) || !is_split_from(envelope);
     runtime.counters.add("peers.wrong_cluster");
     if (foreign_clusters.size() < 64 && foreign_clusters.insert(envelope.cluster).second)

@@ -19,6 +19,7 @@
 #include "daemon/node/repair/salvages.h"
 #include "daemon/node/repair/scrubber.h"
 #include "daemon/node/repair/tombstone_collector.h"
+#include "daemon/node/repair/tombstone_count.h"
 #include "daemon/node/repair/transfer.h"
 #include "daemon/node/shards/all_shards.h"
 
@@ -44,7 +45,7 @@ struct Node::Parts {
           loss_keeper(runtime, stores, failure_detector, progress, tombstones),
           scrubber(runtime, stores),
           watches(services, stores),
-          vote(runtime, membership),
+          vote(runtime, membership, failure_detector),
           announcer(runtime, membership, failure_detector) {
         report(tombstones.start());
         for (const auto& shard : shards) report(shard->store.count_hints());
@@ -53,6 +54,7 @@ struct Node::Parts {
         // lost.
         report(anti_entropy.on_ring(runtime.outbox.ring ? RingAdoption::just_now
                                                         : RingAdoption::at_start));
+        loss_keeper.on_ring(membership.ring());
         salvages.tick();
         for (const auto& shard : shards) shard->register_copies.on_ring();
         transfer.on_ring();
@@ -84,7 +86,8 @@ struct Node::Parts {
         if (membership.revision() == known_revision) return;
         known_revision = membership.revision();
         failure_detector.on_ring();
-        if (runtime.routes.number() == known_ring) {
+        const bool is_replaced = membership.take_replaced();
+        if (runtime.routes.number() == known_ring && !is_replaced) {
             anti_entropy.on_lists();
             tombstones.on_peers();
         } else {
@@ -94,6 +97,13 @@ struct Node::Parts {
             jobs.on_ring();
             for (const auto& shard : shards) shard->record_repair.on_ring();
             tombstones.on_ring();
+            loss_keeper.on_ring(membership.ring());
+        }
+        if (is_replaced) vote.on_replaced();
+        // Under the other line of rings it may have handed partitions over.
+        if (is_replaced && runtime.routes.find(runtime.self())) {
+            report(anti_entropy.given_up());
+            transfer.rolled_back();
         }
         for (const auto& shard : shards) shard->register_copies.on_ring();
         transfer.on_ring();
@@ -144,7 +154,7 @@ struct Node::Parts {
     [[nodiscard]] NodeView view() {
         return {runtime,    started, shards,     stores,   failure_detector,
                 membership, vote,    announcer,  progress, anti_entropy,
-                transfer,   jobs,    tombstones, scrubber};
+                transfer,   jobs,    tombstones, scrubber, tombstone_count};
     }
     /// Returns whether a request may be served at all; otherwise it has been answered.
     [[nodiscard]] bool admits(const Origin& origin, const wire::Request& request);
@@ -184,6 +194,7 @@ struct Node::Parts {
     Salvages salvages;
     LossKeeper loss_keeper;
     Scrubber scrubber;
+    TombstoneCount tombstone_count;
     Watches watches;
     Vote vote;
     Announcer announcer;

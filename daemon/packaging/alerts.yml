@@ -46,7 +46,7 @@ groups:
           summary: '{{ $labels.node }} has lost records and not got them back for an hour'
           next: 'dyn-repair status shows which nodes it waits for'
       - alert: DynamoDataQuarantined
-        expr: dynamo_storage_set_aside_total > 0
+        expr: dynamo_storage_set_aside > 0
         labels: {severity: warning}
         annotations:
           summary: 'the disk of {{ $labels.node }} has damaged data'
@@ -68,6 +68,15 @@ groups:
         annotations:
           summary: 'the files of {{ $labels.node }} have not been scrubbed in time'
           next: 'run dyn-repair scrub'
+      - alert: DynamoRequestsFail
+        expr: >-
+          sum(rate(dynamo_requests_failed_total[5m]))
+          > 0.01 * sum(rate(dynamo_requests_failed_total[5m]) + rate(dynamo_requests_succeeded_total[5m]))
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: 'more than one request in a hundred fails'
+          next: 'dyn-ring check names the cause, dyn-top the nodes'
       - alert: DynamoSlowWrites
         expr: dynamo_put_latency_seconds{quantile="0.99"} > 0.5
         for: 10m

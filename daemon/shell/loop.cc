@@ -10,6 +10,7 @@
 #include <iterator>
 #include <utility>
 
+#include "daemon/fs/files.h"
 #include "daemon/shell/message_parts.h"
 #include "daemon/shell/packing.h"
 #include "daemon/shell/process/process.h"
@@ -86,7 +87,6 @@ constexpr std::uint64_t least_bytes_between_looks = 256u << 10;
 /// message, but the log gets the value too.
 constexpr std::uint64_t nearly_full = 4;
 constexpr auto load_interval_if_nearly_full = std::chrono::milliseconds(50);
-constexpr auto turn_interval = std::chrono::seconds(30);
 constexpr auto directory_scrub_interval = std::chrono::minutes(1);
 /// How often the storage engine is asked whether it has work of its own, and one part in how many
 /// of the time this work takes.
@@ -322,6 +322,8 @@ bool Loop::admits(const Received& from, const wire::Request& request) {
         return false;
     }
     ++stats_.requests;
+    if (sampler_.is_on())
+        sampler_.note(request, [&] { return transport_.address_of(from.sender); });
     return true;
 }
 
@@ -336,8 +338,26 @@ void Loop::serve(const Received& from, std::variant<wire::Request, wire::Rejecte
         scrub != nullptr && scrub->partition == 0 && scrub->first.empty())
         scrub_directory(now.instant);
     const std::size_t before = node_.outbox().clients.size();
+    const auto* const stats = std::get_if<wire::StatsRequest>(&asked.body);
+    // Samples name keys.
+    const std::uint32_t sample_ms =
+        stats != nullptr && from.limit == nullptr ? stats->sample_ms : 0;
     node_.on_client(from.sender, std::move(asked), now);
     if (from.limit != nullptr) hide_keys(*from.limit, before);
+    auto& replies = node_.outbox().clients;
+    for (std::size_t at = before; at < replies.size(); ++at) {
+        if (auto* const status = std::get_if<wire::StatusReply>(&replies[at].reply.body))
+            add_keys_in_use(*status);
+        auto* const sampled = std::get_if<wire::StatsReply>(&replies[at].reply.body);
+        if (sampled != nullptr && sample_ms > 0)
+            sampler_.answer(*sampled, now.instant, std::chrono::milliseconds(sample_ms));
+    }
+}
+
+void Loop::add_keys_in_use(wire::StatusReply& status) const {
+    status.access = transport_.access_digest();
+    for (wire::PeerStatus& peer : status.peers)
+        peer.refuses_key = transport_.refuses_key(NodeId::from(peer.node_id));
 }
 
 template <typename Messages>
@@ -459,6 +479,7 @@ void Loop::sample_load(Instant now) {
     next_load_ = now + load_interval;
     taken_bytes_ = 0;
     options_.still_runs(now);
+    sampler_.tick(now);
     if (now >= next_directory_scrub_) scrub_directory(now);
     if (now >= next_turn_) {
         next_turn_ = now + turn_interval;
@@ -504,6 +525,8 @@ void Loop::scrub_directory(Instant now) {
 std::vector<std::pair<std::string, double>> Loop::gauges() const {
     auto gauges = gauges_of(stats_, transport_);
     gauges.emplace_back("storage.shards", static_cast<double>(storage_.shards().size()));
+    if (const auto disk = disk_bytes_at(directory_.path()))
+        gauges.emplace_back("storage.disk_bytes", static_cast<double>(*disk));
     gauges.emplace_back("storage.set_aside", static_cast<double>(options_.shards_set_aside));
     gauges.emplace_back("storage.repaired_copies",
                         static_cast<double>(directory_.repaired_copies()));

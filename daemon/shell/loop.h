@@ -32,6 +32,7 @@
 #include "daemon/node/round.h"
 #include "daemon/shell/data_dir/data_directory.h"
 #include "daemon/shell/process/log.h"
+#include "daemon/shell/request_sampler.h"
 #include "daemon/shell/shard_loop.h"
 #include "daemon/shell/stats.h"
 #include "daemon/shell/transport/transport.h"
@@ -98,6 +99,8 @@ class Loop final : private NodeRoundIo {
     /// Tells the node about the keys that were added since the last call.
     void expect_keys();
     void hide_keys(const KeyLimit& limit, std::size_t first);
+    /// Adds what only the transport knows of key pairs.
+    void add_keys_in_use(wire::StatusReply& status) const;
     void reject(ClientHandle client, const wire::Rejected& rejected);
     [[nodiscard]] bool refer_client(const Received& received);
     void sample_load(Instant now);
@@ -146,6 +149,7 @@ class Loop final : private NodeRoundIo {
     Log& log_;
     LoopOptions options_;
     LoopStats stats_;
+    RequestSampler sampler_;
     std::set<ClientHandle> batching_;  // clients that send batches, and so understand them
     std::vector<Outbox::ToClient> rejections_;
     std::vector<Arrived> arrived_;  // frames of clients that are not handled yet

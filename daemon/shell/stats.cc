@@ -29,18 +29,6 @@ void add_listener(Gauges& gauges, const std::string& name, const ListenerCounter
 
 }  // namespace
 
-void RecentTimes::record(Duration time) {
-    present_.record(time.count() < 0 ? 0 : static_cast<std::uint64_t>(time.count()));
-}
-
-void RecentTimes::turn() { before_ = std::exchange(present_, {}); }
-
-Histogram RecentTimes::recent() const {
-    Histogram both = before_;
-    both.add(present_);
-    return both;
-}
-
 Gauges gauges_of(const LoopStats& stats, const Transport& transport) {
     Gauges gauges;
     add_count(gauges, "loop.iterations", stats.iterations);

@@ -1,7 +1,5 @@
 // Counts what only the loop can count; `stats` shows it.
 //
-// Times cover the last 30 to 60 seconds, in microseconds: two histograms are used in turn.
-//
 // Threads: one owner at a time
 #pragma once
 
@@ -9,23 +7,10 @@
 #include <utility>
 #include <vector>
 
+#include "daemon/node/runtime/counters.h"
 #include "daemon/shell/transport/transport.h"
-#include "dynamo/histogram.h"
-#include "libdynamo/base/time.h"
 
 namespace dynamo {
-
-/// Collects one kind of time over the present and the last half minute.
-class RecentTimes {
-  public:
-    void record(Duration time);
-    void turn();
-    [[nodiscard]] Histogram recent() const;
-
-  private:
-    Histogram present_;
-    Histogram before_;
-};
 
 struct LoopStats {
     std::uint64_t iterations = 0;

@@ -69,6 +69,8 @@ inline constexpr unsigned format_with_registers = 4;
 inline constexpr unsigned format_with_shards = 5;
 /// Notes may say that rows are missing.
 inline constexpr unsigned format_with_losses = 6;
+/// The ring may have changed N, R or W, or have forced a removal.
+inline constexpr unsigned format_with_replication = 7;
 
 /// An engine that meets damage in a table keeps the rows that verify. A record of which only the
 /// key is left becomes a row that fails its checksum. In the same transaction it leaves a note,

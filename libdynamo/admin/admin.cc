@@ -83,13 +83,52 @@ NodeStatus to_status(const wire::StatusReply& reply, const RingState* ring) {
     status.writes_refused = reply.writes_refused;
     for (const auto& peer : reply.peers)
         status.peers.push_back({to_hex(peer.node_id), peer.suspected, peer.silent_ms, peer.hints,
-                                peer.client_address});
+                                peer.client_address, peer.refuses_key});
     status.drained = reply.drained;
     status.vote_open = reply.vote_open;
     for (const auto& warning : reply.warnings)
         status.warnings.push_back({warning.what, warning.next});
     status.kept_free = reply.kept_free;
+    status.release = reply.release;
+    status.access = reply.access;
     return status;
+}
+
+bool has_feature(const Hello& hello, std::string_view feature) {
+    return std::ranges::find(hello.features, feature) != hello.features.end();
+}
+
+bool needs_replication(const RingView& ring) {
+    const auto has_such = [](const std::vector<StagedChange>& changes) {
+        return std::ranges::any_of(changes, [](const StagedChange& change) {
+            return change.kind == "replication" || change.without_majority;
+        });
+    };
+    return has_such(ring.staged) ||
+           std::ranges::any_of(ring.history, has_such, &RingEpoch::changes);
+}
+
+std::unexpected<Error> lacks_replication(const std::string& who) {
+    return fail(Code::refused,
+                who +
+                    " runs an older release, which cannot read a ring with another N, R or W, or "
+                    "with a removal without a majority; upgrade it first");
+}
+
+/// Refuses if a node that answers could not read the ring any more. Daemons do not know that of
+/// nodes that are only staged to join.
+Result<void> check_replication(auto& parts, const Result<RingView>& ring) {
+    if (!ring) return std::unexpected(ring.error());
+    std::vector<std::string> addresses;
+    for (const NodeInfo& node : ring->nodes) addresses.push_back(node.client_address);
+    for (const StagedChange& change : ring->staged)
+        if (change.kind == "add") addresses.push_back(change.node.client_address);
+    for (auto& reply :
+         each_as<wire::HelloReply>(parts, addresses, wire::HelloRequest{parts.program}))
+        if (reply)
+            if (const Hello hello = to_hello(std::move(*reply)); !has_feature(hello, "replication"))
+                return lacks_replication(hello.node.name);
+    return {};
 }
 
 /// Refuses the joining of a node that is not new.
@@ -107,10 +146,12 @@ Result<void> may_join(const Hello& hello, const std::string& address, const Node
         return fail(Code::refused, who + " belongs to cluster '" + hello.cluster +
                                        "' already; start it with --seeds and an empty data "
                                        "directory, so that it waits to be joined");
-    if (!ring.rules.empty() && std::ranges::find(hello.features, "rules") == hello.features.end())
+    if (!ring.rules.empty() && !has_feature(hello, "rules"))
         return fail(Code::refused, who +
                                        " runs an older release, which cannot read a ring with "
                                        "rules for prefixes; upgrade it first");
+    if (needs_replication(ring) && !has_feature(hello, "replication"))
+        return lacks_replication(who);
     // The name of a node that is staged to leave is free.
     const auto goes = [&ring](const NodeInfo& node) {
         return std::ranges::any_of(ring.staged, [&node](const StagedChange& change) {
@@ -204,7 +245,8 @@ Result<RingView> Admin::ring() {
 Result<RingView> Admin::ring_at(const std::string& address) {
     const auto exact = canonical(address);
     if (!exact) return std::unexpected(exact.error());
-    const auto state = to_state(client_.parts()->ask(wire::RingRequest{true}, *exact));
+    const auto state = to_state(
+        client_.parts()->ask(wire::RingRequest{.rules = true, .replication = true}, *exact));
     if (!state) return std::unexpected(state.error());
     return view_of(*state);
 }
@@ -275,6 +317,23 @@ std::vector<Result<Admin::Stats>> Admin::all_stats_at(const std::vector<std::str
     return all;
 }
 
+std::vector<Result<RequestSample>> Admin::samples_at(const std::vector<std::string>& addresses,
+                                                     std::chrono::milliseconds duration) {
+    const wire::StatsRequest request{static_cast<std::uint32_t>(duration.count())};
+    std::vector<Result<RequestSample>> all;
+    for (auto& reply : each_as<wire::StatsReply>(*client_.parts(), addresses, request)) {
+        if (!reply) {
+            all.emplace_back(std::unexpected(reply.error()));
+            continue;
+        }
+        RequestSample sample{{}, reply->sampled, static_cast<double>(reply->sampled_us) / 1e6};
+        for (auto& one : reply->samples)
+            sample.requests.push_back({std::move(one.key), one.writes, std::move(one.client)});
+        all.emplace_back(std::move(sample));
+    }
+    return all;
+}
+
 Result<unsigned> Admin::stage_join(const std::string& address, const JoinOptions& options) {
     const auto exact = canonical(address);
     if (!exact) return std::unexpected(exact.error());
@@ -306,8 +365,13 @@ Result<unsigned> Admin::stage_join(const std::string& address, const JoinOptions
 Result<unsigned> Admin::stage_leave(const NodeInfo& node, Leaving leaving,
                                     const std::string& note) {
     wire::StageRequest request;
-    request.kind = static_cast<std::uint8_t>(leaving == Leaving::lost ? MemberOp::Kind::lost
-                                                                      : MemberOp::Kind::remove);
+    request.kind =
+        static_cast<std::uint8_t>(leaving == Leaving::lost         ? MemberOp::Kind::lost
+                                  : leaving == Leaving::hands_over ? MemberOp::Kind::remove
+                                                                   : MemberOp::Kind::forced);
+    if (leaving == Leaving::lost_without_majority)
+        if (const auto able = check_replication(*client_.parts(), ring()); !able)
+            return std::unexpected(able.error());
     if (!from_hex(node.id, request.node_id))
         return fail(Code::bad_request, node.id + " is not a node's id");
     request.note = note;
@@ -340,6 +404,21 @@ Result<unsigned> Admin::stage_rebalance(const std::string& note) {
     return stage_set(info_of(members.front()), note);
 }
 
+Result<unsigned> Admin::stage_replication(const Quorums& quorums, const std::string& note) {
+    if (const auto able = check_replication(*client_.parts(), ring()); !able)
+        return std::unexpected(able.error());
+    const auto narrow = [](unsigned number) {
+        return static_cast<std::uint16_t>(std::min<unsigned>(number, UINT16_MAX));
+    };
+    wire::StageRequest request;
+    request.kind = static_cast<std::uint8_t>(MemberOp::Kind::replicate);
+    request.note = note;
+    request.copies = narrow(quorums.copies);
+    request.read_quorum = narrow(quorums.read_quorum);
+    request.write_quorum = narrow(quorums.write_quorum);
+    return client_.parts()->stage(std::move(request));
+}
+
 Result<unsigned> Admin::stage_discard(bool head, const std::string& note) {
     wire::StageRequest request;
     request.kind = head ? wire::stage_cancel : wire::stage_discard;
@@ -355,7 +434,8 @@ Result<Plan> Admin::plan() {
     const auto epoch = wire::decode_epoch(reply->epoch);
     if (!epoch) return std::unexpected(unreadable_ring(address, epoch.error()));
     // From the same node, because another one's ring may be older.
-    const auto state = to_state(client_.parts()->ask(wire::RingRequest{true}, address));
+    const auto state = to_state(
+        client_.parts()->ask(wire::RingRequest{.rules = true, .replication = true}, address));
     if (!state) return std::unexpected(state.error());
     if (epoch->parent != wire::digest_of(state->head()))
         return std::unexpected(Error{

@@ -1,13 +1,14 @@
 #include "libdynamo/admin/ring_view.h"
 
 #include <algorithm>
+#include <iterator>
 #include <map>
 #include <ranges>
 #include <set>
-#include <tuple>
 
 #include "libdynamo/ring/placement.h"
 #include "libdynamo/ring/route.h"
+#include "libdynamo/text/words.h"
 #include "libdynamo/wire/state_codec.h"
 
 namespace dynamo {
@@ -27,17 +28,20 @@ std::vector<unsigned> loads_of(const Epoch& epoch) {
 }
 
 /// Fills in the part of a view that depends on one epoch only.
-void show_epoch(const Epoch& epoch, RingView& view) {
+void show_epoch(const ClusterSettings& settings, const Epoch& epoch, RingView& view) {
     view.number = epoch.number;
     view.digest = hex_of(wire::digest_of(epoch));
-    view.copies = epoch.copies;
+    const Replication replication = replication_of(settings, epoch);
+    view.copies = replication.copies;
+    view.read_quorum = replication.read_quorum;
+    view.write_quorum = replication.write_quorum;
     view.partitions = epoch.partitions;
     view.rules = epoch.rules;
 
     std::vector<std::size_t> by_name(epoch.members.size());
     for (std::size_t i = 0; i < by_name.size(); ++i) by_name[i] = i;
-    std::ranges::sort(by_name, {}, [&epoch](std::size_t i) {
-        return std::tie(epoch.members[i].name, epoch.members[i].id);
+    std::ranges::stable_sort(by_name, is_named_before, [&epoch](std::size_t i) {
+        return std::string_view(epoch.members[i].name);
     });
     std::vector<unsigned> place_of(by_name.size());
     view.nodes.clear();
@@ -71,9 +75,16 @@ StagedChange change_of(const MemberOp& operation, const Epoch& head) {
             change.kind = operation.kind == MemberOp::Kind::set_rule ? "set-rule" : "remove-rule";
             change.rule = operation.rule;
             break;
+        case MemberOp::Kind::replicate:
+            change.kind = "replication";
+            change.quorums = {operation.replication.copies, operation.replication.read_quorum,
+                              operation.replication.write_quorum};
+            break;
         case MemberOp::Kind::remove:
         case MemberOp::Kind::lost:
-            change.kind = operation.kind == MemberOp::Kind::lost ? "lost" : "leave";
+        case MemberOp::Kind::forced:
+            change.kind = operation.kind == MemberOp::Kind::remove ? "leave" : "lost";
+            change.without_majority = operation.kind == MemberOp::Kind::forced;
             // A removal has only the id; the head has the member's other properties.
             const auto member = std::ranges::find(head.members, operation.subject.id, &Member::id);
             if (member != head.members.end()) change.node = info_of(*member);
@@ -91,24 +102,19 @@ std::string name_of(const NodeId& node, const std::vector<Epoch>& epochs) {
     return to_hex(node.bytes()).substr(0, 8);
 }
 
-/// Returns the operations that `epoch` covers and the one before it does not, in the order of
-/// issue.
+/// Returns what was staged when `epoch` was committed, in the order of issue.
 std::vector<StagedChange> changes_of(const RingState& state, const Epoch& epoch,
                                      const Epoch& before) {
-    std::vector<MemberOp> folded;
-    for (const auto& [issuer, last] : epoch.covers) {
-        const auto known = before.covers.find(issuer);
-        const std::uint64_t first = known == before.covers.end() ? 0 : known->second;
-        const auto operations = state.history.find(issuer);
-        if (operations == state.history.end()) continue;
-        for (const MemberOp& operation : operations->second)
-            if (operation.seq > first && operation.seq <= last) folded.push_back(operation);
+    RingState then;
+    then.epochs.emplace_back().covers = before.covers;
+    for (const auto& [issuer, operations] : state.history) {
+        const auto last = epoch.covers.find(issuer);
+        if (last == epoch.covers.end()) continue;
+        then.history[issuer] = operations;
+        then.history[issuer].resize(std::min<std::size_t>(last->second, operations.size()));
     }
-    std::ranges::sort(folded, {}, [](const MemberOp& operation) {
-        return std::tie(operation.issued, operation.issuer);
-    });
     std::vector<StagedChange> changes;
-    for (const MemberOp& operation : folded) changes.push_back(change_of(operation, before));
+    for (const MemberOp& operation : staged(then)) changes.push_back(change_of(operation, before));
     return changes;
 }
 
@@ -138,10 +144,11 @@ MovingPartition moving_of(const RingState& state, const Routes& routes, std::uin
     std::set<std::string> from;
     for (std::size_t i = 0; i + 1 < lists.size(); ++i) {
         for (const NodeId& owner : lists[i].owners) from.insert(name_of(owner, state.epochs));
-        const auto sources = transfer_quorum(state.settings, lists[i].owners.size());
+        const auto sources = transfer_quorum(lists[i]);
         moving.sources = std::max(moving.sources, static_cast<unsigned>(sources));
     }
     moving.from.assign(from.begin(), from.end());
+    std::ranges::sort(moving.from, is_named_before);
     for (const NodeId& owner : lists.back().owners)
         (routes.is_synced(owner, partition) ? moving.complete : moving.waiting)
             .push_back(name_of(owner, state.epochs));
@@ -156,6 +163,15 @@ bool spans_zones(const RingView& view) {
         for (const auto owner : row) spanned.insert(view.nodes[owner].zone);
         return spanned.size() == std::min(row.size(), zones.size());
     });
+}
+
+Plan::Losses losses_of(const Casualties& found) {
+    Plan::Losses losses;
+    losses.without_copy.assign(found.without_copy.begin(), found.without_copy.end());
+    std::ranges::merge(found.without_writes, found.without_hints,
+                       std::back_inserter(losses.without_writes));
+    losses.without_majority.assign(found.without_majority.begin(), found.without_majority.end());
+    return losses;
 }
 
 /// Counts the copies that each node receives and sends.
@@ -182,10 +198,9 @@ RingView view_of(const RingState& state, const Epoch& epoch) {
     RingView view;
     view.cluster = state.settings.name;
     view.cluster_id = to_hex(state.cluster.bytes());
-    view.read_quorum = state.settings.read_quorum;
-    view.write_quorum = state.settings.write_quorum;
+
     view.last_write_wins = state.settings.last_write_wins;
-    show_epoch(epoch, view);
+    show_epoch(state.settings, epoch, view);
     return view;
 }
 
@@ -210,7 +225,7 @@ Plan plan_of(const RingState& state, const Epoch& planned, std::string id) {
     plan.to = planned.number;
     plan.after = view_of(state);
     plan.after.staged.clear();
-    show_epoch(planned, plan.after);
+    show_epoch(state.settings, planned, plan.after);
 
     std::map<NodeId, Plan::Row> rows;
     const auto loads_before = loads_of(head);
@@ -226,13 +241,14 @@ Plan plan_of(const RingState& state, const Epoch& planned, std::string id) {
     }
     count_moves(head, planned, rows);
     for (auto& [node, row] : rows) plan.rows.push_back(std::move(row));
-    std::ranges::sort(plan.rows, {},
-                      [](const Plan::Row& row) { return std::tie(row.node.name, row.node.id); });
+    std::ranges::stable_sort(plan.rows, is_named_before,
+                             [](const Plan::Row& row) { return std::string_view(row.node.name); });
     plan.moves = static_cast<unsigned>(copies_moved(head, planned));
-    plan.moves_minimum = static_cast<unsigned>(fewest_moves(planned.members, head));
+    plan.moves_minimum = static_cast<unsigned>(fewest_moves(planned.members, head, planned.copies));
     plan.zones_distinct = spans_zones(plan.after);
     for (const std::uint16_t partition : short_partitions(state, planned))
         plan.short_partitions.push_back(partition);
+    if (planned.forced != head.forced) plan.losses = losses_of(casualties(state, planned));
     return plan;
 }
 

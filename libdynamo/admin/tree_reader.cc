@@ -112,11 +112,15 @@ Result<PartitionTree> TreeReader::fetch(unsigned partition, bool anew) {
         [](unsigned, std::uint32_t, const TreeWorth& worth) { return worth != TreeWorth{}; });
 }
 
+Result<PartitionTree> TreeReader::different(const PartitionTree& saved, bool anew) {
+    return leaves(saved.partition, saved.depth, anew,
+                  [&](unsigned level, std::uint32_t node, const TreeWorth& worth) {
+                      return worth != saved.worth(level, node);
+                  });
+}
+
 Result<TreeReader::Changes> TreeReader::changes(const PartitionTree& saved, bool anew) {
-    const auto different = leaves(saved.partition, saved.depth, anew,
-                                  [&](unsigned level, std::uint32_t node, const TreeWorth& worth) {
-                                      return worth != saved.worth(level, node);
-                                  });
+    const auto different = this->different(saved, anew);
     if (!different) return std::unexpected(different.error());
     Changes changes;
     changes.leaves = std::uint64_t{1} << different->depth;

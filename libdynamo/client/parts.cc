@@ -83,9 +83,9 @@ Session::Completion Client::Parts::ask(wire::ClientRequest request, const std::s
 }
 
 Session::Completion Client::Parts::ask_for_ring() {
-    auto answer = ask(wire::RingRequest{.rules = true, .current = true});
+    auto answer = ask(wire::RingRequest{.rules = true, .current = true, .replication = true});
     if (answer.result || answer.result.error().code != Code::not_joined) return answer;
-    return ask(wire::RingRequest{.rules = true});
+    return ask(wire::RingRequest{.rules = true, .replication = true});
 }
 
 std::vector<Session::Completion> Client::Parts::ask_enough(

@@ -64,12 +64,14 @@ struct Client::Parts {
 
     /// Asks for the ring, for calls that need it whatever the routing is.
     [[nodiscard]] Result<void> learn_ring();
+    [[nodiscard]] Result<KeyPage> list(const KeyQuery& query, bool learns_ring);
     [[nodiscard]] Result<KeyPage> to_page(const KeyQuery& query, unsigned partition,
                                           const std::vector<wire::KeysReply>& pages);
     /// Reads the keys at these places, on which owners differ, and corrects their entries. Sets
     /// `lost` if one of them is lost.
     [[nodiscard]] Result<void> settle(std::vector<KeyInfo>& keys,
-                                      const std::vector<std::size_t>& doubtful, bool& lost);
+                                      const std::vector<std::size_t>& doubtful, unsigned r,
+                                      bool& lost);
 
     void flush();
     void send_all(std::vector<Session::Send>& sends);

@@ -53,6 +53,24 @@ Result<HeldCopy> copy_of(const RingView& ring, std::string_view key, const KeySt
     return copy;
 }
 
+Result<Got> read_state(const KeyState& state, std::int64_t wall_ms, bool latest_only) {
+    auto object = object_of(state);
+    if (!object) return std::unexpected(object.error());
+    end_versions(*object, wall_ms);
+    add_up(*object);
+    const Sibling* const last = newest(*object);
+    Got got;
+    for (Sibling& sibling : object->siblings) {
+        if (latest_only && &sibling != last) continue;
+        got.is_counter = got.is_counter || (sibling.subtotal && !sibling.tombstone);
+        got.versions.push_back({std::move(sibling.value), sibling.tombstone, sibling.wall_ms,
+                                sibling.dot.actor.node.brief(), sibling.dot.actor.birth,
+                                sibling.dot.counter, sibling.ends_ms});
+    }
+    got.is_counter = got.is_counter && got.values().size() == 1;
+    return got;
+}
+
 std::string cluster_of(const ContextToken& context) {
     const auto cluster = wire::cluster_of_context(context.octets);
     return cluster ? to_hex(cluster->bytes()) : "";

@@ -35,4 +35,21 @@ std::expected<std::vector<std::string>, std::string> addresses_of(const std::str
     return hosts;
 }
 
+std::string peer_address_of(int descriptor) {
+    sockaddr_storage storage{};
+    socklen_t size = sizeof storage;
+    auto* const address = reinterpret_cast<sockaddr*>(&storage);
+    std::array<char, NI_MAXHOST> host{};
+    std::array<char, NI_MAXSERV> port{};
+    if (::getpeername(descriptor, address, &size) != 0 ||
+        ::getnameinfo(address, size, host.data(), host.size(), port.data(), port.size(),
+                      NI_NUMERICHOST | NI_NUMERICSERV) != 0)
+        return {};
+    std::string name = host.data();
+    // A socket for both families shows IPv4 addresses like this.
+    if (const std::string mapped = "::ffff:"; name.starts_with(mapped) && name.contains('.'))
+        name.erase(0, mapped.size());
+    return (name.contains(':') ? "[" + name + "]" : name) + ":" + port.data();
+}
+
 }  // namespace dynamo

@@ -14,4 +14,7 @@ namespace dynamo {
 [[nodiscard]] std::expected<std::vector<std::string>, std::string> addresses_of(
     const std::string& host, int flags = 0);
 
+/// Returns "host:port" of the other end of a socket, in numbers; empty if there is none.
+[[nodiscard]] std::string peer_address_of(int descriptor);
+
 }  // namespace dynamo

@@ -223,9 +223,10 @@ Demand demand_of(const std::vector<Weighted>& nodes, std::uint16_t partitions,
 
 }  // namespace
 
-std::size_t fewest_moves(const std::vector<Member>& members, const Epoch& before) {
+std::size_t fewest_moves(const std::vector<Member>& members, const Epoch& before,
+                         std::optional<std::uint16_t> copies) {
     const std::vector<Weighted> nodes = weighted(members);
-    const Demand demand = demand_of(nodes, before.partitions, before.copies);
+    const Demand demand = demand_of(nodes, before.partitions, copies.value_or(before.copies));
     const std::vector<Share> shares = fair_shares(nodes, demand);
     std::vector<std::int64_t> had(members.size(), 0);
     for (const auto& row : rows_of(before, members))

@@ -23,6 +23,7 @@ namespace dynamo {
 
 /// Returns how many copies any equally fair placement has to move: each node gets what it lacks of
 /// its share. In rare cases more moves are needed, because rows must span zones.
-[[nodiscard]] std::size_t fewest_moves(const std::vector<Member>& members, const Epoch& before);
+[[nodiscard]] std::size_t fewest_moves(const std::vector<Member>& members, const Epoch& before,
+                                       std::optional<std::uint16_t> copies = {});
 
 }  // namespace dynamo

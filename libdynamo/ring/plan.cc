@@ -4,6 +4,7 @@
 #include <set>
 #include <tuple>
 
+#include "libdynamo/ring/partition_set.h"
 #include "libdynamo/ring/placement.h"
 #include "libdynamo/ring/ring.h"
 #include "libdynamo/ring/transition.h"
@@ -40,7 +41,9 @@ bool reaches_below(const MemberOp& discard, const std::map<NodeId, std::uint64_t
 struct Folded {
     std::map<NodeId, Member> members;
     std::set<NodeId> lost;
+    std::map<NodeId, WallMs> forced;
     RuleChanges rules;
+    Replication replication;
 };
 
 /// Returns all operations that were not discarded, oldest first.
@@ -64,10 +67,16 @@ std::vector<MemberOp> in_effect(const RingState& state) {
     return operations;
 }
 
+Replication first_replication(const ClusterSettings& settings) {
+    return {settings.copies, settings.read_quorum, settings.write_quorum};
+}
+
 // Applies the whole history, not only what is staged: an operation that was issued long ago and
 // arrives late must not undo a newer one that has been committed meanwhile.
 Folded fold(const RingState& state) {
     Folded folded;
+    folded.replication = first_replication(state.settings);
+    folded.forced = state.head().forced;
     for (MemberOp& operation : in_effect(state)) {
         const NodeId subject = operation.subject.id;
         switch (operation.kind) {
@@ -77,6 +86,13 @@ Folded fold(const RingState& state) {
             case MemberOp::Kind::remove:
                 folded.members.erase(subject);
                 break;
+            case MemberOp::Kind::replicate:
+                folded.replication = operation.replication;
+                break;
+            case MemberOp::Kind::forced:
+                if (!std::ranges::binary_search(state.head().lost, subject))
+                    folded.forced.emplace(subject, operation.issued.wall_ms);
+                [[fallthrough]];
             case MemberOp::Kind::lost:
                 folded.members.erase(subject);
                 folded.lost.insert(subject);
@@ -157,6 +173,33 @@ bool same_nodes(const std::vector<Member>& left, const std::vector<Member>& righ
     return std::ranges::equal(left, right, {}, &Member::id, &Member::id);
 }
 
+/// Returns whether `next` undoes the change that is under way.
+bool is_cancel(const RingState& state, const Epoch& next) {
+    if (state.epochs.size() < 2 || !is_moving(state)) return false;
+    const Epoch& head = state.head();
+    const Epoch& before = state.epochs[state.epochs.size() - 2];
+    const Replication replication = replication_of(state.settings, next);
+    if (replication != replication_of(state.settings, before)) return false;
+    // Nodes that were declared lost since then do not come back.
+    std::vector<Member> previous = before.members;
+    std::erase_if(previous, [&](const Member& member) {
+        return std::ranges::binary_search(next.lost, member.id);
+    });
+    // Changed weights and zones move copies, too, not only nodes that join or leave.
+    if (next.members == previous)
+        return next.members != head.members || replication != replication_of(state.settings, head);
+    return same_nodes(next.members, previous) && !same_nodes(next.members, head.members);
+}
+
+Bytes lacking_after(const RingState& state, const Epoch& next) {
+    const Casualties found = casualties(state, next);
+    Bytes lacking(set_bytes(next.partitions), '\0');
+    for (const auto* partitions : {&found.without_copy, &found.without_writes, &found.without_hints,
+                                   &found.without_majority})
+        for (const std::uint16_t partition : *partitions) put_in(lacking, partition);
+    return lacking;
+}
+
 }  // namespace
 
 std::vector<MemberOp> staged(const RingState& state) {
@@ -216,6 +259,15 @@ void stage_rule(RingState& state, const NodeId& issuer, MemberOp::Kind kind, con
     append(state, {issuer, 0, {}, kind, {}, std::move(note), {}, rule}, wall_ms);
 }
 
+void stage_replication(RingState& state, const NodeId& issuer, const Replication& replication,
+                       std::string note, WallMs wall_ms) {
+    append(state,
+           {issuer, 0, {}, MemberOp::Kind::replicate, {}, std::move(note), {}, {}, replication},
+           wall_ms);
+}
+
+Replication replication_to_be(const RingState& state) { return fold(state).replication; }
+
 std::vector<PrefixRule> rules_to_be(const RingState& state) { return fold(state).rules.result(); }
 
 std::vector<Member> members_to_be(const RingState& state) {
@@ -238,33 +290,33 @@ Result<Epoch> plan(const RingState& state, const Sha256& parent) {
     if (auto allowed = check_nesting(next.rules); !allowed) return std::unexpected(allowed.error());
     next.number = head.number + 1;
     next.parent = parent;
-    next.copies = head.copies;
+    next.copies = folded.replication.copies;
+    if (folded.replication != first_replication(state.settings)) {
+        next.read_quorum = folded.replication.read_quorum;
+        next.write_quorum = folded.replication.write_quorum;
+    }
     next.partitions = head.partitions;
-    const Epoch* const before =
-        state.epochs.size() > 1 ? &state.epochs[state.epochs.size() - 2] : nullptr;
-    const bool moving = is_moving(state);
-    // Nodes that were declared lost since then do not come back.
-    std::vector<Member> previous = before ? before->members : std::vector<Member>{};
-    std::erase_if(previous, [&](const Member& member) {
-        return std::ranges::binary_search(next.lost, member.id);
-    });
-    // Changed weights and zones move copies, too, not only nodes that join or leave.
-    const bool is_cancel = moving && before && next.members != head.members &&
-                           (next.members == previous || (same_nodes(next.members, previous) &&
-                                                         !same_nodes(next.members, head.members)));
-    if (moving && !is_cancel && next.lost == head.lost)
+    next.forced = folded.forced;
+    if (next.forced != head.forced) next.lacking = lacking_after(state, next);
+    const bool cancels = is_cancel(state, next);
+    if (is_moving(state) && !cancels && next.lost == head.lost)
         return fail(Code::refused,
                     "a change is under way: wait for its end (dyn-ring wait), or take it back "
                     "(dyn-ring cancel)");
-    if (std::ranges::all_of(changes, is_about_rule, &MemberOp::kind))
+    const auto keeps_owners = [](MemberOp::Kind kind) {
+        return is_about_rule(kind) || kind == MemberOp::Kind::replicate;
+    };
+    const Epoch* const before = cancels ? &state.epochs[state.epochs.size() - 2] : nullptr;
+    if (next.copies == head.copies && std::ranges::all_of(changes, keeps_owners, &MemberOp::kind))
         next.table = head.table;
-    else if (is_cancel && before->lost == next.lost)
+    else if (before && before->lost == next.lost)
         next.table = before->table;
     else
         next.table = place(next.members, next.partitions, next.copies, &head);
     next.version = head.version;
+    const bool is_other = folded.replication != replication_of(state.settings, head);
     for (std::uint16_t p = 0; p < next.partitions; ++p)
-        if (list_of(next, p) != list_of(head, p)) next.version[p] = next.number;
+        if (is_other || list_of(next, p) != list_of(head, p)) next.version[p] = next.number;
     for (const auto& [issuer, operations] : state.history) next.covers[issuer] = operations.size();
     return next;
 }

@@ -75,7 +75,45 @@ bool join_notes(RingState& ours, const RingState& theirs) {
     return changed;
 }
 
+/// Returns the latest forced removal that only `one` has.
+std::optional<std::pair<WallMs, NodeId>> latest_forced(const RingState& one,
+                                                       const RingState& other) {
+    std::optional<std::pair<WallMs, NodeId>> latest;
+    for (const auto& [node, wall_ms] : one.head().forced)
+        if (!other.head().forced.contains(node))
+            latest = std::max(latest, std::optional(std::pair(wall_ms, node)));
+    return latest;
+}
+
 }  // namespace
+
+Precedence precedence(const RingState& ours, const RingState& theirs) {
+    const auto own = latest_forced(ours, theirs);
+    const auto other = latest_forced(theirs, ours);
+    if (own == other) return Precedence::neither;
+    return own > other ? Precedence::ours : Precedence::theirs;
+}
+
+bool continues(const RingState& later, const RingState& earlier) {
+    const Epoch* const same = epoch_of(later, earlier.head().number);
+    return later.head().number >= earlier.head().number && !latest_forced(earlier, later) &&
+           (!same || *same == earlier.head());
+}
+
+bool is_shut_out(const RingState& state, const NodeId& node) {
+    const Epoch& head = state.head();
+    if (head.forced.empty()) return false;
+    if (head.forced.contains(node)) return true;
+    return !state.released.contains(node) && !std::ranges::binary_search(head.lost, node) &&
+           std::ranges::none_of(state.epochs, [&](const Epoch& epoch) {
+               return std::ranges::binary_search(epoch.members, node, {}, &Member::id);
+           });
+}
+
+Replication replication_of(const ClusterSettings& settings, const Epoch& epoch) {
+    if (epoch.read_quorum == 0) return {epoch.copies, settings.read_quorum, settings.write_quorum};
+    return {epoch.copies, epoch.read_quorum, epoch.write_quorum};
+}
 
 Result<bool> join(RingState& ours, const RingState& theirs) {
     if (ours.cluster != theirs.cluster)

@@ -11,6 +11,10 @@
 // next. Two states of one cluster are joined into one: the history by issuer, the epochs by the
 // longer line, notes about single nodes by union.
 //
+// A *forced* removal is chosen without a majority, by all other members. If the removed nodes are
+// alive, they may continue the line too. Such states are never joined: one of them takes
+// precedence.
+//
 // Threads: value type
 // Errors:  joining states of different clusters, or two lines that differ at one number, is refused
 #pragma once
@@ -53,6 +57,14 @@ struct Issued {
     auto operator<=>(const Issued&) const = default;
 };
 
+/// N, R and W of one ring version. R and W are for requests that name none.
+struct Replication {
+    std::uint16_t copies = 0;
+    std::uint16_t read_quorum = 0;
+    std::uint16_t write_quorum = 0;
+    bool operator==(const Replication&) const = default;
+};
+
 /// One change that an operator asked for, with its time of issue (paper section 4.8.1).
 struct MemberOp {
     enum class Kind : std::uint8_t {
@@ -64,6 +76,8 @@ struct MemberOp {
         // 6 is a request for a discard (wire/cluster_messages.h).
         set_rule = 7,
         remove_rule = 8,  ///< reads only the prefix of the rule
+        replicate = 9,
+        forced = 10,  ///< like `lost`, but the other members need not be a majority
     };
     NodeId issuer;          ///< the node that received it from the operator
     std::uint64_t seq = 0;  ///< dense per issuer, from 1
@@ -73,6 +87,7 @@ struct MemberOp {
     std::string note;                        ///< the operator's words
     std::map<NodeId, std::uint64_t> kept{};  ///< for `discard`: like Epoch::covers
     PrefixRule rule{};                       ///< for `set_rule` and `remove_rule`
+    Replication replication{};               ///< for `replicate`
     bool operator==(const MemberOp&) const = default;
 };
 
@@ -97,12 +112,19 @@ struct Epoch {
     /// them.
     std::vector<NodeId> lost;
     std::vector<PrefixRule> rules;  ///< sorted by prefix
+    /// R and W; both 0 while N, R and W are those of the cluster's creation. See replication_of().
+    std::uint16_t read_quorum = 0;
+    std::uint16_t write_quorum = 0;
+    /// Of the lost nodes, those whose removal was forced, with the time when that was staged.
+    std::map<NodeId, WallMs> forced;
+    /// If this epoch forces a removal: the partitions that may lose writes by it (partition_set.h).
+    Bytes lacking;
 
     static constexpr std::uint16_t nobody = 0xffff;
     bool operator==(const Epoch&) const = default;
 };
 
-/// Settings chosen when the cluster was created: fixed (N, Q), or defaults (R, W).
+/// Settings chosen when the cluster was created. An epoch may have another N, R and W.
 struct ClusterSettings {
     std::string name = "dynamo";
     std::uint16_t copies = 3;        ///< N
@@ -140,6 +162,20 @@ struct RingState {
 /// unchanged.
 [[nodiscard]] Result<bool> join(RingState& ours, const RingState& theirs);
 
+/// Which of two states of one cluster has a forced removal that the other lacks; if both have, the
+/// later one counts.
+enum class Precedence : std::uint8_t { neither, ours, theirs };
+[[nodiscard]] Precedence precedence(const RingState& ours, const RingState& theirs);
+
+/// Returns whether `later` goes on from the head of `earlier`, as far as it remembers.
+[[nodiscard]] bool continues(const RingState& later, const RingState& earlier);
+
+/// Returns whether the node's removal was forced, or it is known only to such nodes.
+[[nodiscard]] bool is_shut_out(const RingState& state, const NodeId& node);
+
+[[nodiscard]] Replication replication_of(const ClusterSettings& settings, const Epoch& epoch);
+[[nodiscard]] Result<void> validate(const Replication& replication);
+
 /// Checks a member's id, name, addresses and weight, as reported by the node or set by an operator.
 /// Call it before stage(): every peer refuses a state that fails this check.
 [[nodiscard]] Result<void> validate(const Member& member);
@@ -169,6 +205,13 @@ void stage_discard(RingState& state, const NodeId& issuer,
 void stage_rule(RingState& state, const NodeId& issuer, MemberOp::Kind kind, const PrefixRule& rule,
                 std::string note, WallMs wall_ms);
 
+/// Adds a `replicate`.
+void stage_replication(RingState& state, const NodeId& issuer, const Replication& replication,
+                       std::string note, WallMs wall_ms);
+
+/// Returns N, R and W after a commit of all staged changes.
+[[nodiscard]] Replication replication_to_be(const RingState& state);
+
 /// Returns whether an operation is about a rule, and not about members.
 [[nodiscard]] constexpr bool is_about_rule(MemberOp::Kind kind) {
     return kind == MemberOp::Kind::set_rule || kind == MemberOp::Kind::remove_rule;
@@ -190,7 +233,8 @@ void stage_rule(RingState& state, const NodeId& issuer, MemberOp::Kind kind, con
 /// - rules would exclude each other (rules.h);
 /// - another change is in progress, and this one neither takes it back nor declares a node lost.
 /// Taking the last change back restores every partition's previous list. Changes of rules alone
-/// leave all lists as they are.
+/// leave all lists as they are. Another N, R or W makes a new list for every partition, even of the
+/// same owners.
 [[nodiscard]] Result<Epoch> plan(const RingState& state, const Sha256& parent);
 
 /// Returns the owners of a partition, most preferred first.

@@ -24,6 +24,9 @@ Routes::Routes(const RingState& state, const Sha256& digest)
       members_(state.head().members),
       peers_(members_),
       lost_(state.head().lost),
+      forced_(state.head().forced),
+      replication_(replication_of(state.settings, state.head())),
+      least_(replication_),
       version_(state.head().version),
       owners_(partitions_) {
     const Epoch& head = state.head();
@@ -48,6 +51,10 @@ Routes::Routes(const RingState& state, const Sha256& digest)
             for (const NodeId& owner : list.owners)
                 if (std::ranges::find(moving.serving, owner) == moving.serving.end())
                     moving.serving.push_back(owner);
+        for (const OwnerList& list : moving.lists)
+            for (const auto field :
+                 {&Replication::copies, &Replication::read_quorum, &Replication::write_quorum})
+                least_.*field = std::min(least_.*field, list.replication.*field);
         for (const NodeId& owner : owners_[p])
             if (dynamo::is_synced(state, version_[p], owner, p)) moving.synced.push_back(owner);
     }
@@ -93,6 +100,12 @@ const std::vector<OwnerList>& Routes::lists(std::uint16_t partition) const {
     if (moving_.empty()) return none;
     const auto at = moving_.find(partition);
     return at == moving_.end() ? none : at->second.lists;
+}
+
+std::vector<OwnerList> Routes::all_lists(std::uint16_t partition) const {
+    if (!stable(partition)) return lists(partition);
+    const auto only = owners(partition);
+    return {{version(partition), {only.begin(), only.end()}, replication_}};
 }
 
 std::span<const NodeId> Routes::serving(std::uint16_t partition) const {

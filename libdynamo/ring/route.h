@@ -38,6 +38,13 @@ class Routes {
     [[nodiscard]] bool is_member(const NodeId& id) const;
     /// Returns whether its storage was declared lost.
     [[nodiscard]] bool is_lost(const NodeId& id) const;
+    /// Returns the nodes whose removal was forced (Epoch::forced).
+    [[nodiscard]] const std::map<NodeId, WallMs>& forced() const { return forced_; }
+
+    /// Returns N, R and W of the newest lists.
+    [[nodiscard]] const Replication& replication() const { return replication_; }
+    /// Returns the lowest N, R and W of any live list.
+    [[nodiscard]] const Replication& least() const { return least_; }
 
     /// Returns the preference list of a partition, most preferred first.
     [[nodiscard]] std::span<const NodeId> owners(std::uint16_t partition) const;
@@ -51,6 +58,8 @@ class Routes {
     /// Returns the live lists, the oldest first; none while the partition is stable, because
     /// owners() is then the only one.
     [[nodiscard]] const std::vector<OwnerList>& lists(std::uint16_t partition) const;
+    /// Returns a copy of them, or of the only list.
+    [[nodiscard]] std::vector<OwnerList> all_lists(std::uint16_t partition) const;
     /// Returns the nodes of all live lists, each once: those of the oldest list first.
     [[nodiscard]] std::span<const NodeId> serving(std::uint16_t partition) const;
     [[nodiscard]] bool serves(const NodeId& node, std::uint16_t partition) const;
@@ -82,6 +91,9 @@ class Routes {
     std::vector<Member> members_;
     std::vector<Member> peers_;  ///< sorted by id
     std::vector<NodeId> lost_;   ///< sorted
+    std::map<NodeId, WallMs> forced_;
+    Replication replication_;
+    Replication least_;
     std::vector<std::uint64_t> version_;
     std::vector<std::vector<NodeId>> owners_;
     std::map<NodeId, std::vector<std::uint16_t>> owned_;

@@ -7,13 +7,26 @@
 namespace dynamo {
 namespace {
 
+std::size_t write_quorum_of(const OwnerList& list) {
+    return std::min<std::size_t>(list.replication.write_quorum, list.owners.size());
+}
+
+std::size_t lost_among(const std::vector<NodeId>& nodes, const Epoch& epoch) {
+    return static_cast<std::size_t>(std::ranges::count_if(
+        nodes, [&](const NodeId& node) { return std::ranges::binary_search(epoch.lost, node); }));
+}
+
+OwnerList list_in(const RingState& state, const Epoch& epoch, std::uint16_t partition) {
+    return {epoch.version[partition], owners_in(epoch, partition),
+            replication_of(state.settings, epoch)};
+}
+
 /// Returns whether the lists before this one have ended.
 bool has_ended_others(const RingState& state, const OwnerList& list, std::uint16_t partition) {
     const auto complete = std::ranges::count_if(list.owners, [&](const NodeId& owner) {
         return is_synced(state, list.version, owner, partition);
     });
-    const std::size_t needed =
-        std::min<std::size_t>(state.settings.write_quorum, list.owners.size());
+    const std::size_t needed = write_quorum_of(list);
     return static_cast<std::size_t>(complete) >= needed;
 }
 
@@ -25,7 +38,7 @@ std::vector<OwnerList> live_lists(const RingState& state, std::uint16_t partitio
     for (auto epoch = state.epochs.rbegin(); epoch != state.epochs.rend(); ++epoch) {
         const std::uint64_t version = epoch->version[partition];
         if (!lists.empty() && lists.back().version == version) continue;
-        lists.push_back({version, owners_in(*epoch, partition)});
+        lists.push_back(list_in(state, *epoch, partition));
         if (has_ended_others(state, lists.back(), partition)) break;
     }
     std::ranges::reverse(lists);
@@ -37,16 +50,13 @@ bool is_moving(const RingState& state) {
     const std::uint64_t first = state.epochs.front().number;
     for (std::uint16_t p = 0; p < head.partitions; ++p) {
         if (head.version[p] <= first) continue;
-        if (!has_ended_others(state, {head.version[p], owners_in(head, p)}, p)) return true;
+        if (!has_ended_others(state, list_in(state, head, p), p)) return true;
     }
     return false;
 }
 
 std::vector<std::uint16_t> short_partitions(const RingState& state, const Epoch& next) {
-    const auto is_lost = [](const Epoch& epoch, const NodeId& node) {
-        return std::ranges::binary_search(epoch.lost, node);
-    };
-    const std::size_t quorum = state.settings.write_quorum;
+    const std::size_t quorum = replication_of(state.settings, next).write_quorum;
     std::vector<std::uint16_t> few;
     for (std::uint16_t p = 0; p < next.partitions; ++p) {
         const auto lists = live_lists(state, p);
@@ -54,20 +64,47 @@ std::vector<std::uint16_t> short_partitions(const RingState& state, const Epoch&
         bool is_short = owners_in(next, p).size() < std::min(quorum, had);
         for (const OwnerList& list : lists) {
             // Losses that an earlier ring declared were accepted then.
-            const auto before = std::ranges::count_if(
-                list.owners, [&](const NodeId& node) { return !is_lost(state.head(), node); });
-            const auto left = std::ranges::count_if(
-                list.owners, [&](const NodeId& node) { return !is_lost(next, node); });
-            is_short = is_short || (left < before && static_cast<std::size_t>(left) <
-                                                         std::min(quorum, list.owners.size()));
+            const std::size_t lost = lost_among(list.owners, next);
+            is_short = is_short || (lost > lost_among(list.owners, state.head()) &&
+                                    list.owners.size() - lost < write_quorum_of(list));
         }
         if (is_short) few.push_back(p);
     }
     return few;
 }
 
-std::size_t transfer_quorum(const ClusterSettings& settings, std::size_t owners) {
-    return owners_that_meet(std::min(settings.read_quorum, settings.write_quorum), owners);
+Casualties casualties(const RingState& state, const Epoch& next) {
+    const std::size_t gone = next.lost.size() - state.head().lost.size();
+    Casualties found;
+    for (std::uint16_t p = 0; p < next.partitions; ++p) {
+        const auto lists = live_lists(state, p);
+        const auto in_any = [&](const auto& is_enough) {
+            return std::ranges::any_of(lists, [&](const OwnerList& list) {
+                return is_enough(list, lost_among(list.owners, next));
+            });
+        };
+        // The owners of later lists may still be copying.
+        if (lost_among(lists.front().owners, next) == lists.front().owners.size())
+            found.without_copy.push_back(p);
+        else if (in_any([](const OwnerList& list, std::size_t lost) {
+                     return lost >= write_quorum_of(list);
+                 }))
+            found.without_writes.push_back(p);
+        else if (in_any([&](const OwnerList& list, std::size_t) {
+                     return gone >= write_quorum_of(list);
+                 }))
+            found.without_hints.push_back(p);
+        if (in_any([](const OwnerList& list, std::size_t lost) {
+                return lost > list.owners.size() / 2;
+            }))
+            found.without_majority.push_back(p);
+    }
+    return found;
+}
+
+std::size_t transfer_quorum(const OwnerList& list) {
+    return owners_that_meet(std::min(list.replication.read_quorum, list.replication.write_quorum),
+                            list.owners.size());
 }
 
 bool note_synced(RingState& state, const NodeId& node, std::uint16_t partition) {

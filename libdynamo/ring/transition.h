@@ -10,6 +10,9 @@
 // acknowledged write. A node that is in no live list transfers its data to all owners of the newest
 // list and then deletes it.
 //
+// Each list has the R and W of its epoch. So a change of R or W alone is a transition too: R=1, W=3
+// counts alone only when all three owners have what W=2 had acknowledged.
+//
 // Threads: thread-safe
 #pragma once
 
@@ -24,6 +27,7 @@ namespace dynamo {
 struct OwnerList {
     std::uint64_t version = 0;   ///< the epoch that introduced it
     std::vector<NodeId> owners;  ///< in order of preference
+    Replication replication{};
     bool operator==(const OwnerList&) const = default;
 };
 
@@ -42,6 +46,16 @@ struct OwnerList {
 [[nodiscard]] std::vector<std::uint16_t> short_partitions(const RingState& state,
                                                           const Epoch& next);
 
+/// What the nodes that an epoch declares lost may take with them. Partitions are ascending, and in
+/// only one of the first three lists.
+struct Casualties {
+    std::vector<std::uint16_t> without_copy;
+    std::vector<std::uint16_t> without_writes;    ///< W of their owners are among those nodes
+    std::vector<std::uint16_t> without_hints;     ///< W of them can have stood in as fallbacks
+    std::vector<std::uint16_t> without_majority;  ///< of owners, for strongly consistent keys
+};
+[[nodiscard]] Casualties casualties(const RingState& state, const Epoch& next);
+
 /// Returns how many of a list's owners include at least one of any `quorum` of them.
 [[nodiscard]] constexpr std::size_t owners_that_meet(std::size_t quorum, std::size_t owners) {
     return owners - std::min(quorum, owners) + 1;
@@ -49,7 +63,7 @@ struct OwnerList {
 
 /// Returns from how many owners of a list a new owner has to copy, to have every write that W of
 /// them acknowledged and that a read of R of them would see.
-[[nodiscard]] std::size_t transfer_quorum(const ClusterSettings& settings, std::size_t owners);
+[[nodiscard]] std::size_t transfer_quorum(const OwnerList& list);
 
 /// Records that `node` has a complete copy of the partition as an owner in the head's list. Returns
 /// true when that was not known.

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <array>
 #include <bit>
+#include <ranges>
 #include <set>
 
 #include "libdynamo/ring/partition_set.h"
@@ -16,18 +17,10 @@ std::unexpected<Error> bad(std::string message) {
 
 Result<void> check_settings(const ClusterSettings& settings) {
     if (settings.name.empty()) return bad("the cluster has no name");
-    if (settings.copies < 1 || settings.copies > max_copies)
-        return bad("N is " + std::to_string(settings.copies) + ", not between 1 and " +
-                   std::to_string(max_copies));
     if (!std::has_single_bit(settings.partitions) || settings.partitions > max_partitions)
         return bad("Q is " + std::to_string(settings.partitions) +
                    ", not a power of two between 1 and " + std::to_string(max_partitions));
-    for (const auto& [name, quorum] :
-         {std::pair{"R", settings.read_quorum}, std::pair{"W", settings.write_quorum}})
-        if (quorum < 1 || quorum > settings.copies)
-            return bad(std::string(name) + " is " + std::to_string(quorum) +
-                       ", not between 1 and N = " + std::to_string(settings.copies));
-    return {};
+    return validate(Replication{settings.copies, settings.read_quorum, settings.write_quorum});
 }
 
 Result<void> check_history(const NodeId& issuer, const std::vector<MemberOp>& operations) {
@@ -44,8 +37,16 @@ Result<void> check_history(const NodeId& issuer, const std::vector<MemberOp>& op
             return bad(which + ": discards nothing and keeps something");
         if (!is_about_rule(operation.kind) && operation.rule != PrefixRule{})
             return bad(which + ": has a rule that it does not change");
+        if (operation.kind != MemberOp::Kind::replicate && operation.replication != Replication{})
+            return bad(which + ": has an N that it does not change");
         switch (operation.kind) {
+            case MemberOp::Kind::replicate:
+                if (operation.subject != Member{}) return bad(which + ": names a node");
+                if (auto valid = validate(operation.replication); !valid)
+                    return bad(which + ": " + valid.error().message);
+                break;
             case MemberOp::Kind::remove:
+            case MemberOp::Kind::forced:
             case MemberOp::Kind::lost:
                 if (operation.subject.id.is_none()) return bad(which + ": names no node");
                 break;
@@ -175,6 +176,12 @@ Result<void> check_lost(const Epoch& epoch, const Epoch* before) {
     }
     if (before && !std::ranges::includes(epoch.lost, before->lost))
         return bad("a lost node is not lost any more");
+    if (!std::ranges::includes(epoch.lost, std::views::keys(epoch.forced)))
+        return bad("a node was forced out and is not lost");
+    if (before && !std::ranges::includes(epoch.forced, before->forced))
+        return bad("a forced removal is missing");
+    if (!epoch.lacking.empty() && epoch.lacking.size() != set_bytes(epoch.partitions))
+        return bad("the partitions that may lack writes are not of Q");
     return {};
 }
 
@@ -182,8 +189,14 @@ Result<void> check_lost(const Epoch& epoch, const Epoch* before) {
 Result<void> check_epoch(const Epoch& epoch, const Epoch* before, const RingState& state) {
     if (epoch.number == 0 || (before && epoch.number != before->number + 1))
         return bad("a gap in the numbers");
-    if (epoch.copies != state.settings.copies || epoch.partitions != state.settings.partitions)
+    const bool is_as_created = epoch.copies == state.settings.copies && epoch.write_quorum == 0;
+    if ((epoch.read_quorum == 0 && !is_as_created) || epoch.partitions != state.settings.partitions)
         return bad("N or Q is not the cluster's");
+    const Replication replication = replication_of(state.settings, epoch);
+    if (auto valid = validate(replication); !valid) return valid;
+    if (before && replication != replication_of(state.settings, *before) &&
+        std::ranges::count(epoch.version, epoch.number) != epoch.partitions)
+        return bad("N, R or W changes, and a partition keeps its version");
     if (auto valid = check_members(epoch.members); !valid) return valid;
     if (auto valid = check_table(epoch, before); !valid) return valid;
     if (auto valid = check_lost(epoch, before); !valid) return valid;
@@ -214,6 +227,18 @@ Result<void> validate(const Member& member) {
     if (member.weight < 1 || member.weight > max_weight)
         return bad("the weight of member " + member.name + " is " + std::to_string(member.weight) +
                    ", not between 1 and " + std::to_string(max_weight));
+    return {};
+}
+
+Result<void> validate(const Replication& replication) {
+    if (replication.copies < 1 || replication.copies > max_copies)
+        return bad("N is " + std::to_string(replication.copies) + ", not between 1 and " +
+                   std::to_string(max_copies));
+    for (const auto& [name, quorum] :
+         {std::pair{"R", replication.read_quorum}, std::pair{"W", replication.write_quorum}})
+        if (quorum < 1 || quorum > replication.copies)
+            return bad(std::string(name) + " is " + std::to_string(quorum) +
+                       ", not between 1 and N = " + std::to_string(replication.copies));
     return {};
 }
 

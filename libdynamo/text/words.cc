@@ -1,7 +1,9 @@
 #include "libdynamo/text/words.h"
 
 #include <algorithm>
+#include <cstring>
 #include <numeric>
+#include <string>
 #include <vector>
 
 namespace dynamo {
@@ -26,6 +28,10 @@ std::size_t edits_between(std::string_view from, std::string_view to) {
                 edits[i][j] = std::min(edits[i][j], edits[i - 2][j - 2] + 1);
         }
     return edits[from.size()][to.size()];
+}
+
+bool is_named_before(std::string_view left, std::string_view right) {
+    return ::strverscmp(std::string(left).c_str(), std::string(right).c_str()) < 0;
 }
 
 }  // namespace dynamo

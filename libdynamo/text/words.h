@@ -14,4 +14,7 @@ namespace dynamo {
 /// Returns the edit distance; swapped neighbours count once.
 [[nodiscard]] std::size_t edits_between(std::string_view from, std::string_view to);
 
+/// Returns whether `left` comes first when digits count as numbers: n1, n2, n10.
+[[nodiscard]] bool is_named_before(std::string_view left, std::string_view right);
+
 }  // namespace dynamo

@@ -33,6 +33,15 @@ struct Actor {
     auto operator<=>(const Actor&) const = default;
 };
 
+/// The actor of all versions in registers. It belongs to no node: the dots of a register are one
+/// line, whoever coordinates its changes.
+inline constexpr Actor register_actor = [] {
+    Actor actor;
+    actor.node.octets.fill(0xfe);
+    actor.birth = 1;
+    return actor;
+}();
+
 /// The id of one write. Counters start at 1.
 struct Dot {
     Actor actor;

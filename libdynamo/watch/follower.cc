@@ -37,7 +37,6 @@ Follower::Follower(Watched watched, const std::optional<WatchPlace>& since, bool
 }
 
 void Follower::begin(const RingState& ring, Instant now) {
-    write_quorum_ = ring.settings.write_quorum;
     const std::uint64_t head = ring.head().number;
     // A place of an older release names no ring: there may have been a change since it.
     const bool knows_ring = since_place_.ring != 0;
@@ -69,6 +68,7 @@ void Follower::follow(const Routes& routes, Instant now) {
     const bool missed_a_ring = !is_first && routes.number() > routes_.number() + 1;
     const bool knows_rings = is_first || gaps_.replaced(std::move(routes_), now);
     routes_ = routes;
+    write_quorum_ = std::min<std::size_t>(write_quorum_, routes.least().write_quorum);
     // A new member may have stored changes since before this ring was known here.
     Instant joined = now;
     for (const auto& [node, feed] : feeds_) joined = std::min(joined, feed.known_to);

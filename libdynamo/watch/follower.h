@@ -136,7 +136,7 @@ class Follower {
     bool continues_ = false;  ///< begin() goes through the rings since the place
     bool current_;
     Routes routes_;
-    std::size_t write_quorum_ = 1;
+    std::size_t write_quorum_ = max_copies;  ///< the lowest of all rings so far
     std::map<NodeId, Feed> feeds_;
     LostFeeds gaps_;
     bool all_lost_ = false;  ///< the gaps put every partition in doubt

@@ -320,9 +320,11 @@ struct KeyRow {
     Bytes digest;              ///< 16 bytes, as in PeekCopy; empty: the record is damaged
     std::uint32_t values = 0;  ///< number of differing live values; 0: deleted
     bool tombstone = false;    ///< one of its versions is a delete
+    std::uint64_t bytes = 0;   ///< of its values
     static constexpr auto fields(auto&& use) {
         return use(bin("row", &KeyRow::row), bin("digest", &KeyRow::digest),
-                   field("values", &KeyRow::values), field("tombstone", &KeyRow::tombstone));
+                   field("values", &KeyRow::values), field("tombstone", &KeyRow::tombstone),
+                   field("bytes", &KeyRow::bytes));
     }
 };
 struct KeysReply {

@@ -20,10 +20,13 @@ struct RingRequest {
     bool rules = false;
     /// Only a member answers. A node that was removed hears of changes late, or never.
     bool current = false;
+    /// Like `rules`, for changes of N, R and W, and for forced removals.
+    bool replication = false;
     static constexpr Traits traits{.names_no_keys = true};
     static constexpr std::string_view op = "ring";
     static constexpr auto fields(auto&& use) {
-        return use(field("rules", &RingRequest::rules), field("current", &RingRequest::current));
+        return use(field("rules", &RingRequest::rules), field("current", &RingRequest::current),
+                   field("replication", &RingRequest::replication));
     }
 };
 struct RingReply {
@@ -32,9 +35,13 @@ struct RingReply {
 };
 
 struct StatsRequest {
+    /// Sample requests for keys for this long, and return the samples since the last such request.
+    std::uint32_t sample_ms = 0;
     static constexpr Traits traits{.for_any_node = true, .names_no_keys = true};
     static constexpr std::string_view op = "stats";
-    static constexpr auto fields(auto&& use) { return use(); }
+    static constexpr auto fields(auto&& use) {
+        return use(field("sample_ms", &StatsRequest::sample_ms));
+    }
 };
 struct Stat {
     std::string name;  ///< dotted: "hints.held", "put.latency.p99" (microseconds)
@@ -43,9 +50,25 @@ struct Stat {
         return use(str("name", &Stat::name), field("value", &Stat::value));
     }
 };
+struct SampledRequest {
+    Bytes key;
+    bool writes = false;
+    std::string client;  ///< its address
+    static constexpr auto fields(auto&& use) {
+        return use(bin("key", &SampledRequest::key), field("writes", &SampledRequest::writes),
+                   str("client", &SampledRequest::client));
+    }
+};
 struct StatsReply {
     std::vector<Stat> stats;  ///< sorted by name
-    static constexpr auto fields(auto&& use) { return use(field("stats", &StatsReply::stats)); }
+    std::vector<SampledRequest> samples;
+    std::uint64_t sampled = 0;     ///< the number of requests that the samples stand for
+    std::uint64_t sampled_us = 0;  ///< the time in which they came
+    static constexpr auto fields(auto&& use) {
+        return use(field("stats", &StatsReply::stats), field("samples", &StatsReply::samples),
+                   field("sampled", &StatsReply::sampled),
+                   field("sampled_us", &StatsReply::sampled_us));
+    }
 };
 
 /// Returns the status of one node and of its peers: a row of `dyn-ring status`.
@@ -60,10 +83,12 @@ struct PeerStatus {
     std::int64_t silent_ms = 0;  ///< since its last message; -1: never heard
     std::uint64_t hints = 0;     ///< number of hints stored here for it
     std::string client_address;  ///< where it answers; empty: at the address in the ring
+    bool refuses_key = false;    ///< the two do not accept each other's key pairs
     static constexpr auto fields(auto&& use) {
         return use(bin("node_id", &PeerStatus::node_id), field("suspected", &PeerStatus::suspected),
                    field("silent_ms", &PeerStatus::silent_ms), field("hints", &PeerStatus::hints),
-                   str("client_address", &PeerStatus::client_address));
+                   str("client_address", &PeerStatus::client_address),
+                   field("refuses_key", &PeerStatus::refuses_key));
     }
 };
 /// A problem with names, addresses or ids that an operator has to solve.
@@ -89,6 +114,8 @@ struct StatusReply {
     std::vector<Warning> warnings;
     std::uint64_t kept_free = 0;  ///< it refuses writes while its disk has fewer free bytes
     bool announcing = false;      ///< a member has yet to confirm a change that was staged here
+    std::string release;
+    std::string access;  ///< digest of what its access file grants to clients; empty: it has none
     static constexpr auto fields(auto&& use) {
         return use(bin("node_id", &StatusReply::node_id), field("ring", &StatusReply::ring),
                    field("stored_bytes", &StatusReply::stored_bytes),
@@ -101,15 +128,16 @@ struct StatusReply {
                    field("vote_open", &StatusReply::vote_open),
                    field("warnings", &StatusReply::warnings),
                    field("kept_free", &StatusReply::kept_free),
-                   field("announcing", &StatusReply::announcing));
+                   field("announcing", &StatusReply::announcing),
+                   str("release", &StatusReply::release), str("access", &StatusReply::access));
     }
 };
 
 /// Kinds besides those of a MemberOp: discard staged changes, or also what the head changed.
 inline constexpr std::uint8_t stage_discard = 5;
 inline constexpr std::uint8_t stage_cancel = 6;
-/// A change of one member, or of the rule for a prefix. The numbers of `kind` are those of
-/// MemberOp::Kind, or those above.
+/// A change of one member, of the rule for a prefix, or of N, R and W. The numbers of `kind` are
+/// those of MemberOp::Kind, or those above.
 struct StageRequest {
     std::uint8_t kind = 1;
     Bytes node_id;
@@ -123,6 +151,9 @@ struct StageRequest {
     std::uint64_t ttl_ms = 0;
     bool last_write_wins = false;
     std::uint8_t consistency = 0;
+    std::uint16_t copies = 0;
+    std::uint16_t read_quorum = 0;
+    std::uint16_t write_quorum = 0;
     static constexpr Traits traits{.changes = Traits::Changes::ring, .repeatable = false};
     static constexpr std::string_view op = "stage";
     static constexpr auto fields(auto&& use) {
@@ -134,7 +165,10 @@ struct StageRequest {
                    str("note", &StageRequest::note), bin("prefix", &StageRequest::prefix),
                    field("ttl_ms", &StageRequest::ttl_ms),
                    field("last_write_wins", &StageRequest::last_write_wins),
-                   field("consistency", &StageRequest::consistency));
+                   field("consistency", &StageRequest::consistency),
+                   field("copies", &StageRequest::copies),
+                   field("read_quorum", &StageRequest::read_quorum),
+                   field("write_quorum", &StageRequest::write_quorum));
     }
 };
 /// How long members have to confirm a staged change. They need 2 s to accept a new address.

@@ -289,7 +289,8 @@ struct PurgeOrder {
 struct VoteAsk {
     std::uint64_t id = 0;
     std::uint64_t number = 0;  ///< of the ring version that is voted on
-    std::uint64_t round = 0;
+    std::uint64_t round =
+        0;        ///< 0: `value` forces a removal; a refusal names who is heard in `accepted_by`
     Bytes value;  ///< encode(Epoch): accept this; empty: promise to accept no earlier ballot
     static constexpr auto fields(auto&& use) {
         return use(field("id", &VoteAsk::id), field("number", &VoteAsk::number),

@@ -111,13 +111,82 @@ PrefixRule decode_rule(Reader& reader) {
     return rule;
 }
 
-void decode_rules(Reader& reader, std::vector<PrefixRule>& rules) {
+void decode_rules(Reader& reader, std::vector<PrefixRule>& rules, bool may_be_empty) {
     const std::size_t count = reader.array();
-    if (!reader.failed() && count == 0) reader.fail("an empty list of rules must be left out");
+    if (!reader.failed() && count == 0 && !may_be_empty)
+        reader.fail("an empty list of rules must be left out");
     for (std::size_t i = 0; i < count && !reader.failed(); ++i)
         rules.push_back(decode_rule(reader));
     if (const auto valid = validate(rules); !valid && !reader.failed())
         reader.fail(valid.error().message);
+}
+
+void encode_replication(Writer& writer, const Replication& replication) {
+    writer.array(3);
+    writer.number(replication.copies);
+    writer.number(replication.read_quorum);
+    writer.number(replication.write_quorum);
+}
+
+Replication decode_replication(Reader& reader) {
+    expect_array(reader, 3);
+    return {small_number(reader), small_number(reader), small_number(reader)};
+}
+
+bool has_long_form(const Epoch& epoch) { return epoch.read_quorum != 0 || !epoch.forced.empty(); }
+
+void encode_long_form(Writer& writer, const Epoch& epoch) {
+    writer.number(epoch.read_quorum);
+    writer.number(epoch.write_quorum);
+    writer.array(epoch.forced.size());
+    for (const auto& [node, wall_ms] : epoch.forced) {
+        writer.array(2);
+        writer.bin(node.bytes());
+        writer.signed_number(wall_ms);
+    }
+    writer.bin(epoch.lacking);
+}
+
+void decode_long_form(Reader& reader, Epoch& epoch) {
+    epoch.read_quorum = small_number(reader);
+    epoch.write_quorum = small_number(reader);
+    const std::size_t count = reader.array();
+    for (std::size_t i = 0; i < count && !reader.failed(); ++i) {
+        expect_array(reader, 2);
+        const auto node = id_from<NodeId>(reader);
+        if (!reader.failed() && i > 0 && node <= epoch.forced.rbegin()->first)
+            reader.fail("forced removals are repeated or not sorted");
+        epoch.forced.emplace(node, reader.signed_number());
+    }
+    epoch.lacking = Bytes(reader.bin());
+    if (!reader.failed() && !has_long_form(epoch)) reader.fail("default values must be left out");
+}
+
+bool is_about_replication(MemberOp::Kind kind) {
+    return kind == MemberOp::Kind::replicate || kind == MemberOp::Kind::forced;
+}
+
+bool has_any(const RingState& state, bool (*is_such)(MemberOp::Kind)) {
+    return std::ranges::any_of(state.history, [&](const auto& issued) {
+        return std::ranges::any_of(issued.second, is_such, &MemberOp::kind);
+    });
+}
+
+/// A discard that keeps everything has no effect, and leaves no gap in the numbers.
+void hide_operations(RingState& state, bool (*is_hidden)(MemberOp::Kind)) {
+    std::map<NodeId, std::uint64_t> all;
+    for (const auto& [issuer, operations] : state.history)
+        if (!operations.empty()) all[issuer] = operations.size();
+    for (auto& [issuer, operations] : state.history)
+        for (MemberOp& operation : operations)
+            if (is_hidden(operation.kind))
+                operation = {issuer,
+                             operation.seq,
+                             operation.issued,
+                             MemberOp::Kind::discard,
+                             {},
+                             operation.note,
+                             all};
 }
 
 void encode_operation(Writer& writer, const MemberOp& operation) {
@@ -131,6 +200,8 @@ void encode_operation(Writer& writer, const MemberOp& operation) {
         encode_covers(writer, operation.kept);
     else if (is_about_rule(operation.kind))
         encode_rule(writer, operation.rule);
+    else if (operation.kind == MemberOp::Kind::replicate)
+        encode_replication(writer, operation.replication);
     else
         encode_member(writer, operation.subject);
     writer.str(operation.note);
@@ -143,9 +214,9 @@ MemberOp decode_operation(Reader& reader, const NodeId& issuer) {
     operation.seq = reader.number();
     operation.issued.wall_ms = reader.signed_number();
     operation.issued.count = medium_number(reader);
-    const std::uint64_t kind = reader.number();
+    const std::uint64_t kind = reader.number(UINT8_MAX);
     operation.kind = static_cast<MemberOp::Kind>(kind);
-    const bool is_known = is_about_rule(operation.kind) ||
+    const bool is_known = is_about_rule(operation.kind) || is_about_replication(operation.kind) ||
                           (kind >= static_cast<std::uint64_t>(MemberOp::Kind::add) &&
                            kind <= static_cast<std::uint64_t>(MemberOp::Kind::discard));
     if (!is_known) reader.fail("an operation of an unknown kind");
@@ -153,6 +224,8 @@ MemberOp decode_operation(Reader& reader, const NodeId& issuer) {
         decode_covers(reader, operation.kept);
     else if (is_about_rule(operation.kind))
         operation.rule = decode_rule(reader);
+    else if (operation.kind == MemberOp::Kind::replicate)
+        operation.replication = decode_replication(reader);
     else
         operation.subject = decode_member(reader);
     operation.note = reader.str();
@@ -294,7 +367,11 @@ Result<void> decode_epochs(Reader& reader, std::vector<Epoch>& epochs) {
 Bytes encode(const Epoch& epoch) {
     Bytes out;
     Writer writer(out);
-    writer.array(!epoch.rules.empty() ? 14 : !epoch.lost.empty() ? 13 : 12);
+    const std::size_t elements = has_long_form(epoch)   ? 18
+                                 : !epoch.rules.empty() ? 14
+                                 : !epoch.lost.empty()  ? 13
+                                                        : 12;
+    writer.array(elements);
     writer.number(state_format);
     writer.number(epoch.number);
     writer.bin(view_of(epoch.parent));
@@ -309,19 +386,20 @@ Bytes encode(const Epoch& epoch) {
     writer.array(epoch.version.size());
     for (const std::uint64_t version : epoch.version) writer.number(version);
     encode_covers(writer, epoch.covers);
-    if (epoch.lost.empty() && epoch.rules.empty()) return out;
+    if (elements == 12) return out;
     writer.array(epoch.lost.size());
     for (const NodeId& node : epoch.lost) writer.bin(node.bytes());
-    if (epoch.rules.empty()) return out;
+    if (elements == 13) return out;
     writer.array(epoch.rules.size());
     for (const PrefixRule& rule : epoch.rules) encode_rule(writer, rule);
+    if (elements > 14) encode_long_form(writer, epoch);
     return out;
 }
 
 Result<Epoch> decode_epoch(BytesView bytes) {
     Reader reader(bytes);
     Epoch epoch;
-    const std::size_t elements = expect_format(reader, {12, 13, 14});
+    const std::size_t elements = expect_format(reader, {12, 13, 14, 18});
     epoch.number = reader.number();
     const BytesView parent = fixed_bin(reader, epoch.parent.size());
     if (!reader.failed()) std::ranges::copy(parent, epoch.parent.begin());
@@ -335,7 +413,8 @@ Result<Epoch> decode_epoch(BytesView bytes) {
     decode_versions(reader, epoch);
     decode_covers(reader, epoch.covers);
     if (elements >= 13) decode_lost(reader, epoch.lost, elements > 13);
-    if (elements == 14) decode_rules(reader, epoch.rules);
+    if (elements >= 14) decode_rules(reader, epoch.rules, elements > 14);
+    if (elements > 14) decode_long_form(reader, epoch);
     if (auto finished = finish(reader, "epoch"); !finished)
         return std::unexpected(finished.error());
     return epoch;
@@ -377,24 +456,36 @@ Result<RingState> decode_ring(BytesView bytes) {
     return state;
 }
 
-bool has_rules(const RingState& state) {
-    return std::ranges::any_of(state.history, [](const auto& issued) {
-        return std::ranges::any_of(issued.second, is_about_rule, &MemberOp::kind);
-    });
+bool has_rules(const RingState& state) { return has_any(state, is_about_rule); }
+
+bool has_replication(const RingState& state) { return has_any(state, is_about_replication); }
+
+RingState without_replication(RingState state) {
+    for (auto& [issuer, operations] : state.history)
+        for (MemberOp& operation : operations)
+            if (operation.kind == MemberOp::Kind::forced) operation.kind = MemberOp::Kind::lost;
+    hide_operations(state, is_about_replication);
+    const Replication present = replication_of(state.settings, state.head());
+    while (std::ranges::any_of(state.epochs,
+                               [&](const Epoch& epoch) { return epoch.copies != present.copies; }))
+        state.epochs.erase(state.epochs.begin());
+    std::erase_if(state.synced,
+                  [&](const auto& noted) { return noted.first <= state.epochs.front().number; });
+    state.settings.copies = present.copies;
+    state.settings.read_quorum = present.read_quorum;
+    state.settings.write_quorum = present.write_quorum;
+    for (std::size_t i = 0; i < state.epochs.size(); ++i) {
+        Epoch& epoch = state.epochs[i];
+        epoch.read_quorum = epoch.write_quorum = 0;
+        epoch.forced.clear();
+        epoch.lacking.clear();
+        if (i > 0) epoch.parent = digest_of(state.epochs[i - 1]);
+    }
+    return state;
 }
 
 RingState without_rules(RingState state) {
-    std::map<NodeId, std::uint64_t> all;
-    for (const auto& [issuer, operations] : state.history)
-        if (!operations.empty()) all[issuer] = operations.size();
-    // A discard that keeps everything has no effect, and leaves no gap in the numbers.
-    for (auto& [issuer, operations] : state.history)
-        for (MemberOp& operation : operations)
-            if (is_about_rule(operation.kind)) {
-                operation.kind = MemberOp::Kind::discard;
-                operation.kept = all;
-                operation.rule = {};
-            }
+    hide_operations(state, is_about_rule);
     for (std::size_t i = 0; i < state.epochs.size(); ++i) {
         state.epochs[i].rules.clear();
         if (i > 0) state.epochs[i].parent = digest_of(state.epochs[i - 1]);

@@ -13,7 +13,8 @@
 //               a tag is the entry [16 bytes of 255, secret, 1, hash] of the clock
 //     member    [id, name, zone, weight, client address, peer address]
 //     epoch     [1, number, parent, proposer, wall_ms, count, [member, ...], N, Q, table,
-//                [version, ...], [[issuer, seq], ...](, [lost node, ...](, [rule, ...]))]
+//                [version, ...], [[issuer, seq], ...](, [lost node, ...](, [rule, ...]
+//                (, R, W, [[forced node, wall_ms], ...], lacking)))]
 //                                           table: bin, 2 bytes big-endian per index
 //     rule      [prefix, ttl_ms, true when the last write wins, consistency]
 //     ring      [1, cluster, [name, N, Q, R, W(, true when the last write wins)],
@@ -21,7 +22,8 @@
 //                (, [[version, [[node, partitions], ...]], ...], [[released node, number], ...])]
 //                                           each epoch a bin; partitions: bin, a bit for each; a
 //                                           discard has [[issuer, seq], ...] for the member, a
-//                                           change of a rule has the rule
+//                                           change of a rule has the rule, one of
+//                                           replication [N, R, W]
 //
 // The leading number is the version of the format. Ids, digests and values are bin, names are str.
 //
@@ -39,11 +41,12 @@ namespace dynamo::wire {
 /// What releases learnt to store, in this order. A node gossips the last one that it knows, and
 /// nothing is stored that a member does not know.
 enum class Stores : std::uint32_t {
-    values = 1,     ///< format 1 of objects
-    ends = 2,       ///< format 2: versions that end, and subtotals
-    registers = 3,  ///< registers (daemon/node/registers), and rules for prefixes
+    values = 1,       ///< format 1 of objects
+    ends = 2,         ///< format 2: versions that end, and subtotals
+    registers = 3,    ///< registers (daemon/node/registers), and rules for prefixes
+    replication = 4,  ///< rings with another N, R or W, and with forced removals
 };
-inline constexpr Stores newest_stored = Stores::registers;
+inline constexpr Stores newest_stored = Stores::replication;
 [[nodiscard]] Bytes encode(const Object& object);
 /// Returns whether releases that know only format 1 cannot read the object.
 [[nodiscard]] bool needs_longer_format(const Object& object);
@@ -67,6 +70,9 @@ inline constexpr Stores newest_stored = Stores::registers;
 /// Returns the state for clients of older releases: the same members, owners and numbers, but other
 /// digests.
 [[nodiscard]] RingState without_rules(RingState state);
+/// The same two for changes of N, R and W, and for forced removals.
+[[nodiscard]] bool has_replication(const RingState& state);
+[[nodiscard]] RingState without_replication(RingState state);
 
 /// Returns the id of an epoch: the SHA-256 of its encoding.
 [[nodiscard]] Sha256 digest_of(const Epoch& epoch);

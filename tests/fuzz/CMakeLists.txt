@@ -39,6 +39,7 @@ if(DYNAMO_FUZZ)
     # Of these layers only what reads files, and neither sockets nor tables.
     target_sources(dynamo_fuzzed PRIVATE
         ${PROJECT_SOURCE_DIR}/libdynamo/archive/dump.cc
+        ${PROJECT_SOURCE_DIR}/libdynamo/archive/dump_parts.cc
         ${PROJECT_SOURCE_DIR}/libdynamo/archive/frames.cc
         ${PROJECT_SOURCE_DIR}/libdynamo/archive/saved_tree.cc
         ${PROJECT_SOURCE_DIR}/libdynamo/keys/keys.cc

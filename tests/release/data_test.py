@@ -87,6 +87,9 @@ class Released(unittest.TestCase):
         self.nodes.start(4, "--partitions", "8", "--copies", "1")
         self.nodes.ok("dyn-load", "--seed", address(4), "released.dump")
         self.every_record_is_there(4)
+        # It has no index, and can begin a chain all the same.
+        self.nodes.ok("dyn-dump", "--since", "released.dump", "-o", "later.dump")
+        self.nodes.ok("dyn-merkle-diff", "@later.dump")
 
     def test_6_contexts_cover_what_they_covered(self):
         for line in (DATA / "contexts").read_text().splitlines():
@@ -161,6 +164,15 @@ class Format5(unittest.TestCase):
         self.holds_everything()
         self.assertIn("0 damaged", self.nodes.run("dyn-repair", "scrub").stderr.decode())
         self.assertEqual({path: path.read_bytes() for path in formats}, formats)
+
+    def test_another_quorum_makes_format_7(self):
+        self.holds_everything()
+        self.nodes.ok("dyn-ring", "replication", "--read-quorum", "1")
+        self.nodes.ok("dyn-ring", "commit", "--wait")
+        for number in (1, 2):
+            self.nodes.end(number)
+            self.assertIn("7", (self.nodes.scratch / f"n{number}/shard-000/format").read_text().split())
+        self.holds_everything()
 
     def test_a_wrong_byte_in_each_table_costs_nothing(self):
         for path in self.nodes.scratch.glob("n?/shard-00?/objects-*.db"):

@@ -42,6 +42,7 @@ wire::KeyRow row_of(const NodeRuntime& runtime, BytesView row, BytesView record)
     const auto object = canonical ? wire::decode_object(*canonical) : fail(Code::corrupt, {});
     if (!object) return listed;
     listed.digest = digest_bytes(*canonical);
+    listed.bytes = object->value_bytes();
     listed.values = static_cast<std::uint32_t>(values_shown(runtime, key, *object));
     Object room;
     listed.tombstone =

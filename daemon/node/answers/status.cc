@@ -9,6 +9,7 @@
 #include "daemon/node/repair/anti_entropy.h"
 #include "daemon/node/repair/jobs.h"
 #include "daemon/node/repair/scrubber.h"
+#include "daemon/node/repair/tombstone_count.h"
 #include "daemon/node/repair/transfer.h"
 #include "daemon/node/shards/all_shards.h"
 #include "libdynamo/wire/state_codec.h"
@@ -20,8 +21,9 @@ Result<wire::HelloReply> answer(const NodeView& node, const wire::HelloRequest&)
     const Member& self = options.self;
     wire::HelloReply reply;
     reply.server = "dynamod " + options.version;
-    reply.features = {"batch", "forward", "jobs",  "keys",        "lost",  "merge", "observe",
-                      "peek",  "repair",  "rules", "set_counter", "trace", "tree",  "watch"};
+    reply.features = {"batch", "forward",     "jobs",  "keys",   "lost",
+                      "merge", "observe",     "peek",  "repair", "replication",
+                      "rules", "set_counter", "trace", "tree",   "watch"};
     reply.max_key = options.limits.key_bytes;
     reply.max_value = options.limits.value_bytes;
     reply.max_context = options.limits.context_bytes;
@@ -52,9 +54,15 @@ Result<wire::StatsReply> answer(const NodeView& node, const wire::StatsRequest&)
     add("exchange.passes", node.anti_entropy.passes());
     std::size_t trees = 0;
     std::size_t records = 0;
-    for (const LocalStore* store : node.stores.all()) {
-        trees += store->trees().complete();
-        records += store->trees().records();
+    // Other trees do not show how many records a partition has.
+    const Routes& routes = node.runtime.routes;
+    for (const std::uint16_t partition : routes.owned_by(node.runtime.self())) {
+        const auto counted = node.stores.of(partition).trees().records(partition);
+        if (!counted || node.runtime.rebuilding.contains(partition) ||
+            (!routes.stable(partition) && !routes.is_synced(node.runtime.self(), partition)))
+            continue;
+        ++trees;
+        records += *counted;
     }
     add("trees.complete", trees);
     add("trees.records", records);
@@ -67,6 +75,7 @@ Result<wire::StatsReply> answer(const NodeView& node, const wire::StatsRequest&)
         add("scrub.age_ms", static_cast<std::uint64_t>(*age));
     add("partitions.gaining", node.transfer.gaining());
     add("partitions.leaving", node.transfer.leaving());
+    add("tombstones.pending", node.tombstone_count.look(node.stores, node.runtime.time()));
     add("purge.fence", node.runtime.fence.number());
     add("storage.stored_bytes", node.runtime.load.stored_bytes);
     add("storage.free_bytes", node.runtime.load.free_bytes);
@@ -112,13 +121,16 @@ Result<wire::StatusReply> answer(const NodeView& node, const wire::StatusRequest
                                           "values with a time to live",
                                       "if hints for it stay, upgrade it"});
     reply.kept_free = node.runtime.options.kept_free;
+    reply.release = node.runtime.options.version;
     return reply;
 }
 
 Result<wire::RingReply> answer(const NodeView& node, const wire::RingRequest& request) {
-    const RingState& ring = *node.membership.ring();
-    return wire::RingReply{
-        wire::encode(request.rules || !wire::has_rules(ring) ? ring : wire::without_rules(ring))};
+    RingState ring = *node.membership.ring();
+    if (!request.replication && wire::has_replication(ring))
+        ring = wire::without_replication(std::move(ring));
+    if (!request.rules && wire::has_rules(ring)) ring = wire::without_rules(std::move(ring));
+    return wire::RingReply{wire::encode(ring)};
 }
 
 Result<wire::FlushReply> answer(const NodeView& node, const wire::FlushRequest&) {

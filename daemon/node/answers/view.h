@@ -24,6 +24,7 @@ class Membership;
 class Progress;
 class Scrubber;
 class TombstoneCollector;
+class TombstoneCount;
 class Transfer;
 class Vote;
 
@@ -42,6 +43,7 @@ struct NodeView {
     Jobs& jobs;
     TombstoneCollector& tombstones;
     Scrubber& scrubber;
+    TombstoneCount& tombstone_count;
 };
 
 }  // namespace dynamo

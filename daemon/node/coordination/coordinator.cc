@@ -27,6 +27,14 @@ NodeId preferred(const NodeRuntime& runtime, const WriteRequest& request,
     return {};
 }
 
+bool has_majority(const OperationServices& services, BytesView key) {
+    const Routes& routes = services.runtime.routes;
+    const auto owners = routes.owners(routes.partition_of(position_of(key)));
+    const auto healthy = std::ranges::count_if(
+        owners, [&](const NodeId& owner) { return services.failure_detector.healthy(owner); });
+    return static_cast<std::size_t>(healthy) > owners.size() / 2;
+}
+
 }  // namespace
 
 Instant Coordinator::deadline(Duration timeout) const {
@@ -156,7 +164,11 @@ void Coordinator::on(const Origin& origin, wire::DelRequest request, Duration ti
 
 void Coordinator::on(const Origin& origin, wire::StateRequest request, Duration timeout) {
     if (!admits(origin)) return;
-    read(origin, std::move(request), timeout);
+    if (request.r == 0 || has_majority(services_, request.key))
+        return read(origin, std::move(request), timeout);
+    // A backup saves what is left of a consistent key: its ordinary record.
+    const std::uint64_t id = services_.runtime.next_id();
+    run(id, std::make_unique<Get>(services_, id, origin, std::move(request), deadline(timeout)));
 }
 
 void Coordinator::on(const Origin& origin, wire::MergeRequest request, Duration timeout) {

@@ -60,7 +60,7 @@ void Get::start() {
 
 void Get::on_turn() {
     const NodeRuntime& runtime = services_.runtime;
-    auto quorum = services_.quorum(request_.r, runtime.settings.read_quorum,
+    auto quorum = services_.quorum(request_.r, &Replication::read_quorum,
                                    runtime.routes.partition_of(position_), "R");
     if (!quorum) return give_up(quorum.error());
     round_.emplace(services_, trace_,
@@ -176,8 +176,8 @@ void Get::reply() {
         {runtime.cluster, position_, with_subtotals(merged.clock, merged), round_->first_owner()});
     answer.trace = trace_.take();
     runtime.counters.add("get.count");
-    if (answer.versions.size() > 1 && values_shown(runtime, request_.key, merged) > 1)
-        runtime.counters.add("get.siblings");
+    if (answer.versions.size() > 1)
+        runtime.counters.saw_values(values_shown(runtime, request_.key, merged));
     runtime.outbox.answered.push_back({true, started_});
     services_.answer(origin_, std::move(answer));
 }

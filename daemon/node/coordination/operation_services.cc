@@ -68,16 +68,18 @@ Result<Clock> OperationServices::seen_in(BytesView token, const Position& positi
     return std::move(context->seen);
 }
 
-Result<Quorum> OperationServices::quorum(std::uint32_t asked, std::uint16_t standard,
+Result<Quorum> OperationServices::quorum(std::uint32_t asked, Quorum::Kind standard,
                                          std::uint16_t partition, std::string_view name) const {
-    if (asked > runtime.settings.copies)
+    const Replication& replication = runtime.routes.replication();
+    if (asked > replication.copies)
         return fail(Code::bad_request, std::string(name) + " is " + std::to_string(asked) +
                                            ", but this cluster keeps " +
-                                           std::to_string(runtime.settings.copies) +
+                                           std::to_string(replication.copies) +
                                            " copies of a key (N); choose at most " +
-                                           std::to_string(runtime.settings.copies));
-    const std::size_t wanted = asked == 0 ? standard : asked;
-    return Quorum(wanted, runtime.routes.lists(partition), runtime.routes.owners(partition));
+                                           std::to_string(replication.copies));
+    const std::size_t wanted = asked == 0 ? replication.*standard : asked;
+    return Quorum(wanted, runtime.routes.lists(partition), runtime.routes.owners(partition),
+                  asked == 0 ? standard : nullptr);
 }
 
 }  // namespace dynamo

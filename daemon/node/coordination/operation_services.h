@@ -47,7 +47,7 @@ struct OperationServices {
 
     /// Returns the quorum for a request, over the partition's lists in force. `asked`: the
     /// request's value; 0: the cluster's default. bad_request if it is more than N.
-    [[nodiscard]] Result<Quorum> quorum(std::uint32_t asked, std::uint16_t standard,
+    [[nodiscard]] Result<Quorum> quorum(std::uint32_t asked, Quorum::Kind standard,
                                         std::uint16_t partition, std::string_view name) const;
 };
 

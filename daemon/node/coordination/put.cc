@@ -27,7 +27,7 @@ void Put::start() {
     const NodeRuntime& runtime = services_.runtime;
     phase_ = Phase::observing;
     looks_from_ = runtime.now.instant;
-    auto w = services_.quorum(intent_.w, runtime.settings.write_quorum, partition_, "W");
+    auto w = services_.quorum(intent_.w, &Replication::write_quorum, partition_, "W");
     if (!w) return give_up(w.error());
     quorum_ = std::move(*w);
     const bool deletes = intent_.kind == WriteIntent::Kind::remove;
@@ -81,7 +81,7 @@ bool Put::observe_all() {
     if (!stands_for_.is_none() || !routes.stable(partition_) ||
         !std::ranges::all_of(owners, is_healthy))
         return false;
-    auto all = services_.quorum(0, static_cast<std::uint16_t>(owners.size()), partition_, "N");
+    auto all = services_.quorum(0, &Replication::copies, partition_, "N");
     if (!all) return false;
     round_.emplace(services_, trace_,
                    ReadRound::Question{id_, intent_.key, intent_.position, std::move(*all), true});
@@ -116,7 +116,7 @@ void Put::advance_claiming() {
 
 Result<void> Put::observe() {
     const NodeRuntime& runtime = services_.runtime;
-    auto r = services_.quorum(intent_.observe_r, runtime.settings.read_quorum, partition_,
+    auto r = services_.quorum(intent_.observe_r, &Replication::read_quorum, partition_,
                               "R of the observation");
     if (!r) return std::unexpected(r.error());
     // With R=1 this node's own copy is enough, if it is complete.
@@ -387,6 +387,7 @@ void Put::follow_lists() {
     const Routes& routes = services_.runtime.routes;
     version_ = routes.version(partition_);
     base_ = routes.base(partition_);
+    quorum_.follow(routes.replication());
     quorum_.follow(routes.lists(partition_), routes.owners(partition_));
 }
 

@@ -2,7 +2,7 @@
 //
 // It knows nothing of messages, keys or time: its caller says which owners have answered, and it
 // returns whether they are enough. While a partition moves (libdynamo/ring/transition.h) it has
-// several lists of owners, and each of them needs as many answers.
+// several lists of owners, and each of them needs its answers.
 //
 // Shape:   each owner counts once, whatever it answers and however often
 // Threads: value type
@@ -20,13 +20,21 @@ namespace dynamo {
 
 class Quorum {
   public:
+    /// R or W.
+    using Kind = std::uint16_t Replication::*;
+
     Quorum() = default;
     explicit Quorum(std::size_t needed) : wanted_(needed), needed_(needed) {}
     /// Needs `wanted` answers from each list, or all of a shorter one. Without lists it counts
-    /// `owners`.
-    Quorum(std::size_t wanted, std::vector<OwnerList> lists, std::span<const NodeId> owners)
-        : wanted_(wanted) {
+    /// `owners`. With `standard`, each list needs its own R or W instead.
+    Quorum(std::size_t wanted, std::vector<OwnerList> lists, std::span<const NodeId> owners,
+           Kind standard = nullptr)
+        : wanted_(wanted), standard_(standard) {
         follow(std::move(lists), owners);
+    }
+    /// The ring has these quorums now. Call it before the other follow().
+    void follow(const Replication& replication) {
+        if (standard_) wanted_ = replication.*standard_;
     }
     /// Continues with other lists or owners. A new list may be longer than the one before. Owners
     /// of a list that has ended do not count any more.
@@ -78,12 +86,14 @@ class Quorum {
     [[nodiscard]] bool in_each_list(const Counts& counts) const {
         return std::ranges::all_of(lists_, [&](const OwnerList& list) {
             const auto there = std::ranges::count_if(list.owners, counts);
-            return static_cast<std::size_t>(there) >= std::min(needed_, list.owners.size());
+            const std::size_t needed = standard_ ? list.replication.*standard_ : needed_;
+            return static_cast<std::size_t>(there) >= std::min(needed, list.owners.size());
         });
     }
 
     std::size_t wanted_ = 0;  ///< requested number
     std::size_t needed_ = 0;  ///< limited by the number of owners
+    Kind standard_ = nullptr;
     std::vector<OwnerList> lists_;
     std::vector<Answer> answered_;
 };

@@ -25,15 +25,6 @@ std::uint64_t bits(std::uint64_t position, unsigned skipped, unsigned count) {
 
 }  // namespace
 
-TreeSeed tree_seed(const ClusterId& cluster, BytesView row) {
-    const std::uint64_t key = checksum(cluster.bytes());
-    return {checksum(row, key), checksum(row, ~key)};
-}
-
-TreeSum tree_sum(const TreeSeed& seed, BytesView object) {
-    return {checksum(object, seed.high), checksum(object, seed.low)};
-}
-
 void append_sum(Bytes& out, const TreeSum& sum) {
     append_big_endian(out, sum.high);
     append_big_endian(out, sum.low);

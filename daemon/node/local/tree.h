@@ -22,37 +22,9 @@
 
 #include "libdynamo/base/bytes.h"
 #include "libdynamo/base/id.h"
+#include "libdynamo/base/tree_sum.h"
 
 namespace dynamo {
-
-/// The hash of a record, a leaf or a node.
-struct TreeSum {
-    std::uint64_t high = 0;
-    std::uint64_t low = 0;
-    bool operator==(const TreeSum&) const = default;
-    TreeSum& operator+=(const TreeSum& other) {
-        high += other.high;
-        low += other.low;
-        return *this;
-    }
-    TreeSum& operator-=(const TreeSum& other) {
-        high -= other.high;
-        low -= other.low;
-        return *this;
-    }
-};
-
-/// What the hashes of all records of one row have in common.
-struct TreeSeed {
-    std::uint64_t high = 0;
-    std::uint64_t low = 0;
-};
-[[nodiscard]] TreeSeed tree_seed(const ClusterId& cluster, BytesView row);
-/// Returns the hash of a record, from its row and its object's canonical encoding.
-[[nodiscard]] TreeSum tree_sum(const TreeSeed& seed, BytesView object);
-[[nodiscard]] inline TreeSum tree_sum(const ClusterId& cluster, BytesView row, BytesView object) {
-    return tree_sum(tree_seed(cluster, row), object);
-}
 
 /// Appends the hash in the form that messages use, 16 bytes.
 void append_sum(Bytes& out, const TreeSum& sum);

@@ -332,13 +332,10 @@ Result<std::size_t> Trees::keep_some(std::uint16_t partition, Growing& growing, 
     return stored;
 }
 
-std::size_t Trees::complete() const { return trees_.size() - unfinished_.size(); }
-
-std::size_t Trees::records() const {
-    std::size_t records = 0;
-    for (const auto& [partition, growing] : trees_)
-        records += growing.complete ? growing.records : 0;
-    return records;
+std::optional<std::size_t> Trees::records(std::uint16_t partition) const {
+    const auto at = trees_.find(partition);
+    return at == trees_.end() || !at->second.complete ? std::nullopt
+                                                      : std::optional(at->second.records);
 }
 
 Result<bool> Trees::is_right(std::uint16_t partition) const {

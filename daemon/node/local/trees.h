@@ -65,10 +65,8 @@ class Trees {
     /// Returns whether a complete tree matches the stored records; true if there is no complete
     /// tree, or a record is damaged.
     [[nodiscard]] Result<bool> is_right(std::uint16_t partition) const;
-    /// Returns the number of complete trees.
-    [[nodiscard]] std::size_t complete() const;
-    /// Returns the number of records in the complete trees, deleted keys included.
-    [[nodiscard]] std::size_t records() const;
+    /// Returns the number of records in a complete tree, deleted keys included.
+    [[nodiscard]] std::optional<std::size_t> records(std::uint16_t partition) const;
     /// Returns how many bits of a position select the partition.
     [[nodiscard]] unsigned partition_bits() const;
     /// Returns how many levels a tree can have below its root.

@@ -135,17 +135,33 @@ Result<CheckedChange> check_discard(const RingState& ring, CheckedChange change,
     return change;
 }
 
+Replication replication_in(const wire::StageRequest& request) {
+    return {request.copies, request.read_quorum, request.write_quorum};
+}
+
+Result<CheckedChange> check_replication(const RingState& ring, CheckedChange change) {
+    if (auto valid = validate(change.replication); !valid) return std::unexpected(valid.error());
+    if (change.replication == replication_to_be(ring))
+        return fail(Code::refused, "the cluster has that N, R and W already");
+    return change;
+}
+
 }  // namespace
 
 bool is_staged(const RingState& ring, const wire::StageRequest& request) {
     if (is_about_rule(MemberOp::Kind{request.kind})) return is_rule_staged(ring, request);
     const NodeId id = NodeId::from(request.node_id);
     const auto operations = staged(ring);
+    if (MemberOp::Kind{request.kind} == MemberOp::Kind::replicate)
+        return replication_in(request) == replication_to_be(ring) &&
+               std::ranges::count(operations, MemberOp::Kind::replicate, &MemberOp::kind) > 0;
     const auto last =
         std::find_if(operations.rbegin(), operations.rend(),
                      [&](const MemberOp& operation) { return operation.subject.id == id; });
     if (last == operations.rend() || last->kind != MemberOp::Kind{request.kind}) return false;
-    if (last->kind == MemberOp::Kind::remove || last->kind == MemberOp::Kind::lost) return true;
+    if (last->kind == MemberOp::Kind::remove || last->kind == MemberOp::Kind::lost ||
+        last->kind == MemberOp::Kind::forced)
+        return true;
     const auto member = check_member(id, request);
     return member && *member == last->subject;
 }
@@ -164,6 +180,10 @@ Result<CheckedChange> check_change(const RingState& ring, const wire::StageReque
         change.rule = std::move(*rule);
         return change;
     }
+    if (change.kind == MemberOp::Kind::replicate) {
+        change.replication = replication_in(request);
+        return check_replication(ring, std::move(change));
+    }
     if (id.is_none()) return fail(Code::bad_request, "node_id must be 16 bytes, not all zero");
     MembersById members;
     for (Member& member : members_to_be(ring)) members[member.id] = std::move(member);
@@ -173,6 +193,7 @@ Result<CheckedChange> check_change(const RingState& ring, const wire::StageReque
                 return std::unexpected(may.error());
             break;
         case MemberOp::Kind::lost:
+        case MemberOp::Kind::forced:
             // A removed node that has not handed over all of its data may be lost before it does.
             if (const auto former = former_member(ring, id); former && !members.contains(id)) {
                 change.subject = *former;
@@ -186,9 +207,10 @@ Result<CheckedChange> check_change(const RingState& ring, const wire::StageReque
                             "node " + id.brief() + " is no member, and not staged to join");
             break;
         default:
-            return fail(Code::bad_request,
-                        "kind must be 1 (add), 2 (remove), 3 (set), 4 (lost), 5 (discard), "
-                        "6 (cancel), 7 (set a rule) or 8 (remove a rule)");
+            return fail(
+                Code::bad_request,
+                "kind must be 1 (add), 2 (remove), 3 (set), 4 (lost), 5 (discard), "
+                "6 (cancel), 7 (set a rule), 8 (remove a rule), 9 (replicate) or 10 (forced)");
     }
     if (change.kind != MemberOp::Kind::add && change.kind != MemberOp::Kind::set) {
         change.subject = members.at(id);

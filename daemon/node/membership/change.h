@@ -19,6 +19,7 @@ struct CheckedChange {
     std::string note;
     std::map<NodeId, std::uint64_t> kept{};  ///< only for a discard
     PrefixRule rule{};                       ///< only for a change of a rule
+    Replication replication{};               ///< only for a change of N, R and W
 };
 
 /// Returns whether exactly this change is staged already: a client that got no reply sends its

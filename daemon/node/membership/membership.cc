@@ -14,6 +14,17 @@ namespace {
 constexpr int out_of_turn_share = 10;
 /// Lines that are logged once are remembered up to this number; after that no new ones are logged.
 constexpr std::size_t max_refusals_told = 64;
+/// Nodes that were forced out are looked for in one of so many rounds of gossip, for this long.
+constexpr unsigned rounds_per_look = 10;
+constexpr WallMs looks_for_ms = WallMs{30} * 24 * 3600 * 1000;
+
+wire::Warning shut_out_warning() {
+    return {
+        "this node is shut out: the other members have removed it, or its side of the cluster, "
+        "with --without-majority",
+        "stop it; dyn-repair salvage DATA-DIR -o FILE saves what it holds, and dyn-load merges "
+        "that into the cluster; it can join again with an empty data directory"};
+}
 
 BytesView view_of(const Sha256& digest) {
     return {reinterpret_cast<const char*>(digest.data()), digest.size()};
@@ -83,6 +94,12 @@ std::string Membership::waits_for() const {
                           : seeds_.waits_for();
 }
 
+std::string Membership::removal_text() const {
+    if (!runtime_.is_shut_out) return "this node was removed from its cluster; ask another";
+    const wire::Warning warning = shut_out_warning();
+    return warning.what + "; " + warning.next;
+}
+
 std::vector<wire::Warning> Membership::warnings() const {
     std::vector<wire::Warning> out = own_warnings();
     if (const wire::Warning* refusal = identity_.refusal())
@@ -94,6 +111,7 @@ std::vector<wire::Warning> Membership::warnings() const {
 
 std::vector<wire::Warning> Membership::own_warnings() const {
     std::vector<wire::Warning> out;
+    if (runtime_.is_shut_out) return {shut_out_warning()};
     const Member& self = runtime_.options.self;
     if (!runtime_.routes.is_member(self.id) || identity_.refusal()) return out;
     const Member& named = *runtime_.routes.find(self.id);
@@ -130,6 +148,7 @@ void Membership::tick() {
     if (runtime_.now.instant < next_gossip_) return;
     next_gossip_ = runtime_.now.instant + runtime_.options.gossip_interval;
     if (!ring_) seeds_.ask();
+    if (joined() && ++rounds_ % rounds_per_look == 0) look_for_forced();
     std::vector<const Member*> others;
     for (const Member& member : runtime_.routes.peers())
         if (member.id != runtime_.self()) others.push_back(&member);
@@ -148,10 +167,25 @@ void Membership::tick() {
     runtime_.counters.add("gossip.sent");
 }
 
+void Membership::look_for_forced() {
+    if (runtime_.routes.forced().empty()) return;
+    for (const auto& [issuer, operations] : ring_->history)
+        for (const MemberOp& operation : operations) {
+            const std::string& address = operation.subject.peer_address;
+            if (operation.kind == MemberOp::Kind::forced &&
+                runtime_.routes.forced().contains(operation.subject.id) &&
+                runtime_.now.wall_ms - operation.issued.wall_ms < looks_for_ms &&
+                std::ranges::count(runtime_.routes.peers(), address, &Member::peer_address) == 0)
+                runtime_.send_to_address(address, root_message());
+        }
+}
+
 Instant Membership::wake_at() const {
     const std::size_t others =
         runtime_.routes.peers().size() - (runtime_.routes.find(runtime_.self()) ? 1 : 0);
-    const Instant gossip = others + seeds_.count() > 0 ? next_gossip_ : Instant::max();
+    const Instant gossip = others + seeds_.count() + runtime_.routes.forced().size() > 0
+                               ? next_gossip_
+                               : Instant::max();
     return std::min({gossip, identity_.wake_at(), whereabouts_.wake_at(),
                      creates_at_.value_or(Instant::max())});
 }
@@ -182,6 +216,7 @@ void Membership::on(const wire::PeerEnvelope& from, const wire::GossipState& mes
         adopt_first(std::move(*theirs));
         return;
     }
+    if (settle_precedence(from, *theirs, message.answer)) return;
     const Sha256 their_root = wire::digest_of(*theirs);
     if (their_root != root_) {
         RingState joined_state = *ring_;
@@ -195,6 +230,33 @@ void Membership::on(const wire::PeerEnvelope& from, const wire::GossipState& mes
         if (*changed) adopt(std::move(joined_state));
     }
     if (message.answer && their_root != root_) tell_state(from, false);
+}
+
+bool Membership::settle_precedence(const wire::PeerEnvelope& from, RingState& theirs,
+                                   bool answer_wanted) {
+    if (theirs.cluster != ring_->cluster) return false;
+    const Precedence first = precedence(*ring_, theirs);
+    if (first == Precedence::theirs) {
+        if (continues(theirs, *ring_) && !is_shut_out(theirs, runtime_.self())) return false;
+        is_replaced_ = true;
+        adopt(std::move(theirs));
+        if (runtime_.is_shut_out) runtime_.log(Severity::error, removal_text());
+        return true;
+    }
+    // Nothing is taken from the other side, not even what it has staged.
+    const bool is_outdated = first == Precedence::ours;
+    if (!shuts_out_sender(from) && (!is_outdated || continues(*ring_, theirs))) return false;
+    if (is_outdated || answer_wanted) tell_state(from, false);
+    return true;
+}
+
+/// An unknown sender with a later ring may be a member that has just joined.
+bool Membership::shuts_out_sender(const wire::PeerEnvelope& from) const {
+    const Routes& routes = runtime_.routes;
+    if (routes.forced().empty()) return false;
+    const NodeId sender = NodeId::from(from.from);
+    return routes.forced().contains(sender) ||
+           (from.ring <= routes.number() && !routes.find(sender) && is_shut_out(*ring_, sender));
 }
 
 void Membership::on_other_ring(const wire::PeerEnvelope& from) {
@@ -254,6 +316,9 @@ void Membership::adopt(RingState ring) {
     forget_rings(ring, runtime_.options.kept_rings);
     take_up(std::move(ring));
     runtime_.outbox.ring = *ring_;
+    // If that fails, an older release refuses the ring itself.
+    if (wire::has_replication(*ring_))
+        (void)runtime_.storage.lock_out_older_releases(format_with_replication);
     const Epoch& head = ring_->head();
     if (head.number == before) return;
     runtime_.counters.add("ring.adopted");
@@ -291,12 +356,15 @@ Result<wire::StageReply> Membership::stage(const wire::StageRequest& request) {
     if (is_staged(*ring_, request)) return wire::StageReply{staged(*ring_).size()};
     auto change = check_change(*ring_, request);
     if (!change) return std::unexpected(change.error());
-    if (is_about_rule(change->kind))
-        if (auto all_read = check_releases(); !all_read) return std::unexpected(all_read.error());
+    if (auto all_read = check_releases(change->kind); !all_read)
+        return std::unexpected(all_read.error());
     RingState next = *ring_;
     if (is_about_rule(change->kind))
         stage_rule(next, runtime_.self(), change->kind, change->rule, std::move(change->note),
                    runtime_.now.wall_ms);
+    else if (change->kind == MemberOp::Kind::replicate)
+        stage_replication(next, runtime_.self(), change->replication, std::move(change->note),
+                          runtime_.now.wall_ms);
     else if (change->kind == MemberOp::Kind::discard)
         stage_discard(next, runtime_.self(), change->kept, std::move(change->note),
                       runtime_.now.wall_ms);
@@ -309,11 +377,16 @@ Result<wire::StageReply> Membership::stage(const wire::StageRequest& request) {
     return wire::StageReply{staged(*ring_).size()};
 }
 
-Result<void> Membership::check_releases() {
-    if (const NodeId* const behind = runtime_.who_lacks(wire::Stores::registers))
+Result<void> Membership::check_releases(MemberOp::Kind kind) {
+    const bool is_rule = is_about_rule(kind);
+    if (!is_rule && kind != MemberOp::Kind::replicate) return {};
+    const std::string what =
+        is_rule ? "a ring with rules for prefixes" : "a ring with another N, R or W";
+    if (const NodeId* const behind =
+            runtime_.who_lacks(is_rule ? wire::Stores::registers : wire::Stores::replication))
         return fail(Code::refused, runtime_.name_of(*behind) +
-                                       " runs an older release, which cannot read a ring with "
-                                       "rules for prefixes; upgrade it first");
+                                       " runs an older release, which cannot read " + what +
+                                       "; upgrade it first");
     const std::vector<NodeId> unheard = runtime_.unheard();
     if (unheard.empty()) return {};
     for (const NodeId& node : unheard) greet(node);
@@ -321,9 +394,8 @@ Result<void> Membership::check_releases() {
         unheard.size() == 1 ? "" : " and " + std::to_string(unheard.size() - 1) + " more";
     return fail(Code::busy, runtime_.name_of(unheard.front()) + others + " did not answer since " +
                                 runtime_.options.self.name +
-                                " was started, and an older release cannot read a ring with rules "
-                                "for prefixes; start what is down, or remove it from the ring, "
-                                "then try again");
+                                " was started, and an older release cannot read " + what +
+                                "; start what is down, or remove it from the ring, then try again");
 }
 
 void Membership::greet(const NodeId& node) { runtime_.send(node, root_message()); }
@@ -347,10 +419,14 @@ Result<Epoch> Membership::proposed(const wire::CommitRequest& request) const {
                                           "with dyn-ring plan and commit that");
     if (const std::size_t few = short_partitions(*ring_, *epoch).size(); few != request.accept_loss)
         return fail(Code::refused,
-                    short_text(few, epoch->partitions, ring_->settings.write_quorum));
+                    short_text(few, epoch->partitions, runtime_.routes.replication().write_quorum));
     const Issued& parent = ring_->head().issued;
     epoch->proposer = runtime_.self();
     epoch->issued = {runtime_.now.wall_ms, 0};
+    // This is the time of the loss, which no earlier acceptance may cover.
+    if (!epoch->lacking.empty())
+        for (const wire::Loss& loss : runtime_.losses.table().losses)
+            epoch->issued.wall_ms = std::max(epoch->issued.wall_ms, loss.accepted_ms + 1);
     if (epoch->issued <= parent) epoch->issued = {parent.wall_ms, parent.count + 1};
     if (auto follows = followed_by(wire::encode(*epoch)); !follows)
         return fail(Code::internal, "the plan gives no valid ring: " + follows.error().message);
@@ -427,7 +503,7 @@ Result<Epoch> Membership::planned() const {
 
 Result<void> Membership::check_joined() const {
     if (joined()) return {};
-    if (ring_) return fail(Code::not_joined, "this node was removed from its cluster");
+    if (ring_) return fail(Code::not_joined, removal_text());
     return fail(Code::not_joined, "this node is no member of a cluster yet: " + waits_for());
 }
 

@@ -12,6 +12,10 @@
 // each ring version is chosen only once. transfer.h moves the data; the ring notes which copies are
 // complete, and which removed nodes have handed over all of their data.
 //
+// Of two lines of ring versions, that with a forced removal replaces the other. A node that finds
+// itself shut out by it serves nothing and keeps its data. The survivors look for such nodes, which
+// may have removed them in turn.
+//
 // Threads: event loop only
 // Errors:  refused, stale_plan, not_joined: returned to operators
 #pragma once
@@ -20,6 +24,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "daemon/node/membership/identity.h"
@@ -46,7 +51,15 @@ class Membership {
     [[nodiscard]] bool joined() const;
     /// Returns why a node that has not joined cannot serve a request, and what to do.
     [[nodiscard]] std::string waits_for() const;
+    /// Returns why a node that was removed cannot serve a request, and what to do.
+    [[nodiscard]] std::string removal_text() const;
     [[nodiscard]] std::vector<wire::Warning> warnings() const;
+    /// Returns whether only gossip is exchanged with the sender, because of a forced removal.
+    [[nodiscard]] bool shuts_out(const wire::PeerEnvelope& from) const {
+        return runtime_.is_shut_out || shuts_out_sender(from);
+    }
+    /// Returns whether the ring was replaced by that of another line since the last call.
+    [[nodiscard]] bool take_replaced() { return std::exchange(is_replaced_, false); }
     /// A question of this node to a seed arrived at this node itself.
     void heard_itself(const wire::Ping& question);
 
@@ -100,8 +113,13 @@ class Membership {
     [[nodiscard]] wire::GossipDigest root_message() const;
     [[nodiscard]] Result<Epoch> planned() const;
     [[nodiscard]] Result<void> check_joined() const;
-    /// Returns an error unless every member is known to read rings with rules.
-    [[nodiscard]] Result<void> check_releases();
+    /// Returns an error unless every member is known to read rings with such a change.
+    [[nodiscard]] Result<void> check_releases(MemberOp::Kind kind);
+    /// Returns whether a forced removal has decided between the two states.
+    [[nodiscard]] bool settle_precedence(const wire::PeerEnvelope& from, RingState& theirs,
+                                         bool answer_wanted);
+    [[nodiscard]] bool shuts_out_sender(const wire::PeerEnvelope& from) const;
+    void look_for_forced();
     [[nodiscard]] Result<RingState> followed_by(BytesView epoch) const;
     void tell_all();
     void log_once(Severity severity, std::string text);
@@ -118,6 +136,8 @@ class Membership {
     std::map<NodeId, Instant> told_;       ///< when each node was last sent our digest out of turn
     std::set<std::string> refusals_told_;  ///< lines that have been logged once
     Instant next_gossip_;
+    unsigned rounds_ = 0;  ///< of gossip
+    bool is_replaced_ = false;
 };
 
 }  // namespace dynamo

@@ -33,7 +33,11 @@ void Vote::recall(wire::Ballots ballots) {
 }
 
 void Vote::commit(const Operator& who, const wire::CommitRequest& request, Duration timeout) {
-    if (proposal_) {
+    const auto is_forced = [&](const Result<Epoch>& epoch) {
+        return epoch && epoch->forced != runtime_.routes.forced();
+    };
+    // Without a majority, the attempts to complete another node's vote never end.
+    if (proposal_ && (proposal_->who || !is_forced(members_.proposed(request)))) {
         outcomes_.push_back(
             {who,
              fail(Code::busy, "this node is committing a change already; see dyn-ring status")});
@@ -53,6 +57,10 @@ void Vote::commit(const Operator& who, const wire::CommitRequest& request, Durat
     propose(wire::encode(*epoch), who,
             runtime_.now.instant + std::clamp(timeout, shortest_vote, longest_vote));
     proposal_->planned = request.plan;
+    for (const Member& member : runtime_.routes.members())
+        if (is_forced(epoch) &&
+            (member.id == runtime_.self() || !std::ranges::binary_search(epoch->lost, member.id)))
+            proposal_->survivors.insert(member.id);
     for (const Member& member : epoch->members)
         if (!runtime_.routes.find(member.id)) proposal_->awaited.emplace(member.id, member);
     proposal_->awaited_until = runtime_.now.instant + greeting * runtime_.options.replica_timeout;
@@ -90,6 +98,7 @@ void Vote::on(const NodeId& from, const wire::Pong& pong) {
 }
 
 void Vote::begin() {
+    if (!proposal_->survivors.empty()) return ask_survivors();
     ++proposal_->ballots;
     if (voter_.number == proposal_->number)
         highest_round_ = std::max(highest_round_, voter_.promised.round);
@@ -126,7 +135,8 @@ Duration Vote::pause() {
 std::size_t Vote::majority() const { return runtime_.routes.members().size() / 2 + 1; }
 
 void Vote::on(const NodeId& from, const wire::VoteReply& reply) {
-    if (proposal_ && proposal_->id == reply.id) count(from, reply);
+    if (!proposal_ || proposal_->id != reply.id) return;
+    proposal_->survivors.empty() ? count(from, reply) : count_survivor(from, reply);
 }
 
 void Vote::count(const NodeId& voter, const wire::VoteReply& reply) {
@@ -147,10 +157,55 @@ void Vote::count(const NodeId& voter, const wire::VoteReply& reply) {
         if (proposal.choice.empty()) proposal.choice = proposal.plan;
         return ask_all();
     }
-    const Bytes choice = proposal.choice;
-    if (const auto chosen = members_.chosen(choice); !chosen)
+    choose(Bytes(proposal.choice));
+}
+
+void Vote::choose(BytesView epoch) {
+    if (const auto chosen = members_.chosen(epoch); !chosen)
         return close(std::unexpected(chosen.error()));
     on_ring();
+}
+
+void Vote::ask_survivors() {
+    Proposal& proposal = *proposal_;
+    if (proposal.ballots++ == 0) proposal.id = runtime_.next_id();
+    proposal.asks_again = runtime_.now.instant + runtime_.options.replica_timeout / 2;
+    const wire::VoteAsk ask{proposal.id, proposal.number, 0, proposal.plan};
+    for (const NodeId& node : proposal.survivors) {
+        if (node == runtime_.self()) continue;
+        members_.tell(node);
+        runtime_.send(node, ask);
+    }
+    if (const auto reply = judge_forced(runtime_.self(), ask))
+        count_survivor(runtime_.self(), *reply);
+}
+
+void Vote::count_survivor(const NodeId& voter, const wire::VoteReply& reply) {
+    if (!proposal_->survivors.contains(voter)) return;
+    if (!reply.granted)
+        return close(fail(Code::refused, runtime_.name_of(voter) + " hears " +
+                                             runtime_.name_of(NodeId::from(reply.accepted_by)) +
+                                             ", so it is not lost and nothing was changed; drop "
+                                             "the removal with dyn-ring discard"));
+    proposal_->granted.insert(voter);
+    if (proposal_->granted == proposal_->survivors) choose(Bytes(proposal_->plan));
+}
+
+std::optional<wire::VoteReply> Vote::judge_forced(const NodeId& proposer,
+                                                  const wire::VoteAsk& ask) {
+    if (proposer != runtime_.self() && proposal_ && !proposal_->survivors.empty()) {
+        if (runtime_.self() < proposer) return std::nullopt;
+        close(fail(Code::busy, runtime_.name_of(proposer) +
+                                   " is committing a change too; see dyn-ring status"));
+    }
+    const auto epoch = wire::decode_epoch(ask.value);
+    if (!epoch) return std::nullopt;
+    std::vector<NodeId> named = epoch->lost;
+    std::erase_if(named, [this](const NodeId& node) { return runtime_.routes.is_lost(node); });
+    const auto heard = probe_.look(named);
+    if (!heard) return std::nullopt;
+    return wire::VoteReply{
+        .id = ask.id, .granted = heard->is_none(), .accepted_by = Bytes(heard->bytes())};
 }
 
 /// Decides as a voter. The answer is persisted before it is sent.
@@ -190,12 +245,21 @@ void Vote::on(const wire::PeerEnvelope& from, const wire::VoteAsk& ask) {
     if (ask.number <= ring->head().number) return members_.tell(proposer);
     if (ask.number > ring->head().number + 1 || !runtime_.routes.is_member(proposer)) return;
     // This node's ring was restored from a backup: what it has promised since is still binding.
-    if (ask.number < voter_.number) return;
+    if (ask.number < voter_.number && ask.round != 0) return;
     if (!ask.value.empty() && !members_.may_follow(ask.value)) {
         runtime_.counters.add("peers.malformed");
         return;
     }
-    runtime_.send(proposer, judge(proposer, ask));
+    if (ask.round != 0) return runtime_.send(proposer, judge(proposer, ask));
+    if (const auto reply = judge_forced(proposer, ask)) runtime_.send(proposer, *reply);
+}
+
+void Vote::on_replaced() {
+    runtime_.outbox.vote = voter_ = {};
+    takes_over_ = Instant::max();
+    if (proposal_)
+        close(fail(Code::stale_plan,
+                   "the other members have forced another change; see dyn-ring status"));
 }
 
 void Vote::on_ring() {
@@ -221,20 +285,31 @@ void Vote::close(Result<wire::CommitReply> reply) {
     if (who) outcomes_.push_back({*who, std::move(reply)});
 }
 
+Error Vote::too_late() const {
+    if (proposal_->survivors.empty())
+        return {
+            Code::quorum_not_met,
+            "no majority of the " + std::to_string(runtime_.routes.members().size()) +
+                " members has answered in time; the change may be made later; see dyn-ring status",
+            {},
+            Applied::maybe};
+    std::string silent;
+    for (const NodeId& node : proposal_->survivors)
+        if (!proposal_->granted.contains(node))
+            silent += (silent.empty() ? "" : ", ") + runtime_.name_of(node);
+    return {Code::too_few_nodes, "a removal without a majority needs all other members, and " +
+                                     silent +
+                                     " did not agree in time; nothing was changed; start them, "
+                                     "name them too, or raise --timeout"};
+}
+
 void Vote::tick() {
     const Instant now = runtime_.now.instant;
     if (proposal_ && now >= proposal_->deadline && !proposal_->awaited.empty()) {
         proposal_->awaited_until = now;
         greet();
     }
-    if (proposal_ && now >= proposal_->deadline)
-        close(std::unexpected(
-            Error{Code::quorum_not_met,
-                  "no majority of the " + std::to_string(runtime_.routes.members().size()) +
-                      " members has answered in time; the change may be made later; see dyn-ring "
-                      "status",
-                  {},
-                  Applied::maybe}));
+    if (proposal_ && now >= proposal_->deadline) close(std::unexpected(too_late()));
     if (proposal_ && now >= proposal_->asks_again) greet();
     if (now < takes_over_) return;
     takes_over_ = Instant::max();

@@ -17,7 +17,11 @@
 //
 // New members do not vote on their own joining; members that leave vote on their leaving. A joining
 // node has to answer at its peer address before the vote begins. Once it is a member it counts for
-// majorities, and a ring whose majority cannot be reached cannot be changed any more.
+// majorities.
+//
+// A forced removal needs no majority, but all members that remain, and none of them may hear a node
+// that it declares lost. It takes one round, and nothing is stored: each proposer is a voter too,
+// so of two at once, one has to give way.
 //
 // Threads: event loop only
 // Errors:  returned to operators: stale_plan if another ring was chosen; quorum_not_met if no
@@ -31,13 +35,15 @@
 #include <utility>
 #include <vector>
 
+#include "daemon/node/membership/absence_probe.h"
 #include "daemon/node/membership/membership.h"
 
 namespace dynamo {
 
 class Vote {
   public:
-    Vote(NodeRuntime& runtime, Membership& members) : runtime_(runtime), members_(members) {}
+    Vote(NodeRuntime& runtime, Membership& members, const FailureDetector& detector)
+        : runtime_(runtime), members_(members), probe_(runtime, detector) {}
 
     /// Restores what this node has promised and accepted.
     void recall(wire::Ballots ballots);
@@ -57,6 +63,8 @@ class Vote {
     void on(const wire::PeerEnvelope& from, const wire::VoteAsk& ask);
     void on(const NodeId& from, const wire::VoteReply& reply);
     void on(const NodeId& from, const wire::Pong& pong);
+    /// The ring is of another line now, so no vote so far counts.
+    void on_replaced();
     /// The ring has changed, which may decide a vote.
     void on_ring();
     void tick();
@@ -81,7 +89,8 @@ class Vote {
         std::optional<Operator> who;
         Instant deadline;
         Instant asks_again;
-        int ballots = 0;  ///< begun so far
+        int ballots = 0;             ///< begun so far
+        std::set<NodeId> survivors;  ///< of a forced removal; otherwise none
     };
     void propose(Bytes plan, std::optional<Operator> who, Instant deadline);
     /// Asks joining nodes whether they answer; begins when all have.
@@ -94,11 +103,19 @@ class Vote {
     void ask_all();
     void count(const NodeId& voter, const wire::VoteReply& reply);
     [[nodiscard]] wire::VoteReply judge(const NodeId& proposer, const wire::VoteAsk& ask);
+    void ask_survivors();
+    void count_survivor(const NodeId& voter, const wire::VoteReply& reply);
+    /// Returns nothing while this node has not decided.
+    [[nodiscard]] std::optional<wire::VoteReply> judge_forced(const NodeId& proposer,
+                                                              const wire::VoteAsk& ask);
+    [[nodiscard]] Error too_late() const;
+    void choose(BytesView epoch);
     [[nodiscard]] std::size_t majority() const;
     void close(Result<wire::CommitReply> reply);
 
     NodeRuntime& runtime_;
     Membership& members_;
+    AbsenceProbe probe_;
     wire::Ballots voter_;
     std::uint64_t highest_round_ = 0;  ///< heard of so far
     std::optional<Proposal> proposal_;

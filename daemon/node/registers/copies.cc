@@ -211,7 +211,9 @@ bool RegisterCopies::is_enough(std::uint16_t partition, const Job& job) const {
                            [&](const NodeId& node) {
                                return is_done(node) && job.sources.at(node).whole;
                            }) ||
-               std::ranges::all_of(routes.serving(partition), is_done);
+               std::ranges::all_of(routes.serving(partition), [&](const NodeId& node) {
+                   return is_done(node) || routes.is_lost(node);
+               });
     return has_each_value(partition, job, true);
 }
 

@@ -50,9 +50,11 @@ class RegisterTurns {
     }
 
     /// Returns a ballot after all that were heard of. The round also follows the clock, so that it
-    /// grows when nobody remembers a register that was removed.
+    /// grows when nobody remembers a register that was removed. It leaps with a forced removal,
+    /// past all rounds that the removed nodes have made or still make.
     [[nodiscard]] wire::RegisterBallot new_ballot(std::uint16_t partition) {
-        last_round_ = std::max(last_round_ + 1, static_cast<std::uint64_t>(runtime_.time()));
+        last_round_ =
+            std::max(last_round_ + 1, static_cast<std::uint64_t>(runtime_.time()) + leap());
         return {runtime_.routes.version(partition), last_round_, runtime_.run};
     }
     void heard(std::uint64_t round) { last_round_ = std::max(last_round_, round); }
@@ -80,22 +82,31 @@ class RegisterTurns {
         wire::RegisterBallot ballot;
         wire::RegisterValue value;               ///< what the register holds
         std::map<NodeId, std::uint64_t> voters;  ///< with their runs
+        std::uint64_t leap = 0;
     };
     void keep(const Bytes& key, Promised promised) {
         if (promised_.size() >= most_promised) promised_.clear();
+        promised.leap = leap();
         promised_[key] = std::move(promised);
     }
     /// Returns what is still worth something: the ring and this node's run are the same.
     [[nodiscard]] std::optional<Promised> take(const Bytes& key, std::uint16_t partition) {
         auto found = promised_.extract(key);
         if (found.empty() || found.mapped().ballot.run != runtime_.run ||
+            found.mapped().leap != leap() ||
             found.mapped().ballot.version != runtime_.routes.version(partition))
             return std::nullopt;
         return std::move(found.mapped());
     }
 
   private:
+    [[nodiscard]] std::uint64_t leap() const {
+        return std::min(runtime_.routes.forced().size(), max_leaps) * leap_ms;
+    }
+
     static constexpr std::size_t most_promised = 4096;
+    static constexpr std::uint64_t leap_ms = std::uint64_t{1} << 40;  ///< 35 years
+    static constexpr std::size_t max_leaps = 4096;  ///< so that rounds stay exact in JSON
     static constexpr Duration contended_for = std::chrono::seconds(1);
 
     NodeRuntime& runtime_;

@@ -35,15 +35,6 @@
 
 namespace dynamo {
 
-/// The actor of all versions in registers. It belongs to no node: the dots of a register are one
-/// line, whoever coordinates its changes.
-inline constexpr Actor register_actor = [] {
-    Actor actor;
-    actor.node.octets.fill(0xfe);
-    actor.birth = 1;
-    return actor;
-}();
-
 /// What a voter knows of a register.
 struct Register {
     wire::RegisterBallot promised;

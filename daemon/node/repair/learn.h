@@ -33,7 +33,8 @@ enum class OwnCopy : std::uint8_t { lost, kept };
 /// copy.
 [[nodiscard]] inline bool is_learnt(const NodeRuntime& runtime, std::uint16_t partition,
                                     OwnCopy own, const auto& has_copied, const auto& has_asked) {
-    const auto enough = [&](std::span<const NodeId> owners) {
+    return std::ranges::all_of(runtime.routes.all_lists(partition), [&](const OwnerList& list) {
+        const std::vector<NodeId>& owners = list.owners;
         std::size_t complete = 0;
         bool left = false;
         for (const NodeId& owner : owners) {
@@ -42,27 +43,22 @@ enum class OwnCopy : std::uint8_t { lost, kept };
             left = left || (!has_asked(owner) && !runtime.routes.is_lost(owner));
         }
         if (!left) return true;
-        return complete >= owners_to_learn_from(owners.size(), runtime.settings.write_quorum, own);
-    };
-    const auto& lists = runtime.routes.lists(partition);
-    if (lists.empty()) return enough(runtime.routes.owners(partition));
-    return std::ranges::all_of(lists, [&](const OwnerList& list) { return enough(list.owners); });
+        return complete >= owners_to_learn_from(owners.size(), list.replication.write_quorum, own);
+    });
 }
 
 /// Returns whether the whole copies alone are enough. If not, an acknowledged write may have been
 /// only on copies that are lost. With W=1 they never are.
 [[nodiscard]] inline bool is_covered(const NodeRuntime& runtime, std::uint16_t partition,
                                      const auto& has_copied) {
-    const auto enough = [&](std::span<const NodeId> owners) {
+    return std::ranges::all_of(runtime.routes.all_lists(partition), [&](const OwnerList& list) {
+        const std::vector<NodeId>& owners = list.owners;
         const auto whole =
             static_cast<std::size_t>(std::ranges::count_if(owners, [&](const NodeId& owner) {
                 return owner != runtime.self() && has_copied(owner);
             }));
-        return whole >= owners_that_meet(runtime.settings.write_quorum, owners.size());
-    };
-    const auto& lists = runtime.routes.lists(partition);
-    if (lists.empty()) return enough(runtime.routes.owners(partition));
-    return std::ranges::all_of(lists, [&](const OwnerList& list) { return enough(list.owners); });
+        return whole >= owners_that_meet(list.replication.write_quorum, owners.size());
+    });
 }
 
 }  // namespace dynamo

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "daemon/node/local/notes.h"
+#include "libdynamo/ring/partition_set.h"
 
 namespace dynamo {
 namespace {
@@ -26,6 +27,15 @@ void LossKeeper::on(const NodeId& from, const wire::LossTable& table) {
     if (!runtime_.routes.find(from)) return;
     for (const wire::Loss& loss : table.losses)
         if (loss.partition < runtime_.routes.partitions()) runtime_.losses.merge(loss);
+}
+
+void LossKeeper::on_ring(const RingState* ring) {
+    if (!ring || runtime_.is_shut_out) return;
+    for (const Epoch& epoch : ring->epochs)
+        for (std::uint16_t partition = 0; !epoch.lacking.empty() && partition < epoch.partitions;
+             ++partition)
+            if (is_in(epoch.lacking, partition))
+                runtime_.losses.merge({partition, epoch.issued.wall_ms});
 }
 
 Instant LossKeeper::wake_at() const {

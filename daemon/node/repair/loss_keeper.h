@@ -34,6 +34,8 @@ class LossKeeper {
 
     void on(const NodeId& from, const wire::GossipDigest& gossip);
     void on(const NodeId& from, const wire::LossTable& table);
+    /// Notes the losses of forced removals. Call it for every ring, after the table was read.
+    void on_ring(const RingState* ring);
     void tick();
     [[nodiscard]] Instant wake_at() const;
 

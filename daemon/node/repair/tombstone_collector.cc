@@ -188,7 +188,8 @@ void TombstoneCollector::decide_if_out_of_date() {
 void TombstoneCollector::give_up_all(std::uint64_t number) {
     // No other node has removed tombstones of keys that only this node holds. And the number has
     // risen without a node whose removal is taken back: it has lost nothing.
-    if (runtime_.settings.copies == 1 || (has_left_ && !stores_.holds_data().value_or(true))) {
+    if (runtime_.routes.least().copies == 1 ||
+        (has_left_ && !stores_.holds_data().value_or(true))) {
         if (take_over(number)) runtime_.fence.out_of_date(false);
         return;
     }

@@ -105,6 +105,12 @@ void Transfer::find_lacking(const std::map<std::uint16_t, Gain>& before) {
 
 /// A partition that this node served until now may have records here; at start, any partition may.
 void Transfer::follow_leaves() {
+    // What a shut-out node holds stays here, for a salvage.
+    if (runtime_.is_shut_out) {
+        leaves_.clear();
+        looks_again_ = false;
+        return;
+    }
     const Routes& routes = runtime_.routes;
     std::set<std::uint16_t> candidates = std::move(served_);
     served_.clear();
@@ -168,7 +174,7 @@ bool Transfer::is_enough(std::uint16_t partition, const Gain& gain) const {
             else
                 left = left || !runtime_.routes.is_lost(owner);
         }
-        if (left && learnt < transfer_quorum(runtime_.settings, owners.size())) return false;
+        if (left && learnt < transfer_quorum(lists[i])) return false;
     }
     return true;
 }

@@ -36,10 +36,10 @@ std::uint64_t NodeRuntime::next_id() {
 }
 
 void NodeRuntime::note_latencies(const std::vector<Outbox::Answered>& answered, Instant left) {
+    if (shard == 0) counters.turn(left);
     for (const Outbox::Answered& one : answered) {
         const Duration took = std::max(left - one.arrived, Duration{0});
-        (one.reads ? counters.get_latency : counters.put_latency)
-            .record(static_cast<std::uint64_t>(took.count()));
+        (one.reads ? counters.get_latency : counters.put_latency).record(took);
         // The throttle gets those of other shards with their counters.
         if (shard == 0) throttle.answered(left, took);
     }
@@ -49,6 +49,7 @@ void NodeRuntime::follow(const RingState& ring, const Sha256& head) {
     common_->cluster = ring.cluster;
     common_->settings = ring.settings;
     common_->rules = ring.head().rules;
+    common_->is_shut_out = dynamo::is_shut_out(ring, self());
     const Routes before = std::exchange(common_->routes, Routes(ring, head));
     // A new address in the ring replaces the address that was observed.
     std::erase_if(common_->moved, [&](const auto& entry) {
@@ -87,14 +88,14 @@ void NodeRuntime::heard(const NodeId& from, const wire::GossipDigest& message) {
 void NodeRuntime::note_restored(std::uint16_t partition, bool is_covered) {
     if (!options.reports_losses) return;
     // Without fallbacks no hint counts towards W.
-    if (routes.members().size() > settings.copies) losses.lose_copy(partition, time());
+    if (routes.members().size() > routes.least().copies) losses.lose_copy(partition, time());
     if (!is_covered && losses.lose(partition, time())) counters.add("storage.lost_partitions");
 }
 
 void NodeRuntime::note_lost_hints(std::uint16_t partition) {
     // An owner's hints do not count towards W.
     if (!options.reports_losses || routes.serves(self(), partition)) return;
-    if (settings.write_quorum == 1) return note_restored(partition, false);
+    if (routes.least().write_quorum == 1) return note_restored(partition, false);
     const auto& peers = routes.peers();
     const auto place = std::ranges::find(peers, self(), &Member::id) - peers.begin();
     losses.lose_hints(partition, time(), static_cast<std::size_t>(place));

@@ -79,6 +79,7 @@ class NodeRuntime {
         std::set<NodeId> heard;                 ///< members whose release is known
         bool drained = false;
         bool is_watched = false;
+        bool is_shut_out = false;
     };
     std::unique_ptr<Common> own_common_;  ///< of the first shard
     Common* common_;
@@ -114,13 +115,15 @@ class NodeRuntime {
     const LoadSample& load = common_->load;
     const std::uint64_t& run = common_->run;              ///< 64 random bits of this process run
     const ClusterId& cluster = common_->cluster;          ///< none if the node has not joined
-    const ClusterSettings& settings = common_->settings;  ///< meaningless if it has not joined
+    const ClusterSettings& settings = common_->settings;  ///< for N, R and W see `routes`
     const Routes& routes = common_->routes;               ///< of the current ring
     const std::map<NodeId, Found>& moved = common_->moved;
     const ClusterTime& cluster_time = common_->cluster_time;
     /// About to be stopped: other nodes take over what they can.
     const bool& drained = common_->drained;
     const bool& is_watched = common_->is_watched;  ///< a client follows the changes of keys
+    /// Its removal was forced (libdynamo/ring/ring.h): it takes part in nothing but gossip.
+    const bool& is_shut_out = common_->is_shut_out;
 
     /// Node: a step begins.
     void step(Now its_now) { now_ = its_now; }

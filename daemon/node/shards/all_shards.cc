@@ -68,9 +68,10 @@ void AllShards::collect_outboxes() {
 }
 
 void AllShards::collect_counters() {
+    first_.counters.turn(first_.now.instant);
     for (const auto& runtime : further_) {
-        first_.throttle.answered(first_.now.instant, runtime->counters.get_latency);
-        first_.throttle.answered(first_.now.instant, runtime->counters.put_latency);
+        first_.throttle.answered(first_.now.instant, runtime->counters.get_latency.present());
+        first_.throttle.answered(first_.now.instant, runtime->counters.put_latency.present());
         first_.counters.take(runtime->counters);
     }
 }

@@ -9,6 +9,7 @@
 
 #include "daemon/fs/files.h"
 #include "dynamo/keys.h"
+#include "libdynamo/base/hash.h"
 
 namespace dynamo {
 namespace {
@@ -89,6 +90,12 @@ Result<void> Access::read(std::string_view text) {
     if (peers.empty())
         return fail(Code::bad_request,
                     file_ + " names no peer; add the line 'peer KEY' with this node's key");
+    std::string granted;
+    for (const auto& [key, grant] : grants)
+        if (grant.role != Role::peer)
+            granted += fmt::format("{} {} {}\n", key, std::to_underlying(grant.role),
+                                   grant.limit ? grant.limit->text() : "");
+    digest_ = fmt::format("{:08x}", checksum(granted) >> 32);
     grants_ = std::move(grants);
     peers_ = std::move(peers);
     return {};

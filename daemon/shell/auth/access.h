@@ -49,6 +49,10 @@ class Access {
     /// Returns the keys of all peers, in the order of the file.
     [[nodiscard]] const std::vector<std::string>& peers() const { return peers_; }
 
+    /// Returns a short text that is equal for files that grant the same to all but peers. Each node
+    /// may know other keys of peers.
+    [[nodiscard]] const std::string& digest() const { return digest_; }
+
     /// Reads the file again if it has changed. Returns whether it had, or why it is invalid.
     [[nodiscard]] Result<bool> look();
 
@@ -60,6 +64,7 @@ class Access {
     std::string file_;
     std::optional<std::string> text_;  ///< as it was last read
     Grants grants_;
+    std::string digest_;
     std::vector<std::string> peers_;
 };
 

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <set>
 #include <string_view>
 #include <type_traits>
 
@@ -65,6 +66,13 @@ Result<KeyLimit> KeyLimit::from(const std::vector<std::string>& words) {
     limit.read_ = limit.written_;
     limit.read_.insert(limit.read_.end(), only_read.begin(), only_read.end());
     return limit;
+}
+
+std::string KeyLimit::text() const {
+    std::set<std::string> words;
+    for (const Bytes& prefix : read_)
+        words.insert(std::string(may_write(prefix) ? writes : reads) + to_hex(prefix));
+    return fmt::format("{}", fmt::join(words, " "));
 }
 
 bool KeyLimit::may_read(BytesView key) const { return begins_with_any(key, read_); }

@@ -31,6 +31,8 @@ class KeyLimit {
     [[nodiscard]] std::optional<Error> refuses(const wire::ClientRequest& request) const;
     /// Takes keys that the client may not read out of a list of keys.
     void hide(wire::ClientReply& reply) const;
+    /// Returns a text that is equal for equal prefixes, in whatever order they were written.
+    [[nodiscard]] std::string text() const;
 
   private:
     [[nodiscard]] bool may_read(BytesView key) const;

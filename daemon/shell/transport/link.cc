@@ -244,6 +244,8 @@ bool Link::take_event(const SocketEvent& event) {
     }
 }
 
+bool Link::refuses_key() const { return lost_ && (trouble_ == locked || trouble_ == closed); }
+
 bool Link::is_silent() {
     if (state_ != State::connected || Clock::now() < next_look_) return false;
     next_look_ = Clock::now() + peer_look_interval;

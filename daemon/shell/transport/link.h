@@ -68,6 +68,7 @@ class Link {
     [[nodiscard]] bool is_connected() const { return state_ == State::connected; }
     /// Returns why it was refused.
     [[nodiscard]] std::string_view trouble() const { return trouble_; }
+    [[nodiscard]] bool refuses_key() const;
     [[nodiscard]] std::chrono::steady_clock::time_point last_used() const { return last_used_; }
 
   private:

@@ -10,6 +10,7 @@
 #include "daemon/shell/transport/calls.h"
 #include "daemon/shell/transport/gate.h"
 #include "daemon/shell/transport/socket.h"
+#include "libdynamo/os/addresses.h"
 
 namespace dynamo {
 
@@ -292,6 +293,11 @@ void Listener::cut(int descriptor, std::string_view why) {
     ++counters_.cut;
     log_.write_rarely(options_.who + " cut", Severity::warning,
                       fmt::format("closed a {}'s connection: it {}", options_.who, why));
+}
+
+std::string Listener::address_of(ClientHandle handle) {
+    const Senders::Sender* const sender = senders_.find(handle);
+    return sender != nullptr ? peer_address_of(sender->descriptor) : "";
 }
 
 }  // namespace dynamo

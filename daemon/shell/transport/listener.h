@@ -78,6 +78,8 @@ class Listener {
     /// Returns the senders that have disconnected since the last call.
     [[nodiscard]] std::vector<ClientHandle> take_gone() { return senders_.take_gone(); }
 
+    /// Returns "host:port" of a sender; empty if it has gone.
+    [[nodiscard]] std::string address_of(ClientHandle handle);
     [[nodiscard]] const ListenerCounters& counters() const { return counters_; }
     [[nodiscard]] std::size_t connections() const { return connections_.size(); }
     /// Returns whether there is nothing to watch, because no client is connected.

@@ -312,6 +312,20 @@ Transport::Noticed Transport::take_noticed() {
     return noticed;
 }
 
+std::string Transport::address_of(ClientHandle client) const {
+    return parts_->clients.address_of(client);
+}
+
+std::string Transport::access_digest() const {
+    return parts_->keys ? parts_->keys->access.digest() : "";
+}
+
+bool Transport::refuses_key(const NodeId& node) const {
+    return std::ranges::any_of(parts_->links, [&](const auto& entry) {
+        return entry.second.node == node && entry.second.link->refuses_key();
+    });
+}
+
 const ListenerCounters& Transport::client_counters() const { return parts_->clients.counters(); }
 const ListenerCounters& Transport::peer_counters() const { return parts_->peers.counters(); }
 const LinkCounters& Transport::link_counters() const { return parts_->link_counters; }

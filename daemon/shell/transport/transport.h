@@ -145,6 +145,12 @@ class Transport {
     [[nodiscard]] const ListenerCounters& peer_counters() const;
     [[nodiscard]] const LinkCounters& link_counters() const;
     [[nodiscard]] std::size_t client_connections() const;
+    /// Returns "host:port" of a client; empty if it has gone.
+    [[nodiscard]] std::string address_of(ClientHandle client) const;
+    /// Returns Access::digest(); empty without keys.
+    [[nodiscard]] std::string access_digest() const;
+    /// Returns whether the last connection to the node failed because of a key pair.
+    [[nodiscard]] bool refuses_key(const NodeId& node) const;
 
   private:
     struct Parts;

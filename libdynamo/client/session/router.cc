@@ -49,7 +49,10 @@ Router::Router(Routing routing, const std::vector<std::string>& seeds) : routing
 }
 
 void Router::adopt(const RingState& state) {
-    if (state.head().number <= routes_.number()) return;
+    // Nodes that were forced out may have counted further.
+    if (std::pair(state.head().forced.size(), state.head().number) <=
+        std::pair(routes_.forced().size(), routes_.number()))
+        return;
     routes_ = Routes(state, wire::digest_of(state.head()));
     cluster_ = state.cluster;
     members_.clear();

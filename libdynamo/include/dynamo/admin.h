@@ -49,12 +49,14 @@ struct Hello {
 
 /// A change that is staged and not committed yet.
 struct StagedChange {
-    /// "add", "set", "leave", "lost", "discard", "set-rule" or "remove-rule"
+    /// "add", "set", "leave", "lost", "discard", "set-rule", "remove-rule" or "replication"
     std::string kind;
     NodeInfo node;
     std::int64_t wall_ms = 0;
     std::string note;
-    PrefixRule rule = {};  ///< that is set; of a removal, only the prefix
+    PrefixRule rule = {};           ///< that is set; of a removal, only the prefix
+    bool without_majority = false;  ///< of "lost"
+    Quorums quorums = {};           ///< of "replication"
 };
 
 /// One committed version of the ring, and how it differed from the one before.
@@ -88,7 +90,7 @@ struct RingView {
     unsigned read_quorum = 0;      ///< default R
     unsigned write_quorum = 0;     ///< default W
     bool last_write_wins = false;  ///< readers get the latest version only
-    std::vector<NodeInfo> nodes;   ///< sorted by name
+    std::vector<NodeInfo> nodes;   ///< sorted by name: n1, n2, n10
     /// Per partition: indexes into `nodes`, most preferred first; shorter than N on a small ring.
     std::vector<std::vector<unsigned>> owners;
     std::vector<MovingPartition> moving;
@@ -97,6 +99,7 @@ struct RingView {
     std::vector<RingEpoch> history;  ///< known versions, oldest first; the last is the current one
     std::vector<PrefixRule> rules;   ///< sorted by prefix
 
+    [[nodiscard]] Quorums quorums() const { return {copies, read_quorum, write_quorum}; }
     /// The partition of a key, and the indexes of the nodes that are its fallbacks.
     [[nodiscard]] unsigned partition_of(std::string_view key) const;
     [[nodiscard]] std::vector<unsigned> fallbacks(unsigned partition) const;
@@ -121,6 +124,7 @@ struct PeerView {
     std::int64_t silent_ms = 0;  ///< since its last message; -1: never heard
     std::uint64_t hints = 0;     ///< number of hints stored for it
     std::string client_address;  ///< where it answers; empty: at the address in the ring
+    bool refuses_key = false;    ///< the two do not accept each other's key pairs
 };
 
 /// A problem with names, addresses or ids of nodes that an operator has to solve.
@@ -147,6 +151,9 @@ struct NodeStatus {
     std::vector<NodeWarning> warnings;
     /// It refuses writes while its disk has fewer free bytes; 0: unknown.
     std::uint64_t kept_free = 0;
+    std::string release = {};  ///< "0.8.0"; empty: an older one
+    /// Equal for nodes whose access files grant the same to clients; empty: none, or not known.
+    std::string access = {};
 };
 
 /// One copy of a key at a node: its own copy, or a hint that it stores for an owner.
@@ -183,6 +190,25 @@ struct Plan {
     bool zones_distinct = false;  ///< every list spans as many zones as it can
     /// Partitions that would have fewer than W copies left.
     std::vector<unsigned> short_partitions;
+    /// What a removal without a majority costs. All these partitions become lost.
+    struct Losses {
+        std::vector<unsigned> without_copy;
+        std::vector<unsigned> without_writes;    ///< W owners are gone, or W fallbacks may be
+        std::vector<unsigned> without_majority;  ///< of owners, for strongly consistent keys
+    };
+    std::optional<Losses> losses = {};
+};
+
+/// Some of the requests for keys that a node has received.
+struct RequestSample {
+    struct Request {
+        std::string key;
+        bool writes = false;
+        std::string client;  ///< its address
+    };
+    std::vector<Request> requests;
+    std::uint64_t of = 0;  ///< the number of requests that these stand for
+    double seconds = 0;    ///< the time in which they came; 0: the node was not sampling
 };
 
 /// Keys that one node stores, whatever for.
@@ -234,6 +260,11 @@ class Admin {
         const std::vector<std::string>& addresses);
     [[nodiscard]] std::vector<Result<Stats>> all_stats_at(
         const std::vector<std::string>& addresses);
+
+    /// Makes the nodes sample their requests for this long, and returns what they have sampled
+    /// since the last such call.
+    [[nodiscard]] std::vector<Result<RequestSample>> samples_at(
+        const std::vector<std::string>& addresses, std::chrono::milliseconds duration);
 
     /// Counts keys; for each partition the highest count of its owners is taken. Sends one request
     /// to each owner, however many keys there are.
@@ -308,6 +339,8 @@ class Admin {
     enum class Leaving : std::uint8_t {
         hands_over,  ///< it transfers all that it holds to the new owners
         lost,        ///< its data is lost for good; it never comes back
+        /// The same, and the commit needs all other members instead of a majority.
+        lost_without_majority,
     };
     /// Stages that a member leaves. Returns the number of staged changes.
     [[nodiscard]] Result<unsigned> stage_leave(const NodeInfo& node, Leaving leaving,
@@ -318,6 +351,10 @@ class Admin {
     /// Stages a new placement of the present members. Stages nothing and returns 0 when the ring
     /// has that placement already.
     [[nodiscard]] Result<unsigned> stage_rebalance(const std::string& note);
+    /// Stages another N, R and W. Returns the number of staged changes, or refused while a member
+    /// runs a release that cannot change them.
+    [[nodiscard]] Result<unsigned> stage_replication(const Quorums& quorums,
+                                                     const std::string& note);
     /// Discards all staged changes. With `head` it also discards what the last commit changed,
     /// which is refused when none of that is still in progress. Returns the number of staged
     /// changes.

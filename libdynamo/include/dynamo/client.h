@@ -96,6 +96,11 @@ struct KeyQuery {
     std::string cursor = {};  ///< from the previous page; empty: start at the beginning
     unsigned limit = 1000;    ///< keys of a page, at most 1000
     bool allow_lost = false;  ///< list what is left of a lost partition, and set KeyPage::lost
+    /// Accept so few owners if no more answer, and set KeyPage::partial; 0: N-W+1 are needed.
+    unsigned r = 0;
+    /// With `partition`: only keys under this node of its Merkle tree; level 0 is the root.
+    unsigned tree_level = 0;
+    std::uint32_t tree_node = 0;
 };
 
 class Client {

@@ -123,6 +123,9 @@ class TreeReader {
     /// Returns all leaves as they are now; `anew`: rebuilds the tree from the records first.
     [[nodiscard]] Result<PartitionTree> fetch(unsigned partition, bool anew);
 
+    /// Returns the leaves that differ from a saved tree's, at the depth of the shallower one.
+    [[nodiscard]] Result<PartitionTree> different(const PartitionTree& saved, bool anew);
+
     /// Differences between the node's tree and a saved one.
     struct Changes {
         std::uint64_t leaves = 0;  ///< of the shallower tree

@@ -25,6 +25,10 @@ namespace dynamo {
 [[nodiscard]] Result<HeldCopy> copy_of(const RingView& ring, std::string_view key,
                                        const KeyState& state);
 
+/// Returns the versions that a reader of the state gets at this time, without a context.
+/// `latest_only`: as with last write wins.
+[[nodiscard]] Result<Got> read_state(const KeyState& state, std::int64_t wall_ms, bool latest_only);
+
 /// Returns the cluster of a context, in the form of RingView::cluster_id; empty when the token is
 /// no complete context. Other clusters refuse it.
 [[nodiscard]] std::string cluster_of(const ContextToken& context);

@@ -135,13 +135,15 @@ struct KeyInfo {
     bool tombstone = false;  ///< one of its versions is a delete
     unsigned partition = 0;
     std::string digest;  ///< digest of its state, as in HeldCopy; empty where its owners differ
+    std::uint64_t bytes = 0;  ///< of its values; 0 from daemons before release 0.8
 };
 
 /// A page of a listing.
 struct KeyPage {
     std::vector<KeyInfo> keys;
-    std::string cursor;  ///< start of the next page; empty: this is the last
-    bool lost = false;   ///< keys may be missing: its partition is lost (KeyQuery::allow_lost)
+    std::string cursor;    ///< start of the next page; empty: this is the last
+    bool lost = false;     ///< keys may be missing: its partition is lost (KeyQuery::allow_lost)
+    bool partial = false;  ///< keys may be missing or old: few owners answered (KeyQuery::r)
 };
 
 /// The three kinds of put (dynamo(7)). The numbers are those of the wire protocol.
@@ -149,6 +151,14 @@ enum class PutMode : std::uint8_t {
     observe = 0,  ///< read clocks first, replace what they cover; `conflict` on differing siblings
     context = 1,  ///< replace what the given context covers
     blind = 2,    ///< no context: an existing value becomes a sibling
+};
+
+/// N, R and W of a cluster.
+struct Quorums {
+    unsigned copies = 0;
+    unsigned read_quorum = 0;
+    unsigned write_quorum = 0;
+    bool operator==(const Quorums&) const = default;
 };
 
 /// How all keys that begin with a prefix are kept. If a key begins with the prefixes of several

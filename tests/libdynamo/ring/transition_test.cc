@@ -185,10 +185,7 @@ TEST(synced, is_noted_once_and_of_one_node_one_partition_and_the_newest_list_onl
 // be asked when as many as possible of either are missing.
 TEST(fence, meets_every_write_and_is_as_small_as_that_allows) {
     const auto fence = [](std::uint16_t read, std::uint16_t write, std::size_t owners) {
-        ClusterSettings settings;
-        settings.read_quorum = read;
-        settings.write_quorum = write;
-        return transfer_quorum(settings, owners);
+        return transfer_quorum({1, std::vector<NodeId>(owners), {3, read, write}});
     };
     EXPECT_EQ(fence(2, 2, 3), 2U);
     EXPECT_EQ(fence(1, 3, 3), 3U);

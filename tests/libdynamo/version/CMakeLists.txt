@@ -1,2 +1,2 @@
-dynamo_test(version_test clock_test.cc siblings_test.cc world.cc world_test.cc
+dynamo_test(version_test clock_test.cc siblings_test.cc successor_test.cc world.cc world_test.cc
             LINKS dynamo_version rapidcheck)

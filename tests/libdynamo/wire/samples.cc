@@ -453,6 +453,30 @@ RingState sample_ring_with_rules() {
     return state;
 }
 
+/// A third ring, with another R and W, and a removal without a majority.
+RingState sample_ring_with_replication() {
+    RingState state = sample_ring();
+    Epoch next = state.head();
+    next.number = 3;
+    next.parent = digest_of(state.head());
+    next.issued = {1700000005000, 0};
+    next.covers[node(0x11)] = 4;
+    next.read_quorum = 1;
+    next.write_quorum = next.copies;
+    next.version.assign(next.partitions, next.number);
+    next.lost = {node(0x77)};
+    next.forced = {{node(0x77), 1700000004000}};
+    next.lacking.assign((next.partitions + 7U) / 8, '\x01');
+    const MemberOp change{
+        node(0x11), 3,  {1700000004000, 0},           MemberOp::Kind::replicate, {}, "",
+        {},         {}, {next.copies, 1, next.copies}};
+    const MemberOp removal{node(0x11),         4, {1700000004000, 1}, MemberOp::Kind::forced,
+                           {.id = node(0x77)}, ""};
+    state.history[node(0x11)].insert(state.history[node(0x11)].end(), {change, removal});
+    state.epochs.push_back(next);
+    return state;
+}
+
 const std::vector<Sample>& samples() {
     static const std::vector<Sample> all = [] {
         std::vector<Sample> out;
@@ -466,6 +490,10 @@ const std::vector<Sample>& samples() {
         out.push_back({"ring", {encode(sample_ring())}, state_again<RingState, decode_ring>, true});
         out.push_back({"ring_with_rules",
                        {encode(sample_ring_with_rules())},
+                       state_again<RingState, decode_ring>,
+                       true});
+        out.push_back({"ring_with_replication",
+                       {encode(sample_ring_with_replication())},
                        state_again<RingState, decode_ring>,
                        true});
         Context tagged = sample_context();

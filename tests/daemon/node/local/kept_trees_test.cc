@@ -138,7 +138,7 @@ TEST(kept_trees, spare_a_restart_the_reading_of_records) {
     node.build(again);
     const std::size_t parts = again.trees().want(0)->leaves().size() / part_leaves;
     EXPECT_EQ(node.taken(), parts) << "all of it";
-    EXPECT_EQ(again.trees().complete(), 1u);
+    EXPECT_TRUE(again.trees().records(0).has_value());
 }
 
 TEST(kept_trees, leave_only_what_has_changed_to_be_read) {

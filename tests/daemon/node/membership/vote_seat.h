@@ -38,12 +38,15 @@ inline Bytes plan_of(const RingState& ring, unsigned proposer) {
 struct Seat {
     NodeFixture work;
     Membership members;
+    FailureDetector detector{work.runtime};
     Vote vote;
     std::optional<wire::Ballots> kept;  ///< on its disk
     bool newcomers_answer = true;       ///< at once, when they are asked whether they are there
 
     Seat(unsigned index, const RingState& ring)
-        : work(options_of(index)), members(work.runtime, ring), vote(work.runtime, members) {}
+        : work(options_of(index)),
+          members(work.runtime, ring),
+          vote(work.runtime, members, detector) {}
 
     /// Does something, then what a node does after each step; what is to be kept is on the disk
     /// before anything is sent.

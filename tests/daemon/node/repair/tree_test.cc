@@ -120,7 +120,7 @@ TEST(trees, follow_every_way_in_which_a_record_changes) {
     ASSERT_TRUE(owner.objects.write(owner.slot("newer"), {}, {{}, true, 0, ""}));
     owner.keep("key:3", object("eggs", 3), node_id(1));  // a hint is in no tree
     EXPECT_TRUE(owner.is_right());
-    EXPECT_EQ(owner.objects.trees().complete(), 1u) << "and it is still the first one";
+    EXPECT_TRUE(owner.objects.trees().records(0).has_value()) << "and it is still the first one";
 }
 
 TEST(trees, take_what_changes_while_they_are_built) {
@@ -187,7 +187,7 @@ TEST(trees, are_built_again_after_damage) {
     const RecordLocation slot = owner.slot("key:1");
     ASSERT_TRUE(owner.storage.put(slot.table(), slot.storage_key(), "damaged"));
     EXPECT_FALSE(owner.objects.read_bytes(slot));
-    EXPECT_EQ(owner.objects.trees().complete(), 0u);
+    EXPECT_FALSE(owner.objects.trees().records(0).has_value());
 }
 
 // ------------------------------------------------------------------------------------- an exchange
