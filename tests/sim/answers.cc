@@ -83,12 +83,14 @@ void check_context(World& world, const LogEntry& entry, std::size_t own, const W
 void check_each_list(World& world, Cluster& cluster, const LogEntry& entry, std::size_t own) {
     const Bytes& key = entry.operation.key;
     const Write& write = world.ledger.writes(key)[own];
-    const std::size_t wanted = entry.operation.w == 0 ? world.setup.w : entry.operation.w;
+
     // Which ring another node coordinated it by is not known here.
     if (entry.passed_on) return;
     for (const OwnerList& list : cluster.lists_at(entry.asked, key)) {
         // A ring that came after the answer asks for other owners.
         if (list.version > entry.answered_in) return;
+        const std::size_t wanted =
+            entry.operation.w == 0 ? list.replication.write_quorum : entry.operation.w;
         // Who held it may have lost it since, before the answer was on its way.
         const auto has_copy = [&](const NodeId& owner) {
             return ((write.held | write.held_for) >> cluster.index_of(owner) & 1) != 0;
@@ -129,7 +131,7 @@ bool is_on_every_list(World& world, Cluster& cluster, unsigned coordinator, cons
             const auto held = cluster.stored_whole(cluster.index_of(owner), key);
             holders += held && held->clock.covers(write.dot) ? 1 : 0;
         }
-        return holders >= std::min<std::size_t>(world.setup.w, list.owners.size());
+        return holders >= std::min<std::size_t>(list.replication.write_quorum, list.owners.size());
     });
 }
 
@@ -158,7 +160,8 @@ WriteSet on_every_list(World& world, Cluster& cluster, const Bytes& key) {
                 for (std::size_t i = 0; i < count; ++i)
                     holders[i] += held->clock.covers(world.ledger.writes(key)[i].dot);
         for (std::size_t i = 0; i < count; ++i)
-            if (holders[i] < std::min<std::size_t>(world.setup.w, list.owners.size()))
+            if (holders[i] <
+                std::min<std::size_t>(list.replication.write_quorum, list.owners.size()))
                 all.remove(i);
     }
     return all;

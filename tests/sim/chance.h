@@ -32,6 +32,7 @@ enum class Stream : std::uint64_t {
     watch = 16,
     contest = 17,
     wreck = 18,
+    split = 19,
 };
 
 class Chance {

@@ -127,8 +127,7 @@ void ChangeWatch::on_state(const Reading& reading, const wire::GetReply& reply) 
     const std::uint64_t state = state_hash(reply.versions);
     if (follower_->settle(reading.look, state)) told.state = state;
     // The ledger does not follow every key.
-    if (key != forged_key && key != counter_key && !key.starts_with(lock_prefix))
-        told.covered.add(token_set(world_, cluster_, key, reply.context));
+    if (is_in_ledger(key)) told.covered.add(token_set(world_, cluster_, key, reply.context));
     world_.marks.hit(Mark::change_watched);
 }
 
@@ -158,10 +157,14 @@ void ChangeWatch::finish(const Scene& scene) {
 void ChangeWatch::check(const Bytes& key) {
     const Told& told = told_[key];
     WriteSet missed;
+    unsigned w = world_.setup.w;
+    for (const auto& [issuer, operations] : cluster_.known_ring().history)
+        for (const MemberOp& operation : operations)
+            w = std::max<unsigned>(w, operation.replication.write_quorum);
     const auto& writes = world_.ledger.writes(key);
     for (std::size_t at = 0; at < writes.size(); ++at)
-        if (writes[at].acknowledged && writes[at].owners >= world_.setup.w &&
-            writes[at].minted_at > begun_ && !told.covered.has(at))
+        if (writes[at].acknowledged && writes[at].owners >= w && writes[at].minted_at > begun_ &&
+            !told.covered.has(at))
             missed.add(at);
     missed.remove(world_.ledger.purged(key));
     if (!missed.empty())

@@ -31,7 +31,7 @@ VersionNames names_of(const Object& object, bool last_write_wins) {
 /// interval, so a round takes (partitions owned) × (other owners) intervals; doubled, and some
 /// seconds for silent peers to be probed and hints to be handed back.
 Duration convergence_bound(const Setup& setup) {
-    const unsigned turns = setup.partitions * (setup.copies - 1);
+    const unsigned turns = setup.partitions * (setup.replicates ? 4 : setup.copies - 1);
     return 2 * turns * setup.exchange_every + seconds(setup.ring_changes > 0 ? 150 : 30);
 }
 
@@ -55,7 +55,8 @@ std::string not_converged(Scene& scene) {
     for (const Bytes& key : scene.keys) {
         const std::vector<unsigned> owners = scene.owners(key);
         for (const unsigned owner : owners) {
-            if (owners.size() == scene.world.setup.copies && scene.cluster.is_unsound(owner, key))
+            if (owners.size() == scene.cluster.routes().replication().copies &&
+                scene.cluster.is_unsound(owner, key))
                 return key + ": " + node_name(owner) + " still has a damaged or partial record";
             if (scene.cluster.stored_bytes(owner, key) ==
                 scene.cluster.stored_bytes(owners.front(), key))

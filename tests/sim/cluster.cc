@@ -33,6 +33,11 @@ RowName row_name(const Table& table, BytesView key) {
 
 }  // namespace
 
+bool is_in_ledger(const Bytes& key) {
+    return key != forged_key && key != counter_key && !key.starts_with(lock_prefix) &&
+           !key.starts_with(split_prefix);
+}
+
 Cluster::Cluster(World& world)
     : world_(world),
       network_(world.timeline, world.chance, world.setup.network,
@@ -136,7 +141,7 @@ void Cluster::form() {
 }
 
 void Cluster::saved_ring(unsigned node, const RingState& ring) {
-    if (!known_ring_ || ring.cluster != known_ring_->cluster) return;
+    if (may_fork_ || !known_ring_ || ring.cluster != known_ring_->cluster) return;
     const auto changed = join(*known_ring_, ring);
     if (!changed)
         return world_.verdict.fail(rule::ring, {},
@@ -283,10 +288,6 @@ namespace {
 
 bool holds_records(Table table) {
     return table.kind == Table::Kind::objects || table.kind == Table::Kind::hints;
-}
-
-bool is_in_ledger(const Bytes& key) {
-    return key != forged_key && key != counter_key && !key.starts_with(lock_prefix);
 }
 
 /// Only who gives up what it holds leaves out a number of the fence.

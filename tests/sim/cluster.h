@@ -22,6 +22,8 @@ inline constexpr unsigned first_session = first_client + 1;
 /// Of this key clients invent contexts, so the ledger does not follow it (forger.h).
 inline constexpr std::string_view forged_key = "forged";
 inline constexpr std::string_view counter_key = "counter";
+inline constexpr std::string_view split_prefix = "split/";
+[[nodiscard]] bool is_in_ledger(const Bytes& key);
 
 class Cluster final : public Surroundings {
   public:
@@ -52,6 +54,8 @@ class Cluster final : public Surroundings {
     /// The live lists of a key as a node knows them; none when it has no ring.
     [[nodiscard]] std::vector<OwnerList> lists_at(unsigned node, const Bytes& key) const;
     [[nodiscard]] const RingState& known_ring() const { return *known_ring_; }
+    /// From now on the rings of nodes may differ for good, and routes() stays as it is.
+    void allow_forks() { may_fork_ = true; }
     [[nodiscard]] const ClusterId& id() const { return cluster_; }
     [[nodiscard]] std::uint16_t partition_of_key(const Bytes& key) const {
         return routes_.partition_of(position_of(key));
@@ -130,6 +134,7 @@ class Cluster final : public Surroundings {
     std::vector<Watcher> watchers_;
     Routes routes_;
     std::optional<RingState> known_ring_;
+    bool may_fork_ = false;
     ClusterId cluster_;
     std::uint64_t asked_ = 0;
     std::map<std::uint64_t, std::string_view> operator_ops_;

@@ -64,6 +64,9 @@ enum class Mark : std::uint8_t {
     absence_unknown,
     loss_accepted,
     single_damage_unreported,
+    replication_changed,
+    removal_forced,
+    ring_forked,
     count_,
 };
 
@@ -122,6 +125,9 @@ inline constexpr std::array<std::string_view, static_cast<std::size_t>(Mark::cou
     "a get failed because of a loss",
     "a loss was accepted",
     "damage to one node was no loss",
+    "N, R or W changed",
+    "members were removed without a majority",
+    "the removed side made a ring of its own",
 };
 
 class Marks {

@@ -441,7 +441,7 @@ void Process::keep_exactly_w(std::vector<Outbox::ToPeer>& peers) {
         const bool needed = std::ranges::any_of(lists, [&](const OwnerList& list) {
             const auto has = [&](const NodeId& owner) { return asked.contains(owner); };
             return std::ranges::find(list.owners, place) != list.owners.end() &&
-                   std::ranges::count_if(list.owners, has) < world_.setup.w;
+                   std::ranges::count_if(list.owners, has) < list.replication.write_quorum;
         });
         if (needed) asked.insert(place);
         return !needed;

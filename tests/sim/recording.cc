@@ -113,6 +113,7 @@ void fields(Setup& setup, const Visit& visit) {
     visit("ring_changes", setup.ring_changes), visit("first_members", setup.first_members);
     visit("slow_rings", setup.slow_rings), visit("kept_rings", setup.kept_rings);
     visit("tempts_voters", setup.tempts_voters);
+    visit("replicates", setup.replicates), visit("splits", setup.splits);
     visit("durability", setup.durability), visit("sessions", setup.sessions);
     visit("chaos", setup.chaos), visit("keys", setup.keys);
     visit("commit_most", setup.commit_most), visit("least", network.least);

@@ -11,6 +11,14 @@ namespace {
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
+/// In the first ones reads meet writes.
+constexpr Replication replications[] = {{3, 2, 2}, {3, 1, 3}, {3, 3, 1}, {1, 1, 1}, {2, 1, 2},
+                                        {2, 2, 1}, {2, 2, 2}, {4, 2, 3}, {5, 3, 3}, {5, 1, 5},
+                                        {3, 1, 1}, {3, 1, 2}, {2, 1, 1}, {5, 2, 2}};
+constexpr std::size_t strict_replications = 10;
+
+}  // namespace
+
 wire::StageRequest request_for(const Member& member, MemberOp::Kind kind) {
     wire::StageRequest request;
     request.kind = static_cast<std::uint8_t>(kind);
@@ -23,7 +31,20 @@ wire::StageRequest request_for(const Member& member, MemberOp::Kind kind) {
     return request;
 }
 
-}  // namespace
+wire::StageRequest request_for(const Replication& replication) {
+    return {.kind = static_cast<std::uint8_t>(MemberOp::Kind::replicate),
+            .copies = replication.copies,
+            .read_quorum = replication.read_quorum,
+            .write_quorum = replication.write_quorum};
+}
+
+std::optional<wire::CommitRequest> commit_at(const Process& process) {
+    const RingState* ring = process.node() ? process.node()->ring() : nullptr;
+    if (!ring) return std::nullopt;
+    const auto planned = plan(*ring, wire::digest_of(ring->head()));
+    if (!planned) return std::nullopt;
+    return wire::CommitRequest{wire::plan_id(*planned), short_partitions(*ring, *planned).size()};
+}
 
 void RingChanges::schedule() {
     for (unsigned number = 0; number < world_.setup.ring_changes; ++number) {
@@ -79,7 +100,13 @@ void RingChanges::begin(Random random) {
     const RingState& ring = *cluster_.process(*via).node()->ring();
     std::vector<const Member*> members;
     for (const Member& member : ring.head().members) members.push_back(&member);
-    const auto kind = static_cast<Kind>(random.below(5));
+    auto kind = static_cast<Kind>(random.below(5));
+    if (const Setup& setup = world_.setup; setup.replicates && random.chance(0.7)) {
+        const std::size_t choices =
+            setup.r + setup.w > setup.copies ? strict_replications : std::size(replications);
+        stage(*via, request_for(replications[random.below(choices)]));
+        if (kind == Kind::cancel || random.chance(0.7)) kind = Kind::replicate;
+    }
     if (kind == Kind::cancel) {
         wire::StageRequest request;
         request.kind = wire::stage_cancel;
@@ -177,17 +204,8 @@ void RingChanges::cut_for(unsigned one, unsigned other, Duration wait, Duration 
 }
 
 void RingChanges::commit(unsigned via) {
-    const Node* node = cluster_.process(via).node();
-    const RingState* ring = node ? node->ring() : nullptr;
-    if (!ring) return;
-    const auto planned = plan(*ring, wire::digest_of(ring->head()));
-    if (!planned) return;
-    cluster_.ask(
-        operator_end, via,
-        {++asked_,
-         seconds(5),
-         {},
-         wire::CommitRequest{wire::plan_id(*planned), short_partitions(*ring, *planned).size()}});
+    if (const auto request = commit_at(cluster_.process(via)))
+        cluster_.ask(operator_end, via, {++asked_, seconds(5), {}, *request});
 }
 
 void RingChanges::conclude() {
@@ -196,6 +214,8 @@ void RingChanges::conclude() {
         for (const MemberOp& operation : operations)
             if (operation.kind == MemberOp::Kind::discard)
                 world_.marks.hit(Mark::change_taken_back);
+    for (const Epoch& epoch : cluster_.known_ring().epochs)
+        if (epoch.read_quorum != 0) world_.marks.hit(Mark::replication_changed);
     if (last > 2) world_.marks.hit(Mark::ring_changed, last - 2);
 }
 

@@ -1,5 +1,5 @@
 // Changes of the ring while everything else goes on: an operator, or two at once, has nodes join
-// and leave, gives them other weights, and takes changes back in mid-flight.
+// and leave, gives them other weights, changes N, R and W, and takes changes back in mid-flight.
 //
 // Requests go to whatever node is up and are not awaited: what becomes of them depends on the vote.
 //
@@ -28,7 +28,7 @@ class RingChanges {
     void conclude();
 
   private:
-    enum class Kind : std::uint8_t { join, leave, replace, cancel, weigh };
+    enum class Kind : std::uint8_t { join, leave, replace, cancel, weigh, replicate };
     void begin(Random random);
     /// Gives the member another weight, or the one that it has.
     void weigh(unsigned via, const Member& member, Random& random);
@@ -60,6 +60,11 @@ class RingChanges {
     Cluster& cluster_;
     std::uint64_t asked_ = 1'000'000;
 };
+
+[[nodiscard]] wire::StageRequest request_for(const Member& member, MemberOp::Kind kind);
+[[nodiscard]] wire::StageRequest request_for(const Replication& replication);
+/// Returns the commit of what is staged at a node, with its losses accepted; none without a plan.
+[[nodiscard]] std::optional<wire::CommitRequest> commit_at(const Process& process);
 
 /// Why the ring is not at rest yet: one ring at all nodes, nothing moving, no vote open, and
 /// records with their owners only; empty when it is.

@@ -15,6 +15,7 @@
 #include "tests/sim/forger.h"
 #include "tests/sim/loss_checks.h"
 #include "tests/sim/ring_changes.h"
+#include "tests/sim/split.h"
 #include "tests/sim/wrecker.h"
 
 namespace dynamo::sim {
@@ -55,6 +56,8 @@ class Story {
     std::string expect(const LineWords& words);
     std::string announced(const LineWords& words);
     std::string invent(const LineWords& words);
+    std::string replicate(const LineWords& words);
+    std::string split(const LineWords& words);
     std::string shown_as(const WriteSet& set, const LineWords& expected) const;
     [[nodiscard]] std::optional<unsigned> node(const std::string& name) const;
     [[nodiscard]] Process& process(unsigned index) { return cluster_->process(index); }
@@ -75,6 +78,7 @@ class Story {
     std::map<std::string, unsigned> sessions_;
     std::set<std::pair<unsigned, unsigned>> cuts_;
     std::uint64_t operations_ = 0;
+    bool is_split_ = false;
 };
 
 /// "name=7" when it is `name`.
@@ -453,6 +457,30 @@ std::string Story::invent(const LineWords& words) {
     return violated();
 }
 
+std::string Story::replicate(const LineWords& words) {
+    if (words.size() != 4) return "N, R and W are needed";
+    const auto number = [&](std::size_t at) {
+        return static_cast<std::uint16_t>(number_in(words[at]));
+    };
+    const auto answer = cluster_->ask_and_wait(0, request_for({number(1), number(2), number(3)}),
+                                               std::chrono::seconds(2));
+    return answer && std::holds_alternative<wire::StageReply>(*answer) ? violated()
+                                                                       : "it is not staged";
+}
+
+std::string Story::split(const LineWords& words) {
+    static const std::map<std::string, Split::Others> others = {
+        {"die", Split::Others::die},
+        {"write", Split::Others::write},
+        {"change-ring", Split::Others::change_ring},
+        {"force", Split::Others::force}};
+    if (words.size() != 3 || !others.contains(words[2]))
+        return "how many survive, and what do the others do?";
+    Split(*world_, *cluster_).play({number_in(words[1]), others.at(words[2])});
+    is_split_ = true;
+    return violated();
+}
+
 std::string Story::watch(const LineWords& words) {
     if (!watch_) {
         watch_ = std::make_unique<ChangeWatch>(*world_, *cluster_);
@@ -465,6 +493,7 @@ std::string Story::watch(const LineWords& words) {
 
 std::string Story::finish() {
     if (!world_) return "no cluster";
+    if (is_split_) return violated();
     heal();
     Scene scene{*world_, *cluster_, {}, world_->ledger.keys()};
     for (unsigned i = 0; i < cluster_->size(); ++i) {
@@ -517,6 +546,8 @@ std::string Story::line(const LineWords& words) {
     if (words[0] == "expect") return expect(words);
     if (words[0] == "announced") return announced(words);
     if (words[0] == "invent") return invent(words);
+    if (words[0] == "replicate") return replicate(words);
+    if (words[0] == "split") return split(words);
     for (const char* known : {"join", "leave", "lost", "discard", "cancel", "commit"}) {
         if (words[0] != known) continue;
         const auto arrow = std::ranges::find(words, "->");

@@ -33,7 +33,10 @@
 //     cut o1 o2 | cut o1 > o2 | isolate o1 | heal
 //     join n4 | leave n2 | lost n2 | discard | cancel | commit      what an operator does; "via n1"
 //                                             else through the first that is up; "-> refused"
-//     announced n1                            waits until the members know what was staged there
+//     replicate 3 1 3                         stages N, R and W at n1
+//     split 2 die                             two members force the others out (split.h), which
+//                                             may also "write", "change-ring" or "force"; the end
+//     announced n1                             waits until the members know what was staged there
 //     watch | watch busy                      a client watches the keys; it does something else
 //     watch again                             it ends, and another one continues with its token
 //     run 5s                                  or 300ms

@@ -263,6 +263,11 @@ Setup draw_setup(std::uint64_t seed) {
     if (loops.chance(0.3)) setup.loops = 2 + static_cast<unsigned>(loops.below(3));
     if (Random wrecks = Chance(seed).at(Stream::setup, 14); wrecks.chance(0.25))
         allow_wrecks(setup, wrecks);
+    Random later = Chance(seed).at(Stream::setup, 15);
+    setup.splits = later.chance(0.15);
+    setup.replicates = later.chance(0.5) && setup.ring_changes > 0 && !setup.has(Fault::wreck) &&
+                       !setup.has(Fault::ambush);
+    if (setup.replicates) setup.vary_quorums = false;
     return setup;
 }
 
@@ -286,12 +291,14 @@ std::string describe(const Setup& setup) {
              ? " ring-changes=" + std::to_string(setup.ring_changes) + "/" +
                    std::to_string(setup.founders()) + (setup.slow_rings ? " slow-rings" : "") +
                    (setup.tempts_voters ? " tempts-voters" : "") +
+                   (setup.replicates ? " replicates" : "") +
                    (setup.kept_rings < 8 ? " kept=" + std::to_string(setup.kept_rings) : "")
              : "") +
         (setup.jobs > 0 ? " jobs=" + std::to_string(setup.jobs) : "") +
-        (setup.watches ? " watches" : "") + (setup.scrub_every > 2 ? " no-scrub" : "") +
-        " sessions=" + std::to_string(setup.sessions) + " keys=" + std::to_string(setup.keys) +
-        " operations=" + std::to_string(setup.operations) + " seconds=" +
+        (setup.watches ? " watches" : "") + (setup.splits ? " splits" : "") +
+        (setup.scrub_every > 2 ? " no-scrub" : "") + " sessions=" + std::to_string(setup.sessions) +
+        " keys=" + std::to_string(setup.keys) + " operations=" + std::to_string(setup.operations) +
+        " seconds=" +
         std::to_string(std::chrono::duration_cast<std::chrono::seconds>(setup.chaos).count());
     const NetworkOptions& network = setup.network;
     const auto percent = [&](const char* name, double probability) {

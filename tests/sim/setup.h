@@ -76,6 +76,8 @@ struct Setup {
     unsigned r = 2;
     unsigned w = 2;
     unsigned ring_changes = 0;   ///< that an operator begins while clients work
+    bool replicates = false;     ///< some of them change N, R and W
+    bool splits = false;         ///< the run ends with a removal without a majority
     bool slow_rings = false;     ///< some nodes hear late of what comes of them
     bool tempts_voters = false;  ///< to vote for two rings with one number
     std::size_t kept_rings = 8;  ///< that nodes remember beyond those that they need

@@ -11,6 +11,7 @@
 #include "tests/sim/loss_checks.h"
 #include "tests/sim/nemesis.h"
 #include "tests/sim/ring_changes.h"
+#include "tests/sim/split.h"
 
 namespace dynamo::sim {
 namespace {
@@ -92,7 +93,10 @@ class Run {
                 if (nemesis.wiped().contains(owner) && cluster_.stored(owner, key))
                     world_.marks.hit(Mark::anti_entropy_repaired_wiped);
         if (!world_.verdict.failed() && scene.alive.size() == cluster_.size() &&
-            world_.setup.copies > 1 && !world_.setup.last_write_wins &&
+            world_.setup.splits)
+            return Split(world_, cluster_).play_at_random();
+        if (!world_.verdict.failed() && scene.alive.size() == cluster_.size() &&
+            !world_.setup.replicates && world_.setup.copies > 1 && !world_.setup.last_write_wins &&
             world_.chance.at(Stream::heal, 2).chance(0.2))
             Forger(world_, cluster_).strike_at_random();
         if (!world_.verdict.failed() && !scene.keys.empty() &&

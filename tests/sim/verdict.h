@@ -53,6 +53,7 @@ inline constexpr const char* winner = "18 of several changes that replace one va
 inline constexpr const char* intact = "19 one intact copy is enough";
 inline constexpr const char* unknown = "20 unknown is never absent";
 inline constexpr const char* alarm = "21 damage to one node is no loss, and an accepted loss ends";
+inline constexpr const char* forced = "22 after a removal without a majority one side serves";
 inline constexpr const char* answered = "every request to a living node is answered";
 inline constexpr const char* forms = "the ring forms";
 }  // namespace rule
