@@ -1,10 +1,15 @@
 #include "dynamo/dump.h"
 
 #include <algorithm>
+#include <bit>
 #include <utility>
 
+#include "libdynamo/archive/dump_parts.h"
 #include "libdynamo/archive/frames.h"
 #include "libdynamo/base/bytes.h"
+#include "libdynamo/base/hash.h"
+#include "libdynamo/base/numbers.h"
+#include "libdynamo/version/successor.h"
 #include "libdynamo/wire/state_codec.h"
 #include "libdynamo/wire/struct_codec.h"
 
@@ -12,41 +17,24 @@ namespace dynamo {
 namespace {
 
 constexpr std::string_view magic = "DYNDUMP1";
-constexpr std::int64_t every_partition = -1;
+constexpr std::string_view linked_magic = "DYNDUMP2";
+/// About as many records as a node has under a leaf of its trees.
+constexpr std::uint64_t records_per_leaf = 8;
 
-enum class Kind : char { head = 'H', record = 'R', tail = 'T' };
-
-struct HeadBody {
-    std::string cluster;
-    Bytes cluster_id;
-    std::int64_t wall_ms = 0;
-    std::uint32_t partitions = 0;
-    std::int64_t partition = every_partition;
-    Bytes prefix;
-    static constexpr auto fields(auto&& use) {
-        return use(wire::str("cluster", &HeadBody::cluster),
-                   wire::bin("cluster_id", &HeadBody::cluster_id),
-                   wire::field("wall_ms", &HeadBody::wall_ms),
-                   wire::field("partitions", &HeadBody::partitions),
-                   wire::field("partition", &HeadBody::partition),
-                   wire::bin("prefix", &HeadBody::prefix));
-    }
-};
-
-struct TailBody {
-    std::uint64_t records = 0;
-    Bytes root;
-    std::uint64_t unread_keys = 0;
-    std::uint64_t unread_partitions = 0;
-    static constexpr auto fields(auto&& use) {
-        return use(wire::field("records", &TailBody::records), wire::bin("root", &TailBody::root),
-                   wire::field("unread_keys", &TailBody::unread_keys),
-                   wire::field("unread_partitions", &TailBody::unread_partitions));
-    }
-};
-
-std::string part(Kind kind, std::uint64_t number, std::string_view key, std::string_view body) {
+std::string part(DumpPart kind, std::uint64_t number, std::string_view key, std::string_view body) {
     return framed(static_cast<char>(kind), number, key, body);
+}
+
+/// The actor of the versions that dumps of one cluster make up. It belongs to no node.
+Actor dump_actor(BytesView cluster) {
+    Actor actor;
+    actor.node.octets.fill(0xfd);
+    actor.birth = checksum(cluster) >> 2 | 2;
+    return actor;
+}
+
+Result<Object> object_in(const KeyState& state) {
+    return state.empty() ? Object{} : wire::decode_object(state.octets);
 }
 
 }  // namespace
@@ -61,23 +49,71 @@ std::string DumpRoot::text() const { return to_hex(bytes_); }
 // ----------------------------------------------------------------------------------------- writing
 
 std::string DumpWriter::head(const DumpHead& head) {
-    HeadBody body{head.cluster, {}, head.wall_ms, head.partitions, every_partition, head.prefix};
-    (void)from_hex(head.cluster_id, body.cluster_id);
-    if (head.partition) body.partition = *head.partition;
-    return std::string(magic) +
-           part(Kind::head, 0, {}, wire::encode_message(body, wire::Style::map));
+    head_ = head;
+    (void)from_hex(head.cluster_id, cluster_);
+    std::string out = std::string(head.since ? linked_magic : magic) +
+                      part(DumpPart::head, 0, {}, encode_head(head));
+    bytes_ = out.size();
+    return out;
 }
 
 std::string DumpWriter::record(std::string_view key, const KeyState& state) {
-    std::string out = part(Kind::record, ++records_, key, state.octets);
+    return add(std::to_underlying(DumpPart::record), state.octets, {std::string(key)}, state);
+}
+
+Result<std::string> DumpWriter::change(const DumpedKey& before, const KeyState& now,
+                                       bool may_be_old) {
+    const bool is_new = before.digest != (now.empty() ? "" : to_hex(digest_bytes(now.octets)));
+    const auto older = object_in(before.outline);
+    const auto source = object_in(now);
+    if (!older || !source) return std::unexpected(older ? source.error() : older.error());
+    const bool is_old = may_be_old && older->clock.covers(source->clock);
+    if ((!is_new || is_old) && (head_.is_incremental() || now.empty())) return "";
+    const DumpedKey replaced = head_.is_incremental() ? before : DumpedKey{before.key};
+    const Object state =
+        is_old ? *source : successor(*older, *source, is_new, dump_actor(cluster_), head_.wall_ms);
+    if (state == *source)
+        return add(std::to_underlying(DumpPart::record), now.octets, replaced, now);
+    return add(std::to_underlying(DumpPart::successor), encode_successor(state, *source), replaced,
+               now);
+}
+
+std::string DumpWriter::add(char kind, std::string_view body, const DumpedKey& before,
+                            const KeyState& read) {
+    std::string out = framed(kind, ++records_, before.key, body);
     root_.add(checksum_in(out));
+    const Bytes row = row_of_key(before.key);
+    IndexLeaf leaf{static_cast<std::uint32_t>(big_endian_at(row, 0) >> (64 - IndexLeaf::max_bits)),
+                   bytes_,
+                   records_,
+                   {}};
+    bytes_ += out.size();
+    if (!read.empty()) leaf.sum = tree_sum(ClusterId::from(cluster_), row, read.octets);
+    leaf.sum -= {before.high, before.low};
+    if (index_ && !index_->empty() &&
+        IndexLeaf::at(*index_, index_->size() / IndexLeaf::bytes - 1).place > leaf.place)
+        index_.reset();
+    if (index_) add_leaf(*index_, leaf);
     return out;
 }
 
 std::string DumpWriter::tail(std::uint64_t unread_keys, std::uint64_t unread_partitions) {
-    TailBody body{records_, {}, unread_keys, unread_partitions};
+    DumpTailBody body{records_, {}, unread_keys, unread_partitions, IndexLeaf::max_bits, {}, {}};
     (void)from_hex(root_.text(), body.root);
-    return part(Kind::tail, records_ + 1, {}, wire::encode_message(body, wire::Style::map));
+    // The leaves of an incremental dump have to fit under those of any full one.
+    if (!head_.is_incremental()) {
+        const std::uint64_t leaves =
+            std::max<std::uint64_t>({records_ / records_per_leaf, head_.partitions, 1});
+        body.index_bits =
+            std::min(body.index_bits, static_cast<std::uint32_t>(std::bit_width(leaves)) - 1);
+    }
+    if (index_) append_big_endian(body.offset, bytes_);
+    for (std::size_t at = 0; index_ && at < index_->size() / IndexLeaf::bytes; ++at) {
+        IndexLeaf leaf = IndexLeaf::at(*index_, at);
+        leaf.place >>= IndexLeaf::max_bits - body.index_bits;
+        add_leaf(body.index, leaf);
+    }
+    return part(DumpPart::tail, records_ + 1, {}, wire::encode_message(body, wire::Style::map));
 }
 
 // ----------------------------------------------------------------------------------------- reading
@@ -108,7 +144,7 @@ Result<DumpReader::Part> DumpReader::next(std::string_view here, bool ended, std
         return fail(Code::corrupt, "there is data after the dump's trailer");
     }
     const std::size_t before = stage_ == Stage::magic ? magic.size() : 0;
-    if (!magic.starts_with(here.substr(0, before)))
+    if (!magic.starts_with(here.substr(0, before)) && here.substr(0, before) != linked_magic)
         return fail(Code::corrupt, "this is not a dump of dyn-dump");
     const std::string_view rest = here.substr(std::min(before, here.size()));
     const Stage was = stage_;
@@ -124,26 +160,22 @@ Result<DumpReader::Part> DumpReader::next(std::string_view here, bool ended, std
 }
 
 Result<DumpReader::Part> DumpReader::part_of(const Frame& frame) {
-    const auto kind = static_cast<Kind>(frame.kind);
-    if (kind == Kind::head && stage_ == Stage::head) {
-        const auto body = wire::decode_message<HeadBody>(frame.body, wire::Style::map);
-        if (!body) return damaged(body.error().message);
+    const auto kind = static_cast<DumpPart>(frame.kind);
+    if (kind == DumpPart::head && stage_ == Stage::head) {
+        auto head = decode_head(frame.body);
+        if (!head) return damaged(head.error().message);
         stage_ = Stage::records;
-        DumpHead head{body->cluster, to_hex(body->cluster_id),
-                      body->wall_ms, body->partitions,
-                      std::nullopt,  body->prefix};
-        if (body->partition >= 0) head.partition = static_cast<unsigned>(body->partition);
-        return head;
+        return std::move(*head);
     }
-    if (kind == Kind::record && stage_ == Stage::records) {
-        const auto object = wire::decode_object(frame.body);
-        if (!object) return damaged(object.error().message);
-        if (frame.key.empty()) return damaged("its key is empty");
+    if ((kind == DumpPart::record || kind == DumpPart::successor) && stage_ == Stage::records) {
+        auto record = decode_record(frame, records_ + 1);
+        if (!record) return damaged(record.error().message);
         root_.add(frame.checksum);
-        return DumpRecord{++records_, std::string(frame.key), {std::string(frame.body)}};
+        ++records_;
+        return std::move(*record);
     }
-    if (kind == Kind::tail && stage_ == Stage::records) {
-        const auto body = wire::decode_message<TailBody>(frame.body, wire::Style::map);
+    if (kind == DumpPart::tail && stage_ == Stage::records) {
+        const auto body = wire::decode_message<DumpTailBody>(frame.body, wire::Style::map);
         if (!body) return fail(Code::corrupt, "the dump's trailer: " + body.error().message);
         if (body->records != records_ || to_hex(body->root) != root_.text())
             return fail(Code::corrupt, "the dump's trailer does not match its records");

@@ -1,16 +1,16 @@
 // Reads and writes dumps: streams of keys and their states that show where they are damaged or cut
 // off.
 //
-//     "DYNDUMP1"
-//     H  number 0                the head: cluster, time and selection
+//     "DYNDUMP1"                 "DYNDUMP2" if it follows an older dump (dump_chain.h)
+//     H  number 0                the head: cluster, time, selection and settings
 //     R  number 1 .. n           a record: key and state
-//     T  number n + 1            the tail: n, the root, and what could not be read
+//     T  number n + 1            the tail: n, the root, what could not be read, and an index
 //
 // Each part has a kind, its number, two lengths, its bytes, and a checksum over all of that. The
 // root is a hash chain over the records' checksums. dyn-dump(1) has the layout. Records are sorted
 // by the positions of their keys, so dumps of equal content have equal roots.
 //
-// Shape:   one part in memory at a time, however long the dump is
+// Shape:   one part in memory at a time, and an index of at most 19 MB
 // Threads: one owner at a time
 // Errors:  corrupt, naming the record
 #pragma once
@@ -20,6 +20,7 @@
 #include <string>
 #include <string_view>
 #include <variant>
+#include <vector>
 
 #include "dynamo/types.h"
 
@@ -27,20 +28,52 @@ namespace dynamo {
 
 struct Frame;
 
-/// What a dump contains.
-struct DumpHead {
-    std::string cluster;
-    std::string cluster_id;             ///< 32 hexadecimal digits
-    std::int64_t wall_ms = 0;           ///< when it was started
-    unsigned partitions = 0;            ///< Q of that cluster
-    std::optional<unsigned> partition;  ///< only this partition
-    std::string prefix;                 ///< only keys with this prefix
-};
-
 struct DumpRecord {
     std::uint64_t number = 0;  ///< from 1
     std::string key;
     KeyState state;
+    /// What the cluster had, if `state` has more so as to replace an older dump's versions. Empty:
+    /// the key was gone.
+    std::optional<KeyState> source = {};
+    [[nodiscard]] const KeyState& as_read() const { return source ? *source : state; }
+};
+
+/// How a cluster keeps its keys.
+struct DumpSettings {
+    Quorums quorums;
+    bool last_write_wins = false;
+    std::vector<PrefixRule> rules;
+};
+
+/// The older dump that a dump follows.
+struct DumpLink {
+    std::int64_t wall_ms = 0;
+    std::string root;
+    /// Some records of the older dumps, without values, for has_loaded().
+    std::vector<DumpRecord> witnesses;
+    bool is_full = false;  ///< this dump has the unchanged keys too, and needs no older one
+};
+
+/// What older dumps hold of a key.
+struct DumpedKey {
+    std::string key;
+    KeyState outline = {};    ///< the state without its values
+    std::string digest = {};  ///< of DumpRecord::as_read(), as in KeyInfo; empty: the key was gone
+    std::uint64_t high = 0;   ///< what that adds to a Merkle tree
+    std::uint64_t low = 0;
+};
+
+/// What a dump contains.
+struct DumpHead {
+    std::string cluster;
+    std::string cluster_id;                     ///< 32 hexadecimal digits
+    std::int64_t wall_ms = 0;                   ///< when it was started
+    unsigned partitions = 0;                    ///< Q of that cluster
+    std::optional<unsigned> partition;          ///< only this partition
+    std::string prefix;                         ///< only keys with this prefix
+    std::optional<DumpSettings> settings = {};  ///< none before release 0.8
+    std::optional<DumpLink> since = {};
+    [[nodiscard]] bool is_incremental() const { return since && !since->is_full; }
 };
 
 /// The end of a dump.
@@ -70,13 +103,25 @@ class DumpWriter {
   public:
     [[nodiscard]] std::string head(const DumpHead& head);
     [[nodiscard]] std::string record(std::string_view key, const KeyState& state);
+    /// Like record(), after a head with `since`: returns the record that takes a cluster from
+    /// `before` to `now`, or nothing if none is needed. `now` is empty for a key that is gone. With
+    /// `may_be_old`, a state that has seen no further write is no change.
+    [[nodiscard]] Result<std::string> change(const DumpedKey& before, const KeyState& now,
+                                             bool may_be_old);
     [[nodiscard]] std::string tail(std::uint64_t unread_keys, std::uint64_t unread_partitions);
     [[nodiscard]] std::uint64_t records() const { return records_; }
     [[nodiscard]] std::string root() const { return root_.text(); }
 
   private:
+    [[nodiscard]] std::string add(char kind, std::string_view body, const DumpedKey& before,
+                                  const KeyState& read);
+
     std::uint64_t records_ = 0;
     DumpRoot root_;
+    DumpHead head_;
+    std::string cluster_;  ///< the bytes of its id
+    std::uint64_t bytes_ = 0;
+    std::optional<std::string> index_ = "";  ///< none if the records are not sorted
 };
 
 /// Reads a dump from bytes as they arrive.

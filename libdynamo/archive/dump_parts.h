@@ -1,0 +1,62 @@
+// The bodies of a dump's parts; dyn-dump(1) has the layout.
+//
+// Threads: thread-safe
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "dynamo/dump.h"
+#include "libdynamo/archive/frames.h"
+#include "libdynamo/base/tree_sum.h"
+#include "libdynamo/version/siblings.h"
+#include "libdynamo/wire/struct_codec.h"
+
+namespace dynamo {
+
+enum class DumpPart : char { head = 'H', record = 'R', successor = 'S', tail = 'T' };
+
+[[nodiscard]] Bytes encode_head(const DumpHead& head);
+[[nodiscard]] Result<DumpHead> decode_head(BytesView body);
+/// Returns the body of a successor, whose `source` differs from its `state`.
+[[nodiscard]] Bytes encode_successor(const Object& state, const Object& source);
+/// Reads a record or a successor.
+[[nodiscard]] Result<DumpRecord> decode_record(const Frame& frame, std::uint64_t number);
+
+/// Returns the first 64 bits of the position, then the key: records are sorted by it.
+[[nodiscard]] Bytes row_of_key(BytesView key);
+
+/// The records whose positions begin with the same bits.
+struct IndexLeaf {
+    std::uint32_t place = 0;  ///< those bits
+    std::uint64_t offset = 0;
+    std::uint64_t number = 0;  ///< of the first record
+    TreeSum sum;               ///< in an incremental dump, by how much it has changed
+    static constexpr std::size_t bytes = 36;
+    static constexpr unsigned max_bits = 19;
+    void append_to(Bytes& index) const;
+    [[nodiscard]] static IndexLeaf at(BytesView index, std::size_t entry);
+};
+/// Appends the leaf, or adds its sum to the last one if that has the same place.
+void add_leaf(Bytes& index, const IndexLeaf& leaf);
+
+struct DumpTailBody {
+    std::uint64_t records = 0;
+    Bytes root;
+    std::uint64_t unread_keys = 0;
+    std::uint64_t unread_partitions = 0;
+    std::uint32_t index_bits = 0;
+    Bytes index;
+    Bytes offset;  ///< of this part, in 8 bytes; the last field, so that it is found from the end
+    static constexpr auto fields(auto&& use) {
+        using Body = DumpTailBody;
+        return use(wire::field("records", &Body::records), wire::bin("root", &Body::root),
+                   wire::field("unread_keys", &Body::unread_keys),
+                   wire::field("unread_partitions", &Body::unread_partitions),
+                   wire::field("index_bits", &Body::index_bits), wire::bin("index", &Body::index),
+                   wire::bin("offset", &Body::offset));
+    }
+};
+
+}  // namespace dynamo
