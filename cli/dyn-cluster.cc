@@ -53,7 +53,7 @@ class ClusterTool {
     CommonOptions common_{"dyn-cluster"};
     std::optional<std::string> directory_;
     std::vector<Operand> operands_;
-    unsigned nodes_ = 3;
+    std::optional<unsigned> nodes_;
     unsigned zones_ = 0;
     std::optional<unsigned> base_port_;
     bool all_ = false;
@@ -93,9 +93,11 @@ Spec ClusterTool::spec() {
 void ClusterTool::build(App& app) {
     App& start = app.verb(
         "start", "start a new cluster, or a stopped one again, and wait until it is healthy");
-    start.option(
-        {.letter = "", .name = "--nodes", .help = "number of nodes; default: 3", .value = "N"},
-        nodes_);
+    start.option({.letter = "",
+                  .name = "--nodes",
+                  .help = "number of nodes; default: 3, or those of the stopped cluster",
+                  .value = "N"},
+                 nodes_);
     start.option({.letter = "",
                   .name = "--base-port",
                   .help = "client port of n1; default: 7100",
@@ -231,7 +233,8 @@ int ClusterTool::report(const Result<void>& done) const {
 int ClusterTool::start() {
     const Reporter reporter = common_.reporter();
     constexpr unsigned most_nodes = 100;
-    if (nodes_ == 0 || nodes_ > most_nodes) {
+    const unsigned nodes = nodes_.value_or(3);
+    if (nodes == 0 || nodes > most_nodes) {
         return reporter.usage(Error{Code::bad_request, "--nodes is between 1 and 100"});
     }
     auto directory = ClusterDirectory::open(this->directory(), Access::make);
@@ -258,7 +261,7 @@ int ClusterTool::start() {
                             : other_zones      ? "--zones"
                                                : "--keys"));
         }
-        if (there != nodes_) {
+        if (nodes_ && there != nodes) {
             return reporter.error(
                 Error{Code::refused, fmt::format("{} holds a cluster of {} nodes", where, there)},
                 {},
@@ -288,10 +291,10 @@ int ClusterTool::start() {
         return reporter.error(used.error());
     }
     LocalCluster cluster(std::move(*directory), std::move(state), reporter, patience_);
-    const auto formed = cluster.form(nodes_);
+    const auto formed = cluster.form(nodes);
     if (formed) {
         reporter.remark(fmt::format(
-            "{} nodes form a healthy cluster; next: eval \"$(dyn-cluster --dir {} env)\"", nodes_,
+            "{} nodes form a healthy cluster; next: eval \"$(dyn-cluster --dir {} env)\"", nodes,
             cluster.directory().path().string()));
     }
     return report(formed);

@@ -2,13 +2,18 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <chrono>
+#include <deque>
+#include <filesystem>
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <string>
 
 #include "cli/common/bulk/key_pages.h"
 #include "cli/common/bulk/losses.h"
+#include "cli/common/dumps/chain_files.h"
+#include "cli/common/dumps/chain_input.h"
 #include "cli/common/dumps/unread.h"
 #include "cli/common/dumps/window.h"
 #include "cli/common/io/interrupt.h"
@@ -17,6 +22,7 @@
 #include "cli/common/kv/key_list.h"
 #include "cli/common/tool/options.h"
 #include "cli/common/tool/spec.h"
+#include "cli/dump/changed_ranges.h"
 #include "dynamo/dump.h"
 
 namespace dynamo::cli {
@@ -32,8 +38,15 @@ class DumpTool {
     int dump();
     [[nodiscard]] Result<DumpHead> head_of(const RingView& ring) const;
     [[nodiscard]] Result<void> write(std::string_view octets);
-    [[nodiscard]] Result<void> dump_all(Client& client, const DumpHead& head);
-    [[nodiscard]] Result<void> dump_partition(Client& client, const KeyQuery& query);
+    [[nodiscard]] Result<void> follow(DumpHead& head);
+    [[nodiscard]] Result<void> dump_all(Client& client, CommonOptions::Operator& with,
+                                        const DumpHead& head);
+    [[nodiscard]] Result<void> dump_changes(Client& client, KeyQuery query,
+                                            const std::vector<TreeRange>& ranges);
+    [[nodiscard]] Result<void> dump_range(Client& client, const KeyQuery& query,
+                                          std::vector<DumpedKey> dumped);
+    [[nodiscard]] Result<void> read(Client& client, DumpedKey key, bool may_be_old);
+
     [[nodiscard]] std::optional<KeyPage> next_page(Client& client, unsigned partition);
     [[nodiscard]] Result<void> take_answers(Client& client, bool all);
     [[nodiscard]] Result<void> finish();
@@ -45,13 +58,19 @@ class DumpTool {
     unsigned r_ = 0;
     unsigned max_rate_ = 0;
     std::string output_ = "-";
+    std::string since_;
+    bool full_ = false;
 
+    std::optional<DumpChain> chain_;
+
+    /// For each slot of the window: what the chain has, and whether the answer may be older.
+    std::deque<std::pair<DumpedKey, bool>> asked_;
     DumpWriter writer_;
     std::optional<OutputFile> file_;
     std::string kept_as_;
     KeyPages pages_{{}, 0};
     Window<KeyState> window_;
-    Progress progress_;
+    Progress progress_{"records"};
     double share_ = 0;
     std::chrono::steady_clock::time_point begun_ = std::chrono::steady_clock::now();
     std::uint64_t bytes_ = 0;
@@ -66,18 +85,21 @@ Spec DumpTool::spec() {
             "Each key is read from R nodes, as dyn-get does, with its siblings, tombstones and "
             "version clock, so that dyn-load can merge it into any cluster. Every record has a "
             "checksum; the trailer has their number and a root hash. A key that is written during "
-            "the dump is in it as it was before or after that write.",
+            "the dump is in it as it was before or after that write. A dump also has the rules for "
+            "prefixes, and N, R and W.",
         .build = [this](App& app) { build(app); },
         .examples = {{"dyn-dump -o monday.dump", "Back up the cluster."},
+                     {"dyn-dump --since monday.dump -o tuesday.dump",
+                      "Back up what has changed since."},
                      {"dyn-dump | gzip >monday.dump.gz", "Back up the cluster in compressed form."},
                      {"dyn-dump --prefix cart: --max-rate 1000 -o carts.dump",
                       "Back up some keys, slowly."},
                      {"dyn-dump | dyn-load --seed other:7100",
                       "Copy all data to another cluster."}},
-        .exits = with_failures(
-            {{exits::done, "the dump is complete"},
-             {exits::partial,
-              "some keys could not be read, a partition is lost, or the dump was interrupted"}}),
+        .exits = with_failures({{exits::done, "the dump is complete"},
+                                {exits::partial,
+                                 "some keys could not be read, a partition is lost, -r let few "
+                                 "owners suffice, or the dump was interrupted"}}),
     };
 }
 
@@ -89,6 +111,17 @@ void DumpTool::build(App& app) {
                 .value = "FILE"},
                output_);
     app.option({.letter = "",
+                .name = "--since",
+                .help = "write only what has changed since this dump, deletes included. If it is "
+                        "incremental itself, the dumps before it must be in its directory",
+                .value = "FILE"},
+               since_);
+    app.flag({.letter = "",
+              .name = "--full",
+              .help = "with --since: also write the unchanged keys, so that the older dumps are "
+                      "not needed any more"},
+             full_);
+    app.option({.letter = "",
                 .name = "--prefix",
                 .help = "only keys with this prefix, in the given encoding",
                 .value = "P"},
@@ -97,7 +130,8 @@ void DumpTool::build(App& app) {
                partition_);
     app.count({.letter = "-r",
                .name = "",
-               .help = "replicas to read each key from; default: the cluster's R",
+               .help = "replicas to read each key from, and owners that suffice for a listing; "
+                       "default: the cluster's R",
                .value = "N"},
               r_);
     app.option(
@@ -125,13 +159,55 @@ Result<DumpHead> DumpTool::head_of(const RingView& ring) const {
     if (!prefix) {
         return std::unexpected(prefix.error());
     }
-    const auto now = std::chrono::system_clock::now().time_since_epoch();
     return DumpHead{ring.cluster,
                     ring.cluster_id,
-                    std::chrono::duration_cast<std::chrono::milliseconds>(now).count(),
+                    wall_now_ms(),
                     ring.partitions,
                     partition_,
-                    std::move(*prefix)};
+                    std::move(*prefix),
+                    DumpSettings{ring.quorums(), ring.last_write_wins, ring.rules}};
+}
+
+/// Makes it the head of the dump after that of --since.
+Result<void> DumpTool::follow(DumpHead& head) {
+    const auto paths = chain_ending_in(since_);
+    if (!paths) {
+        return std::unexpected(paths.error());
+    }
+    std::error_code ignored;
+    const auto is_output = [&](const std::string& path) {
+        return std::filesystem::equivalent(path, output_, ignored);
+    };
+    if (!full_ && std::ranges::any_of(*paths, is_output)) {
+        return fail(Code::bad_request, "the new dump needs " + output_ +
+                                           ", so it cannot replace it; choose another name");
+    }
+    auto chain = open_chain(*paths);
+    if (!chain) {
+        return std::unexpected(chain.error());
+    }
+    const DumpHead& older = chain->head();
+    if (older.cluster_id != head.cluster_id) {
+        return fail(Code::bad_request, since_ + " is of another cluster; make a full dump first");
+    }
+    if ((!head.prefix.empty() && head.prefix != older.prefix) ||
+        (head.partition && head.partition != older.partition)) {
+        return fail(
+            Code::bad_request,
+            since_ +
+                " has other keys; leave --prefix and --partition out, and those of it are used");
+    }
+    auto link = chain->link(full_);
+    if (!link) {
+        return std::unexpected(link.error());
+    }
+    head.prefix = older.prefix;
+    head.partition = older.partition;
+    // Links are sorted by time, also if the clock went back.
+    head.wall_ms = std::max(head.wall_ms, older.wall_ms + 1);
+    head.since = std::move(*link);
+    chain_ = std::move(*chain);
+    return {};
 }
 
 Result<void> DumpTool::write(std::string_view octets) {
@@ -156,25 +232,73 @@ std::optional<KeyPage> DumpTool::next_page(Client& client, unsigned partition) {
     }
 }
 
-Result<void> DumpTool::dump_partition(Client& client, const KeyQuery& query) {
+Result<void> DumpTool::read(Client& client, DumpedKey key, bool may_be_old) {
+    while (!window_.has_room()) {
+        client.poll(std::chrono::milliseconds(50));
+        if (auto taken = take_answers(client, false); !taken) {
+            return taken;
+        }
+    }
+    client.state_async(key.key, r_, window_.open({0, key.key, {}, {}}));
+    asked_.emplace_back(std::move(key), may_be_old);
+    return {};
+}
+
+/// Reads the keys that are not as in `dumped`, also those that are gone.
+Result<void> DumpTool::dump_range(Client& client, const KeyQuery& query,
+                                  std::vector<DumpedKey> dumped) {
+    auto older = dumped.begin();
+    bool may_lack = false;
+    // A key that may only be missing in the listing does not count as deleted.
+    const auto read_gone = [&](const std::string* until) {
+        Result<void> done;
+        for (; done && older != dumped.end() &&
+               (!until ||
+                (older->key != *until && listing_place(older->key) < listing_place(*until)));
+             ++older) {
+            done =
+                may_lack || older->digest.empty() ? done : read(client, std::move(*older), false);
+        }
+        return done;
+    };
     pages_.turn_to(query);
-    while (!pages_.at_end() && !interrupted()) {
-        const auto page = next_page(client, *query.partition);
+    while (!pages_.at_end()) {
+        const auto page = interrupted() ? std::nullopt : next_page(client, *query.partition);
         if (!page) {
             return {};
         }
-        if (page->lost) {
+        if (page->lost || page->partial) {
+            may_lack = true;
             progress_.clear();
-            unread_.partition(*query.partition, lost_keys_error(), common_.reporter());
+            unread_.partition(*query.partition, page->lost ? lost_keys_error() : few_owners_error(),
+                              common_.reporter());
         }
         for (const KeyInfo& info : page->keys) {
-            while (!window_.has_room()) {
-                client.poll(std::chrono::milliseconds(50));
-                if (auto taken = take_answers(client, false); !taken) {
-                    return taken;
-                }
+            Result<void> done = read_gone(&info.key);
+            const bool is_dumped = older != dumped.end() && older->key == info.key;
+            DumpedKey key = is_dumped ? std::move(*older++) : DumpedKey{info.key};
+            if (done && (full_ || info.digest.empty() || info.digest != key.digest)) {
+                done = read(client, std::move(key), may_lack);
             }
-            client.state_async(info.key, r_, window_.open({0, info.key, {}, {}}));
+            if (!done) {
+                return done;
+            }
+        }
+    }
+    return read_gone(nullptr);
+}
+
+Result<void> DumpTool::dump_changes(Client& client, KeyQuery query,
+                                    const std::vector<TreeRange>& ranges) {
+    for (const TreeRange& range : ranges) {
+        auto dumped = chain_->keys(*query.partition, range.level, range.node);
+        if (!dumped) {
+            return std::unexpected(dumped.error());
+        }
+        query.tree_level = range.level;
+        query.tree_node = range.node;
+        if (auto done = dump_range(client, query, std::move(*dumped)); !done) {
+            return done;
         }
     }
     return {};
@@ -184,13 +308,18 @@ Result<void> DumpTool::dump_partition(Client& client, const KeyQuery& query) {
 Result<void> DumpTool::take_answers(Client& client, bool all) {
     for (;;) {
         while (auto slot = window_.take()) {
-            if (!*slot->answer) {
+            const auto [before, may_be_old] = std::move(asked_.front());
+            asked_.pop_front();
+            const Result<KeyState>& state = *slot->answer;
+            const Result<std::string> record = !state   ? std::unexpected(state.error())
+                                               : chain_ ? writer_.change(before, *state, may_be_old)
+                                               : state->empty() ? ""
+                                                                : writer_.record(slot->key, *state);
+            if (!record) {
                 progress_.clear();
-                unread_.key(common_.key_text(slot->key), slot->answer->error(), common_.reporter());
-            } else if (!(*slot->answer)->empty()) {
-                if (auto put = write(writer_.record(slot->key, **slot->answer)); !put) {
-                    return put;
-                }
+                unread_.key(common_.key_text(slot->key), record.error(), common_.reporter());
+            } else if (auto put = write(*record); !put) {
+                return put;
             }
         }
         progress_.show(writer_.records(), unread_.keys(), share_);
@@ -201,17 +330,29 @@ Result<void> DumpTool::take_answers(Client& client, bool all) {
     }
 }
 
-Result<void> DumpTool::dump_all(Client& client, const DumpHead& head) {
+Result<void> DumpTool::dump_all(Client& client, CommonOptions::Operator& with,
+                                const DumpHead& head) {
     if (auto put = write(writer_.head(head)); !put) {
         return put;
     }
-    const unsigned first = partition_.value_or(0);
-    const unsigned last = partition_.value_or(head.partitions - 1);
+    const unsigned first = head.partition.value_or(0);
+    const unsigned last = head.partition.value_or(head.partitions - 1);
+    ChangedRanges changed(with.admin, with.ring);
+    const auto losses = chain_ ? known_losses(with.admin) : std::vector<PartitionLoss>();
+    const auto ranges_of = [&](unsigned partition) {
+        const PartitionTree dumped = chain_->tree(partition);
+        // Only a listing tells of a loss.
+        const bool is_lost = std::ranges::count(losses, partition, &PartitionLoss::partition) > 0;
+        return full_ || is_lost ? ChangedRanges::all(dumped) : changed.find(dumped);
+    };
     for (unsigned at = first; at <= last && !interrupted(); ++at) {
         KeyQuery query;
         query.partition = at;
         query.prefix = head.prefix;
-        if (auto done = dump_partition(client, query); !done) {
+        query.r = r_;
+        if (auto done =
+                chain_ ? dump_changes(client, query, ranges_of(at)) : dump_range(client, query, {});
+            !done) {
             return done;
         }
         share_ = (at + 1 - first) / static_cast<double>(last + 1 - first);
@@ -286,13 +427,20 @@ int DumpTool::dump() {
         return reporter.usage(Error{
             Code::bad_request, "a dump is binary; redirect it to a file or a pipe, or use -o"});
     }
-    const auto with = common_.open_with_ring();
+    if (full_ && since_.empty()) {
+        return reporter.usage(
+            Error{Code::bad_request, "--full goes with --since; every other dump is full"});
+    }
+    auto with = common_.open_with_ring();
     if (!with) {
         return reporter.error(with.error());
     }
-    const auto head = head_of(with->ring);
+    auto head = head_of(with->ring);
     if (!head) {
         return reporter.error(head.error());
+    }
+    if (const auto follows = since_.empty() ? Result<void>() : follow(*head); !follows) {
+        return reporter.error(follows.error());
     }
     auto client = common_.open_client();
     if (!client) {
@@ -306,7 +454,7 @@ int DumpTool::dump() {
     pages_ = KeyPages({}, max_rate_);
     pages_.show_hidden();
     catch_interrupt();
-    const auto dumped_all = dump_all(*client, *head);
+    const auto dumped_all = dump_all(*client, *with, *head);
     progress_.clear();
     if (!dumped_all) {
         return reporter.error(dumped_all.error());

@@ -435,7 +435,7 @@ int GetTool::run_prefix() {
         return reporter.error(client.error());
     }
     catch_interrupt();
-    KeyPages pages({.prefix = std::move(*prefix)}, 0);
+    KeyPages pages({.prefix = std::move(*prefix), .r = r_}, 0);
     bool is_whole = true;
     while (!pages.at_end() && !interrupted()) {
         constexpr std::size_t keys_at_once = 1000;

@@ -13,6 +13,7 @@
 #include "cli/common/lists/csv.h"
 #include "cli/common/tool/options.h"
 #include "cli/common/tool/spec.h"
+#include "cli/keys/sizes.h"
 
 namespace dynamo::cli {
 namespace {
@@ -23,6 +24,8 @@ class KeysTool {
 
   private:
     void build(App& app);
+    void build_sizes(App& app);
+    [[nodiscard]] int list(Client& client, KeyQuery query) const;
     int run();
     [[nodiscard]] bool wanted(const KeyInfo& info) const;
     [[nodiscard]] std::string line_of(const KeyInfo& info) const;
@@ -38,6 +41,10 @@ class KeysTool {
     std::string cursor_;
     std::optional<unsigned> limit_;
     unsigned rate_ = 0;
+    unsigned r_ = 0;
+    unsigned largest_ = 0;
+    bool by_prefix_ = false;
+    std::string delimiters_ = ":/";
 };
 
 Spec KeysTool::spec() {
@@ -53,13 +60,16 @@ Spec KeysTool::spec() {
                      {"dyn-keys --conflicts-only -0 | dyn-merge --batch - -0 --with 'sort -u'",
                       "Merge all conflicts."},
                      {"dyn-keys --count --prefix cart:", "Count the keys with a prefix."},
+                     {"dyn-keys --largest 10", "Show the ten largest keys."},
+                     {"dyn-keys --by-prefix", "Show which kinds of keys take the room."},
                      {"dyn-keys --limit 1000 --format ndjson >page.ndjson",
                       "Take a page; its last line holds the cursor of the next page."},
                      {"dyn-keys -0 --rate 500 | dyn-get --batch - -0 >all.ndjson",
                       "Read all values slowly."}},
         .exits = with_failures({{exits::done, "listed, up to --limit; the list may be empty"},
                                 {exits::partial,
-                                 "a partition is lost, so keys may be missing; or interrupted, and "
+                                 "a partition is lost, or -r let few owners suffice, so keys may "
+                                 "be missing; or interrupted, and "
                                  "standard error names the --cursor to continue with"}}),
     };
 }
@@ -96,9 +106,35 @@ void KeysTool::build(App& app) {
     app.option(
         {.letter = "", .name = "--rate", .help = "most keys to read per second", .value = "N"},
         rate_);
+    app.count({.letter = "-r",
+               .name = "",
+               .help = "owners of a partition that suffice if no more answer; default: N-W+1",
+               .value = "N"},
+              r_);
+    build_sizes(app);
     common_.declare(
         app, {.formats = {"human", "json", "ndjson", "tsv", "csv"}, .keys = true, .lists = true});
     app.action([this] { return run(); });
+}
+
+void KeysTool::build_sizes(App& app) {
+    app.count({.letter = "",
+               .name = "--largest",
+               .help = "print only the N keys, or prefixes, with the most bytes of values",
+               .value = "N"},
+              largest_)
+        .excludes = {"--count", "--cursor", "--limit"};
+    app.flag(
+           {.letter = "",
+            .name = "--by-prefix",
+            .help = "print bytes and keys for each prefix up to the next delimiter after --prefix"},
+           by_prefix_)
+        .excludes = {"--count", "--cursor", "--limit"};
+    app.option({.letter = "",
+                .name = "--delimiters",
+                .help = "with --by-prefix: the characters that end a prefix; default: :/",
+                .value = "CHARS"},
+               delimiters_);
 }
 
 bool KeysTool::wanted(const KeyInfo& info) const {
@@ -157,6 +193,7 @@ int KeysTool::run() {
     KeyQuery query;
     query.partition = partition_;
     query.cursor = cursor_;
+    query.r = r_;
     auto prefix = prefix_from_text(common_, prefix_);
     if (!prefix) {
         return reporter.error(prefix.error());
@@ -169,7 +206,14 @@ int KeysTool::run() {
     if (!client) {
         return reporter.error(client.error());
     }
-    if (common_.format() == Format::csv &&
+    return list(*client, std::move(query));
+}
+
+int KeysTool::list(Client& client, KeyQuery query) const {
+    const Reporter reporter = common_.reporter();
+    const bool adds_up = largest_ > 0 || by_prefix_;
+    KeySizes sizes({largest_, by_prefix_, query.prefix.size(), delimiters_});
+    if (!adds_up && common_.format() == Format::csv &&
         !write_data(csv_line({"key", "siblings", "tombstone", "partition"}))) {
         return exits::server;
     }
@@ -178,12 +222,13 @@ int KeysTool::run() {
     std::uint64_t counted = 0;
     std::size_t left = limit_ ? *limit_ : std::numeric_limits<std::size_t>::max();
     while (!pages.at_end() && left > 0 && !interrupted()) {
-        const auto page = pages.next(*client, left);
+        const auto page = pages.next(client, left);
         if (!page) {
-            return reporter.error(page.error(), {},
-                                  pages.cursor().empty() || page.error().code == Code::bad_request
-                                      ? ""
-                                      : fmt::format("continue with --cursor {}", pages.cursor()));
+            return reporter.error(
+                page.error(), {},
+                pages.cursor().empty() || adds_up || page.error().code == Code::bad_request
+                    ? ""
+                    : fmt::format("continue with --cursor {}", pages.cursor()));
         }
         std::string out;
         for (const KeyInfo& info : page->keys) {
@@ -191,7 +236,9 @@ int KeysTool::run() {
                 continue;
             }
             ++counted;
-            if (!count_) {
+            if (adds_up) {
+                sizes.add(info);
+            } else if (!count_) {
                 out += line_of(info);
                 left -= left > 0 ? 1 : 0;
             }
@@ -199,6 +246,11 @@ int KeysTool::run() {
         if (!out.empty() && !write_data(out)) {
             return exits::server;
         }
+    }
+    if (adds_up) {
+        return pages.conclude(reporter, !pages.at_end()                   ? exits::partial
+                                        : write_data(sizes.text(common_)) ? exits::done
+                                                                          : exits::server);
     }
     return pages.conclude(reporter, count_ ? print_count(counted, pages.at_end()) : finish(pages));
 }

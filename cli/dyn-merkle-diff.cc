@@ -58,6 +58,7 @@ class MerkleDiff {
     std::chrono::milliseconds settle_{500};
     bool verify_tree_ = false;
     std::string save_;
+    std::string other_cluster_;
 
     DiffReport::Style style_;
     DiffReport report_{common_};
@@ -79,7 +80,8 @@ Spec MerkleDiff::spec() {
             "before a key: < or > only the first or only the second node holds it, + or - the "
             "first or the second is newer, ! each has a write that the other lacks, T only deletes "
             "differ. Instead of a node, one side can be a dump of dyn-dump, or the trees of a node "
-            "that --save wrote earlier; then ? marks each key that may have changed since.",
+            "that --save wrote earlier; then ? marks each key that may have changed since. Two "
+            "dumps, and two clusters, are compared key by key; between clusters only values count.",
         .build = [this](App& app) { build(app); },
         .examples = {{"dyn-merkle-diff n1 n3", "Print the keys in which two nodes differ."},
                      {"dyn-merkle-diff n1 --all-replicas --keys -0 | "
@@ -88,6 +90,10 @@ Spec MerkleDiff::spec() {
                      {"dyn-merkle-diff n1 n3 --partition 57 --values",
                       "Show the differing values of one partition."},
                      {"dyn-merkle-diff @monday.dump", "Print what has changed since a backup."},
+                     {"dyn-merkle-diff @monday.dump @tuesday.dump",
+                      "Compare two backups, without a cluster."},
+                     {"dyn-merkle-diff --with-cluster standby:7100",
+                      "Print the keys whose values differ in another cluster."},
                      {"dyn-merkle-diff n1 --save n1.tree", "Save the trees of a node."},
                      {"dyn-merkle-diff @n1.tree --keys",
                       "Later, print the keys that may have changed since."},
@@ -102,14 +108,13 @@ Spec MerkleDiff::spec() {
 }
 
 void MerkleDiff::build(App& app) {
-    app.operands(
-        {.name = "SIDE...",
-         .help =
-             "node names or HOST:PORT; or one dump or saved tree, @FILE or -, alone or with a node",
-         .least = 1,
-         .most = 2,
-         .complete = CommonOptions::live_nodes},
-        nodes_);
+    app.operands({.name = "SIDE...",
+                  .help = "node names or HOST:PORT; or one dump or saved tree, @FILE or -, alone "
+                          "or with a node; or two dumps",
+                  .least = 0,
+                  .most = 2,
+                  .complete = CommonOptions::live_nodes},
+                 nodes_);
     app.flag({.letter = "",
               .name = "--all-replicas",
               .help = "compare the node with every other owner of its partitions"},
@@ -137,6 +142,12 @@ void MerkleDiff::build(App& app) {
                 .value = "FILE"},
                save_)
         .excludes = {"--all-replicas", "--prefix", "--settle", "--summary", "--keys", "--values"};
+    app.option({.letter = "",
+                .name = "--with-cluster",
+                .help = "instead of sides: compare all keys with the cluster of these seeds",
+                .value = "HOST:PORT,..."},
+               other_cluster_)
+        .excludes = {"--all-replicas", "--settle", "--verify-tree", "--save"};
     build_output(app);
     app.action([this] { return run(); });
 }
@@ -296,6 +307,14 @@ int MerkleDiff::run() {
     if (style_.values && common_.format() == Format::tsv) {
         reporter.remark("--format tsv has no columns for --values; use human, json or ndjson");
     }
+    if (nodes_.empty() == other_cluster_.empty()) {
+        return reporter.usage(Error{Code::bad_request, nodes_.empty()
+                                                           ? "SIDE is missing"
+                                                           : "--with-cluster takes no SIDE"});
+    }
+    if (!other_cluster_.empty()) {
+        return file_sides().compare_with_cluster(other_cluster_);
+    }
     if (!save_.empty()) {
         return file_sides().save(save_);
     }
@@ -304,7 +323,8 @@ int MerkleDiff::run() {
             return reporter.usage(
                 Error{Code::bad_request, "a dump or a saved tree has no replicas"});
         }
-        return conclude(file_sides().compare());
+        const int exit = file_sides().compare();
+        return std::ranges::count_if(nodes_, is_file, &Operand::text) == 2 ? exit : conclude(exit);
     }
     if (all_replicas_ != (nodes_.size() == 1)) {
         return reporter.usage(

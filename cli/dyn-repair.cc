@@ -31,7 +31,6 @@ namespace dynamo::cli {
 namespace {
 
 constexpr std::size_t keys_at_once = 1024;
-constexpr std::size_t longest_key_text = 1u << 20;
 
 /// Returns the partitions from `first` to `last`, both included.
 Result<std::vector<unsigned>> range_of_partitions(const RingView& ring, const std::string& first,
@@ -90,7 +89,7 @@ class RepairTool {
 
     std::string prefix_;
     std::string only_key_;
-    Progress progress_;
+    Progress progress_{"keys"};
     std::uint64_t failed_ = 0;
 };
 
@@ -245,8 +244,7 @@ Result<void> RepairTool::repair_keys(KeyRun& keys, const RingView& ring,
 }
 
 Result<void> RepairTool::repair_list(KeyRun& run, const RingView& ring) {
-    auto reader =
-        LineReader::open(keys_from_, common_.separator(), longest_key_text, ListKind::keys);
+    auto reader = LineReader::open(keys_from_, common_.separator(), max_key_line, ListKind::keys);
     if (!reader) {
         return std::unexpected(reader.error());
     }
@@ -262,11 +260,7 @@ Result<void> RepairTool::repair_list(KeyRun& run, const RingView& ring) {
             }
             continue;
         }
-        auto key = line->too_long ? std::unexpected(Error{Code::too_large, "the line is too long"})
-                                  : key_of(common_, *line);
-        if (key && key->empty()) {
-            key = std::unexpected(Error{Code::bad_request, "a key has at least one byte"});
-        }
+        auto key = listed_key(common_, *line);
         if (!key) {
             ++failed_;
             static_cast<void>(

@@ -62,6 +62,10 @@ Spec RingTool::spec() {
                       "Move all data off a node, and remove it."},
                      {"dyn-ring replace n2 127.0.0.1:7140 --lost && dyn-ring plan --rate 40MiB",
                       "Replace a node whose disk is lost."},
+                     {"dyn-ring replication --copies 5 && dyn-ring commit --wait",
+                      "Keep five copies of each key."},
+                     {"dyn-ring remove n2 n3 --lost --without-majority && dyn-ring plan",
+                      "Go on after most members are gone for good."},
                      {"dyn-ring drain n2 --timeout 1m && ssh n2 reboot",
                       "Reboot a node without failed requests."},
                      {"dyn-ring prefix session: --ttl 8h && dyn-ring commit",
@@ -175,10 +179,11 @@ int RingTool::check() {
     }
     std::string out;
     if (common_.json()) {
-        const nlohmann::ordered_json object = {{"schema", common_.reporter().schema()},
-                                               {"healthy", seen->healthy()},
-                                               {"reasons", seen->reasons},
-                                               {"next", seen->next}};
+        nlohmann::ordered_json object = {{"schema", common_.reporter().schema()},
+                                         {"healthy", seen->healthy()},
+                                         {"reasons", seen->reasons},
+                                         {"next", seen->next}};
+        put_verdict(object, *seen);
         out = dumped(object) + "\n";
     } else if (seen->healthy()) {
         out = "healthy\n";
@@ -186,8 +191,14 @@ int RingTool::check() {
         for (std::size_t at = 0; at < seen->reasons.size(); ++at) {
             out += fmt::format("{}; next: {}\n", seen->reasons[at], seen->next[at]);
         }
+        if (!seen->effect.empty()) {
+            out.insert(seen->is_outage ? 0 : out.size(), seen->effect + "\n");
+        }
     }
     const int printed = print(out);
+    for (const std::string& note : seen->notes) {
+        common_.reporter().remark(note);
+    }
     return printed == exits::done && !seen->healthy() ? exits::no : printed;
 }
 

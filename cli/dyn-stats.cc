@@ -150,6 +150,10 @@ Result<std::vector<NodeStats>> StatsTool::ask(Admin& admin) const {
 }
 
 bool StatsTool::wanted(const std::string& name) const {
+    // The buckets of histograms are for programs.
+    if (operands_.empty() && common_.format() == Format::human && name.contains(".le_")) {
+        return false;
+    }
     return operands_.empty() || std::ranges::any_of(operands_, [&name](const Operand& glob) {
                return ::fnmatch(glob.text.c_str(), name.c_str(), 0) == 0;
            });
@@ -168,9 +172,7 @@ Result<Sample> StatsTool::gather(Admin& admin) const {
     if (!nodes) {
         return std::unexpected(nodes.error());
     }
-    using std::chrono::milliseconds;
-    const auto now = std::chrono::system_clock::now().time_since_epoch();
-    return Sample{std::chrono::duration_cast<milliseconds>(now).count(), std::move(*nodes)};
+    return Sample{wall_now_ms(), std::move(*nodes)};
 }
 
 bool StatsTool::redraws() const {
@@ -248,7 +250,16 @@ int StatsTool::run() {
         return reporter.error(admin.error());
     }
     const auto sample = gather(*admin);
+    const bool is_scraped = common_.format() == Format::prom;
     if (!sample) {
+        if (is_scraped && sample.error().code != Code::bad_request) {
+            // Without a ring, only the addresses are known.
+            Sample silent;
+            for (const std::string& seed : node_ ? std::vector{*node_} : common_.seeds()) {
+                silent.nodes.push_back({seed, std::unexpected(sample.error()), {}});
+            }
+            static_cast<void>(show(silent, nullptr));
+        }
         return reporter.error(sample.error());
     }
     const auto answers = [](const NodeStats& node) { return node.stats.has_value(); };
@@ -266,6 +277,7 @@ int StatsTool::run() {
         }
     }
     if (!any) {
+        static_cast<void>(is_scraped ? show(*sample, nullptr) : 0);
         return exit;
     }
     const int shown = show(*sample, nullptr);

@@ -11,32 +11,21 @@
 #include <vector>
 
 #include "cli/common/cluster/cluster_health.h"
+#include "cli/common/cluster/print.h"
 #include "cli/common/cluster/sample.h"
 #include "cli/common/io/interrupt.h"
 #include "cli/common/tool/options.h"
 #include "cli/common/tool/spec.h"
+#include "cli/top/hot.h"
+#include "cli/top/screen.h"
 
 namespace dynamo::cli {
 namespace {
 
-/// What one node did since the last look; none: it did not answer, or was restarted meanwhile.
-struct Row {
-    std::string node;
-    std::string state;
-    bool answers = false;
-    std::optional<double> puts;  ///< a second; deletes are puts
-    std::optional<double> gets;
-    std::optional<double> put_p99;  ///< microseconds
-    std::optional<double> get_p99;
-    std::uint64_t hints = 0;
-    std::uint64_t stored = 0;
-    std::uint64_t free = 0;
-    std::string work;  ///< in the background
-};
-
 struct Look {
     ClusterHealth health;
     Sample sample;
+    std::vector<RequestSample> requests = {};
 };
 
 class TopTool {
@@ -46,13 +35,16 @@ class TopTool {
   private:
     void build(App& app);
     int run();
-    [[nodiscard]] static Result<Look> look(Admin& admin);
-    [[nodiscard]] static std::vector<Row> rows_of(const Look& before, const Look& now);
-    [[nodiscard]] std::string text_of(const Look& now, const std::vector<Row>& rows) const;
+    [[nodiscard]] Result<Look> look(Admin& admin) const;
+    [[nodiscard]] static std::vector<TopRow> rows_of(const Look& before, const Look& now);
+    [[nodiscard]] int show_hot(const Look& now) const;
+    [[nodiscard]] bool redraws() const { return !once_ && ::isatty(STDOUT_FILENO) == 1; }
+    [[nodiscard]] int draw(const std::string& text) const;
     [[nodiscard]] int show(const Look& before, const Look& now) const;
 
     CommonOptions common_{"dyn-top"};
     bool once_ = false;
+    bool keys_ = false;
     std::chrono::milliseconds interval_{1000};
 };
 
@@ -61,11 +53,13 @@ Spec TopTool::spec() {
         .name = "dyn-top",
         .brief = "show what the nodes of a cluster do",
         .about =
-            "One row for each node: requests a second, latency, hints, disk, and work in the "
-            "background. Below them, what is wrong with the cluster and what to do about it. A "
+            "One row for each node, zone and the whole cluster: requests a second, failed ones, "
+            "latency of the last minute, hints, disk, and work in the background. Below them, what "
+            "is wrong with the cluster and what to do about it. A "
             "terminal is redrawn until Ctrl-C.",
         .build = [this](App& app) { build(app); },
         .examples = {{"dyn-top --once", "Look for a second, and print the table once."},
+                     {"dyn-top --keys --once", "Find the keys with the most requests."},
                      {"dyn-top --once --format tsv | awk '$2 != \"up\" { print $1 }'",
                       "Print the names of the nodes that are not up."}},
         .exits = with_failures({{exits::done, "printed"}}),
@@ -74,6 +68,11 @@ Spec TopTool::spec() {
 
 void TopTool::build(App& app) {
     app.flag({.letter = "", .name = "--once", .help = "print once and exit"}, once_);
+    app.flag({.letter = "",
+              .name = "--keys",
+              .help = "show the keys, partitions and clients with the most requests instead; the "
+                      "nodes take samples only while this runs"},
+             keys_);
     app.option({.letter = "",
                 .name = "--interval",
                 .help = "time between two looks; default: 1s",
@@ -83,7 +82,7 @@ void TopTool::build(App& app) {
     app.action([this] { return run(); });
 }
 
-Result<Look> TopTool::look(Admin& admin) {
+Result<Look> TopTool::look(Admin& admin) const {
     auto health = survey(admin);
     if (!health) {
         return std::unexpected(health.error());
@@ -96,8 +95,15 @@ Result<Look> TopTool::look(Admin& admin) {
     }
     auto stats = admin.all_stats_at(addresses);
     Look seen{std::move(*health), {}};
-    const auto now = std::chrono::system_clock::now().time_since_epoch();
-    seen.sample.wall_ms = std::chrono::duration_cast<std::chrono::milliseconds>(now).count();
+    seen.sample.wall_ms = wall_now_ms();
+    if (keys_) {
+        for (auto& sample : admin.samples_at(addresses, 2 * interval_ + std::chrono::seconds(5))) {
+            if (!sample && sample.error().code == Code::not_permitted) {
+                return std::unexpected(sample.error());
+            }
+            seen.requests.push_back(std::move(sample).value_or(RequestSample{}));
+        }
+    }
     auto next = stats.begin();
     for (const MemberReport& member : seen.health.members) {
         if (member.status) {
@@ -124,11 +130,12 @@ std::string work_text(const MemberReport& member, const NodeChanges& changes) {
     return fmt::format("{}", fmt::join(parts, ", "));
 }
 
-std::vector<Row> TopTool::rows_of(const Look& before, const Look& now) {
-    std::vector<Row> rows;
+std::vector<TopRow> TopTool::rows_of(const Look& before, const Look& now) {
+    std::vector<TopRow> rows;
     for (const MemberReport& member : now.health.members) {
-        Row& row = rows.emplace_back();
+        TopRow& row = rows.emplace_back();
         row.node = member.node.name;
+        row.zone = member.node.zone;
         row.state = member.state(now.health.newest_ring);
         if (!member.status) {
             continue;
@@ -154,7 +161,8 @@ std::vector<Row> TopTool::rows_of(const Look& before, const Look& now) {
             const auto found = stats->stats->find(name);
             return found == stats->stats->end() ? std::nullopt : std::optional(found->second);
         };
-        row.puts = rate("put.count") + rate("del.count");
+        row.puts = rate("put.count") + rate("del.count") + rate("add.count");
+        row.failed = rate("requests.failed");
         row.gets = rate("get.count");
         row.put_p99 = latency("put.latency.p99");
         row.get_p99 = latency("get.latency.p99");
@@ -163,50 +171,7 @@ std::vector<Row> TopTool::rows_of(const Look& before, const Look& now) {
     return rows;
 }
 
-std::string rate_text(const std::optional<double>& rate) {
-    return rate ? fmt::format("{:.0f}", *rate) : "-";
-}
-
-std::string latency_text(const std::optional<double>& microseconds) {
-    return microseconds && *microseconds > 0 ? fmt::format("{:.1f}", *microseconds / 1000) : "-";
-}
-
-Table table_of(const std::vector<Row>& rows, bool for_scripts) {
-    const auto size = [&](std::uint64_t bytes) {
-        return for_scripts ? std::to_string(bytes) : bytes_text(bytes);
-    };
-    Table table({{"NODE"},
-                 {"STATE"},
-                 {"PUT/S", true},
-                 {"GET/S", true},
-                 {"PUT P99 MS", true},
-                 {"GET P99 MS", true},
-                 {"HINTS", true},
-                 {"BYTES", true},
-                 {"FREE", true},
-                 {"WORK"}});
-    for (const Row& row : rows) {
-        const auto known = [&row](const std::string& text) { return row.answers ? text : "-"; };
-        table.add({row.node, row.state, rate_text(row.puts), rate_text(row.gets),
-                   latency_text(row.put_p99), latency_text(row.get_p99),
-                   known(std::to_string(row.hints)), known(size(row.stored)), known(size(row.free)),
-                   row.work.empty() ? "-" : row.work});
-    }
-    return table;
-}
-
-std::string TopTool::text_of(const Look& now, const std::vector<Row>& rows) const {
-    std::string text = fmt::format("{}  ring v{}  {}  {}\n", now.health.ring.cluster,
-                                   now.health.newest_ring, time_text(now.sample.wall_ms),
-                                   now.health.healthy() ? now.health.verdict() : "degraded");
-    text += table_of(rows, false).text();
-    for (std::size_t at = 0; at < now.health.reasons.size(); ++at) {
-        text += fmt::format("! {}\n  {}\n", now.health.reasons[at], now.health.next[at]);
-    }
-    return text;
-}
-
-nlohmann::ordered_json json_of(const Look& now, const std::vector<Row>& rows,
+nlohmann::ordered_json json_of(const Look& now, const std::vector<TopRow>& rows,
                                const std::string& schema) {
     nlohmann::ordered_json object = {{"schema", schema},
                                      {"wall_ms", now.sample.wall_ms},
@@ -215,7 +180,7 @@ nlohmann::ordered_json json_of(const Look& now, const std::vector<Row>& rows,
                                      {"reasons", now.health.reasons},
                                      {"next", now.health.next}};
     auto nodes = nlohmann::ordered_json::array();
-    for (const Row& row : rows) {
+    for (const TopRow& row : rows) {
         nlohmann::ordered_json node = {{"name", row.node}, {"state", row.state}};
         const auto add = [&node](const char* name, const std::optional<double>& value) {
             node[name] = value ? nlohmann::ordered_json(*value) : nlohmann::ordered_json();
@@ -228,9 +193,12 @@ nlohmann::ordered_json json_of(const Look& now, const std::vector<Row>& rows,
         node["stored_bytes"] = row.stored;
         node["free_bytes"] = row.free;
         node["work"] = row.work;
+        add("failed_per_s", row.failed);
+        node["zone"] = as_utf8(row.zone);
         nodes.push_back(std::move(node));
     }
     object["nodes"] = std::move(nodes);
+    put_verdict(object, now.health);
     return object;
 }
 
@@ -240,11 +208,38 @@ int TopTool::show(const Look& before, const Look& now) const {
         return print(dumped(json_of(now, rows, common_.reporter().schema())) + "\n");
     }
     if (common_.format() == Format::tsv) {
-        return print(table_of(rows, true).tsv());
+        return print(top_tsv(rows));
     }
-    // On a terminal, move the cursor home and clear what is below.
-    const bool redraws = !once_ && ::isatty(STDOUT_FILENO) == 1;
-    return print((redraws ? "\x1b[H\x1b[J" : "") + text_of(now, rows));
+    return draw(top_screen(now.health, now.sample.wall_ms, rows,
+                           redraws() ? terminal_size() : TerminalSize{}));
+}
+
+int TopTool::show_hot(const Look& now) const {
+    // The other lines: a head, three titles, two gaps and the cursor.
+    constexpr std::size_t other_lines = 7;
+    constexpr std::size_t usual_rows = 10;
+    const TerminalSize size = redraws() ? terminal_size() : TerminalSize{};
+    const Hot hot =
+        hottest(now.health.ring, now.requests,
+                size.rows > other_lines + 2 ? (size.rows - other_lines) / 3 : usual_rows);
+    if (common_.json()) {
+        nlohmann::ordered_json object = {{"schema", common_.reporter().schema()},
+                                         {"wall_ms", now.sample.wall_ms}};
+        put_hot(object, hot);
+        return print(dumped(object) + "\n");
+    }
+    if (common_.format() == Format::tsv) {
+        return print(hot_tsv(hot));
+    }
+    return draw(fitted(
+        fmt::format("{}  {}  {:.0f} requests/s, sampled\n{}", printable(now.health.ring.cluster),
+                    time_text(now.sample.wall_ms), hot.per_second, hot_text(now.health.ring, hot)),
+        size));
+}
+
+/// On a terminal, moves the cursor home and clears what is below.
+int TopTool::draw(const std::string& text) const {
+    return print((redraws() ? "\x1b[H\x1b[J" : "") + text);
 }
 
 int TopTool::run() {
@@ -262,7 +257,7 @@ int TopTool::run() {
     while (sleep_until(next)) {
         auto now = look(*admin);
         if (now) {
-            const int shown = show(*before, *now);
+            const int shown = keys_ ? show_hot(*now) : show(*before, *now);
             if (once_ || shown != exits::done) {
                 return shown;
             }

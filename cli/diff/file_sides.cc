@@ -7,37 +7,16 @@
 #include <utility>
 
 #include "cli/common/cluster/pairs.h"
+#include "cli/common/dumps/chain_files.h"
 #include "cli/common/io/interrupt.h"
 #include "cli/common/kv/key_list.h"
-#include "cli/diff/dump_side.h"
 
 namespace dynamo::cli {
 namespace {
 
-/// Swaps the two sides of a difference.
-KeyDifference turned(KeyDifference difference) {
-    using Kind = KeyDifference::Kind;
-    std::swap(difference.first, difference.second);
-    switch (difference.kind) {
-        case Kind::only_first:
-            difference.kind = Kind::only_second;
-            break;
-        case Kind::only_second:
-            difference.kind = Kind::only_first;
-            break;
-        case Kind::first_newer:
-            difference.kind = Kind::second_newer;
-            break;
-        case Kind::second_newer:
-            difference.kind = Kind::first_newer;
-            break;
-        case Kind::concurrent:
-        case Kind::tombstone:
-        case Kind::under_changed_leaf:
-            break;
-    }
-    return difference;
-}
+std::string file_in(const std::string& side) { return side == "-" ? side : side.substr(1); }
+
+std::string dump_name(const std::string& side) { return side == "-" ? "the dump" : side.substr(1); }
 
 }  // namespace
 
@@ -45,7 +24,7 @@ bool is_file(const std::string& side) { return side == "-" || side.starts_with("
 
 const std::string& FileSides::file() const { return *std::ranges::find_if(wanted_.sides, is_file); }
 
-std::string FileSides::file_name() const { return file() == "-" ? file() : file().substr(1); }
+std::string FileSides::file_name() const { return file_in(file()); }
 
 Result<std::optional<NodeInfo>> FileSides::other_node(const RingView& ring) const {
     const auto at = std::ranges::find_if_not(wanted_.sides, is_file);
@@ -55,52 +34,138 @@ Result<std::optional<NodeInfo>> FileSides::other_node(const RingView& ring) cons
     return member_named(ring, *at);
 }
 
-/// Returns the number of keys that were compared.
-Result<std::uint64_t> FileSides::compare_dump(CommonOptions::Operator& with, Source source) {
+Result<SideScope> FileSides::scope_in(const RingView& ring) const {
     auto keys_begin = prefix_from_text(common_, wanted_.prefix);
     if (!keys_begin) {
         return std::unexpected(keys_begin.error());
     }
-    if (wanted_.partition && *wanted_.partition >= with.ring.partitions) {
+    if (wanted_.partition && *wanted_.partition >= ring.partitions) {
         return fail(Code::bad_request, fmt::format("there is no partition {}; the ring has {}",
-                                                   *wanted_.partition, with.ring.partitions));
+                                                   *wanted_.partition, ring.partitions));
     }
-    auto node = other_node(with.ring);
+    if (wanted_.anew) {
+        return fail(Code::bad_request, "--verify-tree goes with nodes; a dump has no tree");
+    }
+    auto node = other_node(ring);
     if (!node) {
         return std::unexpected(node.error());
     }
-    auto client = common_.open_client();
-    if (!client) {
-        return std::unexpected(client.error());
+    return SideScope{ring, std::move(*node), wanted_.partition, std::move(*keys_begin)};
+}
+
+/// An incremental dump stands for its chain.
+Result<ChainInput> FileSides::open_dump(const std::string& side, Source source) {
+    auto input = ChainInput::open(file_in(side), std::move(source));
+    if (!input || !input->head().is_incremental()) {
+        return input;
     }
-    DumpSide::Scope scope{std::move(*node), wanted_.partition, std::move(*keys_begin)};
-    const bool dump_first = is_file(wanted_.sides[0]);
-    const std::string its_name = file() == "-" ? "the dump" : file_name();
-    const std::string other = scope.node ? scope.node->name : "the cluster";
-    DumpInput input(std::move(source));
-    DumpSide side(*client, with.admin, with.ring, std::move(scope));
-    const auto compared = side.compare(input, [&](KeyDifference difference) {
-        if (dump_first) {
-            return report_.tell(its_name, other, difference);
-        }
-        return report_.tell(other, its_name, turned(std::move(difference)));
-    });
-    if (!compared) {
-        return std::unexpected(compared.error());
+    if (!input->is_of_files()) {
+        return missing_link(file_in(side), *input->head().since,
+                            "a pipe has no directory to find that in");
     }
+    const auto paths = chain_ending_in(file_in(side));
+    return paths ? ChainInput::open(*paths) : std::unexpected(paths.error());
+}
+
+void FileSides::remark_incomplete(const ChainInput& input) const {
     if (input.tail() && !input.tail()->complete()) {
         common_.reporter().remark(
             "the dump is incomplete: some keys could not be read when it was made");
     }
-    return side.compared();
 }
 
 int FileSides::run_dump(CommonOptions::Operator& with, Source source) {
     const Reporter reporter = common_.reporter();
-    if (wanted_.anew) {
-        return reporter.usage(Error{Code::bad_request, "a dump has no tree"});
+    auto scope = scope_in(with.ring);
+    auto client = common_.open_client();
+    if (!scope || !client) {
+        return reporter.error(scope ? client.error() : scope.error());
     }
-    const auto compared = compare_dump(with, std::move(source));
+    auto input = open_dump(file(), std::move(source));
+    if (const auto fits = input ? scope->narrow(input->head()) : std::unexpected(input.error());
+        !fits) {
+        return interrupted() ? exits::partial : reporter.error(fits.error());
+    }
+    DumpSide dump(*input, *scope);
+    ClusterSide cluster(*client, with, *scope);
+    const std::string other = scope->node ? scope->node->name : "the cluster";
+    const int exit = is_file(wanted_.sides[0])
+                         ? run_sides(dump, cluster, *scope, {dump_name(file()), other})
+                         : run_sides(cluster, dump, *scope, {other, dump_name(file())});
+    remark_incomplete(*input);
+    return exit;
+}
+
+int FileSides::run_two_dumps() {
+    const Reporter reporter = common_.reporter();
+    std::vector<ChainInput> inputs;
+    for (const std::string& side : wanted_.sides) {
+        auto source = Source::named(file_in(side));
+        auto input = source ? open_dump(side, std::move(*source)) : std::unexpected(source.error());
+        if (!input) {
+            return reporter.error(input.error(), dump_name(side));
+        }
+        inputs.push_back(std::move(*input));
+    }
+    const DumpHead& head = inputs[0].head();
+    RingView ring;
+    ring.cluster_id = head.cluster_id;
+    ring.partitions = head.partitions;
+    ring.last_write_wins = head.settings && head.settings->last_write_wins;
+    ring.rules = head.settings ? head.settings->rules : ring.rules;
+    auto scope = scope_in(ring);
+    for (const ChainInput& input : inputs) {
+        if (const auto fits = scope ? scope->narrow(input.head()) : std::unexpected(scope.error());
+            !fits) {
+            return reporter.error(fits.error());
+        }
+    }
+    scope->values_only = head.cluster_id != inputs[1].head().cluster_id;
+    DumpSide first(inputs[0], *scope);
+    DumpSide second(inputs[1], *scope);
+    const int exit = run_sides(first, second, *scope,
+                               {dump_name(wanted_.sides[0]), dump_name(wanted_.sides[1])});
+    for (const ChainInput& input : inputs) {
+        remark_incomplete(input);
+    }
+    return exit;
+}
+
+int FileSides::compare_with_cluster(const std::string& seeds) {
+    const Reporter reporter = common_.reporter();
+    const CommonOptions other = common_.with_seeds(seeds);
+    auto here = common_.open_with_ring();
+    auto there = other.open_with_ring();
+    if (!here || !there) {
+        return here ? reporter.error(there.error(), seeds) : reporter.error(here.error());
+    }
+    if (here->ring.cluster_id == there->ring.cluster_id) {
+        return reporter.usage(Error{Code::bad_request, seeds + " is of the same cluster"},
+                              "to compare replicas, name two nodes");
+    }
+    auto own_client = common_.open_client();
+    auto other_client = other.open_client();
+    auto scope = scope_in(here->ring);
+    if (!scope || !own_client || !other_client) {
+        return reporter.error(!scope       ? scope.error()
+                              : own_client ? other_client.error()
+                                           : own_client.error());
+    }
+    catch_interrupt();
+    report_.set_style(wanted_.style);
+    scope->values_only = true;
+    ClusterSide first(*own_client, *here, *scope);
+    ClusterSide second(*other_client, *there, *scope);
+    const int exit = run_sides(first, second, *scope, {"this cluster", seeds});
+    return second.pages().conclude(reporter, first.pages().conclude(reporter, exit));
+}
+
+int FileSides::run_sides(Side& first, Side& second, const SideScope& scope,
+                         const std::array<std::string, 2>& names) {
+    const Reporter reporter = common_.reporter();
+    const auto compared = compare_sides(first, second, scope, [&](const KeyDifference& difference) {
+        return report_.tell(names[0], names[1], difference);
+    });
     if (!compared) {
         return reporter.error(compared.error());
     }
@@ -181,10 +246,13 @@ int FileSides::run_tree(CommonOptions::Operator& with, Source source) {
 
 int FileSides::compare() {
     const Reporter reporter = common_.reporter();
-    if (std::ranges::all_of(wanted_.sides, is_file) && wanted_.sides.size() == 2) {
-        return reporter.usage(Error{Code::bad_request, "one side must be a node, or left out"});
-    }
     catch_interrupt();
+    report_.set_style(wanted_.style);
+    if (std::ranges::count_if(wanted_.sides, is_file) == 2) {
+        return std::ranges::count(wanted_.sides, "-") == 2
+                   ? reporter.usage(Error{Code::bad_request, "only one side can be standard input"})
+                   : run_two_dumps();
+    }
     auto source = Source::named(file_name());
     if (!source) {
         return reporter.error(source.error());
@@ -197,7 +265,6 @@ int FileSides::compare() {
     if (!with) {
         return reporter.error(with.error());
     }
-    report_.set_style(wanted_.style);
     return *is_tree ? run_tree(*with, std::move(*source)) : run_dump(*with, std::move(*source));
 }
 

@@ -1,10 +1,11 @@
-// The part of dyn-merkle-diff for files: compares a dump or a saved tree with a node or the
-// cluster, and saves trees.
+// The part of dyn-merkle-diff for sides that are no nodes: dumps, saved trees and other clusters.
+// Also saves trees.
 //
 // Threads: one owner
 // Errors:  are printed; the calls return the exit code
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -13,6 +14,7 @@
 #include "cli/common/lists/source.h"
 #include "cli/common/tool/options.h"
 #include "cli/diff/report.h"
+#include "cli/diff/sides.h"
 #include "cli/diff/tree_side.h"
 
 namespace dynamo::cli {
@@ -35,6 +37,8 @@ class FileSides {
 
     /// Compares two sides, at least one of which is a file.
     [[nodiscard]] int compare();
+    /// Compares the cluster with that of other seeds.
+    [[nodiscard]] int compare_with_cluster(const std::string& seeds);
     /// Saves the trees of the one side, a node.
     [[nodiscard]] int save(const std::string& path);
 
@@ -43,7 +47,12 @@ class FileSides {
     [[nodiscard]] std::string file_name() const;
     /// Returns the side that is not a file, if there is one.
     [[nodiscard]] Result<std::optional<NodeInfo>> other_node(const RingView& ring) const;
-    [[nodiscard]] Result<std::uint64_t> compare_dump(CommonOptions::Operator& with, Source source);
+    [[nodiscard]] Result<SideScope> scope_in(const RingView& ring) const;
+    [[nodiscard]] static Result<ChainInput> open_dump(const std::string& side, Source source);
+    [[nodiscard]] int run_sides(Side& first, Side& second, const SideScope& scope,
+                                const std::array<std::string, 2>& names);
+    [[nodiscard]] int run_two_dumps();
+    void remark_incomplete(const ChainInput& input) const;
     [[nodiscard]] int run_dump(CommonOptions::Operator& with, Source source);
     [[nodiscard]] int run_tree(CommonOptions::Operator& with, Source source);
     void remark_tree(const TreeSide& side) const;

@@ -67,7 +67,7 @@ class TreeSide {
     TreeFileReader file_;
     TreeFileHead head_;
     Cost cost_;
-    Progress progress_;
+    Progress progress_{"trees"};
 };
 
 }  // namespace dynamo::cli

@@ -30,7 +30,7 @@ class Copy {
     const CommonOptions& common_;
     const ToDirectory& wanted_;
     DirectoryWriter files_;
-    Progress progress_;
+    Progress progress_{"files"};
     std::uint64_t written_ = 0;
     std::uint64_t unchanged_ = 0;
     std::uint64_t failed_ = 0;
@@ -115,7 +115,7 @@ int Copy::run() {
         return reporter.error(opened.error());
     }
     catch_interrupt();
-    KeyPages pages({.prefix = wanted_.prefix}, 0);
+    KeyPages pages({.prefix = wanted_.prefix, .r = wanted_.r}, 0);
     while (!pages.at_end() && !interrupted() && !is_full_) {
         constexpr std::size_t page_keys = 1000;
         const auto page = pages.next(*client, page_keys);

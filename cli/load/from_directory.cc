@@ -49,7 +49,7 @@ class Load {
     const FromDirectory& wanted_;
     FileWalk walk_;
     RateLimit limit_;
-    Progress progress_;
+    Progress progress_{"files"};
     std::unordered_map<std::string, std::string> paths_;  ///< by key
     bool at_end_ = false;
     std::uint64_t changed_ = 0;

@@ -10,6 +10,7 @@
 
 #include "cli/common/io/interrupt.h"
 #include "cli/repair/upkeep.h"
+#include "libdynamo/text/words.h"
 
 namespace dynamo::cli {
 namespace {
@@ -21,12 +22,6 @@ constexpr auto first_pause = milliseconds(20);
 constexpr auto longest_pause = milliseconds(1000);
 /// After this time, a node that does not answer is more than just restarting.
 constexpr auto stays_away = std::chrono::seconds(10);
-
-std::int64_t now_ms() {
-    return std::chrono::duration_cast<milliseconds>(
-               std::chrono::system_clock::now().time_since_epoch())
-        .count();
-}
 
 bool is_open(const JobShare& share) {
     return share.state == JobState::running || share.state == JobState::paused;
@@ -55,9 +50,13 @@ std::string waits_of(const RingView& ring, const JobShare& share) {
 
 /// Returns what the parts of the job wait for.
 std::string waits_of(const RingView& ring, const JobView& job) {
-    std::set<std::string> all;
+    std::set<std::string, decltype(&is_named_before)> all(is_named_before);
     for (const JobView::Part& part : job.parts) {
-        if (const std::string text = waits_of(ring, part.share); !text.empty()) {
+        if (part.share.state == JobState::running && part.share.waits == JobWaits::for_owners) {
+            for (const std::string& owner : part.share.away) {
+                all.insert(name_of(ring, owner));
+            }
+        } else if (const std::string text = waits_of(ring, part.share); !text.empty()) {
             all.insert(text);
         }
     }
@@ -353,7 +352,7 @@ int Jobs::wait() {
 
 int Jobs::run(Admin& admin, const RingView& ring, const std::vector<unsigned>& partitions,
               const std::string& scope, const Restraint& restraint) {
-    const NewJob job{new_job_id(), partitions, scope, now_ms(), restraint.terms()};
+    const NewJob job{new_job_id(), partitions, scope, wall_now_ms(), restraint.terms()};
     std::optional<int> failed;
     std::size_t begun = 0;
     for (const NodeInfo& node : ring.nodes) {

@@ -76,7 +76,7 @@ class Jobs {
     void print(const Table& table, const nlohmann::ordered_json& json) const;
 
     const CommonOptions& common_;
-    Progress progress_;
+    Progress progress_{"differences found"};
     std::vector<Operand> id_;
     std::chrono::milliseconds patience_{0};  ///< 0: no limit
     bool detach_ = false;

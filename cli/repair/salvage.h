@@ -29,7 +29,7 @@ class SalvageCommand {
     std::vector<Operand> directory_;
     std::string output_;
     DumpWriter writer_;
-    Progress progress_;
+    Progress progress_{"records"};
     Unread unread_;
 };
 

@@ -362,6 +362,7 @@ int Scrub::trees() {
         const auto partitions = partitions_of(with->ring, node);
         for (std::size_t at = 0; at < partitions.size() && !interrupted(); at += trees_at_once) {
             const auto end = std::min(partitions.size(), at + trees_at_once);
+            progress_.count("trees");
             progress_.show(made_, wrong_,
                            static_cast<double>(at) / static_cast<double>(partitions.size()));
             if (!make_trees(with->admin, node,

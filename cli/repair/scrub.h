@@ -55,7 +55,7 @@ class Scrub {
 
     const CommonOptions& common_;
     Restraint restraint_;
-    Progress progress_;
+    Progress progress_{"records"};
     std::optional<std::string> node_;
     std::optional<unsigned> partition_;
     bool check_ = false;

@@ -8,10 +8,10 @@
 #include <nlohmann/json.hpp>
 
 #include "cli/common/cluster/pace.h"
+#include "cli/common/cluster/transfers.h"
+#include "cli/common/cluster/wait.h"
 #include "cli/common/io/files.h"
 #include "cli/ring/estimate.h"
-#include "cli/ring/transfers.h"
-#include "cli/ring/wait.h"
 
 namespace dynamo::cli {
 namespace {
@@ -109,20 +109,19 @@ void RingCommit::build_plan(App& app) {
                  .help = "also write the plan to this file, as JSON",
                  .value = "FILE"},
                 output_);
-    plan.option(
-            {.letter = "",
-             .name = "--rate",
-             .help =
-                 "bytes per second that each node can move, for the estimated time; default: 16MiB",
-             .value = "RATE"},
-            [this](const std::string& text) -> Result<void> {
-                const auto rate = rate_from_text(text);
-                if (!rate) {
-                    return std::unexpected(rate.error());
-                }
-                rate_ = *rate;
-                return {};
-            })
+    plan.option({.letter = "",
+                 .name = "--rate",
+                 .help = "bytes per second that each node can move, for the estimated time; "
+                         "default: the present limit of background work, at most 16MiB",
+                 .value = "RATE"},
+                [this](const std::string& text) -> Result<void> {
+                    const auto rate = rate_from_text(text);
+                    if (!rate) {
+                        return std::unexpected(rate.error());
+                    }
+                    rate_ = *rate;
+                    return {};
+                })
         .excludes = {"--simulate"};  // a saved ring has no sizes, so there is no time to estimate
     plan.option({.letter = "",
                  .name = "--simulate",
@@ -272,7 +271,7 @@ int RingCommit::show_plan(const Plan& plan, const Estimate& costs) const {
         return print(plan_tsv(plan, costs));
     }
     return print(plan_text(plan, costs) +
-                 (!costs.asked ? ""
+                 (!costs.asked || !costs.returned.empty() ? ""
                   : is_doubtful(plan, costs)
                       ? fmt::format("next: dyn-ring discard, or, if this is intended, {}\n",
                                     commit_command(plan, costs))
@@ -327,6 +326,9 @@ int RingCommit::commit() {
     if (!reporter.json() && !plan_id_) {
         write_note(plan_text(**plan, costs));
     }
+    if (!costs.returned.empty()) {
+        return reporter.error(Error{Code::refused, returned_text(costs)}, (*plan)->id);
+    }
     const std::string obstacle = costs.stuck > 0 ? stuck_text(costs) : full_text(**plan, costs);
     if (!obstacle.empty() && !accept_outage_) {
         return reporter.error(Error{Code::refused, obstacle}, (*plan)->id,
@@ -336,7 +338,11 @@ int RingCommit::commit() {
     if (plan_id_) {
         warn(costs);
     }
-    return make(*admin, (*plan)->id, &costs.down);
+    const int exit = make(*admin, (*plan)->id, &costs.down);
+    if (exit == exits::done && (*plan)->losses) {
+        reporter.remark("keys that are not found now read as lost; next: dyn-repair lost");
+    }
+    return exit;
 }
 
 int RingCommit::cancel() {

@@ -8,6 +8,7 @@
 
 #include "cli/common/cluster/print.h"
 #include "cli/common/io/output.h"
+#include "cli/ring/plan_notes.h"
 
 namespace dynamo::cli {
 namespace {
@@ -62,6 +63,33 @@ std::string checks_text(const Plan& plan, const Estimate& estimate) {
                        plan.zones_distinct ? "ok" : "not distinct", copies_text(plan, estimate),
                        disks_text(plan, estimate)) +
            down_text(estimate);
+}
+
+std::string notes_text(const Plan& plan, const Estimate& estimate) {
+    std::string text = plan.losses ? losses_text(*plan.losses, estimate.keys_without_majority) : "";
+    for (const std::string& note : estimate.notes) {
+        text += "NOTE " + note + "\n";
+    }
+    return text + (estimate.returned.empty() ? "" : returned_text(estimate) + "\n");
+}
+
+/// Returns the lowest limit of background work among the nodes that send or receive, and its cause.
+std::pair<std::uint64_t, std::string> present_rate(
+    Admin& admin, const Plan& plan, const std::vector<Result<NodeStatus>>& statuses) {
+    std::pair<std::uint64_t, std::string> lowest = {usual_rate, ""};
+    for (std::size_t at = 0; at < plan.rows.size(); ++at) {
+        const Plan::Row& row = plan.rows[at];
+        if (!statuses[at] || row.owns_before == 0 || (row.gains == 0 && row.gives == 0)) {
+            continue;
+        }
+        const auto upkeep = admin.upkeep_at(row.node.client_address, false);
+        if (upkeep && (upkeep->pace.fixed || !upkeep->pace.idle) && upkeep->pace.rate > 0 &&
+            upkeep->pace.rate < lowest.first) {
+            lowest = {upkeep->pace.rate,
+                      upkeep->pace.fixed ? "dyn-ring throttle" : "the load on " + row.node.name};
+        }
+    }
+    return lowest;
 }
 
 std::string size_text(const Estimate& estimate, std::uint64_t octets, bool plain_numbers) {
@@ -172,7 +200,7 @@ void find_stuck(const ClusterHealth& before, const Plan& plan, Estimate& costs) 
         };
         const auto had = ids_of(ring);
         const auto will = ids_of(plan.after);
-        if (had == will) {
+        if (had == will && ring.quorums() == plan.after.quorums()) {
             continue;
         }
         // A partition can move if enough old owners to copy from and W of its new owners are up.
@@ -184,7 +212,7 @@ void find_stuck(const ClusterHealth& before, const Plan& plan, Estimate& costs) 
         const auto not_lost = static_cast<std::size_t>(
             std::ranges::count_if(had, [&](const auto& id) { return !lost.contains(id); }));
         if (there(had) >= std::min(sources, not_lost) &&
-            there(will) >= std::min<std::size_t>(ring.write_quorum, will.size())) {
+            there(will) >= std::min<std::size_t>(plan.after.write_quorum, will.size())) {
             continue;
         }
         ++costs.stuck;
@@ -209,6 +237,16 @@ std::string stuck_text(const Estimate& costs) {
         costs.stuck, costs.stuck == 1 ? "" : "s", fmt::join(costs.away, ", "),
         costs.away.size() == 1 ? "is" : "are", costs.stuck == 1 ? "it" : "them",
         costs.away.size() == 1 ? "it" : "one", fmt::join(costs.away, " "));
+}
+
+std::string returned_text(const Estimate& costs) {
+    return costs.returned.empty()
+               ? ""
+               : fmt::format(
+                     "{} {} staged as lost, but up again: drop that with dyn-ring discard, or stop "
+                     "{}",
+                     names_text(costs.returned), costs.returned.size() == 1 ? "is" : "are",
+                     costs.returned.size() == 1 ? "it" : "them");
 }
 
 std::string down_text(const Estimate& costs) {
@@ -260,8 +298,16 @@ Estimate estimate(Admin& admin, const Plan& plan, std::uint64_t rate) {
             statuses.back() = fail(Code::unreachable, "another daemon answers there");
         }
     }
-    Estimate costs = estimate(plan, statuses, rate);
+    const auto [limited, cause] =
+        rate == 0 ? present_rate(admin, plan, statuses) : std::pair(rate, std::string());
+    Estimate costs = estimate(plan, statuses, limited);
+    costs.rate_limit = cause;
     if (seen) {
+        costs.notes = plan_notes(*seen, plan);
+        costs.returned = returned_nodes(*seen);
+        if (plan.losses) {
+            costs.keys_without_majority = keys_without_majority(admin, *seen, *plan.losses);
+        }
         find_stuck(*seen, plan, costs);
         costs.down = find_down_receivers(seen->ring, plan, statuses);
     }
@@ -292,8 +338,10 @@ std::string plan_text(const Plan& plan, const Estimate& estimate) {
         out += fmt::format("  ETA {} at {}/s",
                            age_text(static_cast<std::int64_t>(*estimate.seconds) * 1000),
                            bytes_text(estimate.rate));
+        out += estimate.rate_limit.empty() ? "" : ", limited by " + estimate.rate_limit;
     }
-    return out + "\n" + plan_table(plan, estimate, false).text() + checks_text(plan, estimate);
+    return out + "\n" + plan_table(plan, estimate, false).text() + checks_text(plan, estimate) +
+           notes_text(plan, estimate);
 }
 
 std::string plan_tsv(const Plan& plan, const Estimate& estimate) {
@@ -324,6 +372,17 @@ nlohmann::ordered_json plan_json(const Plan& plan, const Estimate& estimate) {
     if (estimate.seconds) {
         object["eta_s"] = *estimate.seconds;
         object["eta_rate"] = estimate.rate;
+    }
+    object.update(quorums_json(plan.after.quorums()));
+    object["notes"] = estimate.notes;
+    object["returned"] = estimate.returned;
+    if (plan.losses) {
+        std::vector<std::string> keys = estimate.keys_without_majority;
+        std::ranges::transform(keys, keys.begin(), as_utf8);
+        object["losses"] = {{"without_copy", plan.losses->without_copy},
+                            {"without_writes", plan.losses->without_writes},
+                            {"without_majority", plan.losses->without_majority},
+                            {"consistent_keys", keys}};
     }
     object["stuck_partitions"] = estimate.stuck;
     object["away"] = estimate.away;
@@ -356,7 +415,8 @@ nlohmann::ordered_json plan_json(const Plan& plan, const Estimate& estimate) {
 }
 
 bool is_doubtful(const Plan& plan, const Estimate& costs) {
-    return !plan.short_partitions.empty() || costs.stuck > 0 ||
+    return !plan.short_partitions.empty() || plan.losses || !costs.returned.empty() ||
+           costs.stuck > 0 ||
            std::ranges::any_of(costs.nodes, [](const auto& node) { return is_too_full(node); });
 }
 

@@ -40,6 +40,10 @@ struct Estimate {
     /// Keys in the partitions that keep too few copies; none if there are no such partitions or no
     /// node was asked.
     std::optional<KeyCount> short_keys;
+    std::string rate_limit;  ///< why the rate is below the default; empty: it is not
+    std::vector<std::string> notes;
+    std::vector<std::string> returned;  ///< members that are staged as lost, and live again
+    std::vector<std::string> keys_without_majority;
 };
 
 /// Returns the estimate for a plan on a saved ring: no node is asked, and it cannot be committed.
@@ -54,6 +58,9 @@ void find_stuck(const ClusterHealth& before, const Plan& plan, Estimate& costs);
 /// Returns "12 partitions cannot move while n4 and n5 are down" with the possible solutions; empty
 /// if all can move.
 [[nodiscard]] std::string stuck_text(const Estimate& costs);
+
+/// Returns why members must not be given up as lost any more; empty if none has returned.
+[[nodiscard]] std::string returned_text(const Estimate& costs);
 
 /// Returns what waits for nodes that are down, one line per case; empty if nothing does.
 [[nodiscard]] std::string down_text(const Estimate& costs);

@@ -1,7 +1,6 @@
 #include "cli/ring/look.h"
 
 #include <fmt/format.h>
-#include <sys/ioctl.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -11,8 +10,10 @@
 
 #include "cli/common/cluster/cluster_health.h"
 #include "cli/common/cluster/print.h"
+#include "cli/common/cluster/reasons.h"
 #include "cli/common/io/files.h"
 #include "cli/common/io/output.h"
+#include "cli/common/io/terminal.h"
 #include "cli/ring/difference.h"
 #include "cli/ring/report.h"
 #include "cli/ring/round_trip.h"
@@ -30,11 +31,8 @@ std::size_t columns_wanted() {
             return *number;
         }
     }
-    winsize size{};
-    if (::ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0 && size.ws_col > 0) {
-        return size.ws_col;
-    }
-    return 80;
+    const std::size_t columns = terminal_size().columns;
+    return columns > 0 ? columns : 80;
 }
 
 }  // namespace
@@ -55,7 +53,8 @@ void RingLook::build(App& app) {
                 node_);
     show.option({.letter = "",
                  .name = "--svg",
-                 .help = "write a picture of the ring to this file instead; - prints it",
+                 .help = "write a picture of the copies by zone, and of what is at risk or moves, "
+                         "to this file instead; - prints it",
                  .value = "FILE"},
                 svg_)
         .excludes = {"--partition", "--node"};
@@ -106,17 +105,20 @@ int RingLook::show() {
     if (!admin) {
         return common_.reporter().error(admin.error());
     }
+    if (svg_) {
+        auto prompt = common_.open_prompt_admin();
+        const auto seen = prompt ? survey(*prompt) : std::unexpected(prompt.error());
+        const auto written = seen ? write_file(*svg_, ring_svg(seen->ring, down_members(*seen)))
+                                  : std::unexpected(seen.error());
+        return written ? exits::done : common_.reporter().error(written.error());
+    }
     const auto ring = admin->ring();
     return ring ? show_ring(*ring) : common_.reporter().error(ring.error());
 }
 
 int RingLook::show_ring(const RingView& ring) {
     const Reporter reporter = common_.reporter();
-    if (svg_) {
-        const std::string picture = ring_svg(ring);
-        const auto written = write_file(*svg_, picture);
-        return written ? exits::done : reporter.error(written.error());
-    }
+
     if (partition_) {
         if (*partition_ >= ring.partitions) {
             return reporter.error(Error{

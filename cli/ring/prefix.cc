@@ -5,10 +5,10 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "cli/common/cluster/prefix_search.h"
 #include "cli/common/cluster/print.h"
+#include "cli/common/cluster/wait.h"
 #include "cli/common/kv/key_list.h"
-#include "cli/ring/prefix_search.h"
-#include "cli/ring/wait.h"
 
 namespace dynamo::cli {
 namespace {
@@ -16,8 +16,6 @@ namespace {
 using Consistency = PrefixRule::Consistency;
 
 constexpr std::chrono::hours longest_ttl{24 * 366 * 100};
-/// A new ring needs some rounds of gossip.
-constexpr std::chrono::seconds patience{30};
 
 /// Returns the rule of exactly this prefix, as the staged changes leave it.
 std::optional<PrefixRule> rule_to_be(const RingView& ring, const std::string& prefix) {
@@ -189,13 +187,13 @@ int RingPrefix::remove(Admin& admin, const RingView& ring) {
 
 /// Refuses further writes under a consistent prefix, if it has no keys.
 Result<void> RingPrefix::close_empty(Admin& admin) const {
-    if (auto empty = check_empty(admin); !empty) {
+    if (auto empty = check_no_keys(admin, prefix_); !empty) {
         return empty;
     }
     if (auto closed = commit(admin, Consistency::closed); !closed) {
         return closed;
     }
-    auto empty = check_empty(admin);
+    auto empty = check_no_keys(admin, prefix_);
     if (!empty) {
         if (auto open = commit(admin, Consistency::open); !open) {
             return open;
@@ -213,7 +211,7 @@ int RingPrefix::make_consistent(Admin& admin, const RingView& ring) {
     Result<void> done = check_alone(ring, prefix_);
     if (done && present == Consistency::ordinary) {
         // Keys that exist already cause no interruption of writes.
-        done = check_empty(admin);
+        done = check_no_keys(admin, prefix_);
         if (done) {
             done = commit(admin, Consistency::closed);
         }
@@ -221,7 +219,7 @@ int RingPrefix::make_consistent(Admin& admin, const RingView& ring) {
     if (!done) {
         return reporter.error(done.error(), quoted());
     }
-    done = check_empty(admin);
+    done = check_no_keys(admin, prefix_);
     if (done) {
         done = commit(admin, Consistency::open);
         return done ? say("the prefix is consistent")
@@ -237,48 +235,12 @@ int RingPrefix::make_consistent(Admin& admin, const RingView& ring) {
                           printable(prefix_), back.error().message));
 }
 
-Result<void> RingPrefix::check_empty(Admin& admin) const {
-    const auto ring = admin.ring();
-    if (!ring) {
-        return std::unexpected(ring.error());
-    }
-    if (!ring->moving.empty()) {
-        return fail(Code::refused, "data is moving, so keys could be missed; see dyn-ring wait");
-    }
-    const auto found = stored_with_prefix(admin, *ring, prefix_);
-    if (!found) {
-        return std::unexpected(found.error());
-    }
-    if (found->empty()) {
-        return {};
-    }
-    return fail(
-        Code::refused,
-        fmt::format("{}{} {} stored with this prefix, for example {}; move or delete them "
-                    "first, see dyn-keys --prefix",
-                    found->size() >= most_found ? "at least " : "", found->size(),
-                    found->size() == 1 ? "key is" : "keys are", printable(*found->begin())));
-}
-
 Result<void> RingPrefix::commit(Admin& admin, Consistency consistency) const {
     const auto staged =
         consistency == Consistency::ordinary
             ? admin.stage_rule_removal(prefix_, note_)
             : admin.stage_rule({.prefix = prefix_, .consistency = consistency}, note_);
-    return staged ? commit(admin) : std::unexpected(staged.error());
-}
-
-Result<void> RingPrefix::commit(Admin& admin) const {
-    const auto plan = admin.plan();
-    if (!plan) {
-        return std::unexpected(plan.error());
-    }
-    const auto number = admin.commit(plan->id);
-    if (!number) {
-        return std::unexpected(number.error());
-    }
-    const auto known = wait_until_at_rest(admin, *number, common_.timeout() + patience);
-    return known ? Result<void>{} : std::unexpected(known.error());
+    return staged ? commit_and_wait(admin, common_.timeout()) : std::unexpected(staged.error());
 }
 
 std::string RingPrefix::quoted() const { return "'" + printable(prefix_) + "'"; }

@@ -32,11 +32,10 @@ class RingPrefix {
     int stage(Admin& admin, const RingView& ring);
     int remove(Admin& admin, const RingView& ring);
     int make_consistent(Admin& admin, const RingView& ring);
-    /// Refuses while a key with the prefix is stored anywhere.
-    [[nodiscard]] Result<void> check_empty(Admin& admin) const;
+
     [[nodiscard]] Result<void> close_empty(Admin& admin) const;
-    /// Commits the one change that is staged, and waits until all nodes know it.
-    [[nodiscard]] Result<void> commit(Admin& admin) const;
+    /// Commits that change, and waits until all nodes know it.
+
     [[nodiscard]] Result<void> commit(Admin& admin, PrefixRule::Consistency consistency) const;
     [[nodiscard]] std::string quoted() const;
     [[nodiscard]] int say(const std::string& remark) const;

@@ -5,16 +5,13 @@
 #include <algorithm>
 
 #include "cli/common/cluster/print.h"
+#include "cli/common/cluster/reasons.h"
 #include "cli/common/io/output.h"
 #include "cli/ring/html.h"
 #include "cli/ring/svg.h"
 
 namespace dynamo::cli {
 namespace {
-
-std::string count_of(std::size_t count, std::string_view noun) {
-    return fmt::format("{} {}{}", count, noun, count == 1 ? "" : "s");
-}
 
 /// Returns "2024-05-01 12:00:00 UTC".
 std::string clock_text(std::int64_t wall_ms) {
@@ -25,7 +22,11 @@ std::string clock_text(std::int64_t wall_ms) {
 
 std::string verdict_text(const ClusterHealth& health) {
     return health.healthy() ? health.verdict()
-                            : "degraded: " + count_of(health.reasons.size(), "problem");
+           : health.word() == "changing"
+               ? "changing, as planned"
+               : "degraded: " + count_text(static_cast<std::size_t>(std::ranges::count(
+                                               health.causes, ClusterHealth::Cause::fault)),
+                                           "problem");
 }
 
 /// The title begins with the verdict, because a tab shows its first words only.
@@ -49,13 +50,14 @@ std::string head(const ClusterHealth& health) {
 std::string header(const Report& report) {
     const RingView& ring = report.health.ring;
     std::vector<std::string> facts = {
-        fmt::format("ring v{}", ring.number), count_of(ring.partitions, "partition"),
+        fmt::format("ring v{}", ring.number), count_text(ring.partitions, "partition"),
         fmt::format("N={} R={} W={}", ring.copies, ring.read_quorum, ring.write_quorum)};
     if (ring.last_write_wins) {
         facts.emplace_back("last write wins");
     }
     if (report.keys) {
-        facts.push_back((report.keys->exact ? "" : "about ") + count_of(report.keys->keys, "key"));
+        facts.push_back((report.keys->exact ? "" : "about ") +
+                        count_text(report.keys->keys, "key"));
     }
     return fmt::format(
         "<header>\n<h1>{}</h1>\n<p><span>{}</span></p>\n<p>written at <time>{}</time></p>\n"
@@ -84,8 +86,10 @@ std::string problems(const ClusterHealth& health) {
         return fmt::format("<section class=\"verdict good\">\n<h2>{}</h2>\n</section>\n",
                            html_text(verdict_text(health)));
     }
-    std::string out = fmt::format("<section class=\"verdict bad\">\n<h2>{}</h2>\n<ol>\n",
+    std::string out = fmt::format("<section class=\"verdict {}\">\n<h2>{}</h2>\n",
+                                  health.word() == "changing" ? "planned" : "bad",
                                   html_text(verdict_text(health)));
+    out += health.effect.empty() ? "<ol>\n" : "<p>" + html_text(health.effect) + "</p>\n<ol>\n";
     for (std::size_t at = 0; at < health.reasons.size(); ++at) {
         out += fmt::format("<li><strong>{}</strong><br>\nnext: {}</li>\n",
                            html_text(health.reasons[at]), html_step(health.next[at]));
@@ -114,6 +118,12 @@ std::string transfers(const std::vector<TransferRow>& rows) {
                         : section(html_table("Data that moves",
                                              "What the last ring change still moves, in partitions",
                                              transfers_table(rows)));
+}
+
+std::string swatch_of(const std::string& look) {
+    return fmt::format(
+        R"(<svg class="swatch" aria-hidden="true" viewBox="0 0 9 9"><rect class="{}" width="9" height="9"/></svg>)",
+        look);
 }
 
 std::vector<std::string> node_row(const MemberReport& member, const std::string& state,
@@ -154,10 +164,7 @@ std::string nodes(const ClusterHealth& health) {
     for (std::size_t at = 0; at < health.members.size(); ++at) {
         const MemberReport& member = health.members[at];
         table.rows.push_back(
-            node_row(member, member.state(health.newest_ring),
-                     fmt::format("<svg class=\"swatch\" aria-hidden=\"true\" viewBox=\"0 0 9 9\">"
-                                 "<rect class=\"n{}\" width=\"9\" height=\"9\"/></svg>",
-                                 at),
+            node_row(member, member.state(health.newest_ring), swatch_of(fmt::format("n{}", at)),
                      html_text(since_text(member_since(health.ring, member.node.id)))));
     }
     for (const MemberReport& former : health.leaving) {
@@ -167,13 +174,15 @@ std::string nodes(const ClusterHealth& health) {
 }
 
 std::string picture(const ClusterHealth& health) {
-    const bool faint =
-        std::ranges::any_of(health.members, [](const MemberReport& one) { return !one.lives(); });
+    const std::vector<bool> is_down = down_members(health);
+    std::string key;
+    for (const auto& [look, text] : ring_key(health.ring, is_down)) {
+        key += swatch_of(look) + html_text(text) + "<br>\n";
+    }
     return fmt::format(
-        "<section>\n<h2>Ring</h2>\n<figure>\n{}<figcaption>Outer ring: the first owner of each "
-        "partition. Inner rings: the second, the third and so on.{}</figcaption>\n</figure>\n"
-        "</section>\n",
-        ring_figure(health.ring), faint ? " Faint: nodes that are down." : "");
+        "<section>\n<h2>Ring</h2>\n<figure>\n{}<figcaption>{}Each spoke is a partition, each ring "
+        "one of its copies.</figcaption>\n</figure>\n</section>\n",
+        ring_figure(health.ring, is_down), key);
 }
 
 std::string history(const RingView& ring) {

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "cli/common/cluster/cluster_health.h"
-#include "cli/ring/transfers.h"
+#include "cli/common/cluster/transfers.h"
 
 namespace dynamo::cli {
 

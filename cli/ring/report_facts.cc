@@ -1,6 +1,5 @@
 // Asks a cluster for all that a report shows.
 #include <algorithm>
-#include <chrono>
 
 #include "cli/ring/report.h"
 
@@ -39,9 +38,9 @@ Result<Report> ask_report(Admin& admin) {
     if (!health) {
         return std::unexpected(health.error());
     }
-    const auto now = std::chrono::system_clock::now().time_since_epoch();
+
     Report report;
-    report.wall_ms = std::chrono::duration_cast<std::chrono::milliseconds>(now).count();
+    report.wall_ms = wall_now_ms();
     report.transfers = transfers_of(admin, *health);
     report.keys = count_keys(admin, health->ring);
     report.health = std::move(*health);

@@ -34,6 +34,8 @@ h1, li, td, th, code { unicode-bidi: isolate; }
 .verdict h2::first-letter { text-transform: uppercase; }
 .good { border-color: var(--good); }
 .bad { border-color: var(--bad); }
+.planned { border-color: var(--warn); }
+.planned h2 { color: var(--warn); }
 .good h2 { color: var(--good); }
 .bad h2 { color: var(--bad); }
 ol, ul { padding-left: 1.5rem; }
@@ -70,11 +72,10 @@ td div { width: max-content; max-width: 24rem; white-space: normal; }
 .swatch { width: .8em; height: .8em; margin-right: .5em; }
 
 figure { margin: 0; max-width: 40rem; }
-figure svg { display: block; width: 100%; fill: var(--text); font-size: 15px; }
+figure > svg { display: block; width: 100%; fill: var(--text); font-size: 15px; }
 .head { font-weight: 600; }
 .small { font-size: 12.5px; fill: var(--faint); }
 .mid { text-anchor: middle; }
-.tick { stroke: var(--faint); stroke-width: 1.5; }
 
 @media print {
     :root { font-size: 9pt; }

@@ -9,6 +9,7 @@
 #include <set>
 
 #include "cli/common/cluster/cluster_health.h"
+#include "cli/common/cluster/print.h"
 #include "cli/common/io/output.h"
 
 namespace dynamo::cli {
@@ -19,13 +20,9 @@ constexpr std::chrono::seconds creation_time{8};
 
 /// Refuses to do without members that another one still hears: it is this machine that is cut off
 /// from them. The exit status; none when nobody hears them.
-std::optional<int> refused_as_heard(const Reporter& reporter, Admin& admin,
+std::optional<int> refused_as_heard(const Reporter& reporter, const ClusterHealth& seen,
                                     const std::vector<NodeInfo>& nodes) {
-    const auto seen = survey(admin);
-    if (!seen) {
-        return reporter.error(seen.error());
-    }
-    for (const auto* reports : {&seen->members, &seen->leaving}) {
+    for (const auto* reports : {&seen.members, &seen.leaving}) {
         for (const MemberReport& report : *reports) {
             if (!report.heard_by.empty() &&
                 std::ranges::find(nodes, report.node.id, &NodeInfo::id) != nodes.end()) {
@@ -119,6 +116,7 @@ void RingStaging::build(App& app) {
     declare_note(rebalance);
     rebalance.action([this] { return this->rebalance(); });
 
+    build_replication(app);
     app.verb("discard", "discard what is staged").action([this] { return discard(); });
 }
 
@@ -160,6 +158,88 @@ void RingStaging::declare_lost(App& verb) {
                .help = "what was stored there is gone for good: nobody waits for it, and it never "
                        "comes back"},
               lost_);
+    verb.flag({.letter = "",
+               .name = "--without-majority",
+               .help = "with --lost, when half of the members or more are gone: the commit needs "
+                       "all other members instead of a majority. Acknowledged writes may be lost"},
+              without_majority_);
+}
+
+void RingStaging::build_replication(App& app) {
+    App& verb = app.verb("replication", "print N, R and W, or stage others");
+    verb.count({.letter = "",
+                .name = "--copies",
+                .help = "how many nodes hold each key; as it is when not given",
+                .value = "N"},
+               quorums_.copies);
+    const std::string otherwise = "; default: as it is, or a majority if N changes";
+    verb.count({.letter = "",
+                .name = "--read-quorum",
+                .help = "how many answer a read" + otherwise,
+                .value = "R"},
+               quorums_.read_quorum);
+    verb.count({.letter = "",
+                .name = "--write-quorum",
+                .help = "how many store a write" + otherwise,
+                .value = "W"},
+               quorums_.write_quorum);
+    declare_note(verb);
+    verb.action([this] { return replication(); });
+}
+
+Admin::Leaving RingStaging::how_they_leave() const {
+    return without_majority_ ? Admin::Leaving::lost_without_majority
+           : lost_           ? Admin::Leaving::lost
+                             : Admin::Leaving::hands_over;
+}
+
+std::optional<int> RingStaging::refused_loss(Admin& admin,
+                                             const std::vector<NodeInfo>& nodes) const {
+    const Reporter reporter = common_.reporter();
+    const auto seen = survey(admin);
+    if (!seen) {
+        return reporter.error(seen.error());
+    }
+    if (const auto refused = refused_as_heard(reporter, *seen, nodes)) {
+        return refused;
+    }
+    if (without_majority_ && seen->has_majority()) {
+        return reporter.error(Error{Code::refused, "a majority of the members is up"}, {},
+                              "leave --without-majority out");
+    }
+    if (!without_majority_ && !seen->has_majority()) {
+        reporter.remark(
+            "no majority of the members is up, so a commit will fail; if these are gone for good, "
+            "say so again with --lost --without-majority");
+    }
+    return std::nullopt;
+}
+
+int RingStaging::replication() {
+    auto with = common_.open_with_ring();
+    if (!with) {
+        return common_.reporter().error(with.error());
+    }
+    Quorums wanted = with->ring.quorums();
+    if (quorums_ == Quorums{}) {
+        nlohmann::ordered_json object = {{"schema", common_.reporter().schema()}};
+        object.update(quorums_json(wanted));
+        return print(common_.json() ? dumped(object) + "\n"
+                     : common_.format() == Format::tsv
+                         ? fmt::format("{}\t{}\t{}\n", wanted.copies, wanted.read_quorum,
+                                       wanted.write_quorum)
+                         : quorums_text(wanted) + "\n");
+    }
+    for (const StagedChange& change : with->ring.staged) {
+        wanted = change.kind == "replication" ? change.quorums : wanted;
+    }
+    if (quorums_.copies != 0 && quorums_.copies != wanted.copies) {
+        wanted = {quorums_.copies, quorums_.copies / 2 + 1, quorums_.copies / 2 + 1};
+    }
+    wanted.read_quorum = quorums_.read_quorum != 0 ? quorums_.read_quorum : wanted.read_quorum;
+    wanted.write_quorum = quorums_.write_quorum != 0 ? quorums_.write_quorum : wanted.write_quorum;
+    return stage(*with, {{quorums_text(wanted),
+                          [&] { return with->admin.stage_replication(wanted, note_); }}});
 }
 
 int RingStaging::join() {
@@ -215,6 +295,9 @@ int RingStaging::leave() {
 
 int RingStaging::remove() {
     const Reporter reporter = common_.reporter();
+    if (without_majority_ && !lost_) {
+        return reporter.usage(Error{Code::bad_request, "--without-majority goes with --lost"});
+    }
     auto with = common_.open_with_ring();
     if (!with) {
         return reporter.error(with.error());
@@ -235,19 +318,21 @@ int RingStaging::remove() {
         }
         nodes.push_back(*node);
     }
-    if (const auto refused = refused_as_heard(reporter, with->admin, nodes)) {
+    if (const auto refused = refused_loss(with->admin, nodes)) {
         return *refused;
     }
     std::vector<Step> steps;
     for (const NodeInfo& node : nodes) {
-        steps.push_back(
-            leaving(with->admin, node, lost_ ? Admin::Leaving::lost : Admin::Leaving::hands_over));
+        steps.push_back(leaving(with->admin, node, how_they_leave()));
     }
     return stage(*with, steps);
 }
 
 int RingStaging::replace() {
     const Reporter reporter = common_.reporter();
+    if (without_majority_ && !lost_) {
+        return reporter.usage(Error{Code::bad_request, "--without-majority goes with --lost"});
+    }
     if (operands_.size() % 2 != 0) {
         return reporter.usage(
             Error{Code::bad_request, "no HOST:PORT follows " + operands_.back().text});
@@ -277,7 +362,7 @@ int RingStaging::replace() {
         members.push_back(*old);
     }
     if (lost_) {
-        if (const auto refused = refused_as_heard(reporter, with->admin, members)) {
+        if (const auto refused = refused_loss(with->admin, members)) {
             return *refused;
         }
     }
@@ -294,8 +379,7 @@ int RingStaging::replace() {
         joins.push_back({address, [&with, address, joining] {
                              return with->admin.stage_join(address, joining);
                          }});
-        leaves.push_back(
-            leaving(with->admin, old, lost_ ? Admin::Leaving::lost : Admin::Leaving::hands_over));
+        leaves.push_back(leaving(with->admin, old, how_they_leave()));
     }
     // Lost members go first, so that the new ones may take their names and addresses.
     std::vector<Step>& steps = lost_ ? leaves : joins;

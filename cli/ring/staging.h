@@ -1,4 +1,5 @@
-// The verbs of dyn-ring that stage changes: join, leave, remove, replace, set, rebalance, discard.
+// The verbs of dyn-ring that stage changes: join, leave, remove, replace, set, rebalance,
+// replication, discard.
 //
 // Nothing happens before a commit (commit.h). A command that names several nodes stages the change
 // of all of them, or none.
@@ -26,12 +27,18 @@ class RingStaging {
     void declare_note(App& verb);
     void declare_attributes(App& verb, const std::string& otherwise);
     void declare_lost(App& verb);
+    void build_replication(App& app);
+    [[nodiscard]] Admin::Leaving how_they_leave() const;
+    /// Returns the exit status if the members cannot be given up like that.
+    [[nodiscard]] std::optional<int> refused_loss(Admin& admin,
+                                                  const std::vector<NodeInfo>& nodes) const;
     int join();
     int leave();
     int remove();
     int replace();
     int set();
     int rebalance();
+    int replication();
     int discard();
     /// One change of one node. `about`: its name or address.
     struct Step {
@@ -60,6 +67,8 @@ class RingStaging {
     std::string peer_address_;
     std::string note_;
     bool lost_ = false;
+    bool without_majority_ = false;
+    Quorums quorums_;  ///< 0: not given
 };
 
 }  // namespace dynamo::cli

@@ -5,36 +5,118 @@
 #include <algorithm>
 #include <array>
 #include <cmath>
+#include <functional>
+#include <map>
 #include <numbers>
+#include <ranges>
+#include <tuple>
 #include <vector>
 
+#include "cli/common/cluster/reasons.h"
 #include "cli/common/io/output.h"
 #include "cli/ring/show.h"
+#include "libdynamo/text/words.h"
 
 namespace dynamo::cli {
 namespace {
 
 constexpr double centre = 330;     // centre of the ring, in both directions
-constexpr double outer = 270;      // radius of the outermost ring
-constexpr double inner = 110;      // radius that is left for the text in the middle
+constexpr double outer = 270;      // radius of the outermost ring of copies
+constexpr double inner = 125;      // radius that is left for the text in the middle
 constexpr double legend_x = 680;   // where the legend begins
-constexpr double row_height = 30;  // of the legend
+constexpr double row_height = 26;  // of the legend
 constexpr double width = 1120;
 constexpr double least_height = 660;
 
-/// With more partitions, neighbours with the same owner are drawn as one arc.
+/// With more partitions, neighbours that look the same are drawn as one arc.
 constexpr std::size_t most_single_arcs = 512;
 
-std::string colour_of(unsigned node) {
-    // Colours after Okabe and Ito, which colour-blind people can distinguish; further ones follow
-    // the golden angle.
-    constexpr std::array known = {"#0072b2", "#e69f00", "#009e73", "#cc79a7",
-                                  "#56b4e9", "#d55e00", "#f0e442", "#6a51a3"};
-    if (node < known.size()) {
-        return known[node];
+/// Colours after Okabe and Ito, which colour-blind people can distinguish, without the reds.
+constexpr std::array group_colours = {"#0072b2", "#56b4e9", "#009e73",
+                                      "#6a51a3", "#8c959f", "#cc79a7"};
+
+/// The nodes that share a colour: a zone, or without zones one node; all, if those would be many.
+struct Groups {
+    std::vector<std::string> names;
+    std::vector<std::size_t> of_node;
+    bool are_zones = false;
+};
+
+Groups groups_of(const RingView& ring) {
+    Groups groups;
+    groups.are_zones = std::ranges::any_of(
+        ring.nodes, [&](const NodeInfo& node) { return node.zone != ring.nodes.front().zone; });
+    const auto name_of = [&](const NodeInfo& node) {
+        return groups.are_zones                   ? "zone " + (node.zone.empty() ? "–" : node.zone)
+               : ring.nodes.size() <= ring.copies ? node.name
+                                                  : "nodes";
+    };
+    std::ranges::transform(ring.nodes, std::back_inserter(groups.names), name_of);
+    std::ranges::sort(groups.names, is_named_before);
+    groups.names.erase(std::ranges::unique(groups.names).begin(), groups.names.end());
+    for (const NodeInfo& node : ring.nodes) {
+        groups.of_node.push_back(static_cast<std::size_t>(
+            std::ranges::find(groups.names, name_of(node)) - groups.names.begin()));
     }
-    const double hue = std::fmod(200 + 137.508 * node, 360);
-    return fmt::format("hsl({:.0f},55%,{}%)", hue, 42 + 12 * (node % 3));
+    return groups;
+}
+
+bool has_colours(const Groups& groups) { return groups.names.size() <= group_colours.size(); }
+
+/// One partition.
+struct Spoke {
+    struct Copy {
+        std::string look;  ///< its CSS classes
+        std::size_t rank = 0;
+    };
+    unsigned partition = 0;
+    unsigned live = 0;
+    bool moves = false;
+    std::vector<Copy> copies;  ///< from the outside
+    std::string order;
+};
+
+/// Returns them clockwise.
+std::vector<Spoke> spokes_of(const RingView& ring, const std::vector<bool>& is_down) {
+    const Groups groups = groups_of(ring);
+    const std::vector<unsigned> live = live_copies(ring, is_down);
+    std::vector<Spoke> spokes;
+    for (unsigned partition = 0; partition < ring.owners.size(); ++partition) {
+        const auto moving =
+            std::ranges::lower_bound(ring.moving, partition, {}, &MovingPartition::partition);
+        Spoke spoke{partition,
+                    live[partition],
+                    moving != ring.moving.end() && moving->partition == partition,
+                    {},
+                    {}};
+        for (std::size_t rank = 0; rank < ring.owners[partition].size(); ++rank) {
+            const unsigned owner = ring.owners[partition][rank];
+            const std::string& name = ring.nodes[owner].name;
+            const bool arrives = spoke.moves && std::ranges::count(moving->waiting, name) > 0 &&
+                                 std::ranges::count(moving->from, name) == 0;
+            const bool down = owner < is_down.size() && is_down[owner];
+            spoke.copies.push_back(
+                {fmt::format("g{}{}", has_colours(groups) ? groups.of_node[owner] : 0,
+                             down      ? " away"
+                             : arrives ? " arrives"
+                                       : ""),
+                 rank});
+        }
+        std::ranges::stable_sort(spoke.copies, {}, &Spoke::Copy::look);
+        for (const Spoke::Copy& copy : spoke.copies) {
+            spoke.order += copy.look + ",";
+        }
+        spokes.push_back(std::move(spoke));
+    }
+    std::ranges::stable_sort(spokes, {}, [](const Spoke& spoke) {
+        return std::tuple(spoke.live, !spoke.moves, std::string_view(spoke.order));
+    });
+    return spokes;
+}
+
+/// Returns the CSS class for a partition with so many copies that are up.
+std::string risk_of(std::size_t live, std::size_t copies) {
+    return live == copies ? "whole" : live == 0 ? "none" : live > copies / 2 ? "fewer" : "few";
 }
 
 struct Ring {
@@ -67,137 +149,136 @@ std::string arc(const Ring& ring, double begin, double end) {
         d.y);
 }
 
-/// Returns the owner at a rank; none if the list is shorter.
-unsigned owner_at(const RingView& ring, std::size_t partition, std::size_t rank) {
-    const auto& list = ring.owners[partition];
-    return rank < list.size() ? list[rank] : static_cast<unsigned>(ring.nodes.size());
-}
-
-std::string title_of(const RingView& ring, std::size_t first, std::size_t last, std::size_t rank) {
-    const NodeInfo& node = ring.nodes[owner_at(ring, first, rank)];
-    const std::string which = first == last ? fmt::format("partition {}", first)
-                                            : fmt::format("partitions {} to {}", first, last);
-    return fmt::format("{}, rank {}: {}", which, rank + 1, xml_escaped(node.name));
-}
-
-std::string rank_ring(const RingView& ring, std::size_t rank, const Ring& place) {
-    const std::size_t count = ring.owners.size();
-    const bool merge = count > most_single_arcs;
-    std::string out = fmt::format("<g aria-label=\"rank {}\">\n", rank + 1);
-    for (std::size_t first = 0; first < count;) {
-        const unsigned owner = owner_at(ring, first, rank);
-        std::size_t last = first;
-        while (merge && last + 1 < count && owner_at(ring, last + 1, rank) == owner) {
-            ++last;
+std::string copy_ring(const RingView& ring, const std::vector<Spoke>& spokes, std::size_t layer,
+                      const Ring& place) {
+    const auto count = static_cast<double>(spokes.size());
+    std::map<unsigned, std::string> arcs;
+    for (std::size_t first = 0; first < spokes.size();) {
+        const Spoke& spoke = spokes[first];
+        const Spoke::Copy& copy = spoke.copies.at(layer);
+        std::size_t end = first + 1;
+        while (spokes.size() > most_single_arcs && end < spokes.size() &&
+               spokes[end].copies.at(layer).look == copy.look) {
+            ++end;
         }
-        if (owner < ring.nodes.size()) {
-            const double begin = static_cast<double>(first) / static_cast<double>(count);
-            const double end = static_cast<double>(last + 1) / static_cast<double>(count);
-            out += fmt::format("<path class=\"n{}\" d=\"{}\"><title>{}</title></path>\n", owner,
-                               arc(place, begin, end), title_of(ring, first, last, rank));
-        }
-        first = last + 1;
+        const std::string title =
+            end - first > 1
+                ? count_text(end - first, "partition")
+                : fmt::format(
+                      "partition {}, rank {}: {}", spoke.partition, copy.rank + 1,
+                      xml_escaped(ring.nodes[ring.owners[spoke.partition][copy.rank]].name));
+        arcs[spoke.partition] = fmt::format(
+            "<path class=\"{}\" d=\"{}\"><title>{}</title></path>\n", copy.look,
+            arc(place, static_cast<double>(first) / count, static_cast<double>(end) / count),
+            title);
+        first = end;
     }
-    return out + "</g>\n";
+    return fmt::format("<g aria-label=\"copy {}\">\n{}</g>\n", layer + 1,
+                       fmt::join(std::views::values(arcs), ""));
 }
 
-std::string rings(const RingView& ring) {
-    std::size_t ranks = 0;
-    for (const auto& list : ring.owners) {
-        ranks = std::max(ranks, list.size());
-    }
+/// Marks runs of spokes for which `look` returns the same class, unless that is empty.
+std::string band(const std::vector<Spoke>& spokes, double radius,
+                 const std::function<std::string(const Spoke&)>& look) {
     std::string out;
-    // The ring of first owners is twice as wide.
-    const double unit = (outer - inner) / (static_cast<double>(ranks) + 1);
-    double to = outer;
-    for (std::size_t rank = 0; rank < ranks; ++rank) {
-        const double thick = rank == 0 ? 2 * unit : unit;
-        out += rank_ring(ring, rank, {to - thick + 3, to});
-        to -= thick;
+    for (std::size_t first = 0, end = 0; first < spokes.size(); first = end) {
+        const std::string name = look(spokes[first]);
+        while (end < spokes.size() && look(spokes[end]) == name) {
+            ++end;
+        }
+        if (!name.empty()) {
+            out += fmt::format(
+                "<circle class=\"band {0}\" cx=\"{1}\" cy=\"{1}\" r=\"{2}\" pathLength=\"{3}\" "
+                "stroke-dasharray=\"0 {4} {5} {3}\" transform=\"rotate(-90 {1} {1})\"/>\n",
+                name, centre, radius, spokes.size(), first, end - first);
+        }
     }
     return out;
 }
 
-/// Draws the positions at the four quarters, so that one can find the digest of a key.
-std::string dial() {
+std::string rings(const RingView& ring, const std::vector<bool>& is_down) {
+    const std::vector<Spoke> spokes = spokes_of(ring, is_down);
+    const std::size_t layers = spokes.empty() ? 0 : spokes.front().copies.size();
     std::string out;
-    constexpr std::array marks = {"00", "40", "80", "c0"};
-    for (std::size_t quarter = 0; quarter < marks.size(); ++quarter) {
-        const double turn = static_cast<double>(quarter) / 4;
-        const Point from = at(outer + 3, turn);
-        const Point to = at(outer + 11, turn);
-        const Point text = at(outer + 26, turn);
-        out += fmt::format(
-            "<line class=\"tick\" x1=\"{:.1f}\" y1=\"{:.1f}\" x2=\"{:.1f}\" y2=\"{:.1f}\"/>\n"
-            "<text class=\"small mid\" x=\"{:.1f}\" y=\"{:.1f}\">{}…</text>\n",
-            from.x, from.y, to.x, to.y, text.x, text.y + 4, marks[quarter]);
+    for (std::size_t layer = 0; layer < layers; ++layer) {
+        const double thick = (outer - inner) / static_cast<double>(layers);
+        const double to = outer - thick * static_cast<double>(layer);
+        out += copy_ring(ring, spokes, layer, {to - thick + 4, to});
     }
-    return out;
+    return out +
+           band(spokes, outer + 14,
+                [&](const Spoke& spoke) { return risk_of(spoke.live, layers); }) +
+           band(spokes, outer + 32, [](const Spoke& spoke) { return spoke.moves ? "moves" : ""; });
 }
 
 std::string words_in_the_middle(const RingView& ring) {
     return fmt::format(
         "<text class=\"head mid\" x=\"{0}\" y=\"{1}\">{2}</text>\n"
         "<text class=\"mid\" x=\"{0}\" y=\"{3}\">ring v{4}</text>\n"
-        "<text class=\"small mid\" x=\"{0}\" y=\"{5}\">Q={6}  N={7}  R={8}  W={9}</text>\n"
-        "<text class=\"small mid\" x=\"{0}\" y=\"{10}\">{11}</text>\n",
-        centre, centre - 22, xml_escaped(ring.cluster), centre + 4, ring.number, centre + 28,
-        ring.partitions, ring.copies, ring.read_quorum, ring.write_quorum, centre + 48,
-        ring.digest.substr(0, 12));
+        "<text class=\"small mid\" x=\"{0}\" y=\"{5}\">Q={6}  N={7}  R={8}  W={9}</text>\n",
+        centre, centre - 14, xml_escaped(ring.cluster), centre + 12, ring.number, centre + 36,
+        ring.partitions, ring.copies, ring.read_quorum, ring.write_quorum);
 }
 
-std::string legend(const RingView& ring) {
-    const auto owned = owned_by_rank(ring);
-    std::string out = fmt::format(
-        "<text class=\"label\" x=\"{}\" y=\"52\">NODE</text>"
-        "<text class=\"label\" x=\"{}\" y=\"52\">ZONE</text>"
-        "<text class=\"label end\" x=\"{}\" y=\"52\">WEIGHT</text>"
-        "<text class=\"label end\" x=\"{}\" y=\"52\">FIRST</text>"
-        "<text class=\"label end\" x=\"{}\" y=\"52\">SHARE</text>\n",
-        legend_x + 30, legend_x + 160, legend_x + 300, legend_x + 355, legend_x + 420);
-    double y = 60;
-    for (unsigned node = 0; node < ring.nodes.size(); ++node) {
-        const NodeInfo& info = ring.nodes[node];
-        const double base = y + 19;
-        out += fmt::format(
-            "<rect class=\"n{0}\" x=\"{1}\" y=\"{2}\" width=\"18\" height=\"18\" rx=\"4\"/>"
-            "<text x=\"{3}\" y=\"{4}\">{5}</text><text x=\"{6}\" y=\"{4}\">{7}</text>",
-            node, legend_x, y + 5, legend_x + 30, base, xml_escaped(info.name), legend_x + 160,
-            info.zone.empty() ? "–" : xml_escaped(info.zone));
-        out += fmt::format(
-            "<text class=\"end\" x=\"{0}\" y=\"{1}\">{2}</text>"
-            "<text class=\"end\" x=\"{3}\" y=\"{1}\">{4}</text>"
-            "<text class=\"end\" x=\"{5}\" y=\"{1}\">{6:.1f}%</text>\n",
-            legend_x + 300, base, info.weight, legend_x + 355,
-            owned[node].empty() ? 0 : owned[node].front(), legend_x + 420,
-            share_of(owned[node], ring) * 100);
-        y += row_height;
+/// Returns the names of a group's nodes below `y`, and moves that past them.
+std::string node_names(const RingView& ring, const std::vector<bool>& is_down, const Groups& groups,
+                       std::size_t which, double& y) {
+    constexpr double letter = 8.5;
+    constexpr double left = legend_x + 30;
+    std::string out;
+    double x = width;
+    for (std::size_t node = 0; node < ring.nodes.size(); ++node) {
+        const std::string& name = ring.nodes[node].name;
+        if (groups.of_node[node] != which || name == groups.names[which]) {
+            continue;
+        }
+        const double room = letter * static_cast<double>(width_of(name) + 1);
+        if (x + room > width - letter) {
+            x = left;
+            y += row_height * 0.8;
+        }
+        out += fmt::format("<text class=\"small{}\" x=\"{:.0f}\" y=\"{:.0f}\">{}</text>\n",
+                           node < is_down.size() && is_down[node] ? " gone" : "", x, y,
+                           xml_escaped(name));
+        x += room;
     }
+    return out;
+}
+
+/// `y`: where it ends.
+std::string legend(const RingView& ring, const std::vector<bool>& is_down, double& y) {
+    const Groups groups = groups_of(ring);
+    const auto rows = ring_key(ring, is_down);
+    const std::size_t first_group = rows.size() - groups.names.size();
+    std::string out;
+    for (std::size_t at = 0; at < rows.size(); ++at) {
+        y += row_height * (at < first_group ? 1 : at == first_group ? 2 : 1.25);
+        out += fmt::format(
+            "<rect class=\"{}\" x=\"{}\" y=\"{:.0f}\" width=\"18\" height=\"18\" rx=\"4\"/><text "
+            "x=\"{}\" y=\"{:.0f}\">{}</text>\n",
+            rows[at].first, legend_x, y - 14, legend_x + 30, y, xml_escaped(rows[at].second));
+        out += at < first_group ? "" : node_names(ring, is_down, groups, at - first_group, y);
+    }
+    y += 2 * row_height;
     return out + fmt::format(
-                     "<text class=\"small\" x=\"{}\" y=\"{}\">Outer ring: the first owner of "
-                     "each partition.</text>\n<text class=\"small\" x=\"{}\" y=\"{}\">"
-                     "Inner rings: the second, the third and so on.</text>\n",
-                     legend_x, y + 24, legend_x, y + 42);
+                     "<text class=\"small\" x=\"{0}\" y=\"{1:.0f}\">Each spoke is a partition, "
+                     "each ring one of its copies.</text>\n"
+                     "<text class=\"small\" x=\"{0}\" y=\"{2:.0f}\">Those with the fewest copies "
+                     "up begin at the top.</text>\n",
+                     legend_x, y, y + 18);
 }
 
 std::string style(const RingView& ring) {
     return "<style>text{font:15px system-ui,-apple-system,'Segoe UI','DejaVu Sans',sans-serif;"
            "fill:#1b1f24}.head{font-size:22px;font-weight:600}.small{font-size:12.5px;fill:#57606a}"
-           ".label{font-size:12px;letter-spacing:.06em;fill:#57606a}.mid{text-anchor:middle}"
-           ".end{text-anchor:end}.tick{stroke:#8c959f;stroke-width:1.5}" +
+           ".mid{text-anchor:middle}.gone{fill:#a40e26;text-decoration:line-through}" +
            ring_colours(ring, "#fff") + "</style>\n";
 }
 
-std::string description(const RingView& ring) {
-    std::string out = fmt::format(
-        "Version {} of the ring: {} partitions, {} copies of each. Shares of all copies:",
-        ring.number, ring.partitions, ring.copies);
-    const auto owned = owned_by_rank(ring);
-    for (unsigned node = 0; node < ring.nodes.size(); ++node) {
-        out += fmt::format("{} {} {:.1f}%", node == 0 ? "" : ",",
-                           xml_escaped(ring.nodes[node].name), share_of(owned[node], ring) * 100);
-    }
-    return out + ".";
+std::string description(const RingView& ring, const std::vector<bool>& is_down) {
+    const auto rows = ring_key(ring, is_down);
+    return xml_escaped(fmt::format("Version {} of the ring. {}.", ring.number,
+                                   fmt::join(std::views::values(rows), ". ")));
 }
 
 }  // namespace
@@ -221,38 +302,91 @@ std::string xml_escaped(std::string_view text) {
     return out;
 }
 
-std::string ring_colours(const RingView& ring, std::string_view background) {
-    // Gaps between the partitions, if there is room for them.
-    std::string out = ring.owners.size() <= 256
-                          ? fmt::format("path{{stroke:{};stroke-width:1}}", background)
-                          : "path{stroke:none}";
-    for (unsigned node = 0; node < ring.nodes.size(); ++node) {
-        out += fmt::format(".n{}{{fill:{}}}", node, colour_of(node));
+std::vector<std::pair<std::string, std::string>> ring_key(const RingView& ring,
+                                                          const std::vector<bool>& is_down) {
+    const std::size_t copies = ring.owners.empty() ? 0 : ring.owners.front().size();
+    const std::vector<unsigned> live = live_copies(ring, is_down);
+    std::vector<std::pair<std::string, std::string>> rows;
+    for (unsigned up = 0; up <= copies; ++up) {
+        if (const auto count = static_cast<std::size_t>(std::ranges::count(live, up)); count > 0) {
+            rows.emplace_back(
+                risk_of(up, copies),
+                fmt::format("{}: {} of {} copies up", count_text(count, "partition"), up, copies));
+        }
     }
-    return out;
+    if (!ring.moving.empty()) {
+        rows.emplace_back("moves", count_text(ring.moving.size(), "partition") + ": moving");
+        rows.emplace_back("g0 arrives", "a copy that is on its way");
+    }
+    if (std::ranges::count(is_down, true) > 0) {
+        rows.emplace_back("away", "a copy on a node that is down");
+    }
+    const Groups groups = groups_of(ring);
+    const auto owned = owned_by_rank(ring);
+    for (std::size_t which = 0; which < groups.names.size(); ++which) {
+        std::size_t nodes = 0;
+        std::size_t up = 0;
+        double share = 0;
+        for (std::size_t node = 0; node < ring.nodes.size(); ++node) {
+            if (groups.of_node[node] == which) {
+                ++nodes;
+                up += node < is_down.size() && is_down[node] ? 0 : 1;
+                share += share_of(owned[node], ring);
+            }
+        }
+        rows.emplace_back(fmt::format("g{}", has_colours(groups) ? which : 0),
+                          fmt::format("{}: {} of {} up, {:.0f}% of the copies", groups.names[which],
+                                      up, nodes, share * 100));
+    }
+    return rows;
 }
 
-std::string ring_figure(const RingView& ring) {
-    constexpr double room = outer + 45;  // for the words of the dial
+std::string ring_colours(const RingView& ring, std::string_view background) {
+    std::string out;
+    const Groups groups = groups_of(ring);
+    for (std::size_t which = 0; which < std::min(groups.names.size(), group_colours.size());
+         ++which) {
+        out += fmt::format(".g{0}{{fill:{1};stroke:{1}}}", which, group_colours.at(which));
+    }
+    for (std::size_t node = 0; node < ring.nodes.size(); ++node) {
+        out += fmt::format(".n{}{{fill:{}}}", node,
+                           group_colours.at(has_colours(groups) ? groups.of_node[node] : 0));
+    }
+    for (const auto& [name, colour] : {std::pair{"whole", "#2da44e"},
+                                       {"fewer", "#e69f00"},
+                                       {"few", "#d55e00"},
+                                       {"none", "#a40e26"},
+                                       {"moves", "#8250df"}}) {
+        out += fmt::format(".{0}{{fill:{1};stroke:{1}}}", name, colour);
+    }
+    return out + fmt::format(
+                     ".arrives{{fill-opacity:.3;stroke:none}}.away{{fill:{};stroke:#d55e00;stroke-"
+                     "width:.6}}.band{{fill:none;stroke-width:14}}",
+                     background);
+}
+
+std::string ring_figure(const RingView& ring, const std::vector<bool>& is_down) {
+    constexpr double room = outer + 45;  // for the bands
     return fmt::format(
                "<svg viewBox=\"{0} {0} {1} {1}\" role=\"img\" aria-labelledby=\"ring-title\">\n"
                "<title id=\"ring-title\">{2}</title>\n",
-               centre - room, 2 * room, description(ring)) +
-           rings(ring) + dial() + words_in_the_middle(ring) + "</svg>\n";
+               centre - room, 2 * room, description(ring, is_down)) +
+           rings(ring, is_down) + words_in_the_middle(ring) + "</svg>\n";
 }
 
-std::string ring_svg(const RingView& ring) {
-    const double rows = static_cast<double>(ring.nodes.size()) * row_height + 140;
-    const double height = std::max(least_height, rows);
+std::string ring_svg(const RingView& ring, const std::vector<bool>& is_down) {
+    double bottom = row_height;
+    const std::string key = legend(ring, is_down, bottom);
+    const double height = std::ceil(std::max(least_height, bottom + 2 * row_height));
     std::string out = fmt::format(
         "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n"
         "<svg xmlns=\"http://www.w3.org/2000/svg\" viewBox=\"0 0 {0} {1}\" width=\"{0}\" "
         "height=\"{1}\" role=\"img\" aria-labelledby=\"title desc\">\n"
         "<title id=\"title\">The ring of cluster {2}</title>\n<desc id=\"desc\">{3}</desc>\n",
-        width, height, xml_escaped(ring.cluster), description(ring));
+        width, height, xml_escaped(ring.cluster), description(ring, is_down));
     out += style(ring);
     out += fmt::format("<rect width=\"{}\" height=\"{}\" fill=\"#fff\"/>\n", width, height);
-    return out + rings(ring) + dial() + words_in_the_middle(ring) + legend(ring) + "</svg>\n";
+    return out + rings(ring, is_down) + words_in_the_middle(ring) + key + "</svg>\n";
 }
 
 }  // namespace dynamo::cli

@@ -1,24 +1,31 @@
 // Draws the ring: as one self-contained SVG file, or as a figure of an HTML page.
 //
-// The outer ring shows the first owner of every partition, the rings inside it the second, the
-// third and so on. Partition 0 begins at the top; positions grow clockwise.
+// Each partition is a spoke of its copies, coloured by zone. Spokes are sorted by how many copies
+// are up, so what is at risk or moves forms one wedge at the top, which a band around the ring
+// marks.
 //
 // Threads: any
 #pragma once
 
 #include <string>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 #include "dynamo/admin.h"
 
 namespace dynamo::cli {
 
-[[nodiscard]] std::string ring_svg(const RingView& ring);
+/// `is_down`: by the index of the node; empty: none is.
+[[nodiscard]] std::string ring_svg(const RingView& ring, const std::vector<bool>& is_down = {});
 
 /// Returns the circle alone, an element for a page that has ring_colours() and its own style for
-/// the classes head, small, mid and tick.
-[[nodiscard]] std::string ring_figure(const RingView& ring);
-/// Returns CSS rules: the gaps between partitions, and the colour of each node as .n0, .n1, ...
+/// the classes head, small and mid.
+[[nodiscard]] std::string ring_figure(const RingView& ring, const std::vector<bool>& is_down);
+/// Returns the rows that explain the figure: a CSS class with a colour, and a text.
+[[nodiscard]] std::vector<std::pair<std::string, std::string>> ring_key(
+    const RingView& ring, const std::vector<bool>& is_down);
+/// Returns CSS rules: the colours of the figure, and of each node as .n0, .n1, ...
 [[nodiscard]] std::string ring_colours(const RingView& ring, std::string_view background);
 
 /// Escapes text for XML content and attributes; bytes that are not UTF-8, and characters that XML

@@ -3,6 +3,8 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cstdlib>
+#include <set>
 #include <utility>
 
 #include "cli/common/io/output.h"
@@ -89,10 +91,7 @@ Place place_of(const std::string& name, const std::map<std::string, double>& all
                     "",
                     microseconds};
         case StatKind::gauge:
-            // Released as a counter, so the name ends like one; only an untyped metric may.
-            if (name == "background.fixed") {
-                return {metric_name(name) + "_total", "untyped", name + " as it is now", "", "", 1};
-            }
+
             if (name.ends_with("_ms")) {
                 const std::string stem = name.substr(0, name.rfind('_'));
                 return {
@@ -102,12 +101,54 @@ Place place_of(const std::string& name, const std::map<std::string, double>& all
         case StatKind::counter:
             break;
     }
+    if (last == "sum" && all.contains(base + ".p50")) {
+        return {summary, "summary", summary_help, "_sum", "", microseconds};
+    }
     if (last == "count" && all.contains(base + ".p50")) {
         return {summary, "summary", summary_help, "_count", "", 1};
     }
     const std::string counted = last == "count" ? base : unit_last(name);
     return {
         metric_name(counted) + "_total", "counter", name + " since the daemon's start", "", "", 1};
+}
+
+/// These were released as counters, so their names end like one; only an untyped metric may.
+bool has_counter_name(const std::string& name) {
+    return name == "background.fixed" || name == "storage.shards" || name == "storage.set_aside";
+}
+
+/// Returns "put.latency" for "put.latency.le_500"; empty for a statistic that is no bucket.
+std::string histogram_of(const std::string& name) {
+    const auto at = name.rfind(".le_");
+    return at == std::string::npos ? "" : name.substr(0, at);
+}
+
+/// A latency has a summary of that name, so its histogram is called duration.
+void add_histogram(std::map<std::string, Family>& families, const std::string& base,
+                   const std::map<std::string, double>& all, const std::string& label) {
+    const bool is_time = base.ends_with(".latency");
+    const double per_unit = is_time ? 1e6 : 1;
+    const std::string name =
+        is_time ? metric_name(base.substr(0, base.rfind('.'))) + "_duration_seconds"
+                : metric_name(base);
+    std::map<double, double> buckets;
+    for (const auto& [stat, value] : all) {
+        if (histogram_of(stat) == base) {
+            buckets[std::strtod(stat.c_str() + stat.rfind('_') + 1, nullptr) / per_unit] = value;
+        }
+    }
+    const auto total = [&](const char* part) {
+        return all.contains(base + part) ? all.at(base + part) : 0;
+    };
+    Family& family = families[name];
+    family.type = "histogram";
+    family.help = base + (is_time ? " in seconds" : "") + " since the daemon's start";
+    for (const auto& [bound, count] : buckets) {
+        family.lines += fmt::format("{}_bucket{{{},le=\"{}\"}} {}\n", name, label, bound, count);
+    }
+    family.lines +=
+        fmt::format("{0}_bucket{{{1},le=\"+Inf\"}} {2}\n{0}_sum{{{1}}} {3}\n{0}_count{{{1}}} {2}\n",
+                    name, label, total(".count"), total(".sum") / per_unit);
 }
 
 }  // namespace
@@ -124,16 +165,31 @@ std::string prometheus_of(const Sample& sample,
         if (!node.stats) {
             continue;
         }
-        for (const auto& [name, value] : *node.stats) {
-            if (!wanted(name)) {
-                continue;
-            }
-            const Place place = place_of(name, *node.stats);
+        const auto add = [&](const Place& place, double value) {
             Family& family = families[place.family];
             family.type = place.type;
             family.help = place.help;
             family.lines += fmt::format("{}{}{{{}{}}} {}\n", place.family, place.suffix, label,
                                         place.label, value * place.scale);
+        };
+        std::set<std::string> histograms;
+        for (const auto& [name, value] : *node.stats) {
+            if (!wanted(name) || name == "get.values.count" || name == "get.values.sum") {
+                continue;
+            }
+            if (const std::string base = histogram_of(name); !base.empty()) {
+                histograms.insert(base);
+                continue;
+            }
+            add(place_of(name, *node.stats), value);
+            if (has_counter_name(name)) {
+                add({metric_name(name) + "_total", "untyped", name + " under its older name", "",
+                     "", 1},
+                    value);
+            }
+        }
+        for (const std::string& base : histograms) {
+            add_histogram(families, base, *node.stats, label);
         }
     }
     std::string out;

@@ -97,10 +97,9 @@ class Rings(Tools):
         ring = self.ring("show")
         arcs = root.findall(f".//{SVG}path")
         self.assertEqual(len(arcs), 3 * ring["partitions"])
-        self.assertEqual(arcs[0].find(f"{SVG}title").text,
-                         f"partition 0, rank 1: {ring['owners'][0][0]}")
+        self.assertIn(f"partition 0, rank 1: {ring['owners'][0][0]}", [arc.find(f"{SVG}title").text for arc in arcs])
         words = {text.text for text in root.iter(f"{SVG}text")}
-        self.assertLessEqual({"n1", "n2", "n3", "dynamo"}, words)
+        self.assertLessEqual({"n1: 1 of 1 up, 33% of the copies", "dynamo"}, words)
         self.assertEqual(self.ok("dyn-ring", "show", "--svg", "-"),
                          (pathlib.Path(self.scratch) / "ring.svg").read_bytes())
 

@@ -18,7 +18,8 @@ NAME = r"[a-zA-Z_:][a-zA-Z0-9_:]*"
 LABEL = r'([a-zA-Z_][a-zA-Z0-9_]*)="((?:[^"\\\n]|\\["\\n])*)"'
 SAMPLE = re.compile(rf"({NAME})\{{({LABEL}(?:,{LABEL})*)\}} (-?\d+(?:\.\d+)?(?:e[-+]?\d+)?)$")
 PACKAGING = pathlib.Path(__file__).resolve().parents[2] / "daemon/packaging"
-SUFFIXES = {"summary": ("", "_count", "_sum"), "counter": ("",), "gauge": ("",), "untyped": ("",)}
+SUFFIXES = {"summary": ("", "_count", "_sum"), "counter": ("",), "gauge": ("",), "untyped": ("",),
+            "histogram": ("_bucket", "_count", "_sum")}
 
 
 def families_of(text):
@@ -58,6 +59,7 @@ class Statistics(Tools):
         self.names_what_there_is((PACKAGING / "alerts.yml").read_text())
         if shutil.which("promtool"):
             self.ok("promtool", "check", "rules", str(PACKAGING / "alerts.yml"))
+            self.ok("promtool", "test", "rules", str(pathlib.Path(__file__).with_name("alerts_test.yml")))
 
     def test_the_dashboard_names_what_there_is(self):
         dashboard = json.loads((PACKAGING / "dashboard.json").read_text())
@@ -139,6 +141,15 @@ class Statistics(Tools):
                           families["dynamo_up"]["samples"].items()},
                          {f'node="n{number}"': 1 for number in (1, 2, 3)})
         self.exits(2, "dyn-stats", "--format", "prom", "--watch")
+        for name in ("dynamo_put_duration_seconds", "dynamo_get_values"):
+            samples = families[name]["samples"]
+            buckets = [value for (_, labels), value in samples.items() if 'node="n1",le=' in labels]
+            self.assertEqual(buckets, sorted(buckets))
+            self.assertEqual(buckets[-1], samples[f"{name}_count", 'node="n1"'])
+        for name in ("requests_success_ratio", "tombstones_pending", "storage_disk_bytes", "storage_shards"):
+            self.assertEqual(families[f"dynamo_{name}"]["type"], "gauge")
+        silent = self.exits(5, "dyn-stats", "--all", "--format", "prom", "--seed", "127.0.0.1:1")
+        self.assertIn(b'dynamo_up{node="127.0.0.1:1"} 0', silent)
 
     @unittest.skipUnless(shutil.which("promtool"), "promtool is missing: Debian's package prometheus")
     def test_promtool_has_no_complaint(self):

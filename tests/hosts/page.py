@@ -18,11 +18,11 @@ def commands(title):
     return literal(re.split(r"^\.S[hs] ", passage, 1, re.MULTILINE)[0])
 
 
-def rows():
+def rows(section="WHAT HAPPENED, WHAT TO TYPE"):
     """The rows of the table "what happened, what to type": title, and the commands of each."""
-    section = PAGE.read_text().split(".Sh WHAT HAPPENED, WHAT TO TYPE\n")[1].split("\n.Sh ")[0]
+    table = PAGE.read_text().split(f".Sh {section}\n")[1].split("\n.Sh ")[0]
     found = {}
-    for item in re.split(r"^\.It ", section, flags=re.MULTILINE)[1:]:
+    for item in re.split(r"^\.It ", table, flags=re.MULTILINE)[1:]:
         title, _, text = item.partition("\n")
         found[title] = "".join(literal(text)).splitlines()
     return found

@@ -69,7 +69,7 @@ LAYERS = {
 }
 # A tool that grew too long for one file has a folder, which knows no other tool's.
 TOOLS = [f"cli/{name}" for name in
-         "bench cluster diff get load put repair ring stats update watch".split()]
+         "bench cluster diff dump get keys load put repair ring stats top update watch".split()]
 LAYERS |= {tool: ["cli/common/cluster", "cli/common/dumps", "cli/common/lock"] for tool in TOOLS}
 LAYERS["cli"] = TOOLS
 

@@ -73,7 +73,7 @@ class Batch {
     const CommonOptions& common_;
     Settings settings_;
     Requests<Outcome> requests_;
-    Progress progress_;
+    Progress progress_{"keys"};
     std::uint64_t done_ = 0;
     std::uint64_t failed_ = 0;
     std::uint64_t absent_ = 0;

@@ -33,6 +33,7 @@ Result<KeyPage> KeyPages::next(Client& client, std::size_t most) {
     query_.cursor = page->cursor;
     ended_ = page->cursor.empty();
     lost_ = lost_ || page->lost;
+    partial_ = partial_ || page->partial;
     limit_.count(page->keys.size(), begun);
     std::erase_if(page->keys, [this](const KeyInfo& info) {
         return !shows_hidden_ && is_hidden(info.key, query_.prefix);
@@ -41,6 +42,10 @@ Result<KeyPage> KeyPages::next(Client& client, std::size_t most) {
 }
 
 int KeyPages::conclude(const Reporter& reporter, int exit) const {
+    if (partial_) {
+        reporter.partial(few_owners_error().message);
+        exit = exit == exits::done || exit == exits::no ? exits::partial : exit;
+    }
     return lost_ ? report_lost_keys(reporter, exit) : exit;
 }
 

@@ -30,7 +30,7 @@ class KeyPages {
     [[nodiscard]] bool at_end() const { return ended_; }
     /// Returns the cursor of the next page.
     [[nodiscard]] const std::string& cursor() const { return query_.cursor; }
-    /// Returns `exit`; if a page was of a lost partition, reports that and returns 7 for a success.
+    /// Returns `exit`; if keys may be missing in a page, reports that and returns 7 for a success.
     [[nodiscard]] int conclude(const Reporter& reporter, int exit) const;
 
   private:
@@ -38,6 +38,7 @@ class KeyPages {
     RateLimit limit_;
     bool ended_ = false;
     bool lost_ = false;
+    bool partial_ = false;
     bool shows_hidden_ = false;
 };
 

@@ -14,6 +14,12 @@ Error lost_keys_error() {
             "keys may be missing, because data was lost on too many nodes; see dyn-repair lost"};
 }
 
+Error few_owners_error() {
+    return {
+        Code::too_few_nodes,
+        "only some owners answered, so writes and deletes that the others alone had are missing"};
+}
+
 int report_lost_keys(const Reporter& reporter, int exit) {
     reporter.error(lost_keys_error());
     return exit == exits::done || exit == exits::no ? exits::partial : exit;

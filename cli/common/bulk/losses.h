@@ -16,6 +16,8 @@ namespace dynamo::cli {
 [[nodiscard]] std::string lost_text(std::uint64_t partitions);
 /// Returns the error for a listing that has passed a lost partition.
 [[nodiscard]] Error lost_keys_error();
+/// Returns the error for a listing that -r has let pass with few owners.
+[[nodiscard]] Error few_owners_error();
 /// Reports that keys may be missing. Returns `exit` if it is a failure, otherwise 7.
 [[nodiscard]] int report_lost_keys(const Reporter& reporter, int exit);
 /// Returns the lost partitions that the first answering seed knows of; none if it does not tell.

@@ -8,15 +8,15 @@
 #include <tuple>
 #include <utility>
 
-#include "cli/common/bulk/losses.h"
+#include "cli/common/cluster/reasons.h"
 #include "cli/common/io/output.h"
+#include "libdynamo/text/words.h"
 
 namespace dynamo::cli {
 namespace {
 
 /// A member gossips with another each second.
 constexpr std::int64_t heard_lately_ms = 10'000;
-constexpr std::uint64_t slow_by_hand = 1u << 20;
 
 void count_shares(const RingView& ring, std::vector<MemberReport>& members) {
     std::size_t copies = 0;
@@ -56,126 +56,6 @@ void note_silences(std::vector<MemberReport>& members, std::vector<MemberReport>
             member.silent_ms = found == shortest.end() ? -1 : found->second;
             member.heard_by = by[member.node.id];
         }
-    }
-}
-
-/// Names, addresses and identities that do not fit. Several nodes report the same.
-void add_warnings(ClusterHealth& survey, const NodeStatus& status) {
-    for (const NodeWarning& warning : status.warnings) {
-        if (std::ranges::find(survey.reasons, warning.what) == survey.reasons.end()) {
-            survey.add_reason(warning.what, warning.next);
-        }
-    }
-}
-
-/// Returns the silent nodes on the host of `member`. If they were removed one after the other, each
-/// would first be given what the one before had.
-std::string silent_on_host_of(const ClusterHealth& survey, const MemberReport& member) {
-    const auto host_of = [](const NodeInfo& node) {
-        return std::pair(node.zone, node.client_address.substr(0, node.client_address.rfind(':')));
-    };
-    std::string names = member.node.name;
-    for (const MemberReport& other : survey.members) {
-        if (&other != &member && !other.lives() && !other.node.zone.empty() &&
-            host_of(other.node) == host_of(member.node)) {
-            names += " " + other.node.name;
-        }
-    }
-    return names;
-}
-
-void add_silence(ClusterHealth& survey, const MemberReport& member) {
-    const auto& [name, address] = std::tie(member.node.name, member.node.client_address);
-    survey.add_reason(
-        fmt::format("{} at {} does not answer", name, address),
-        member.heard_by.empty()
-            ? fmt::format(
-                  "start it; if its data is gone for good, start it with an empty data "
-                  "directory, then dyn-ring replace {0} {1} --lost, then dyn-ring commit; "
-                  "if the host is gone too, dyn-ring remove {2} --lost, then dyn-ring commit",
-                  name, address, silent_on_host_of(survey, member))
-            : fmt::format("{} hears it: check the way from this machine to {}", member.heard_by,
-                          address));
-}
-
-/// What answers at a member's address is another node.
-void add_stranger(ClusterHealth& survey, const MemberReport& member) {
-    survey.add_reason(
-        fmt::format("another daemon answers at {}, the address of {}", member.node.client_address,
-                    member.node.name),
-        fmt::format("if the disk of {0} is not mounted, mount it and start the daemon again; if "
-                    "its data is gone for good, dyn-ring replace {0} {1} --lost, then dyn-ring "
-                    "commit",
-                    member.node.name, member.node.client_address));
-}
-
-void add_state(ClusterHealth& survey, const MemberReport& member) {
-    const std::string& name = member.node.name;
-    const NodeStatus& status = *member.status;
-    if (status.ring != survey.newest_ring) {
-        survey.add_reason(
-            fmt::format("{} knows ring {}, not {}", name, status.ring, survey.newest_ring),
-            "it is told within seconds: dyn-ring wait");
-    }
-    if (status.writes_refused) {
-        survey.add_reason(fmt::format("{} refuses writes: its disk is full", name),
-                          fmt::format("make room there, or have it hold less: dyn-ring set {} "
-                                      "--weight {}, then dyn-ring commit",
-                                      name, std::max(member.node.weight / 2, 1U)));
-    }
-    if (status.drained) {
-        survey.add_reason(name + " is drained", "dyn-ring undrain " + name);
-    }
-    if (member.work.rebuilding > 0) {
-        survey.add_reason(fmt::format("{} rebuilds {} partitions", name, member.work.rebuilding),
-                          "the others send it what it lost: dyn-repair status");
-    }
-    // Paused, that is: a rate that an operator sets is meant to last.
-    if (member.work.held_at > 0 && member.work.held_at < slow_by_hand) {
-        survey.add_reason(fmt::format("{} is held to {}/s of background work", name,
-                                      bytes_text(member.work.held_at)),
-                          "dyn-ring throttle auto");
-    }
-}
-
-void add_peers(ClusterHealth& survey, const MemberReport& member) {
-    const std::string& name = member.node.name;
-    const NodeStatus& status = *member.status;
-    std::uint64_t named = 0;
-    for (const PeerView& peer : status.peers) {
-        const std::string other = name_by_id(survey.ring, peer.id);
-        if (peer.hints > 0) {
-            survey.add_reason(fmt::format("{} holds {} hints for {}", name, peer.hints, other),
-                              "they are delivered when it answers: dyn-repair hints list");
-            named += peer.hints;
-        }
-        const auto seen =
-            std::ranges::find(survey.members, peer.id, [](const auto& m) { return m.node.id; });
-        const bool answers_us =
-            seen != survey.members.end() && seen->status.has_value() && !seen->is_stranger();
-        if (peer.suspected && answers_us) {
-            survey.add_reason(fmt::format("{} does not hear {}", name, other),
-                              fmt::format("check the network between them: {} must be reached "
-                                          "from there; to see who answers here: dyn-ring rtt",
-                                          seen->node.peer_address));
-        }
-    }
-    if (status.hints_held > named) {
-        survey.add_reason(
-            fmt::format("{} holds {} hints for others", name, status.hints_held - named),
-            "they are delivered by themselves: dyn-repair hints list");
-    }
-}
-
-void add_former(ClusterHealth& survey, const MemberReport& former) {
-    const std::string& name = former.node.name;
-    if (former.leaving_state() == "leaving") {
-        survey.add_reason(name + " has left and hands over what it holds", "dyn-ring wait");
-    } else {
-        survey.add_reason(name + " was removed without handing over, and does not answer",
-                          fmt::format("start it; if its data is gone for good, dyn-ring remove {} "
-                                      "--lost, then dyn-ring commit",
-                                      name));
     }
 }
 
@@ -265,6 +145,15 @@ std::string name_by_id(const RingView& ring, const std::string& id) {
     return id.substr(0, 8);
 }
 
+std::string names_text(std::vector<std::string> names) {
+    constexpr std::size_t max_named = 6;
+    std::ranges::sort(names, is_named_before);
+    const std::size_t more = names.size() > max_named + 1 ? names.size() - max_named : 0;
+    names.resize(names.size() - more);
+    return fmt::format("{}{}", fmt::join(names, ", "),
+                       more == 0 ? "" : fmt::format(" and {} more", more));
+}
+
 Result<NodeInfo> find_member(const RingView& ring, const std::string& name, bool former) {
     const auto member = std::ranges::find(ring.nodes, name, &NodeInfo::name);
     if (member != ring.nodes.end()) {
@@ -280,7 +169,7 @@ Result<NodeInfo> find_member(const RingView& ring, const std::string& name, bool
                 fmt::format("no member is named {}; there are {}", name, fmt::join(names, ", ")));
 }
 
-bool MemberReport::lives() const { return (status && !is_stranger()) || !heard_by.empty(); }
+bool MemberReport::lives() const { return answers() || !heard_by.empty(); }
 
 bool MemberReport::is_stranger() const {
     return status && !status->node.id.empty() && status->node.id != node.id;
@@ -306,16 +195,38 @@ std::string MemberReport::leaving_state() const {
     return status && !is_stranger() ? "leaving" : "gone";
 }
 
-void ClusterHealth::add_reason(std::string reason, std::string next_step) {
+void ClusterHealth::add_reason(std::string reason, std::string next_step, Cause cause) {
     reasons.push_back(std::move(reason));
     next.push_back(std::move(next_step));
+    causes.push_back(cause);
+}
+
+bool ClusterHealth::has_majority() const {
+    return static_cast<std::size_t>(std::ranges::count_if(members, &MemberReport::lives)) >
+           members.size() / 2;
+}
+
+std::string ClusterHealth::word() const {
+    return healthy()                                       ? "healthy"
+           : std::ranges::count(causes, Cause::fault) == 0 ? "changing"
+                                                           : "degraded";
 }
 
 std::string ClusterHealth::verdict() const {
+    std::vector<std::string> parts;
     if (healthy()) {
-        return fmt::format("healthy: {} of {} nodes up", members.size(), members.size());
+        parts.push_back(fmt::format("{0} of {0} nodes up", members.size()));
     }
-    return fmt::format("degraded: {}", fmt::join(reasons, "; "));
+    for (std::size_t at = 0; at < reasons.size(); ++at) {
+        if (causes[at] != Cause::follows) {
+            parts.push_back(reasons[at]);
+        }
+    }
+    if (!effect.empty()) {
+        parts.insert(is_outage ? parts.begin() : parts.end(), effect);
+    }
+    parts.insert(parts.end(), notes.begin(), notes.end());
+    return fmt::format("{}: {}", word(), fmt::join(parts, "; "));
 }
 
 /// Keys are spread evenly, so the partitions that were counted stand for the others.
@@ -365,41 +276,7 @@ ClusterHealth assess_health(RingView ring, std::vector<Result<NodeStatus>> repor
     survey.open_vote = open_vote_of(survey);
     count_shares(survey.ring, survey.members);
     note_silences(survey.members, survey.leaving);
-    if (survey.lost > 0) {
-        survey.add_reason(lost_text(survey.lost) + ": keys may be missing", "dyn-repair lost");
-    }
-    // Nodes that are gone come first: most of the rest follows from that.
-    for (const MemberReport& member : survey.members) {
-        if (!member.status) {
-            add_silence(survey, member);
-        } else if (member.is_stranger()) {
-            add_stranger(survey, member);
-        }
-    }
-    for (const MemberReport& member : survey.members) {
-        if (member.status && !member.is_stranger()) {
-            add_state(survey, member);
-            add_peers(survey, member);
-            add_warnings(survey, *member.status);
-        }
-    }
-    // One node alone is a beginning, not a ring that has lost its others.
-    if (nodes > 1 && nodes < survey.ring.copies) {
-        survey.add_reason(
-            fmt::format("{} nodes cannot hold {} copies of a key", nodes, survey.ring.copies),
-            "start another daemon with --seeds, then dyn-ring join ADDRESS, then dyn-ring commit");
-    }
-    if (survey.open_vote > 0) {
-        survey.add_reason(fmt::format("the vote on ring {} is open", survey.open_vote),
-                          "it ends when most members answer: dyn-ring wait");
-    }
-    if (!survey.ring.moving.empty()) {
-        survey.add_reason(fmt::format("{} partitions are moving", survey.ring.moving.size()),
-                          "dyn-ring wait");
-    }
-    for (const MemberReport& former : survey.leaving) {
-        add_former(survey, former);
-    }
+    add_reasons(survey);
     return survey;
 }
 

@@ -19,6 +19,9 @@ namespace dynamo::cli {
 [[nodiscard]] Result<NodeInfo> find_member(const RingView& ring, const std::string& name,
                                            bool former = false);
 
+/// Returns "n1, n2, n10", or the first ones and the number of the others.
+[[nodiscard]] std::string names_text(std::vector<std::string> names);
+
 /// What a node counts of its background work; all zero when it does not tell.
 struct Work {
     /// Partitions whose copy it lost and has not got back: it answers no reads for them.
@@ -52,6 +55,8 @@ struct MemberReport {
     /// It answers here, or another member hears it: this machine alone may be cut off from it.
     [[nodiscard]] bool lives() const;
 
+    [[nodiscard]] bool answers() const { return status && !is_stranger(); }
+
     /// What answers there is another node, one that has lost its identity perhaps.
     [[nodiscard]] bool is_stranger() const;
     /// "up", "down", "behind" (it knows an older ring), "full" (it refuses writes), "drained" or
@@ -74,6 +79,17 @@ struct ClusterHealth {
     /// comma or a semicolon.
     std::vector<std::string> next;
 
+    enum class Cause : std::uint8_t {
+        fault,
+        planned,  ///< a part of a change that an operator has committed
+        follows,  ///< from another reason, so the verdict leaves it out
+    };
+    std::vector<Cause> causes;  ///< for each reason
+    /// What clients can still do, while nodes are down or full; otherwise empty.
+    std::string effect;
+    bool is_outage = false;          ///< some requests fail
+    std::vector<std::string> notes;  ///< worth knowing, and no fault
+
     /// What the members that answer know of the data in the cluster.
     struct Data {
         /// Number of keys, deleted ones included while their tombstones exist; none: nothing was
@@ -84,7 +100,11 @@ struct ClusterHealth {
     };
     [[nodiscard]] Data data() const;
     [[nodiscard]] bool healthy() const { return reasons.empty(); }
-    void add_reason(std::string reason, std::string next_step);
+    /// Whether more than half of the members live, as a change of the ring needs it.
+    [[nodiscard]] bool has_majority() const;
+    /// Returns "healthy", "changing" or "degraded".
+    [[nodiscard]] std::string word() const;
+    void add_reason(std::string reason, std::string next_step, Cause cause = Cause::fault);
     /// One line for a person.
     [[nodiscard]] std::string verdict() const;
 };

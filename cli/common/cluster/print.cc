@@ -65,6 +65,7 @@ nlohmann::ordered_json member_json(const MemberReport& member, std::uint64_t rin
         object["rebuilding"] = member.work.rebuilding;
         object["writes_refused"] = member.status->writes_refused;
         object["drained"] = member.status->drained;
+        object["release"] = as_utf8(member.status->release);
     } else {
         object["error"] = error_fields(member.status.error());
     }
@@ -132,12 +133,24 @@ nlohmann::ordered_json rules_json(const std::vector<PrefixRule>& rules) {
     return list;
 }
 
+std::string quorums_text(const Quorums& quorums) {
+    return fmt::format("N={} R={} W={}", quorums.copies, quorums.read_quorum, quorums.write_quorum);
+}
+
+nlohmann::ordered_json quorums_json(const Quorums& quorums) {
+    return {{"copies", quorums.copies},
+            {"read_quorum", quorums.read_quorum},
+            {"write_quorum", quorums.write_quorum}};
+}
+
 std::string staged_text(const StagedChange& change) {
     std::string text = change.kind;
     if (change.kind == "set-rule") {
         text += " " + rule_text(change.rule);
     } else if (change.kind == "remove-rule") {
         text += " " + printable(change.rule.prefix);
+    } else if (change.kind == "replication") {
+        text += " " + quorums_text(change.quorums);
     }
     if (!change.node.name.empty()) {
         text += fmt::format(" {} {}", change.node.name, change.node.client_address);
@@ -146,6 +159,7 @@ std::string staged_text(const StagedChange& change) {
         text += change.node.zone.empty() ? "" : " zone " + change.node.zone;
         text += fmt::format(" weight {}", change.node.weight);
     }
+    text += change.without_majority ? " without a majority" : "";
     return text + (change.note.empty() ? "" : "  # " + printable(change.note));
 }
 
@@ -165,6 +179,10 @@ nlohmann::ordered_json change_json(const StagedChange& change) {
     object["note"] = as_utf8(change.note);
     if (change.kind == "set-rule" || change.kind == "remove-rule") {
         object["rule"] = rule_json(change.rule);
+    } else if (change.kind == "replication") {
+        object.update(quorums_json(change.quorums));
+    } else if (change.kind == "lost") {
+        object["without_majority"] = change.without_majority;
     }
     return object;
 }
@@ -193,8 +211,19 @@ std::string status_text(const ClusterHealth& survey) {
         out += "next: dyn-ring plan\n";
     }
     const bool colour = colour_wanted();
-    const std::string_view begin = !colour ? "" : survey.healthy() ? "\x1b[32m" : "\x1b[31m";
+    const std::string_view begin = !colour                       ? ""
+                                   : survey.healthy()            ? "\x1b[32m"
+                                   : survey.word() == "changing" ? "\x1b[33m"
+                                                                 : "\x1b[31m";
     return out + fmt::format("{}{}{}\n", begin, survey.verdict(), colour ? "\x1b[0m" : "");
+}
+
+void put_verdict(nlohmann::ordered_json& object, const ClusterHealth& survey) {
+    object["state"] = survey.word();
+    object["verdict"] = survey.verdict();
+    object["effect"] = survey.effect;
+    object["outage"] = survey.is_outage;
+    object["notes"] = survey.notes;
 }
 
 std::string status_tsv(const ClusterHealth& survey) { return status_table(survey, true).tsv(); }
@@ -241,6 +270,7 @@ nlohmann::ordered_json status_json(const ClusterHealth& survey) {
     }
     object["staged"] = std::move(staged);
     object["rules"] = rules_json(ring.rules);
+    put_verdict(object, survey);
     return object;
 }
 
@@ -273,8 +303,12 @@ Table history_table(const RingView& ring) {
         std::string changes;
         for (const StagedChange& change : epoch.changes) {
             changes += changes.empty() ? "" : ", ";
-            changes += change.kind + " " +
-                       printable(change.node.name.empty() ? change.rule.prefix : change.node.name);
+            changes +=
+                change.kind + " " +
+                (change.kind == "replication"
+                     ? quorums_text(change.quorums)
+                     : printable(change.node.name.empty() ? change.rule.prefix : change.node.name));
+            changes += change.without_majority ? " without a majority" : "";
             changes += change.note.empty() ? "" : fmt::format(" ({})", printable(change.note));
         }
         table.add({fmt::format("v{}", epoch.number), epoch.digest.substr(0, 8),

@@ -19,7 +19,7 @@ namespace dynamo::cli {
 
 /// Returns when a node was last heard: "now", "3s ago" or "never".
 [[nodiscard]] std::string seen_text(const MemberReport& member);
-/// Returns "add n4 127.0.0.1:7104 zone z1 weight 100  # more room".
+
 /// Returns "8h", "7d" or "1500ms".
 [[nodiscard]] std::string ttl_text(std::uint64_t milliseconds);
 /// Returns "ordinary", "closed" or "open".
@@ -28,11 +28,17 @@ namespace dynamo::cli {
 [[nodiscard]] std::string rule_text(const PrefixRule& rule);
 [[nodiscard]] nlohmann::ordered_json rule_json(const PrefixRule& rule);
 [[nodiscard]] nlohmann::ordered_json rules_json(const std::vector<PrefixRule>& rules);
+/// Returns "N=3 R=2 W=2".
+[[nodiscard]] std::string quorums_text(const Quorums& quorums);
+[[nodiscard]] nlohmann::ordered_json quorums_json(const Quorums& quorums);
+/// Returns "add n4 127.0.0.1:7104 zone z1 weight 100  # more room".
 [[nodiscard]] std::string staged_text(const StagedChange& change);
 
 /// Returns the output of status: a line for the ring, one row per node, the staged changes, and the
 /// verdict.
 [[nodiscard]] std::string status_text(const ClusterHealth& survey);
+/// Adds the verdict and its parts.
+void put_verdict(nlohmann::ordered_json& object, const ClusterHealth& survey);
 /// Returns only the rows, separated by TABs.
 [[nodiscard]] std::string status_tsv(const ClusterHealth& survey);
 [[nodiscard]] nlohmann::ordered_json status_json(const ClusterHealth& survey);

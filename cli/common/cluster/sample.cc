@@ -12,10 +12,11 @@ namespace {
 
 /// Gauges. All other statistics except percentiles are counters.
 constexpr std::array gauges = {
-    "hints.held",     "*.in_progress", "partitions.*",  "storage.*_bytes", "ring.number",
-    "*.connections",  "process.*",     "*.active",      "*.queued",        "*.waiting",
-    "*.in_flight",    "*.age_*",       "*.rate",        "*.pending",       "purge.fence",
-    "trees.complete", "*.recent_p99",  "trees.records", "background.fixed"};
+    "hints.held",        "*.in_progress", "partitions.*",  "storage.*_bytes",  "ring.number",
+    "*.connections",     "process.*",     "*.active",      "*.queued",         "*.waiting",
+    "*.in_flight",       "*.age_*",       "*.rate",        "*.pending",        "purge.fence",
+    "trees.complete",    "*.recent_p99",  "trees.records", "background.fixed", "storage.shards",
+    "storage.set_aside", "*_ratio"};
 
 }  // namespace
 

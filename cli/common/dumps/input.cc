@@ -71,17 +71,4 @@ Result<std::optional<DumpRecord>> DumpInput::next_one() {
     return std::nullopt;
 }
 
-Result<void> DumpInput::verify(Progress& progress) {
-    for (;;) {
-        const auto record = next_one();
-        if (!record) {
-            return std::unexpected(record.error());
-        }
-        if (!*record) {
-            return {};
-        }
-        progress.show(records(), 0, source_.share_read());
-    }
-}
-
 }  // namespace dynamo::cli

@@ -9,7 +9,6 @@
 #include <string>
 
 #include "cli/common/dumps/unpacker.h"
-#include "cli/common/io/progress.h"
 #include "cli/common/lists/source.h"
 #include "dynamo/dump.h"
 
@@ -27,8 +26,6 @@ class DumpInput {
     [[nodiscard]] Result<std::optional<DumpRecord>> next_one();
     /// Whether the trailer was read and nothing follows it.
     [[nodiscard]] bool at_end() const { return reader_.complete() && ended_; }
-    /// Reads the whole dump and returns the first problem.
-    [[nodiscard]] Result<void> verify(Progress& progress);
 
     /// Set after the first record, or at the end.
     [[nodiscard]] const std::optional<DumpHead>& head() const { return head_; }

@@ -29,7 +29,7 @@ std::string Unread::text() const {
                             partitions_.size() == 1 ? "partition" : "partitions",
                             ranges_text(partitions_, most_ranges));
     }
-    return text + " could not be read";
+    return text + (partitions_.empty() ? " could not be read" : " could not be read in full");
 }
 
 std::string ranges_text(const std::vector<unsigned>& ascending, std::size_t most) {

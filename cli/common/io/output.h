@@ -54,6 +54,10 @@ void silence_notes();
 
 /// Returns "12.3 KiB".
 [[nodiscard]] std::string bytes_text(std::uint64_t bytes);
+/// Returns "1 key" or "3 keys".
+[[nodiscard]] std::string count_text(std::uint64_t count, std::string_view noun);
+/// Returns the milliseconds since 1970.
+[[nodiscard]] std::int64_t wall_now_ms();
 /// Returns "2024-05-01T12:00:00.123Z" for milliseconds since 1970.
 [[nodiscard]] std::string time_text(std::int64_t wall_ms);
 /// Returns an age, such as "3s" or "2m10s".

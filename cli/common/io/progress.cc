@@ -12,8 +12,9 @@
 
 namespace dynamo::cli {
 
-Progress::Progress()
-    : wanted_(::isatty(STDERR_FILENO) == 1),
+Progress::Progress(std::string unit)
+    : unit_(std::move(unit)),
+      wanted_(::isatty(STDERR_FILENO) == 1),
       begun_(std::chrono::steady_clock::now()),
       next_(begun_) {
     const char* terminal = std::getenv("TERM");
@@ -27,7 +28,7 @@ void Progress::show(std::uint64_t done, std::uint64_t failed, std::optional<doub
     }
     next_ = now + std::chrono::milliseconds(200);
     const double seconds = std::chrono::duration<double>(now - begun_).count();
-    write_note("\r" + progress_line(done, failed, share, seconds) + "\x1b[K");
+    write_note("\r" + progress_line(done, unit_, failed, share, seconds) + "\x1b[K");
     drawn_ = true;
 }
 
@@ -38,8 +39,8 @@ void Progress::clear() {
     }
 }
 
-std::string progress_line(std::uint64_t done, std::uint64_t failed, std::optional<double> share,
-                          double seconds) {
+std::string progress_line(std::uint64_t done, std::string_view unit, std::uint64_t failed,
+                          std::optional<double> share, double seconds) {
     std::string line;
     if (share) {
         constexpr int width = 24;
@@ -48,7 +49,7 @@ std::string progress_line(std::uint64_t done, std::uint64_t failed, std::optiona
         line += "[" + std::string(filled, '#') + std::string(width - filled, '.') + "] ";
         line += fmt::format("{:3.0f}%  ", known * 100);
     }
-    line += fmt::format("{} done", done);
+    line += fmt::format("{} {}", done, unit);
     line += failed > 0 ? fmt::format("  {} failed", failed) : "";
     if (seconds > 0) {
         line += fmt::format("  {:.0f}/s", static_cast<double>(done) / seconds);

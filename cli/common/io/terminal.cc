@@ -1,5 +1,6 @@
 #include "cli/common/io/terminal.h"
 
+#include <sys/ioctl.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -23,6 +24,12 @@ std::string for_terminal(std::string_view bytes) {
         bytes.remove_prefix(1);
     }
     return out;
+}
+
+TerminalSize terminal_size() {
+    winsize size{};
+    return ::ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0 ? TerminalSize{size.ws_col, size.ws_row}
+                                                          : TerminalSize{};
 }
 
 bool write_data(std::string_view bytes) {

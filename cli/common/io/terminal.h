@@ -15,4 +15,11 @@ bool write_data(std::string_view bytes);
 /// Keeps line ends and TABs; shows other control characters and bytes that are not UTF-8 as \xNN.
 [[nodiscard]] std::string for_terminal(std::string_view bytes);
 
+/// The size of the terminal at stdout; 0: there is none.
+struct TerminalSize {
+    std::size_t columns = 0;
+    std::size_t rows = 0;
+};
+[[nodiscard]] TerminalSize terminal_size();
+
 }  // namespace dynamo::cli

@@ -30,6 +30,14 @@ std::string written(const CommonOptions& common, std::string_view key, bool is_p
 
 }  // namespace
 
+Result<std::string> listed_key(const CommonOptions& common, const Line& line) {
+    if (line.too_long) {
+        return fail(Code::too_large, "the line is too long");
+    }
+    auto key = key_of(common, line);
+    return key && key->empty() ? fail(Code::bad_request, "a key has at least one byte") : key;
+}
+
 bool is_plain_line(std::string_view key) {
     constexpr std::string_view mark = "\xEF\xBB\xBF";
     return key.find_first_of("\r\n") == std::string_view::npos && !key.starts_with('"') &&

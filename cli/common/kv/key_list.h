@@ -37,6 +37,11 @@ inline constexpr std::string_view update_lock_prefix = ".lock/.update/";
 /// Returns the key of an item.
 [[nodiscard]] Result<std::string> key_of(const CommonOptions& common, const Line& line);
 
+/// The same for a list of keys alone, in which an empty or a too long line is an error.
+[[nodiscard]] Result<std::string> listed_key(const CommonOptions& common, const Line& line);
+/// The longest line of such a list.
+inline constexpr std::size_t max_key_line = 1u << 20;
+
 /// Whether a line with exactly these bytes is read as this key.
 [[nodiscard]] bool is_plain_line(std::string_view key);
 

@@ -60,6 +60,13 @@ class CommonOptions {
     /// Encodes a key with --key-encoding.
     [[nodiscard]] std::string key_text(std::string_view key) const;
 
+    /// Returns the same options for a cluster of any name at other seeds.
+    [[nodiscard]] CommonOptions with_seeds(std::string seeds) const {
+        CommonOptions other = *this;
+        other.seeds_ = std::move(seeds);
+        other.cluster_.clear();
+        return other;
+    }
     [[nodiscard]] ClientOptions client_options() const;
     [[nodiscard]] Result<Client> open_client() const { return Client::open(client_options()); }
     [[nodiscard]] Result<Admin> open_admin() const { return Admin::open(client_options()); }

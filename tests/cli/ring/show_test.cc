@@ -116,6 +116,12 @@ TEST(ring_picture, draws_an_arc_for_every_copy_and_joins_those_nobody_could_tell
     EXPECT_EQ(ring_svg(ring_of(5, 64)).find("nan"), std::string::npos);
 }
 
+TEST(ring_picture, counts_partitions_by_the_copies_that_are_up) {
+    const std::string svg = ring_svg(ring_of(4, 8), {true, true, false, false});
+    EXPECT_THAT(svg, HasSubstr(">4 partitions: 1 of 3 copies up<"));
+    EXPECT_THAT(svg, HasSubstr(">4 partitions: 2 of 3 copies up<"));
+}
+
 TEST(ring_history, dates_a_member_from_the_ring_that_added_it) {
     RingView ring = ring_of(2, 8);
     ring.history = {{1, "d1", 1000, "n1", 1, 0, {{"add", ring.nodes[0], 1000, "first"}}},

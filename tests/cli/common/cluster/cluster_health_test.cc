@@ -6,10 +6,10 @@
 #include <nlohmann/json.hpp>
 
 #include "cli/common/cluster/print.h"
+#include "cli/common/cluster/transfers.h"
+#include "cli/common/cluster/wait.h"
 #include "cli/ring/difference.h"
 #include "cli/ring/drain.h"
-#include "cli/ring/transfers.h"
-#include "cli/ring/wait.h"
 #include "tests/cli/ring/ring_of_three.h"
 
 namespace dynamo::cli {
@@ -41,7 +41,7 @@ TEST(survey, names_a_node_that_does_not_answer_and_when_it_was_last_heard) {
     EXPECT_THAT(status_text(survey), HasSubstr("4s ago"));
 }
 
-TEST(survey, removes_all_nodes_of_a_lost_host_together) {
+TEST(survey, names_a_lost_majority_and_begins_with_what_fails) {
     RingView ring = three_nodes();
     for (const std::size_t at : {0, 2}) {
         ring.nodes[at].zone = "h1";
@@ -52,8 +52,44 @@ TEST(survey, removes_all_nodes_of_a_lost_host_together) {
         peer.suspected = true;
     }
     const ClusterHealth survey = assess_health(ring, reports);
-    EXPECT_THAT(survey.next, ElementsAre(HasSubstr("dyn-ring remove n1 n3 --lost,"),
-                                         HasSubstr("dyn-ring remove n3 n1 --lost,")));
+    EXPECT_EQ(survey.verdict(),
+              "degraded: reads fail without -r 1; writes fail without -w 1; locks and consistent "
+              "keys fail in 4 of 4 partitions; zone h1 is down (2 nodes); no majority: 2 of 3 "
+              "members are down, so the ring cannot change");
+    EXPECT_THAT(
+        survey.next,
+        ElementsAre("start n1, n3", HasSubstr("dyn-ring remove n1 n3 --lost --without-majority,")));
+}
+
+TEST(survey, names_a_refused_key_pair_instead_of_the_network) {
+    auto reports = all_well();
+    reports[0]->peers[1].suspected = reports[1]->peers[1].suspected = true;
+    for (PeerView& peer : reports[2]->peers) peer.suspected = peer.refuses_key = true;
+    EXPECT_THAT(assess_health(three_nodes(), reports).reasons,
+                ElementsAre("a key pair is refused between n3 and n1, n2"));
+}
+
+TEST(survey, takes_other_access_files_for_a_fault_and_other_releases_for_a_note) {
+    auto reports = all_well();
+    reports[0]->release = reports[1]->release = "0.8.0";
+    EXPECT_EQ(assess_health(three_nodes(), reports).verdict(),
+              "healthy: 3 of 3 nodes up; releases differ: before 0.8 on n3 and 0.8.0 on n1, n2");
+    reports[0]->access = reports[1]->access = "revoked";
+    reports[2]->access = "granted";
+    EXPECT_THAT(assess_health(three_nodes(), reports).reasons,
+                ElementsAre(HasSubstr("access files differ between n1, n2 and n3")));
+}
+
+TEST(survey, shows_a_planned_change_as_no_outage) {
+    RingView ring = three_nodes();
+    ring.moving = {{0, {"n1", "n2", "n3"}, {"n3"}, {}, 2}};
+    EXPECT_EQ(assess_health(ring, all_well()).verdict(),
+              "changing: 1 partition is moving; all keys can be read and written");
+}
+
+TEST(survey, lists_names_as_people_count) {
+    EXPECT_EQ(names_text({"n10", "n2", "n1"}), "n1, n2, n10");
+    EXPECT_EQ(names_text({"a", "b", "c", "d", "e", "f", "g", "h"}), "a, b, c, d, e, f and 2 more");
 }
 
 TEST(survey, names_nodes_that_do_not_hear_each_other) {

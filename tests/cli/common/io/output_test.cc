@@ -85,9 +85,9 @@ TEST(texts, say_amounts_times_and_ages) {
 }
 
 TEST(progress, shows_a_bar_only_when_the_end_is_known) {
-    EXPECT_EQ(progress_line(100, 0, std::nullopt, 2), "100 done  50/s");
-    EXPECT_EQ(progress_line(100, 3, 0.5, 2),
-              "[############............]  50%  100 done  3 failed  50/s  2 s left");
+    EXPECT_EQ(progress_line(100, "keys", 0, std::nullopt, 2), "100 keys  50/s");
+    EXPECT_EQ(progress_line(100, "keys", 3, 0.5, 2),
+              "[############............]  50%  100 keys  3 failed  50/s  2 s left");
 }
 
 TEST(reporter, has_the_exit_of_the_code) {

@@ -1,4 +1,4 @@
-#include "cli/ring/wait.h"
+#include "cli/common/cluster/wait.h"
 
 #include <fmt/format.h>
 
@@ -112,7 +112,7 @@ Result<std::uint64_t> wait_until_at_rest(Admin& admin, std::uint64_t ring,
     auto end = Clock::now() + patience;
     unsigned most = 0;
     Headway headway;
-    Progress progress;
+    Progress progress("partition copies");
     for (;;) {
         const auto asked = Clock::now();
         const auto seen = survey(admin);
@@ -141,6 +141,20 @@ Result<std::uint64_t> wait_until_at_rest(Admin& admin, std::uint64_t ring,
         std::this_thread::sleep_for(
             std::max<Clock::duration>(std::chrono::milliseconds(100), Clock::now() - asked));
     }
+}
+
+Result<void> commit_and_wait(Admin& admin, std::chrono::milliseconds timeout) {
+    const auto plan = admin.plan();
+    if (!plan) {
+        return std::unexpected(plan.error());
+    }
+    const auto number = admin.commit(plan->id);
+    if (!number) {
+        return std::unexpected(number.error());
+    }
+    // A new ring needs some rounds of gossip.
+    const auto known = wait_until_at_rest(admin, *number, timeout + std::chrono::seconds(30));
+    return known ? Result<void>{} : std::unexpected(known.error());
 }
 
 }  // namespace dynamo::cli

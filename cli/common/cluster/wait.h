@@ -16,7 +16,7 @@
 #include <vector>
 
 #include "cli/common/cluster/cluster_health.h"
-#include "cli/ring/transfers.h"
+#include "cli/common/cluster/transfers.h"
 
 namespace dynamo::cli {
 
@@ -45,5 +45,8 @@ class Headway {
 /// Returns the ring version at that time, which may be a later one.
 [[nodiscard]] Result<std::uint64_t> wait_until_at_rest(Admin& admin, std::uint64_t ring,
                                                        std::chrono::milliseconds patience);
+
+/// Commits what is staged, and waits until all nodes know it. `timeout`: of one request.
+[[nodiscard]] Result<void> commit_and_wait(Admin& admin, std::chrono::milliseconds timeout);
 
 }  // namespace dynamo::cli

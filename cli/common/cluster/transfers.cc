@@ -1,4 +1,4 @@
-#include "cli/ring/transfers.h"
+#include "cli/common/cluster/transfers.h"
 
 #include <fmt/format.h>
 
@@ -9,6 +9,7 @@
 #include <set>
 
 #include "cli/common/cluster/pace.h"
+#include "libdynamo/text/words.h"
 
 namespace dynamo::cli {
 namespace {
@@ -128,11 +129,13 @@ std::vector<TransferRow> transfers_of(const ClusterHealth& survey) {
         row.node = node;
         partners[node].erase(node);
         row.partners.assign(partners[node].begin(), partners[node].end());
+        std::ranges::sort(row.partners, is_named_before);
         if (const MemberReport* const report = find(survey, node)) {
             row.work = report->work;
         }
         rows.push_back(std::move(row));
     }
+    std::ranges::sort(rows, is_named_before, &TransferRow::node);
     for (const MemberReport& former : survey.leaving) {
         rows.push_back(row_of_leave(survey, former));
     }

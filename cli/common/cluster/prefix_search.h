@@ -20,4 +20,7 @@ inline constexpr std::size_t most_found = 1000;
 [[nodiscard]] Result<std::set<std::string>> stored_with_prefix(Admin& admin, const RingView& ring,
                                                                const std::string& prefix);
 
+/// Refuses while a key with the prefix is stored anywhere.
+[[nodiscard]] Result<void> check_no_keys(Admin& admin, const std::string& prefix);
+
 }  // namespace dynamo::cli

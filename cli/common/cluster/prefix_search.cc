@@ -1,6 +1,10 @@
-#include "cli/ring/prefix_search.h"
+#include "cli/common/cluster/prefix_search.h"
+
+#include <fmt/format.h>
 
 #include <vector>
+
+#include "cli/common/io/output.h"
 
 namespace dynamo::cli {
 
@@ -25,6 +29,29 @@ Result<std::set<std::string>> stored_with_prefix(Admin& admin, const RingView& r
         }
     }
     return found;
+}
+
+Result<void> check_no_keys(Admin& admin, const std::string& prefix) {
+    const auto ring = admin.ring();
+    if (!ring) {
+        return std::unexpected(ring.error());
+    }
+    if (!ring->moving.empty()) {
+        return fail(Code::refused, "data is moving, so keys could be missed; see dyn-ring wait");
+    }
+    const auto found = stored_with_prefix(admin, *ring, prefix);
+    if (!found) {
+        return std::unexpected(found.error());
+    }
+    if (found->empty()) {
+        return {};
+    }
+    return fail(
+        Code::refused,
+        fmt::format("{}{} {} stored with this prefix, for example {}; move or delete them "
+                    "first, see dyn-keys --prefix",
+                    found->size() >= most_found ? "at least " : "", found->size(),
+                    found->size() == 1 ? "key is" : "keys are", printable(*found->begin())));
 }
 
 }  // namespace dynamo::cli

@@ -1,0 +1,168 @@
+#include "cli/common/dumps/chain_files.h"
+
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <filesystem>
+#include <map>
+#include <memory>
+#include <utility>
+
+#include "cli/common/dumps/chain_input.h"
+#include "cli/common/io/files.h"
+#include "cli/common/io/interrupt.h"
+#include "cli/common/io/output_file.h"
+#include "libdynamo/os/descriptor.h"
+
+namespace dynamo::cli {
+namespace {
+
+Result<DumpHead> head_of_dump(const std::string& path) {
+    const auto input = ChainInput::open({path});
+    if (!input) {
+        return fail(input.error().code, (input.error().code == Code::corrupt ? path + ": " : "") +
+                                            input.error().message);
+    }
+    return input->head();
+}
+
+/// Returns the dumps of one cluster in a directory, by their times. An incomplete dump can be a
+/// link too.
+std::map<std::int64_t, std::pair<std::string, DumpHead>> dumps_in(
+    const std::filesystem::path& directory, const std::string& cluster_id) {
+    std::map<std::int64_t, std::pair<std::string, DumpHead>> found;
+    std::error_code ignored;
+    for (const auto& entry :
+         std::filesystem::directory_iterator(directory.empty() ? "." : directory, ignored)) {
+        if (!entry.is_regular_file(ignored)) {
+            continue;
+        }
+        const std::string path = directory / entry.path().filename();
+        if (const auto head = head_of_dump(path); head && head->cluster_id == cluster_id) {
+            found.try_emplace(head->wall_ms, path, *head);
+        }
+    }
+    return found;
+}
+
+Result<DumpFile> file_at(const std::string& path, const std::string& name) {
+    const auto file = std::make_shared<Descriptor>(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
+    struct stat status{};
+    if (!file->is_open() || ::fstat(file->get(), &status) != 0) {
+        return fail(Code::bad_request,
+                    "cannot read " + name + ": " + std::generic_category().message(errno));
+    }
+    const auto read = [file](std::uint64_t offset, std::size_t size) -> Result<std::string> {
+        std::string bytes(size, '\0');
+        for (std::size_t at = 0; at < size;) {
+            const auto got =
+                ::pread(file->get(), &bytes[at], size - at, static_cast<off_t>(offset + at));
+            if (got <= 0) {
+                return fail(Code::corrupt, "a part of the dump cannot be read");
+            }
+            at += static_cast<std::size_t>(got);
+        }
+        return bytes;
+    };
+    return DumpFile{name, static_cast<std::uint64_t>(status.st_size), read};
+}
+
+/// A dump that follows another has an index, which only its compression hides.
+Result<void> unpack_to(OutputFile& file, const std::string& path) {
+    auto source = Source::open(path);
+    if (!source) {
+        return std::unexpected(source.error());
+    }
+    Unpacker unpacker;
+    Result<void> done;
+    while (done && !source->ended() && !interrupted()) {
+        if (const auto filled = source->fill(std::chrono::milliseconds(200)); !filled) {
+            return std::unexpected(filled.error());
+        }
+        std::string bytes;
+        done = unpacker.unpack(source->here(), source->ended(), bytes);
+        source->take(source->here().size());
+        done = done ? file.write(bytes) : done;
+    }
+    return done;
+}
+
+Result<void> rewrite_to(OutputFile& file, const std::string& path) {
+    auto input = ChainInput::open({path});
+    if (!input) {
+        return std::unexpected(input.error());
+    }
+    if (input->head().since) {
+        return unpack_to(file, path);
+    }
+    DumpWriter writer;
+    for (auto done = file.write(writer.head(input->head()));;) {
+        const auto record = input->next_one();
+        if (!done || !record) {
+            return done ? fail(record.error().code, path + ": " + record.error().message) : done;
+        }
+        if (!*record) {
+            return file.write(writer.tail(0, 0));
+        }
+        done = file.write(writer.record((*record)->key, (*record)->state));
+    }
+}
+
+/// The copy is gone when the file is closed.
+Result<DumpFile> indexed_copy(const std::string& path) {
+    const auto scratch = ScratchDirectory::make();
+    if (!scratch) {
+        return std::unexpected(scratch.error());
+    }
+    const std::string copy = scratch->path() / "dump";
+    auto file = OutputFile::open(copy, OutputFile::Readers::owner);
+    if (!file) {
+        return std::unexpected(file.error());
+    }
+    auto done = rewrite_to(*file, path);
+    done = done ? file->keep() : done;
+    return done ? file_at(copy, path) : std::unexpected(done.error());
+}
+
+}  // namespace
+
+Result<std::vector<std::string>> chain_ending_in(const std::string& path) {
+    auto head = head_of_dump(path);
+    if (!head) {
+        return std::unexpected(head.error());
+    }
+    std::vector<std::string> paths = {path};
+    if (!head->is_incremental()) {
+        return paths;
+    }
+    auto dumps = dumps_in(std::filesystem::path(path).parent_path(), head->cluster_id);
+    while (head->is_incremental()) {
+        auto older = dumps.extract(head->since->wall_ms);
+        if (!older) {
+            return missing_link(paths.back(), *head->since, "that is not in the same directory");
+        }
+        paths.push_back(std::move(older.mapped().first));
+        head = std::move(older.mapped().second);
+    }
+    std::ranges::reverse(paths);
+    return paths;
+}
+
+Result<DumpChain> open_chain(const std::vector<std::string>& paths) {
+    std::vector<DumpFile> files;
+    for (const std::string& path : paths) {
+        auto file = file_at(path, path);
+        if (file && !has_index(*file)) {
+            file = indexed_copy(path);
+        }
+        if (!file) {
+            return std::unexpected(file.error());
+        }
+        files.push_back(std::move(*file));
+    }
+    return DumpChain::open(std::move(files));
+}
+
+}  // namespace dynamo::cli

@@ -1,0 +1,65 @@
+#include "cli/load/selection.h"
+
+#include <fmt/format.h>
+
+#include <utility>
+
+#include "cli/common/io/interrupt.h"
+#include "cli/common/kv/key_list.h"
+#include "cli/common/lists/lines.h"
+
+namespace dynamo::cli {
+
+Result<Selection> Selection::from(const CommonOptions& common, const Texts& texts) {
+    const auto prefix = prefix_from_text(common, texts.prefix.value_or(""));
+    const auto to_prefix =
+        texts.to_prefix ? prefix_from_text(common, *texts.to_prefix, "--to-prefix ") : prefix;
+    if (!prefix || !to_prefix) {
+        return std::unexpected(prefix ? to_prefix.error() : prefix.error());
+    }
+    Selection selection;
+    selection.prefix_ = *prefix;
+    selection.to_prefix_ = *to_prefix;
+    if (!texts.keys_from.empty()) {
+        if (const auto read = selection.read_keys(common, texts.keys_from); !read) {
+            return std::unexpected(read.error());
+        }
+    }
+    return selection;
+}
+
+Result<void> Selection::read_keys(const CommonOptions& common, const std::string& source) {
+    auto reader = LineReader::open(source, common.separator(), max_key_line, ListKind::keys);
+    if (!reader) {
+        return std::unexpected(reader.error());
+    }
+    keys_.emplace();
+    while (!reader->at_end() && !interrupted()) {
+        const auto line = reader->next();
+        if (!line) {
+            if (auto filled = reader->fill(std::chrono::milliseconds(200)); !filled) {
+                return filled;
+            }
+            continue;
+        }
+        auto key = listed_key(common, *line);
+        if (!key) {
+            return fail(Code::bad_request,
+                        fmt::format("line {} of the keys: {}", line->number, key.error().message));
+        }
+        if (key->starts_with(prefix_)) {
+            keys_->insert(std::move(*key));
+        }
+    }
+    return {};
+}
+
+std::optional<std::string> Selection::take(const std::string& key) {
+    if (!key.starts_with(prefix_) || (keys_ && keys_->erase(key) == 0)) {
+        return std::nullopt;
+    }
+
+    return to_prefix_ + key.substr(prefix_.size());
+}
+
+}  // namespace dynamo::cli

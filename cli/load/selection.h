@@ -1,0 +1,41 @@
+// Says which records of a dump are loaded, and under which keys.
+//
+// Threads: one owner
+// Errors:  bad_request for a list of keys that cannot be read
+#pragma once
+
+#include <optional>
+#include <set>
+#include <string>
+
+#include "cli/common/tool/options.h"
+
+namespace dynamo::cli {
+
+class Selection {
+  public:
+    /// The options, as they were typed.
+    struct Texts {
+        std::optional<std::string> prefix;
+        std::optional<std::string> to_prefix;
+        std::string keys_from;
+    };
+    [[nodiscard]] static Result<Selection> from(const CommonOptions& common, const Texts& texts);
+
+    /// Returns the key that a record goes to; none if it is left out. Call it once for each.
+    [[nodiscard]] std::optional<std::string> take(const std::string& key);
+    [[nodiscard]] const std::string& prefix() const { return prefix_; }
+    /// Returns the listed keys that were not taken.
+    [[nodiscard]] std::set<std::string> missing() const {
+        return keys_.value_or(std::set<std::string>());
+    }
+
+  private:
+    [[nodiscard]] Result<void> read_keys(const CommonOptions& common, const std::string& source);
+
+    std::string prefix_;
+    std::string to_prefix_;
+    std::optional<std::set<std::string>> keys_;
+};
+
+}  // namespace dynamo::cli

@@ -1,0 +1,191 @@
+#include "cli/load/settings.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+
+#include "cli/common/cluster/prefix_search.h"
+#include "cli/common/cluster/print.h"
+#include "cli/common/cluster/wait.h"
+
+namespace dynamo::cli {
+namespace {
+
+using Consistency = PrefixRule::Consistency;
+
+/// Returns the rules for keys of the dump that the ring does not have.
+std::vector<PrefixRule> lacking_rules(const RingView& ring, const DumpHead& head) {
+    std::vector<PrefixRule> rules = head.settings->rules;
+    std::erase_if(rules, [&](const PrefixRule& rule) {
+        return rule.consistency == Consistency::closed ||
+               std::ranges::count(ring.rules, rule) > 0 ||
+               !(rule.prefix.starts_with(head.prefix) || head.prefix.starts_with(rule.prefix));
+    });
+    return rules;
+}
+
+/// Returns whether somebody has given one of the prefixes another rule. A closed one is left from a
+/// load that was interrupted.
+bool has_own_rule(const RingView& ring, const std::vector<PrefixRule>& rules) {
+    return std::ranges::any_of(ring.rules, [&](const PrefixRule& own) {
+        return own.consistency != Consistency::closed &&
+               std::ranges::count(rules, own.prefix, &PrefixRule::prefix) > 0;
+    });
+}
+
+/// A consistent prefix is closed first, and opened when it is known to have no keys.
+Result<void> commit_rules(CommonOptions::Operator& with, const std::vector<PrefixRule>& rules,
+                          Consistency step, std::chrono::milliseconds timeout) {
+    bool is_staged = false;
+    for (PrefixRule rule : rules) {
+        const bool is_consistent = rule.consistency == Consistency::open;
+        rule.consistency = is_consistent ? step : rule.consistency;
+        if (std::ranges::count(with.ring.rules, rule) > 0) {
+            continue;
+        }
+        if (const auto staged = with.admin.stage_rule(rule, "from a dump"); !staged) {
+            return std::unexpected(staged.error());
+        }
+        is_staged = true;
+    }
+    if (auto committed = is_staged ? commit_and_wait(with.admin, timeout) : Result<void>();
+        !committed) {
+        return committed;
+    }
+    auto ring = with.admin.ring();
+    if (!ring) {
+        return std::unexpected(ring.error());
+    }
+    with.ring = std::move(*ring);
+    return {};
+}
+
+Result<void> set_rules(CommonOptions::Operator& with, const std::vector<PrefixRule>& rules,
+                       std::chrono::milliseconds timeout) {
+    const auto is_own = [&](const StagedChange& change) {
+        return change.kind == "set-rule" &&
+               std::ranges::count(rules, change.rule.prefix, &PrefixRule::prefix) > 0;
+    };
+    if (!std::ranges::all_of(with.ring.staged, is_own)) {
+        return fail(Code::refused,
+                    "other changes are staged, which would be committed as well; commit or discard "
+                    "them first");
+    }
+    for (const Consistency step : {Consistency::closed, Consistency::open}) {
+        for (const PrefixRule& rule : rules) {
+            if (rule.consistency != Consistency::open) {
+                continue;
+            }
+            if (const auto empty = check_no_keys(with.admin, rule.prefix); !empty) {
+                return fail(empty.error().code, rule_text(rule) + ": " + empty.error().message);
+            }
+        }
+        if (auto committed = commit_rules(with, rules, step, timeout); !committed) {
+            return committed;
+        }
+    }
+    return {};
+}
+
+std::string rules_text(const std::vector<PrefixRule>& rules) {
+    std::vector<std::string> texts(rules.size());
+    std::ranges::transform(rules, texts.begin(), rule_text);
+    return fmt::format("{}", fmt::join(texts, "; "));
+}
+
+void tell_differences(const Reporter& reporter, const RingView& ring, const DumpSettings& dumped) {
+    const Quorums& quorums = dumped.quorums;
+    if (quorums != ring.quorums()) {
+        reporter.remark(
+            fmt::format("the dumped cluster had {}, this one has {}; to change that: dyn-ring "
+                        "replication --copies {} --read-quorum {} --write-quorum {}",
+                        quorums_text(quorums), quorums_text(ring.quorums()), quorums.copies,
+                        quorums.read_quorum, quorums.write_quorum));
+    }
+    if (dumped.last_write_wins && !ring.shows_latest_only("")) {
+        reporter.remark(
+            "in the dumped cluster the last write won, here readers get siblings; to change that: "
+            "dyn-ring prefix '' --last-write-wins");
+    }
+}
+
+}  // namespace
+
+Result<std::vector<PrefixRule>> adopt_settings(const CommonOptions& common,
+                                               CommonOptions::Operator& with, const DumpHead& head,
+                                               RuleChoice choice) {
+    if (!head.settings) {
+        return std::vector<PrefixRule>();
+    }
+    const Reporter reporter = common.reporter();
+    const auto rules = lacking_rules(with.ring, head);
+    // In its own cluster, somebody has changed the settings on purpose.
+    const bool is_foreign = head.cluster_id != with.ring.cluster_id;
+    if (is_foreign && !head.is_incremental()) {
+        tell_differences(reporter, with.ring, *head.settings);
+    }
+    if (rules.empty() || choice == RuleChoice::skip) {
+        return rules;
+    }
+    if (choice == RuleChoice::apply ||
+        (is_foreign && !has_own_rule(with.ring, rules) && check_no_keys(with.admin, ""))) {
+        const auto set = set_rules(with, rules, common.timeout());
+        if (set) {
+            reporter.remark("the rules of the dump are set: " + rules_text(rules));
+            return std::vector<PrefixRule>();
+        }
+        // A key pair may be allowed to write keys, and not to change the ring.
+        if (choice == RuleChoice::apply || set.error().code != Code::not_permitted) {
+            return std::unexpected(set.error());
+        }
+    }
+    if (!reporter.json()) {
+        write_error(
+            fmt::format("{}: warning: this cluster lacks rules of the dump: {}; --rules apply sets "
+                        "them, --rules skip does without\n",
+                        reporter.program(), rules_text(rules)));
+    }
+    return rules;
+}
+
+std::string head_text(const DumpHead& head) {
+    std::string text =
+        fmt::format("DUMP {}  cluster {} ({})  Q={}", time_text(head.wall_ms),
+                    printable(head.cluster), head.cluster_id.substr(0, 8), head.partitions);
+    if (head.settings) {
+        text += " " + quorums_text(head.settings->quorums) +
+                (head.settings->last_write_wins ? "  last write wins" : "");
+    }
+    text += head.prefix.empty() ? "" : "  prefix " + printable(head.prefix);
+    text += head.partition ? fmt::format("  partition {}\n", *head.partition) : "\n";
+    if (head.since) {
+        text += fmt::format("SINCE {}  root {}  {}\n", time_text(head.since->wall_ms),
+                            head.since->root.substr(0, 16),
+                            head.since->is_full ? "full" : "incremental");
+    }
+    if (!head.settings) {
+        return text + "RULES unknown: an older release wrote the dump\n";
+    }
+    for (const PrefixRule& rule : head.settings->rules) {
+        text += fmt::format("RULE {}\n", rule_text(rule));
+    }
+    return text;
+}
+
+void put_head(nlohmann::ordered_json& object, const DumpHead& head) {
+    object["wall_ms"] = head.wall_ms;
+    object["cluster"] = as_utf8(head.cluster);
+    object["cluster_id"] = head.cluster_id;
+    object["incremental"] = head.is_incremental();
+    if (head.since) {
+        object["since"] = {{"wall_ms", head.since->wall_ms}, {"root", head.since->root}};
+    }
+    if (head.settings) {
+        object.update(quorums_json(head.settings->quorums));
+        object["last_write_wins"] = head.settings->last_write_wins;
+        object["rules"] = rules_json(head.settings->rules);
+    }
+}
+
+}  // namespace dynamo::cli
