@@ -92,7 +92,7 @@ Spec MerkleDiff::spec() {
                      {"dyn-merkle-diff @monday.dump", "Print what has changed since a backup."},
                      {"dyn-merkle-diff @monday.dump @tuesday.dump",
                       "Compare two backups, without a cluster."},
-                     {"dyn-merkle-diff --with-cluster standby:7100",
+                     {"dyn-merkle-diff --with-cluster other:7100",
                       "Print the keys whose values differ in another cluster."},
                      {"dyn-merkle-diff n1 --save n1.tree", "Save the trees of a node."},
                      {"dyn-merkle-diff @n1.tree --keys",

@@ -101,6 +101,10 @@ int FileSides::run_two_dumps() {
     std::vector<ChainInput> inputs;
     for (const std::string& side : wanted_.sides) {
         auto source = Source::named(file_in(side));
+        if (source && is_saved_tree(*source).value_or(false)) {
+            return reporter.usage(
+                Error{Code::bad_request, "a saved tree can only be compared with a node"});
+        }
         auto input = source ? open_dump(side, std::move(*source)) : std::unexpected(source.error());
         if (!input) {
             return reporter.error(input.error(), dump_name(side));

@@ -120,7 +120,7 @@ std::string DumpWriter::tail(std::uint64_t unread_keys, std::uint64_t unread_par
 
 std::unexpected<Error> DumpReader::damaged(const std::string& why) const {
     const std::string where =
-        stage_ == Stage::head ? "the dump's head" : "record " + std::to_string(records_ + 1);
+        stage_ == Stage::head ? "the head" : "record " + std::to_string(records_ + 1);
     return fail(Code::corrupt, where + " of the dump is damaged: " + why);
 }
 

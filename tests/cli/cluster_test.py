@@ -429,6 +429,7 @@ class Examples(Tools):
     # ring of a cluster that does not wait for it, or take long (bench_test.py shortens those), or
     # wait for a change (watch_test.py makes some), or need a stopped node (disks_test.py).
     dump = "dyn-dump -o monday.dump; dyn-dump | gzip >monday.dump.gz"
+    dump += "; dyn-dump --since monday.dump -o tuesday.dump"
     before = {"dyn-incr": "printf 'home\\t200\\nhelp\\t404\\n' >access.log",
               "dyn-merge": siblings.format("cart:7") + siblings.format("note"),
               "dyn-load": dump + "; mkdir -p site; cp photo.jpg site/",
@@ -436,7 +437,7 @@ class Examples(Tools):
               # The examples before have deleted keys.
               "dyn-repair": "dyn-repair gc >/dev/null"}
     elsewhere = re.compile(r"^dyn-cluster|^dyn-bench|dyn-watch|other:7100|/var/lib/dynamo|"
-                           r"^dyn-ring (join|leave|replace|cancel|diff|commit|plan)")
+                           r"^dyn-ring (join|leave|replace|cancel|diff|commit|plan|replication|remove)")
     # A node that was rebooted takes up its work again.
     ssh = 'ssh() { test "$2" = reboot && dyn-ring undrain "$1"; }; '
 

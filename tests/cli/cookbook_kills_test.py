@@ -17,8 +17,8 @@ from harness import BIN, Tools
 STEP = """#!/bin/sh
 {program} "$@"
 code=$?
-echo >>steps
-test "$(wc -l <steps)" -lt "$LAST_STEP" || kill -KILL 0
+echo >>"$STEPS"
+test "$(wc -l <"$STEPS")" -lt "$LAST_STEP" || kill -KILL 0
 exit $code
 """
 
@@ -44,7 +44,7 @@ class CookbookKills(Tools):
 
     def start(self, last_step, script, *words):
         self.path("steps").unlink(missing_ok=True)
-        environment = dict(self.environment, LAST_STEP=str(last_step),
+        environment = dict(self.environment, LAST_STEP=str(last_step), STEPS=str(self.path("steps")),
                            PATH=f"{self.scratch}/stepped:{self.environment['PATH']}")
         return subprocess.Popen([self.path(script), *words], env=environment, cwd=self.scratch,
                                 stdout=subprocess.DEVNULL, start_new_session=True)

@@ -347,7 +347,7 @@ class Cookbook(Tools):
 
     def test_follow(self):
         self.path("chain").mkdir()
-        self.ok("dyn-put", "stays", ODD)
+        self.ok("dyn-put", "--", "stays", ODD)
         self.ok("dyn-put", "goes", "soon")
         with self.another_cluster():
             self.exits(1, "dyn-get", "stays")

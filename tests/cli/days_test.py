@@ -166,7 +166,7 @@ class MajorityGone(Day):
         self.ok("dyn-cluster", "restart", "n2")
         self.eventually(lambda: "dyn-repair salvage" in pathlib.Path(self.directory, "n2.log").read_text(),
                         "n2 says that it is shut out")
-        self.ok("dyn-cluster", "stop", "n2")
+        self.ok("dyn-cluster", "kill", "n2")
         self.types("A node that was removed without a majority comes back",
                    **{"/var/lib/dynamo": f"{self.directory}/n2"})
         self.assertEqual(self.values("key:"), KEYS | {"key:1": "newer"})

@@ -71,7 +71,7 @@ class Directories(Tools):
         self.assertFalse(pathlib.Path(self.scratch, "outside").exists())
 
     def test_that_do_not_exist_are_a_usage_error(self):
-        for words in (["--from-dir", "nowhere"], ["--from-dir", ".", "some.dump"], ["--prefix", "x"]):
+        for words in (["--from-dir", "nowhere"], ["--from-dir", ".", "some.dump"], ["--restore", "some"]):
             self.exits(2, "dyn-load", *words)
         self.exits(2, "dyn-get", "--to-dir", "x", "k")
 

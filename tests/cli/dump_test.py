@@ -354,7 +354,7 @@ class Dumps(Tools):
             self.assertEqual(self.diff(0, "@diff.dump"), [])
         pathlib.Path(self.scratch, "cut.dump").write_bytes(octets[:-9])
         self.exits(8, "dyn-merkle-diff", "@cut.dump")
-        for words in (("@diff.dump", "@diff.dump"), ("@missing.dump",), ("@diff.dump", "n9"),
+        for words in (("@missing.dump",), ("@diff.dump", "n9"),
                       ("@diff.dump", "--all-replicas"), ("@diff.dump", "--verify-tree"),
                       ("@diff.dump", "--partition", "9999"), ("@diff.dump", "--prefix", "x")):
             self.exits(2, "dyn-merkle-diff", *words)

@@ -58,7 +58,7 @@ class Zones(Tools):
         self.both("kill", "n1", "n4")
         during = self.report(self.begin("during:", "--for", "3s"))
         self.assertEqual((during["errors"], during["verify"]["lost"]), (0, 0), during)
-        self.assertIn(b"n1 at", self.exits(1, "dyn-ring", "check"))
+        self.assertIn(b"zone z1 is down (2 nodes)", self.exits(1, "dyn-ring", "check"))
         self.both("restart", "n1", "n4")
         self.healthy()
         self.assertEqual(self.end(load)["verify"]["lost"], 0)

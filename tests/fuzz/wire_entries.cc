@@ -347,8 +347,11 @@ const std::vector<Entry>& wire_entries() {
          [](BytesView input) { return run_part("object", input); }, Layout::element},
         {"epoch", [] { return golden_seeds({"epoch"}, part_input); },
          [](BytesView input) { return run_part("epoch", input); }, Layout::element},
-        {"ring", [] { return golden_seeds({"ring", "ring_with_rules"}, part_input); }, run_ring,
-         Layout::element},
+        {"ring",
+         [] {
+             return golden_seeds({"ring", "ring_with_rules", "ring_with_replication"}, part_input);
+         },
+         run_ring, Layout::element},
         {"gossip", gossip_seeds, run_gossip, Layout::frames},
         {"text", text_seeds, run_text},
         {"dump", dump_seeds, run_file<DumpReader>},

@@ -154,7 +154,7 @@ TEST(dump, whose_parts_are_lost_repeated_or_swapped_is_refused) {
 TEST(dump, that_is_none_is_told_so) {
     EXPECT_THAT(read("{\"key\": 1}\n").end, HasSubstr("not a dump"));
     EXPECT_THAT(read("DYN").end, HasSubstr("not a dump"));
-    EXPECT_THAT(read("DYNDUMP2" + std::string(100, 'x')).end, HasSubstr("not a dump"));
+    EXPECT_THAT(read("DYNDUMPS" + std::string(100, 'x')).end, HasSubstr("not a dump"));
 }
 
 TEST(dump, of_equal_records_has_an_equal_root) {

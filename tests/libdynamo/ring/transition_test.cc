@@ -23,14 +23,15 @@ using test::versions_live;
 
 TEST(live_lists, of_a_founding_ring_are_its_own_though_nobody_says_that_it_is_complete) {
     const RingState state = founding();
-    EXPECT_EQ(live_lists(state, 0), (std::vector<OwnerList>{{1, ids({1})}}));
+    EXPECT_EQ(live_lists(state, 0), (std::vector<OwnerList>{{1, ids({1}), {3, 2, 2}}}));
     EXPECT_FALSE(is_moving(state));
 }
 
 TEST(live_lists, stay_until_enough_owners_of_the_next_are_complete) {
     RingState state = settled_four();
     append(state, {1, 2, 3, 4}, {{4, 1, 2}, {2, 3, 4}});
-    const std::vector<OwnerList> both{{2, ids({1, 2, 3})}, {3, ids({4, 1, 2})}};
+    const std::vector<OwnerList> both{{2, ids({1, 2, 3}), {3, 2, 2}},
+                                      {3, ids({4, 1, 2}), {3, 2, 2}}};
     EXPECT_EQ(live_lists(state, 0), both) << "the oldest first, owners as they are preferred";
     EXPECT_TRUE(is_moving(state));
     ASSERT_TRUE(note_synced(state, id(4), 0));
@@ -89,8 +90,8 @@ TEST(live_lists, pile_up_when_the_ring_changes_again_before_one_has_ended) {
     // The middle one ends: what came before it is over, it stays itself.
     for (const unsigned owner : {2U, 4U}) ASSERT_TRUE(note_synced(ended_later, id(owner), 0));
     ASSERT_TRUE(join(state, ended_later).has_value());
-    EXPECT_EQ(live_lists(state, 0),
-              (std::vector<OwnerList>{{3, ids({1, 2, 4})}, {4, ids({1, 3, 4})}}));
+    EXPECT_EQ(live_lists(state, 0), (std::vector<OwnerList>{{3, ids({1, 2, 4}), {3, 2, 2}},
+                                                            {4, ids({1, 3, 4}), {3, 2, 2}}}));
 }
 
 TEST(live_lists, are_all_ended_by_the_newest_whatever_became_of_those_between) {
@@ -107,8 +108,8 @@ TEST(live_lists, are_no_more_by_a_ring_that_changes_another_partition) {
     RingState state = settled_four();
     append(state, {1, 2, 3, 4}, {{1, 2, 4}, {2, 3, 4}});
     append(state, {1, 2, 3, 4}, {{4, 1, 2}, {1, 3, 4}});
-    EXPECT_EQ(live_lists(state, 0),
-              (std::vector<OwnerList>{{2, ids({1, 2, 3})}, {3, ids({4, 1, 2})}}))
+    EXPECT_EQ(live_lists(state, 0), (std::vector<OwnerList>{{2, ids({1, 2, 3}), {3, 2, 2}},
+                                                            {3, ids({4, 1, 2}), {3, 2, 2}}}))
         << "who comes first has changed, and with it no list";
     EXPECT_EQ(versions_live(state, 1), (Versions{2, 4}));
 }
@@ -118,9 +119,9 @@ TEST(live_lists, of_a_change_that_was_taken_back_are_three) {
     RingState state = settled_four();
     append(state, {1, 2, 3, 4}, {{1, 2, 4}, {2, 3, 4}});
     append(state, {1, 2, 3, 4}, {{1, 2, 3}, {2, 3, 4}});
-    EXPECT_EQ(
-        live_lists(state, 0),
-        (std::vector<OwnerList>{{2, ids({1, 2, 3})}, {3, ids({1, 2, 4})}, {4, ids({1, 2, 3})}}));
+    EXPECT_EQ(live_lists(state, 0), (std::vector<OwnerList>{{2, ids({1, 2, 3}), {3, 2, 2}},
+                                                            {3, ids({1, 2, 4}), {3, 2, 2}},
+                                                            {4, ids({1, 2, 3}), {3, 2, 2}}}));
 }
 
 TEST(live_lists, with_fewer_owners_than_W_are_ended_by_all_of_them) {

@@ -111,7 +111,7 @@ std::vector<Break> breaks() {
         {"history_backwards", [](RingState& s) { s.history[member(1).id][1].issued = {}; },
          "not later"},
         {"unknown_kind",
-         [](RingState& s) { s.history[member(2).id][0].kind = static_cast<MemberOp::Kind>(9); },
+         [](RingState& s) { s.history[member(2).id][0].kind = static_cast<MemberOp::Kind>(99); },
          "unknown kind"},
         {"staged_without_name", [](RingState& s) { s.history[member(2).id][0].subject.name = ""; },
          "no name"},
