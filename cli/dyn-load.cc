@@ -387,8 +387,10 @@ std::string LoadTool::summary_text(const ChainInput& input) const {
         return fmt::format(
             "{} of {} {}, {} failed{}", changed, count_text(merged_ + failed_, "key"),
             dry_run_ ? "would be restored" : "restored", failed_,
-            kept == 0 ? ""
-                      : fmt::format(", {} kept newer values (--restore all replaces them)", kept));
+            kept > 0 ? fmt::format(", {} kept newer values (--restore all replaces them)", kept)
+            : changed == 0 && failed_ == 0
+                ? " (keys that the dump has as deleted need an older one)"
+                : "");
     }
     const std::uint64_t away = count_of(Loaded::kept_away);
     return (dry_run_ ? fmt::format("{} of {} records would change something", changed, merged_)

@@ -15,9 +15,9 @@ Error lost_keys_error() {
 }
 
 Error few_owners_error() {
-    return {
-        Code::too_few_nodes,
-        "only some owners answered, so writes and deletes that the others alone had are missing"};
+    return {Code::too_few_nodes,
+            "only some owners answered, so writes and deletes that the others alone had are "
+            "missing; repeat this when more nodes are up"};
 }
 
 int report_lost_keys(const Reporter& reporter, int exit) {

@@ -10,7 +10,9 @@ void Unread::partition(unsigned number, const Error& error, const Reporter& repo
     }
     partitions_.push_back(number);
     if (partitions_.size() == 1) {
-        static_cast<void>(reporter.error(error, fmt::format("partition {}", number)));
+        const std::string about = fmt::format("partition {}", number);
+        static_cast<void>(
+            reporter.error(error, error.message.starts_with(about + ":") ? "" : about));
     }
 }
 
