@@ -65,13 +65,21 @@ void RegisterOperation::begin() {
     if (!request_.writes() && !request_.carries() && attempts_ == 0) return look();
     auto promised = request_.writes() && !sent_ ? services_.turns.take(request_.key(), partition_)
                                                 : std::nullopt;
-    if (!promised) return prepare();
+    if (!promised || is_overtaken(promised->ballot)) return prepare();
     // The voters have promised this ballot when they accepted the last value.
     ++attempts_;
     ballot_ = promised->ballot;
     promised_ = std::move(promised->voters);
     answers_.clear();
     decide(promised->value, {}, false);
+}
+
+/// A value sent under such a ballot is refused. If the key was deleted meanwhile, nothing could
+/// then show that it was not chosen.
+bool RegisterOperation::is_overtaken(const RegisterBallot& ballot) const {
+    return services_.registers
+               .answer({id_, RegisterAsk::Kind::look, request_.key(), {}, 0, {}, {}, base_})
+               .promised > ballot;
 }
 
 void RegisterOperation::look() {

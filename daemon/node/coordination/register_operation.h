@@ -54,6 +54,8 @@ class RegisterOperation final : public Operation {
         finished
     };
     void begin();
+    /// Returns whether this node has promised a later ballot.
+    [[nodiscard]] bool is_overtaken(const wire::RegisterBallot& ballot) const;
     void look();
     void prepare();
     void propose();

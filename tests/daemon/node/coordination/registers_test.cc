@@ -59,6 +59,15 @@ std::size_t register_rows(TestCluster& rig, std::size_t node) {
     return rows;
 }
 
+TEST(registers, a_write_succeeds_after_another_coordinator_has_deleted_the_key) {
+    TestCluster rig;
+    context_of(create(rig, 0, "first"));
+    ASSERT_TRUE(std::holds_alternative<wire::DelReply>(rig.call(1, DelRequest{.key = lock})));
+    rig.settle();
+    EXPECT_TRUE(std::holds_alternative<wire::PutReply>(
+        rig.call(0, PutRequest{.key = lock, .value = "second"})));
+}
+
 TEST(registers, one_of_those_that_create_a_key_at_once_succeeds) {
     TestCluster rig;
     std::vector<std::size_t> requests;
