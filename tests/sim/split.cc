@@ -28,7 +28,7 @@ void Split::play_at_random() {
     const std::size_t members = cluster_.routes().members().size();
     if (members < 2) return;
     play({1 + static_cast<unsigned>(random_.below(members / 2)),
-          static_cast<Others>(random_.below(std::to_underlying(Others::count_))),
+          static_cast<Others>(random_.below(std::to_underlying(Others::force) + 1U)),
           random_.chance(0.5)});
 }
 

@@ -18,7 +18,7 @@ namespace dynamo::sim {
 class Split {
   public:
     /// What the removed nodes do meanwhile.
-    enum class Others : std::uint8_t { die, write, change_ring, force, count_ };
+    enum class Others : std::uint8_t { die, write, change_ring, force };
     struct Story {
         unsigned survivors = 1;  ///< at most half of the members
         Others others = Others::write;

@@ -170,7 +170,9 @@ void TombstoneCollector::be_sure(std::uint64_t told) {
 }
 
 void TombstoneCollector::decide_if_out_of_date() {
-    if (!runtime_.fence.is_known()) return;
+    // If be_sure() could not read the disk, this may be a new member, which has nothing to lose.
+    if (!runtime_.fence.is_known() || (runtime_.fence.unsure() && !runtime_.fence.is_noted()))
+        return;
     const std::size_t others = runtime_.routes.peers().size() - 1;
     std::vector<std::uint64_t> numbers;
     for (const auto& [node, number] : numbers_)
