@@ -4,6 +4,7 @@
 
 #include "libdynamo/admin/ring_view.h"
 #include "libdynamo/base/address.h"
+#include "libdynamo/client/channel/clock.h"
 #include "libdynamo/client/parts.h"
 #include "libdynamo/ring/placement.h"
 #include "libdynamo/wire/state_codec.h"
@@ -124,7 +125,7 @@ Result<void> check_replication(auto& parts, const Result<RingView>& ring) {
     for (const StagedChange& change : ring->staged)
         if (change.kind == "add") addresses.push_back(change.node.client_address);
     for (auto& reply :
-         each_as<wire::HelloReply>(parts, addresses, wire::HelloRequest{parts.program}))
+         each_as<wire::HelloReply>(parts, addresses, wire::HelloRequest{parts.options.program}))
         if (reply)
             if (const Hello hello = to_hello(std::move(*reply)); !has_feature(hello, "replication"))
                 return lacks_replication(hello.node.name);
@@ -222,7 +223,7 @@ Result<Admin> Admin::open(ClientOptions options) {
 
 Result<Hello> Admin::hello() {
     auto reply = reply_as<wire::HelloReply>(
-        client_.parts()->ask(wire::HelloRequest{client_.parts()->program}));
+        client_.parts()->ask(wire::HelloRequest{client_.parts()->options.program}));
     if (!reply) return std::unexpected(reply.error());
     return to_hello(std::move(*reply));
 }
@@ -231,7 +232,7 @@ Result<Hello> Admin::hello_at(const std::string& address) {
     const auto exact = canonical(address);
     if (!exact) return std::unexpected(exact.error());
     auto reply = reply_as<wire::HelloReply>(
-        client_.parts()->ask(wire::HelloRequest{client_.parts()->program}, *exact));
+        client_.parts()->ask(wire::HelloRequest{client_.parts()->options.program}, *exact));
     if (!reply) return std::unexpected(reply.error());
     return to_hello(std::move(*reply));
 }
@@ -240,6 +241,18 @@ Result<RingView> Admin::ring() {
     const auto state = to_state(client_.parts()->ask_for_ring());
     if (!state) return std::unexpected(state.error());
     return view_of(*state);
+}
+
+Result<std::shared_ptr<const RingView>> Client::cached_ring(bool refresh) {
+    const auto kept = parts();
+    const bool is_current = kept->view && kept->view->number >= kept->session.routes().number() &&
+                            steady_now() < kept->view_at + kept->options.ring_refresh;
+    if (is_current && !refresh) return kept->view;
+    const auto state = to_state(kept->ask_for_ring());
+    if (!state) return std::unexpected(state.error());
+    kept->view = std::make_shared<const RingView>(view_of(*state));
+    kept->view_at = steady_now();
+    return kept->view;
 }
 
 Result<RingView> Admin::ring_at(const std::string& address) {

@@ -24,6 +24,7 @@ constexpr std::array rows{
     Row{Code::stale_plan, "stale_plan", 3, false},
     Row{Code::quorum_not_met, "quorum_not_met", 4, true},
     Row{Code::timed_out, "timed_out", 4, true},
+    Row{Code::cancelled, "cancelled", 4, false},
     Row{Code::unreachable, "unreachable", 5, true},
     Row{Code::not_joined, "not_joined", 5, true},
     Row{Code::too_few_nodes, "too_few_nodes", 5, true},

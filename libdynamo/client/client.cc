@@ -15,7 +15,9 @@ namespace {
 constexpr std::chrono::hours longest{24 * 365};
 
 /// Refuses what the daemon would refuse anyway, and frames for which it would close the connection.
-Result<void> check(const wire::ClientRequest& request) {
+Result<wire::ClientRequest> sendable(Result<wire::ClientRequest> given) {
+    if (!given) return given;
+    const wire::ClientRequest& request = *given;
     const bool has_key = std::visit(
         []<typename Body>(const Body& body) {
             if constexpr (requires { body.key; }) return !body.key.empty();
@@ -27,7 +29,17 @@ Result<void> check(const wire::ClientRequest& request) {
         return fail(Code::too_large, "key, value and context together are over " +
                                          std::to_string(wire::max_frame_bytes >> 20) +
                                          " MiB, which no daemon accepts");
-    return {};
+    return given;
+}
+
+/// Keeps the parts alive, because a callback may destroy the client while the backlog is full.
+template <typename Parts>
+// NOLINTNEXTLINE(performance-unnecessary-value-param)
+void enqueue(std::shared_ptr<Parts> parts, Result<wire::ClientRequest> request,
+             std::chrono::milliseconds timeout, typename Parts::Done done) {
+    if (timeout.count() < 0) request = fail(Code::bad_request, "the timeout is negative");
+    parts->enqueue(sendable(std::move(request)),
+                   std::min<std::chrono::milliseconds>(timeout, longest), std::move(done));
 }
 
 /// A host with a colon must be IPv6, perhaps with a zone: "fe80::1%eth0".
@@ -107,7 +119,7 @@ Result<wire::ClientRequest> request_of(std::string key, std::string value,
     return wire::TimedPutRequest{std::move(put), static_cast<std::uint64_t>(options.ttl.count())};
 }
 
-Result<wire::DelRequest> request_of(std::string key, const DelOptions& options) {
+Result<wire::ClientRequest> request_of(std::string key, const DelOptions& options) {
     if (options.mode != PutMode::context && !options.context.empty())
         return fail(Code::bad_request, "a context is given but the mode is not PutMode::context");
     return wire::DelRequest{.key = std::move(key),
@@ -153,22 +165,20 @@ Result<Stored> to_stored(Session::Completion&& completion, const Routes& routes)
 }
 
 template <typename Request, typename Reply, typename Parts>
-void count(Parts& own, std::string key, std::int64_t by, const AddOptions& options,
-           std::function<void(Result<Added>)> done) {
-    auto finish = [done = std::move(done), &own](Session::Completion&& completion) {
+void count(const std::shared_ptr<Parts>& parts, std::string key, std::int64_t by,
+           const AddOptions& options, std::function<void(Result<Added>)> done) {
+    auto finish = [done = std::move(done), &own = *parts](Session::Completion&& completion) {
         std::string address = completion.address;
         auto reply = reply_as<Reply>(std::move(completion));
         if (!reply) return done(std::unexpected(std::move(reply.error())));
         done(Added{reply->total, std::move(address), to_trace(reply->trace, own.session.routes())});
     };
-    if (options.ttl < std::chrono::milliseconds(0))
-        return own.refuse({Code::bad_request, "the time to live is negative"}, std::move(finish));
-    const wire::ClientRequest request =
+    Result<wire::ClientRequest> request =
         Request{wire::AddRequest{std::move(key), by, options.w,
                                  static_cast<std::uint64_t>(options.ttl.count()), options.trace}};
-    if (auto good = check(request); !good)
-        return own.refuse(std::move(good.error()), std::move(finish));
-    own.submit(request, std::move(finish));
+    if (options.ttl < std::chrono::milliseconds(0))
+        request = fail(Code::bad_request, "the time to live is negative");
+    enqueue(parts, std::move(request), options.timeout, std::move(finish));
 }
 
 /// Polls until a caller's answer has arrived. The session's timeout ends it.
@@ -177,6 +187,7 @@ Result<T> wait_for(const std::shared_ptr<Parts>& parts, std::optional<Result<T>>
     // A callback of another request may destroy or move the client.
     // NOLINTNEXTLINE(performance-unnecessary-copy-initialization)
     const auto kept = parts;
+    const SoleUser sole(kept->user);
     while (!answer && !kept->ended) kept->poll(std::chrono::hours(1));
     if (!answer) return fail(Code::bad_request, "a callback destroyed the client");
     return *std::move(answer);
@@ -219,10 +230,8 @@ void Client::get_async(std::string key, const GetOptions& options,
     auto finish = [done = std::move(done), &own](Session::Completion&& completion) {
         done(to_got(std::move(completion), own.session.routes()));
     };
-    wire::ClientRequest request = wire::GetRequest{std::move(key), options.r, options.trace};
-    if (auto good = check(request); !good)
-        return own.refuse(std::move(good.error()), std::move(finish));
-    own.submit(std::move(request), std::move(finish));
+    enqueue(parts(), wire::GetRequest{std::move(key), options.r, options.trace}, options.timeout,
+            std::move(finish));
 }
 
 void Client::put_async(std::string key, std::string value, const PutOptions& options,
@@ -234,11 +243,8 @@ void Client::put_async(std::string key, std::string value, const PutOptions& opt
         done(ends ? to_stored<wire::TimedPutReply>(std::move(completion), routes)
                   : to_stored<wire::PutReply>(std::move(completion), routes));
     };
-    auto request = request_of(std::move(key), std::move(value), options);
-    if (!request) return parts()->refuse(std::move(request.error()), std::move(finish));
-    if (auto good = check(*request); !good)
-        return parts()->refuse(std::move(good.error()), std::move(finish));
-    parts()->submit(std::move(*request), std::move(finish));
+    enqueue(parts(), request_of(std::move(key), std::move(value), options), options.timeout,
+            std::move(finish));
 }
 
 void Client::del_async(std::string key, const DelOptions& options,
@@ -247,22 +253,17 @@ void Client::del_async(std::string key, const DelOptions& options,
     auto finish = [done = std::move(done), &own](Session::Completion&& completion) {
         done(to_stored<wire::DelReply>(std::move(completion), own.session.routes()));
     };
-    auto del = request_of(std::move(key), options);
-    if (!del) return parts()->refuse(std::move(del.error()), std::move(finish));
-    wire::ClientRequest request = std::move(*del);
-    if (auto good = check(request); !good)
-        return parts()->refuse(std::move(good.error()), std::move(finish));
-    parts()->submit(std::move(request), std::move(finish));
+    enqueue(parts(), request_of(std::move(key), options), options.timeout, std::move(finish));
 }
 
 void Client::add_async(std::string key, std::int64_t by, const AddOptions& options,
                        std::function<void(Result<Added>)> done) {
-    count<wire::AddRequest, wire::AddReply>(*parts(), std::move(key), by, options, std::move(done));
+    count<wire::AddRequest, wire::AddReply>(parts(), std::move(key), by, options, std::move(done));
 }
 
 void Client::set_counter_async(std::string key, std::int64_t total, const AddOptions& options,
                                std::function<void(Result<Added>)> done) {
-    count<wire::SetCounterRequest, wire::SetCounterReply>(*parts(), std::move(key), total, options,
+    count<wire::SetCounterRequest, wire::SetCounterReply>(parts(), std::move(key), total, options,
                                                           std::move(done));
 }
 
@@ -272,10 +273,7 @@ void Client::state_async(std::string key, unsigned r, std::function<void(Result<
         if (!reply) return done(std::unexpected(std::move(reply.error())));
         done(KeyState{std::move(reply->state)});
     };
-    wire::ClientRequest request = wire::StateRequest{std::move(key), r};
-    if (auto good = check(request); !good)
-        return parts()->refuse(std::move(good.error()), std::move(finish));
-    parts()->submit(std::move(request), std::move(finish));
+    enqueue(parts(), wire::StateRequest{std::move(key), r}, {}, std::move(finish));
 }
 
 void Client::merge_async(std::string key, KeyState state, unsigned w,
@@ -286,10 +284,8 @@ void Client::merge_async(std::string key, KeyState state, unsigned w,
         if (!reply) return done(std::unexpected(std::move(reply.error())));
         done(Merged{reply->changed, std::move(address)});
     };
-    wire::ClientRequest request = wire::MergeRequest{std::move(key), std::move(state.octets), w};
-    if (auto good = check(request); !good)
-        return parts()->refuse(std::move(good.error()), std::move(finish));
-    parts()->submit(std::move(request), std::move(finish));
+    enqueue(parts(), wire::MergeRequest{std::move(key), std::move(state.octets), w}, {},
+            std::move(finish));
 }
 
 Result<Got> Client::get(std::string_view key, const GetOptions& options) {
@@ -343,6 +339,37 @@ Result<Merged> Client::merge(std::string_view key, const KeyState& state, unsign
     return wait_for(parts(), answer);
 }
 
+std::vector<Result<Got>> Client::get_all(const std::vector<std::string>& keys,
+                                         const GetOptions& options) {
+    const auto kept = parts();
+    std::vector<Result<Got>> answers(keys.size(),
+                                     fail(Code::bad_request, "a callback destroyed the client"));
+    std::size_t left = keys.size();
+    for (std::size_t at = 0; at < keys.size() && !kept->ended; ++at)
+        get_async(keys[at], options, [&answer = answers[at], &left](Result<Got> got) {
+            answer = std::move(got);
+            --left;
+        });
+    while (left > 0 && !kept->ended) kept->poll(std::chrono::hours(1));
+    return answers;
+}
+
+const ClientOptions& Client::options() const { return parts()->options; }
+
+RequestId Client::last_request() const { return parts()->last_request; }
+
+void Client::cancel(RequestId request) { parts()->cancel(request, request); }
+
+Result<int> Client::fd() {
+    Parts& own = *parts();
+    const SoleUser sole(own.user);
+    own.notice_fork();
+    if (!own.loop) own.loop.emplace().wake_in({});
+    if (own.loop->descriptor() >= 0) return own.loop->descriptor();
+    own.loop.reset();
+    return no_descriptor();
+}
+
 std::size_t Client::in_flight() const { return parts()->in_flight(); }
 
 void Client::poll(std::chrono::microseconds wait) {
@@ -352,6 +379,7 @@ void Client::poll(std::chrono::microseconds wait) {
 
 void Client::run() {
     const auto kept = parts();
+    const SoleUser sole(kept->user);
     while (kept->in_flight() > 0) kept->poll(std::chrono::hours(1));
 }
 

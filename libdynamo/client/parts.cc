@@ -15,6 +15,9 @@ namespace {
 // that the daemon starts with the first requests while the rest is still being sent.
 constexpr std::size_t frame_bytes = 1u << 20;
 
+// With large values a full window would take longer than its timeout.
+constexpr std::size_t max_window_bytes = 16U << 20;
+
 // Minimum time for the remaining nodes to answer as well, once enough have answered.
 constexpr Duration shortest_grace = std::chrono::milliseconds(50);
 
@@ -54,18 +57,127 @@ Held to_held(wire::PeekReply&& reply, const Routes& routes) {
     return held;
 }
 
+void Client::Parts::enqueue(Result<wire::ClientRequest> request, std::chrono::milliseconds timeout,
+                            Done done) {
+    const SoleUser sole(user);
+    notice_fork();
+    const RequestId id = last_request = ++requests_taken;
+    if (loop && !std::exchange(loop_is_woken, true)) loop->wake_in({});
+    if (refusal || !request) return refuse(refusal ? *refusal : request.error(), std::move(done));
+    const Instant now = steady_now();
+    const std::size_t bytes = bytes_of(*request);
+    backlog.add({id, std::move(*request), std::move(done), bytes, now,
+                 timeout.count() > 0 ? now + timeout : Instant::max()});
+    // In a callback, waiting could nest without end.
+    if (options.window == 0 || sole.is_nested()) return;
+    while (backlog.is_full()) poll(std::chrono::hours(1));
+    last_request = id;
+}
+
+void Client::Parts::admit() {
+    const auto has_room = [this] {
+        return options.window == 0 ||
+               (window_requests < options.window && window_bytes < max_window_bytes);
+    };
+    if (backlog.size() == 0) return;
+    const Instant now = steady_now();
+    const auto late = [] {
+        return Error{Code::timed_out,
+                     "the timeout was over before the request could be sent; try again, or give it "
+                     "more time"};
+    };
+    if (auto overdue = backlog.take_overdue(now); !overdue.empty())
+        give_up(std::move(overdue), late());
+    while (backlog.size() > 0 && has_room()) {
+        Backlog::Request next = backlog.take_first();
+        if (next.deadline <= now) {
+            refuse(late(), std::move(next.done));
+            continue;
+        }
+        const Duration left = next.deadline == Instant::max() ? Duration{0} : next.deadline - now;
+        callers.emplace(session.submit(std::move(next.body), now, left),
+                        Caller{std::move(next.done), next.id, next.bytes, left == Duration{0}});
+        ++window_requests;
+        window_bytes += next.bytes;
+    }
+}
+
+void Client::Parts::give_up(std::vector<Backlog::Request> requests, const Error& error) {
+    for (Backlog::Request& request : requests) refuse(error, std::move(request.done));
+}
+
+void Client::Parts::finish(Completion&& completion) {
+    auto entry = callers.extract(completion.ticket);
+    if (!entry) return;
+    Caller& caller = entry.mapped();
+    window_requests -= caller.id == 0 ? 0 : 1;
+    window_bytes -= caller.bytes;
+    if (caller.has_usual_timeout && !completion.result && completion.address.empty())
+        on_unanswered(completion.result.error());
+    ready.emplace_back(std::move(caller.done), std::move(completion));
+}
+
+/// Without this a long backlog would wait for one timeout after the other.
+void Client::Parts::on_unanswered(const Error& why) {
+    const Instant now = steady_now();
+    const Instant limit = now - options.timeout;
+    if (backlog.waits_since() > limit || answered_at > now - options.timeout / 2 ||
+        why.code == Code::cancelled)
+        return;
+    give_up(backlog.take_if([&](const Backlog::Request& request) {
+        return request.since <= limit && request.deadline == Instant::max();
+    }),
+            {Code::unreachable,
+             "not sent, because earlier requests got no answer: " +
+                 why.message.substr(0, why.message.find("; ")) + "; is dynamod running there?",
+             why.node});
+}
+
+void Client::Parts::cancel(RequestId first, RequestId last) {
+    const SoleUser sole(user);
+    const auto is_meant = [&](RequestId id) { return id != 0 && first <= id && id <= last; };
+    give_up(backlog.take_if([&](const Backlog::Request& request) { return is_meant(request.id); }),
+            {Code::cancelled, "the request was cancelled before it was sent"});
+    for (const auto& [ticket, caller] : callers)
+        if (is_meant(caller.id)) session.cancel(ticket, steady_now());
+    for (auto& completion : std::exchange(session.outbox().completions, {}))
+        finish(std::move(completion));
+    if (loop) loop->wake_in({});
+}
+
+void Client::Parts::notice_fork() {
+    if (std::exchange(generation, fork_generation()) == generation) return;
+    loop.reset();
+    give_up(backlog.take_if([](const Backlog::Request&) { return true; }),
+            {Code::cancelled,
+             "the request belongs to the process from which this one was forked",
+             {},
+             Applied::maybe});
+}
+
+void Client::Parts::arm_loop() {
+    const Instant now = steady_now();
+    Duration longest =
+        std::min({now + std::chrono::hours(1), session.wake_at(), backlog.due_at()}) - now;
+    loop->watch(channel.awaited(longest));
+    loop->wake_in(ready.empty() ? longest : Duration{0});
+    loop_is_woken = false;
+}
+
 void Client::Parts::submit(wire::ClientRequest request, Done done, const std::string& address) {
+    const SoleUser sole(user);
     if (refusal) return refuse(*refusal, std::move(done));
     const auto ticket = address.empty()
                             ? session.submit(std::move(request), steady_now())
                             : session.submit_to(address, std::move(request), steady_now());
-    callers.emplace(ticket, std::move(done));
+    callers.emplace(ticket, Caller{std::move(done)});
 }
 
 void Client::Parts::end() {
     ended = true;
     // The callbacks may own objects that own this client.
     const auto dropped_callers = std::exchange(callers, {});
+    const auto dropped_backlog = std::exchange(backlog, {});
     const auto dropped = std::exchange(ready, {});
 }
 
@@ -146,9 +258,11 @@ std::vector<Session::Completion> Client::Parts::ask_all(std::vector<Asked> reque
 }
 
 void Client::Parts::poll(Duration wait) {
+    const SoleUser sole(user);
+    notice_fork();
     flush();
     const Instant before = steady_now();
-    const Instant until = std::min(before + wait, session.wake_at());
+    const Instant until = std::min({before + wait, session.wake_at(), backlog.due_at()});
     std::vector<Channel::Event> events;
     channel.wait(ready.empty() ? std::max(until - before, Duration{0}) : Duration{0}, events);
     const Instant after = steady_now();
@@ -158,6 +272,7 @@ void Client::Parts::poll(Duration wait) {
     deliver();
     // Sends requests that the callbacks have submitted, without waiting for the next poll.
     flush();
+    if (loop) arm_loop();
 }
 
 void Client::Parts::handle(Channel::Event& event, Instant when) {
@@ -172,6 +287,7 @@ void Client::Parts::handle(Channel::Event& event, Instant when) {
         case Kind::message:
             break;
     }
+    answered_at = when;
     octets += event.frames.header.size() + event.frames.body.size();
     const auto op_of = [&](std::uint64_t id) { return session.op_of(event.endpoint, id); };
     auto replies = wire::decode_replies(event.frames.header, event.frames.body, op_of);
@@ -191,11 +307,9 @@ void Client::Parts::on_closed(EndpointIndex endpoint, const std::string& reason,
 }
 
 void Client::Parts::flush() {
-    while (!session.outbox().empty()) {
+    for (admit(); !session.outbox().empty(); admit()) {
         std::swap(taken, session.outbox());
-        for (auto& completion : taken.completions)
-            if (auto caller = callers.extract(completion.ticket))
-                ready.emplace_back(std::move(caller.mapped()), std::move(completion));
+        for (auto& completion : taken.completions) finish(std::move(completion));
         for (const auto endpoint : taken.closes) channel.close(endpoint);
         for (const auto endpoint : taken.connects)
             channel.connect(endpoint, session.address_of(endpoint));

@@ -12,26 +12,35 @@
 
 #include "dynamo/admin.h"
 #include "dynamo/client.h"
+#include "libdynamo/client/backlog.h"
 #include "libdynamo/client/channel/channel.h"
 #include "libdynamo/client/session/session.h"
+#include "libdynamo/client/sole_user.h"
+#include "libdynamo/os/poll_set.h"
+#include "libdynamo/os/threads.h"
 
 namespace dynamo {
 
-struct Client::Parts {
+struct Client::Parts : std::enable_shared_from_this<Parts> {
     using Completion = Session::Completion;
     using Done = std::function<void(Completion&&)>;
 
     /// `options` have been checked, and their seeds are canonical.
-    explicit Parts(const ClientOptions& options)
-        : program(options.program), session(options), channel(options.keys) {}
+    explicit Parts(const ClientOptions& given)
+        : options(given), session(given), channel(given.keys) {}
 
-    /// Sends a request to exactly `address`, or to any node when it is empty.
+    /// Takes a request of the program, which waits for room in the window; or its error.
+    void enqueue(Result<wire::ClientRequest> request, std::chrono::milliseconds timeout, Done done);
+    /// Cancels those of these requests that have not ended.
+    void cancel(RequestId first, RequestId last);
+    /// Sends a request to exactly `address`, or to any node when it is empty, whatever the window
+    /// is.
     void submit(wire::ClientRequest request, Done done, const std::string& address = {});
     /// Completes at the next poll, without sending a request.
     void refuse(Error error, Done done);
     void poll(Duration wait);
     [[nodiscard]] std::size_t in_flight() const {
-        return ended ? 0 : session.in_flight() + ready.size();
+        return ended ? 0 : session.in_flight() + backlog.size() + ready.size();
     }
     /// Called when the client is destroyed: no callback is called after this. A poll that is
     /// running returns.
@@ -73,6 +82,13 @@ struct Client::Parts {
                                       const std::vector<std::size_t>& doubtful, unsigned r,
                                       bool& lost);
 
+    void admit();
+    void give_up(std::vector<Backlog::Request> requests, const Error& error);
+    void finish(Completion&& completion);
+    void on_unanswered(const Error& why);
+    void notice_fork();
+    /// Makes the program's event loop wait for what poll() would wait for.
+    void arm_loop();
     void flush();
     void send_all(std::vector<Session::Send>& sends);
     void send_to(EndpointIndex endpoint, std::span<Session::Send* const> sends);
@@ -80,7 +96,7 @@ struct Client::Parts {
     void on_closed(EndpointIndex endpoint, const std::string& reason, Instant when);
     void deliver();
 
-    std::string program;           ///< sent to daemons
+    ClientOptions options;
     bool ended = false;            ///< by end()
     std::optional<Error> refusal;  ///< what every request ends with, instead of being sent
     Session session;
@@ -90,11 +106,34 @@ struct Client::Parts {
     std::uint64_t octets = 0;      ///< of all frames, sent and received
     std::optional<RingState> ring;  ///< the ring that learn_ring() last received
     Routes ring_routes;             ///< those of its current version
-    std::unordered_map<Session::Ticket, Done> callers;
+    struct Caller {
+        Done done;
+        RequestId id = 0;  ///< 0: it is outside the window
+        std::size_t bytes = 0;
+        bool has_usual_timeout = false;
+    };
+    std::unordered_map<Session::Ticket, Caller> callers;
+    Backlog backlog;
+    RequestId last_request = 0;  ///< that the program was told
+    RequestId requests_taken = 0;
+    std::size_t window_requests = 0;
+    std::size_t window_bytes = 0;
+    Instant answered_at;  ///< the last message of a daemon
+    unsigned generation = fork_generation();
+    std::atomic<std::thread::id> user;
+    std::optional<PollSet> loop;  ///< once fd() was called
+    bool loop_is_woken = false;
+    std::shared_ptr<const RingView> view;  ///< for Client::cached_ring()
+    Instant view_at;
     /// Requests that the channel could not send; the event with the reason will follow.
     std::map<EndpointIndex, std::vector<std::uint64_t>> unsent;
     std::deque<std::pair<Done, Completion>> ready;  ///< to be called at the end of a poll
 };
+
+[[nodiscard]] inline std::unexpected<Error> no_descriptor() {
+    return fail(Code::unreachable,
+                "this process has too many open files; raise its limit (ulimit -n)");
+}
 
 /// Returns the member's name, or the first digits of its id.
 [[nodiscard]] std::string name_of(const Routes& routes, BytesView node);

@@ -2,12 +2,14 @@
 #include "dynamo/watch.h"
 
 #include <algorithm>
+#include <atomic>
 #include <deque>
 #include <utility>
 
 #include "libdynamo/base/quote.h"
 #include "libdynamo/client/channel/clock.h"
 #include "libdynamo/client/parts.h"
+#include "libdynamo/os/wakeup.h"
 #include "libdynamo/watch/follower.h"
 
 namespace dynamo {
@@ -53,7 +55,9 @@ struct Watch::State {
           prefix(query.prefix),
           // Half of a request's time is over before the session suspects that a node is down.
           follower({query.keys, query.prefix, Duration(options.timeout) * 2 / 5}, since,
-                   query.current) {}
+                   query.current) {
+        parts.channel.wake_on(wakeup.descriptor());
+    }
 
     [[nodiscard]] Result<void> begin() {
         if (const auto learned = parts.learn_ring(); !learned) return learned;
@@ -196,6 +200,8 @@ struct Watch::State {
         return routes.number() < parts.ring_routes.number() ? parts.ring_routes : routes;
     }
 
+    Wakeup wakeup;
+    std::atomic<bool> is_interrupted{false};
     Client client;
     Client::Parts& parts;
     std::string prefix;
@@ -237,11 +243,19 @@ Result<Watch> Watch::open(ClientOptions options, const WatchQuery& query) {
 Result<std::optional<Change>> Watch::next(std::chrono::milliseconds wait) {
     const Instant until = steady_now() + std::min<Duration>(wait, std::chrono::hours(24 * 365));
     for (;;) {
+        if (state_->is_interrupted.exchange(false))
+            return fail(Code::cancelled, "the watch was interrupted");
         if (auto change = state_->take(); !change || *change) return change;
         if (state_->fatal) return std::unexpected(*state_->fatal);
         state_->step(std::max(until - steady_now(), Duration{0}));
+        state_->wakeup.clear();
         if (steady_now() >= until) return state_->take();
     }
+}
+
+void Watch::interrupt() const {
+    state_->is_interrupted = true;
+    state_->wakeup.wake();
 }
 
 bool Watch::catches_up() const { return state_->follower.catches_up(); }

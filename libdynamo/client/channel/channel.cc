@@ -16,6 +16,7 @@
 #include "libdynamo/client/channel/dealer.h"
 #include "libdynamo/client/channel/lookup.h"
 #include "libdynamo/client/channel/mechanism.h"
+#include "libdynamo/os/threads.h"
 
 namespace dynamo {
 
@@ -114,11 +115,16 @@ struct Channel::Parts {
     std::map<EndpointIndex, Connection> connections;
     /// By host. A result that its connection did not wait for is used by the next one.
     std::map<std::string, Lookup> lookups;
-    pid_t process = ::getpid();
+    unsigned process = fork_generation();
     /// Events found outside of wait(); the next wait() returns them.
     std::vector<Event> early;
 
+    int wakeup = -1;
+
     void notice_fork();
+    /// Connections, each with the end of its items.
+    using Owners = std::vector<std::pair<Connection*, std::size_t>>;
+    [[nodiscard]] std::vector<pollfd> awaited(Duration& longest, Owners& owners);
     int sleep(Duration longest);
     [[nodiscard]] std::vector<pollfd> awaited_by(const Connection& connection) const;
     void begin(EndpointIndex endpoint, Connection& connection);
@@ -151,8 +157,8 @@ Channel::~Channel() = default;
 /// The parent continues with its connections. In this process they have ended, and unfinished ones
 /// are started again.
 void Channel::Parts::notice_fork() {
-    if (process == ::getpid()) return;
-    process = ::getpid();
+    if (process == fork_generation()) return;
+    process = fork_generation();
     context.reset();
     lookups.clear();
     std::vector<EndpointIndex> unfinished;
@@ -253,24 +259,38 @@ void Channel::wait(Duration wait, std::vector<Event>& events) {
     }
 }
 
-/// Sleeps until something may have happened, and records where. Returns a negative number after a
-/// signal.
-int Channel::Parts::sleep(Duration longest) {
+void Channel::wake_on(int descriptor) { parts_->wakeup = descriptor; }
+
+std::vector<pollfd> Channel::awaited(Duration& longest) {
+    parts_->notice_fork();
+    Parts::Owners owners;
+    return parts_->awaited(longest, owners);
+}
+
+std::vector<pollfd> Channel::Parts::awaited(Duration& longest, Owners& owners) {
     std::vector<pollfd> items;
-    std::vector<std::pair<Connection*, std::size_t>> owners;  ///< and the end of their items
     longest = std::min(longest, longest_sleep);
     if (!early.empty()) longest = Duration{0};
     for (auto& [endpoint, connection] : connections) {
-        const auto awaited = awaited_by(connection);
-        connection.has_news = awaited.empty();
-        if (awaited.empty()) longest = Duration{0};
+        const auto its = awaited_by(connection);
+        connection.has_news = its.empty();
+        if (its.empty()) longest = Duration{0};
         if (connection.dealer && connection.dealer->hung_up()) {
             connection.has_news = true;
             longest = std::min(longest, until_closed);
         }
-        items.insert(items.end(), awaited.begin(), awaited.end());
+        items.insert(items.end(), its.begin(), its.end());
         owners.emplace_back(&connection, items.size());
     }
+    return items;
+}
+
+/// Sleeps until something may have happened, and records where. Returns a negative number after a
+/// signal or a wakeup.
+int Channel::Parts::sleep(Duration longest) {
+    Owners owners;
+    std::vector<pollfd> items = awaited(longest, owners);
+    if (wakeup >= 0) items.push_back({wakeup, POLLIN, 0});
     const std::chrono::nanoseconds left = std::max(longest, Duration{0});
     const auto seconds = std::chrono::floor<std::chrono::seconds>(left);
     const timespec time{seconds.count(), (left - seconds).count()};
@@ -285,7 +305,7 @@ int Channel::Parts::sleep(Duration longest) {
     // Time has passed: a connection may have ended without waking this thread.
     if (woken == 0)
         for (auto& [endpoint, connection] : connections) connection.has_news = true;
-    return woken;
+    return wakeup >= 0 && items.back().revents != 0 ? -1 : woken;
 }
 
 /// Returns nothing when there is news already.

@@ -20,6 +20,8 @@
 // Errors:  as events; an address that ZeroMQ does not accept is `refused`
 #pragma once
 
+#include <poll.h>
+
 #include <memory>
 #include <optional>
 #include <string>
@@ -68,6 +70,10 @@ class Channel {
     /// Waits for an event, at most for `wait`, then appends all events. After `refused` and
     /// `closed` the connection is closed already.
     void wait(Duration wait, std::vector<Event>& events);
+    /// From now on wait() also returns while this descriptor is readable.
+    void wake_on(int descriptor);
+    /// Returns what wait() would sleep on, and shortens `longest` to the time that it would sleep.
+    [[nodiscard]] std::vector<pollfd> awaited(Duration& longest);
 
   private:
     struct Parts;

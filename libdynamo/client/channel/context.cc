@@ -10,6 +10,8 @@
 #include <thread>
 #include <vector>
 
+#include "libdynamo/os/threads.h"
+
 namespace dynamo {
 
 namespace {
@@ -73,13 +75,13 @@ void* make_context() {
 
 }  // namespace
 
-ChannelContext::ChannelContext(void* handle) : handle_(handle), process_(::getpid()) {}
+ChannelContext::ChannelContext(void* handle) : handle_(handle), process_(fork_generation()) {}
 
 ChannelContext::~ChannelContext() {
     if (is_own()) end(handle_);
 }
 
-bool ChannelContext::is_own() const { return process_ == ::getpid(); }
+bool ChannelContext::is_own() const { return process_ == fork_generation(); }
 
 std::shared_ptr<ChannelContext> ChannelContext::get() {
     const std::scoped_lock lock(shared().mutex);

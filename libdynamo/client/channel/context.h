@@ -9,8 +9,6 @@
 // Errors:  null when the process has no descriptors left
 #pragma once
 
-#include <sys/types.h>
-
 #include <memory>
 
 namespace dynamo {
@@ -30,7 +28,7 @@ class ChannelContext {
   private:
     explicit ChannelContext(void* handle);
     void* handle_;
-    pid_t process_;
+    unsigned process_;  ///< its fork_generation()
 };
 
 }  // namespace dynamo

@@ -6,35 +6,13 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <csignal>
 #include <cstring>
 #include <mutex>
-#include <system_error>
-#include <thread>
 
 #include "libdynamo/os/addresses.h"
+#include "libdynamo/os/threads.h"
 
 namespace dynamo {
-
-namespace {
-
-/// While one exists, new threads are started with signals blocked, so that other threads get them.
-class SignalsElsewhere {
-  public:
-    SignalsElsewhere() {
-        sigset_t all;
-        sigfillset(&all);
-        pthread_sigmask(SIG_SETMASK, &all, &before_);
-    }
-    ~SignalsElsewhere() { pthread_sigmask(SIG_SETMASK, &before_, nullptr); }
-    SignalsElsewhere(const SignalsElsewhere&) = delete;
-    SignalsElsewhere& operator=(const SignalsElsewhere&) = delete;
-
-  private:
-    sigset_t before_{};
-};
-
-}  // namespace
 
 struct Lookup::Shared {
     std::mutex mutex;
@@ -70,12 +48,11 @@ Lookup::Lookup(const std::string& host) : shared_(std::make_shared<Shared>()) {
         shared_->settle(std::unexpected(failed + std::strerror(errno)));
         return;
     }
-    const SignalsElsewhere elsewhere;
-    try {
-        std::thread([host, shared = shared_] { shared->settle(addresses_of(host)); }).detach();
-    } catch (const std::system_error& error) {
-        shared_->settle(std::unexpected(failed + error.what()));
-    }
+    auto thread = start_thread([host, shared = shared_] { shared->settle(addresses_of(host)); });
+    if (thread)
+        thread->detach();
+    else
+        shared_->settle(std::unexpected(failed + thread.error().message));
 }
 
 int Lookup::descriptor() const { return shared_->descriptor; }

@@ -92,10 +92,10 @@ Session::Session(ClientOptions options)
     DYN_CHECK(!options_.seeds.empty());
 }
 
-Session::Ticket Session::submit(wire::ClientRequest request, Instant now) {
+Session::Ticket Session::submit(wire::ClientRequest request, Instant now, Duration timeout) {
     ++submitted_;
     ++in_flight_;
-    const Ticket ticket = start(Purpose::caller, std::move(request), {}, now);
+    const Ticket ticket = start(Purpose::caller, std::move(request), {}, now, timeout);
     keep_ring_fresh(now);
     probe_silent(now);
     return ticket;
@@ -107,14 +107,20 @@ Session::Ticket Session::submit_to(const std::string& address, wire::ClientReque
     return start(Purpose::caller, std::move(request), endpoints_.intern(address), now);
 }
 
+void Session::cancel(Ticket ticket, Instant now) {
+    if (requests_.contains(ticket))
+        complete(ticket, fail(Code::cancelled, "the request was cancelled"), {}, now);
+}
+
 Session::Ticket Session::start(Purpose purpose, wire::ClientRequest&& body,
-                               std::optional<EndpointIndex> pinned, Instant now) {
+                               std::optional<EndpointIndex> pinned, Instant now, Duration timeout) {
     const Ticket ticket = ++last_ticket_;
     Request& request = requests_[ticket];
     request.purpose = purpose;
     request.body = std::move(body);
     request.pinned = pinned;
-    request.deadline = now + timeout_;
+    request.timeout = timeout > Duration{0} ? timeout : timeout_;
+    request.deadline = now + request.timeout;
     const bool is_hello = std::holds_alternative<wire::HelloRequest>(request.body);
     if (options_.cluster.empty() || !cluster_.empty() || is_hello) {
         dispatch(ticket, now);
@@ -458,7 +464,7 @@ Error Session::unanswered(const Request& request, bool deadline) const {
     }
     if (request.held) who = "no seed has returned the name of its cluster";
     if (request.answer) who += (who.empty() ? "" : "; ") + request.answer->message;
-    if (deadline) who += " within " + text_of(timeout_);
+    if (deadline) who += " within " + text_of(request.timeout);
     if (maybe)
         return {Code::timed_out, who + "; " + unknown_outcome(request.body), node, Applied::maybe};
     if (deadline && !request.sent.empty())

@@ -66,9 +66,13 @@ class Session {
     /// `options.seeds` are canonical addresses ("host:port"), at least one.
     explicit Session(ClientOptions options);
 
-    Ticket submit(wire::ClientRequest request, Instant now);
+    /// `timeout`: 0 is that of the options.
+    Ticket submit(wire::ClientRequest request, Instant now, Duration timeout = {});
     /// Sends the request to exactly this address.
     Ticket submit_to(const std::string& address, wire::ClientRequest request, Instant now);
+
+    /// Completes the request as cancelled, unless it has ended.
+    void cancel(Ticket ticket, Instant now);
 
     void on_connected(EndpointIndex index, Instant now);
     /// Called when the endpoint could not be connected: requests that waited for it have not been
@@ -110,6 +114,7 @@ class Session {
         Purpose purpose = Purpose::caller;
         wire::ClientRequest body;
         std::optional<EndpointIndex> pinned;
+        Duration timeout{0};
         Instant deadline;
         Instant wake;           ///< its next timer
         Instant patient_until;  ///< the endpoint has failed if it has not answered by then
@@ -132,7 +137,7 @@ class Session {
     };
 
     Ticket start(Purpose purpose, wire::ClientRequest&& body, std::optional<EndpointIndex> pinned,
-                 Instant now);
+                 Instant now, Duration timeout = {});
     std::optional<EndpointIndex> next_for(const Request& request, Instant now);
     void dispatch(Ticket ticket, Instant now);
     void send(Ticket ticket, EndpointIndex index, Instant now);

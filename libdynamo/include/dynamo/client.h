@@ -21,8 +21,8 @@
 // that was open when the process forked also works in the child, with connections of its own;
 // requests that were in flight belong to the parent.
 //
-// Threads: one owner at a time, so one client for each thread that needs one; callbacks run inside
-//          poll(), run() and the blocking calls
+// Threads: one owner at a time, or the process ends with a message; see shared_client.h. Callbacks
+//          run inside poll(), run() and the blocking calls
 // Errors:  Result<T>; error.h says what each code means for the write
 #pragma once
 
@@ -36,74 +36,11 @@
 #include <string_view>
 #include <vector>
 
-#include "dynamo/keys.h"
-#include "dynamo/types.h"
+#include "dynamo/client_base.h"
 
 namespace dynamo {
 
-enum class Routing : std::uint8_t {
-    coordinator,  ///< a node of the key's preference list, from the cached ring
-    any,          ///< any node; it forwards writes that it may not coordinate
-};
-
-struct ClientOptions {
-    std::vector<std::string> seeds = {"127.0.0.1:7100"};  ///< "host", "host:port", "[v6]:port"
-    std::string cluster = {};                             ///< refuse any other name; empty: any
-    std::chrono::milliseconds timeout{2000};              ///< of one request, from submit to answer
-    Routing routing = Routing::coordinator;
-    bool resend_unknown = false;        ///< resend puts whose outcome is unknown (see above)
-    std::string program = "libdynamo";  ///< name of the client, sent to the daemon
-    /// Milliseconds between refreshes of the cached ring.
-    std::chrono::milliseconds ring_refresh{10000};
-    /// For daemons that accept only clients with a key.
-    std::optional<ClientKeys> keys = {};
-};
-
-struct GetOptions {
-    unsigned r = 0;      ///< 0: the cluster's R
-    bool trace = false;  ///< return which nodes were asked, and when each answered
-};
-struct PutOptions {
-    PutMode mode = PutMode::observe;
-    ContextToken context = {};  ///< with PutMode::context
-    unsigned w = 0;             ///< 0: the cluster's W
-    unsigned observe_r = 0;     ///< observing: number of clocks to gather; 0: the cluster's R
-    bool overwrite = false;     ///< observing: replace differing siblings too
-    bool if_absent = false;  ///< observing: fail with `exists` when there is a value (best effort)
-    bool trace = false;
-    /// The value counts as deleted after this time; 0: it is kept.
-    std::chrono::milliseconds ttl{0};
-};
-struct DelOptions {
-    PutMode mode = PutMode::observe;
-    ContextToken context = {};
-    unsigned w = 0;
-    unsigned observe_r = 0;
-    bool trace = false;
-};
-struct AddOptions {
-    unsigned w = 0;  ///< 0: the cluster's W
-    bool trace = false;
-    /// Unless the counter has an end already: it ends after this time; 0: never.
-    std::chrono::milliseconds ttl{0};
-};
-/// Which keys to list. A listing goes through the partitions in order, and through each by
-/// position.
-struct KeyQuery {
-    std::string prefix = {};                 ///< only keys with this prefix
-    std::optional<unsigned> partition = {};  ///< only this one
-    std::string node = {};    ///< only keys that the owner with this client address holds
-    std::string cursor = {};  ///< from the previous page; empty: start at the beginning
-    unsigned limit = 1000;    ///< keys of a page, at most 1000
-    bool allow_lost = false;  ///< list what is left of a lost partition, and set KeyPage::lost
-    /// Accept so few owners if no more answer, and set KeyPage::partial; 0: N-W+1 are needed.
-    unsigned r = 0;
-    /// With `partition`: only keys under this node of its Merkle tree; level 0 is the root.
-    unsigned tree_level = 0;
-    std::uint32_t tree_node = 0;
-};
-
-class Client {
+class Client : public ClientBase {
   public:
     /// Checks the options (bad_request names the wrong seed). Does not use the network yet.
     [[nodiscard]] static Result<Client> open(ClientOptions options);
@@ -112,19 +49,21 @@ class Client {
     Client& operator=(Client&&) noexcept;
     /// Drops requests in flight: their `done` is not called any more. A callback may destroy its
     /// client.
-    ~Client();
+    ~Client() override;
 
     // One request at a time: each call blocks until its answer or its timeout.
-    [[nodiscard]] Result<Got> get(std::string_view key, const GetOptions& options = {});
+    [[nodiscard]] Result<Got> get(std::string_view key, const GetOptions& options = {}) override;
     [[nodiscard]] Result<Stored> put(std::string_view key, std::string_view value,
-                                     const PutOptions& options = {});
-    [[nodiscard]] Result<Stored> del(std::string_view key, const DelOptions& options = {});
+                                     const PutOptions& options = {}) override;
+    [[nodiscard]] Result<Stored> del(std::string_view key, const DelOptions& options = {}) override;
+    [[nodiscard]] std::vector<Result<Got>> get_all(const std::vector<std::string>& keys,
+                                                   const GetOptions& options = {}) override;
 
     /// Adds to a counter; an absent one counts as 0. Additions from any number of clients are all
     /// counted, and a get returns the total as text. Returns refused if the key has a value that is
     /// no counter. An addition with an unknown outcome is never repeated.
     [[nodiscard]] Result<Added> add(std::string_view key, std::int64_t by = 1,
-                                    const AddOptions& options = {});
+                                    const AddOptions& options = {}) override;
 
     /// Replaces all that the key has by a counter with this total, and with the TTL of the options.
     /// Concurrent additions count on top of it; so does a concurrent set_counter().
@@ -146,10 +85,15 @@ class Client {
     /// that is written meanwhile may be missing; a key that only a fallback holds is listed after
     /// its hint was delivered. Returns bad_request for an invalid cursor, and lost for a lost
     /// partition without KeyQuery::allow_lost.
-    [[nodiscard]] Result<KeyPage> keys(const KeyQuery& query);
+    [[nodiscard]] Result<KeyPage> keys(const KeyQuery& query) override;
+
+    [[nodiscard]] Result<std::shared_ptr<const RingView>> cached_ring(
+        bool refresh = false) override;
+    [[nodiscard]] const ClientOptions& options() const override;
 
     // Many requests in flight: `done` is called once for each, from poll(), run() or a blocking
-    // call, and may submit more.
+    // call, and may submit more. Requests beyond ClientOptions::window wait in a queue. While that
+    // holds 32 MiB or about 30,000 requests, these functions call poll(), except in a callback.
     void get_async(std::string key, const GetOptions& options,
                    std::function<void(Result<Got>)> done);
     void put_async(std::string key, std::string value, const PutOptions& options,
@@ -165,6 +109,11 @@ class Client {
     void merge_async(std::string key, KeyState state, unsigned w,
                      std::function<void(Result<Merged>)> done);
 
+    /// Returns the request that was submitted last.
+    [[nodiscard]] RequestId last_request() const;
+    /// Ends the request with cancelled at the next poll, unless it has ended.
+    void cancel(RequestId request);
+
     /// Returns the number of submitted requests whose `done` has not been called.
     [[nodiscard]] std::size_t in_flight() const;
     /// Sends submitted requests, waits up to `wait` for an event, and calls `done` for completed
@@ -174,9 +123,16 @@ class Client {
     /// Calls poll() until nothing is in flight.
     void run();
 
+    /// Returns a descriptor for the program's own event loop: call process() when it is readable.
+    /// It belongs to the client. After a fork the child needs a new one.
+    [[nodiscard]] Result<int> fd();
+    /// Does what is due, and does not wait.
+    void process() { poll({}); }
+
   private:
     friend class Admin;
     friend class Comparison;
+    friend class SharedClient;
     friend class TreeReader;
     friend class Watch;
     struct Parts;

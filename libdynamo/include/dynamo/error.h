@@ -5,6 +5,12 @@
 // Errors:  none
 #pragma once
 
+#if __cplusplus <= 202002L
+#error libdynamo needs C++23: compile with -std=c++23, or use the C interface in dynamo.h
+// A missing header stops the compiler, where #error would let a hundred other errors follow.
+#include <libdynamo needs C++23>
+#endif
+
 #include <cstdint>
 #include <expected>
 #include <string>
@@ -24,6 +30,7 @@ enum class Code : std::uint16_t {
     stale_plan = 12,      ///< the ring or the staged changes differ from those of the plan
     quorum_not_met = 20,  ///< sent, but too few nodes answered in time
     timed_out = 21,       ///< sent, and no answer came in time
+    cancelled = 22,       ///< by the caller; Error::applied says whether it had been sent
     unreachable = 30,     ///< nothing was sent: no daemon could be reached
     not_joined = 31,      ///< the daemon is not a member of a cluster yet
     too_few_nodes = 32,   ///< fewer healthy nodes than W or R; nothing was sent to any node

@@ -59,6 +59,9 @@ class Values : public std::vector<const Version*> {
     std::shared_ptr<std::vector<Version>> kept_;
 };
 
+/// Returns the time until the last of these values ends; 0 if one of them never does.
+[[nodiscard]] std::chrono::milliseconds time_left(const Values& values);
+
 /// Used only by Got: passes its versions on to the Values that still point to them.
 class Legacy {
   public:

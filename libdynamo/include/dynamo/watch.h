@@ -19,7 +19,7 @@
 //   them for an hour. If W nodes have lost the same changes, by a restart or because the token is
 //   too old, the current state of all keys that may have changed is returned instead.
 //
-// Threads: one owner at a time; every call blocks
+// Threads: one owner at a time, except for interrupt(); every call blocks
 // Errors:  Result<T>, as client.h; unknown_op if a daemon is too old. While no node answers, next()
 //          waits for one.
 #pragma once
@@ -58,6 +58,9 @@ class Watch {
     /// Waits up to `wait` for the next change; returns none if there is none. Returns lost in place
     /// of a state that is unknown because its partition is lost; the watch can be continued then.
     [[nodiscard]] Result<std::optional<Change>> next(std::chrono::milliseconds wait);
+    /// Makes the running call of next(), or else the following one, return cancelled; the watch can
+    /// be continued then. Any thread and any signal handler may call it.
+    void interrupt() const;
     /// Returns whether current states are still to be returned. The next watch would begin with
     /// them again.
     [[nodiscard]] bool catches_up() const;

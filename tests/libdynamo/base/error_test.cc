@@ -30,6 +30,7 @@ TEST(error, keeps_every_number_name_and_exit_code_for_ever) {
         {12, "stale_plan", 3},
         {20, "quorum_not_met", 4},
         {21, "timed_out", 4},
+        {22, "cancelled", 4},
         {30, "unreachable", 5},
         {31, "not_joined", 5},
         {32, "too_few_nodes", 5},

@@ -1,0 +1,43 @@
+#include "libdynamo/client/backlog.h"
+
+#include <algorithm>
+
+namespace dynamo {
+
+void Backlog::add(Request request) {
+    bytes_ += request.bytes;
+    due_ = std::min(due_at(), request.deadline);
+    requests_.push_back(std::move(request));
+}
+
+Backlog::Request Backlog::take_first() {
+    Request first = std::move(requests_.front());
+    requests_.pop_front();
+    bytes_ -= first.bytes;
+    return first;
+}
+
+std::vector<Backlog::Request> Backlog::take_if(
+    const std::function<bool(const Request&)>& is_meant) {
+    std::vector<Request> taken;
+    for (Request& request : requests_)
+        if (is_meant(request)) {
+            bytes_ -= request.bytes;
+            taken.push_back(std::move(request));
+            request.id = 0;
+        }
+    std::erase_if(requests_, [](const Request& request) { return request.id == 0; });
+    return taken;
+}
+
+std::vector<Backlog::Request> Backlog::take_overdue(Instant now) {
+    if (now < due_at()) return {};
+    auto overdue = take_if([now](const Request& request) { return request.deadline <= now; });
+    due_ = Instant::max();
+    for (const Request& request : requests_) due_ = std::min(due_, request.deadline);
+    // Each search goes through all of them.
+    due_ = std::max(due_, now + std::chrono::milliseconds(5));
+    return overdue;
+}
+
+}  // namespace dynamo

@@ -1,0 +1,90 @@
+// The options of a client and of its requests.
+//
+// Threads: value types
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "dynamo/keys.h"
+#include "dynamo/types.h"
+
+namespace dynamo {
+
+enum class Routing : std::uint8_t {
+    coordinator,  ///< a node of the key's preference list, from the cached ring
+    any,          ///< any node; it forwards writes that it may not coordinate
+};
+
+struct ClientOptions {
+    std::vector<std::string> seeds = {"127.0.0.1:7100"};  ///< "host", "host:port", "[v6]:port"
+    std::string cluster = {};                             ///< refuse any other name; empty: any
+    std::chrono::milliseconds timeout{2000};  ///< of one request, from its start to its answer
+    Routing routing = Routing::coordinator;
+    bool resend_unknown = false;        ///< resend puts whose outcome is unknown (see above)
+    std::string program = "libdynamo";  ///< name of the client, sent to the daemon
+    /// Milliseconds between refreshes of the cached ring.
+    std::chrono::milliseconds ring_refresh{10000};
+    /// For daemons that accept only clients with a key.
+    std::optional<ClientKeys> keys = {};
+    /// Max requests that have started at once; others wait in a queue. 0: no limit.
+    unsigned window = 512;
+};
+
+/// Returns the seeds, cluster, timeout and keys that the tools would use: those of $DYN_SEEDS and
+/// its siblings, else of the profile (dyn(1)). With a name, those of that profile alone.
+[[nodiscard]] Result<ClientOptions> options_from_environment(const std::string& profile = {});
+
+struct GetOptions {
+    unsigned r = 0;      ///< 0: the cluster's R
+    bool trace = false;  ///< return which nodes were asked, and when each answered
+    /// From the call to the answer, the time in the queue included; 0: ClientOptions::timeout.
+    std::chrono::milliseconds timeout{0};
+};
+struct PutOptions {
+    PutMode mode = PutMode::observe;
+    ContextToken context = {};  ///< with PutMode::context
+    unsigned w = 0;             ///< 0: the cluster's W
+    unsigned observe_r = 0;     ///< observing: number of clocks to gather; 0: the cluster's R
+    bool overwrite = false;     ///< observing: replace differing siblings too
+    bool if_absent = false;  ///< observing: fail with `exists` when there is a value (best effort)
+    bool trace = false;
+    /// The value counts as deleted after this time; 0: it is kept.
+    std::chrono::milliseconds ttl{0};
+    std::chrono::milliseconds timeout{0};  ///< as in GetOptions
+};
+struct DelOptions {
+    PutMode mode = PutMode::observe;
+    ContextToken context = {};
+    unsigned w = 0;
+    unsigned observe_r = 0;
+    bool trace = false;
+    std::chrono::milliseconds timeout{0};  ///< as in GetOptions
+};
+struct AddOptions {
+    unsigned w = 0;  ///< 0: the cluster's W
+    bool trace = false;
+    /// Unless the counter has an end already: it ends after this time; 0: never.
+    std::chrono::milliseconds ttl{0};
+    std::chrono::milliseconds timeout{0};  ///< as in GetOptions
+};
+/// Which keys to list. A listing goes through the partitions in order, and through each by
+/// position.
+struct KeyQuery {
+    std::string prefix = {};                 ///< only keys with this prefix
+    std::optional<unsigned> partition = {};  ///< only this one
+    std::string node = {};    ///< only keys that the owner with this client address holds
+    std::string cursor = {};  ///< from the previous page; empty: start at the beginning
+    unsigned limit = 1000;    ///< keys of a page, at most 1000
+    bool allow_lost = false;  ///< list what is left of a lost partition, and set KeyPage::lost
+    /// Accept so few owners if no more answer, and set KeyPage::partial; 0: N-W+1 are needed.
+    unsigned r = 0;
+    /// With `partition`: only keys under this node of its Merkle tree; level 0 is the root.
+    unsigned tree_level = 0;
+    std::uint32_t tree_node = 0;
+};
+
+}  // namespace dynamo
