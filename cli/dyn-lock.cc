@@ -12,13 +12,15 @@
 
 #include "cli/common/io/command.h"
 #include "cli/common/io/interrupt.h"
-#include "cli/common/lock/cluster_lock.h"
 #include "cli/common/tool/options.h"
 #include "cli/common/tool/spec.h"
+#include "libdynamo/recipes/cluster_lock.h"
 
 namespace dynamo::cli {
 namespace {
 
+using recipes::ClusterLock;
+using recipes::lock_prefix;
 using std::chrono::milliseconds;
 
 /// By how much the clocks of hosts may differ before --show takes a held lock for expired.
@@ -44,7 +46,7 @@ class LockTool {
     std::string name_;
     std::vector<std::string> words_;
     std::optional<milliseconds> wait_;  ///< none: for ever
-    milliseconds ttl_ = default_lock_ttl;
+    milliseconds ttl_ = recipes::default_lock_ttl;
     unsigned conflict_exit_ = exits::no;
     bool show_ = false;
     bool break_ = false;
@@ -144,7 +146,7 @@ void LockTool::build_waiting(App& app) {
                        return std::unexpected(ttl.error());
                    }
                    ttl_ = *ttl;
-                   return ttl_ >= shortest_lock_ttl
+                   return ttl_ >= recipes::shortest_lock_ttl
                               ? Result<void>()
                               : fail(Code::bad_request, "the shortest time is 1s");
                });
@@ -207,11 +209,16 @@ int LockTool::run_command() {
         return reporter.error(command.error());
     }
     catch_interrupt();
-    auto lock = ClusterLock::open(common_.client_options(), name_);
-    if (!lock) {
-        return reporter.error(lock.error());
+    auto client = common_.open_client();
+    if (!client) {
+        return reporter.error(client.error());
     }
-    const auto other = lock->take(this_process(words_.front(), ttl_), wait_, reporter);
+    ClusterLock lock(*client, name_);
+    const auto tell = [&reporter](const Error& error) {
+        reporter.remark(fmt::format("waiting: {}", printable(error.message)));
+    };
+    const auto other =
+        lock.take(recipes::this_process(words_.front(), ttl_), {wait_, interrupted, tell});
     const bool is_taken = other && !*other;
     if (interrupted() && !is_taken) {
         return exits::no;  // run_tool() ends the process by the signal.
@@ -223,7 +230,7 @@ int LockTool::run_command() {
         reporter.remark(fmt::format("{}: held by {}", printable(name_), text_of(**other)));
         return static_cast<int>(conflict_exit_);
     }
-    return hold(*lock, *command);
+    return hold(lock, *command);
 }
 
 /// Runs the command and renews the lock until it has ended.
@@ -264,8 +271,9 @@ int LockTool::report_end(const GuardReport& ending, const std::optional<Error>& 
 
 int LockTool::show() {
     const Reporter reporter = common_.reporter();
-    auto lock = ClusterLock::open(common_.client_options(), name_);
-    const auto state = lock ? lock->read() : std::unexpected(lock.error());
+    auto client = common_.open_client();
+    const auto state =
+        client ? ClusterLock(*client, name_).read() : std::unexpected(client.error());
     if (!state) {
         return reporter.error(state.error(), name_);
     }
@@ -291,8 +299,9 @@ int LockTool::show() {
 
 int LockTool::take_away() {
     const Reporter reporter = common_.reporter();
-    auto lock = ClusterLock::open(common_.client_options(), name_);
-    const auto holder = lock ? lock->take_away() : std::unexpected(lock.error());
+    auto client = common_.open_client();
+    const auto holder =
+        client ? ClusterLock(*client, name_).take_away() : std::unexpected(client.error());
     if (!holder) {
         return reporter.error(holder.error(), name_);
     }

@@ -6,10 +6,11 @@
 #include <vector>
 
 #include "cli/common/bulk/write_options.h"
+#include "cli/common/io/filter.h"
+#include "cli/common/kv/key_io.h"
 #include "cli/common/kv/ttl.h"
 #include "cli/common/tool/options.h"
 #include "cli/common/tool/spec.h"
-#include "cli/update/update.h"
 
 namespace dynamo::cli {
 namespace {
@@ -22,11 +23,16 @@ class UpdateTool {
     void build(App& app);
     int run();
     [[nodiscard]] Result<void> take_command();
+    [[nodiscard]] Result<std::string> filtered(const std::optional<std::string>& value) const;
+    [[nodiscard]] Result<std::string> resolved(const Values& siblings) const;
     [[nodiscard]] int print(const std::string& key, const Updated& updated) const;
 
     CommonOptions common_{"dyn-update"};
     std::vector<Operand> operands_;
-    UpdateSettings settings_;
+    UpdateOptions settings_;
+    std::vector<std::string> command_;    ///< empty: only the TTL changes
+    std::optional<std::string> resolve_;  ///< "newest" or "cmd:CMD"
+    bool allow_empty_ = false;
     bool print_ = false;
     bool persist_ = false;
 };
@@ -77,7 +83,7 @@ void UpdateTool::build(App& app) {
                 .help = "of several siblings give CMD the newest, or the output of cmd:CMD, which "
                         "gets their files as arguments; the new value replaces them all",
                 .value = "newest|cmd:CMD"},
-               settings_.resolve);
+               resolve_);
     app.option(
         {.letter = "",
          .name = "--retries",
@@ -98,7 +104,7 @@ void UpdateTool::build(App& app) {
     app.flag({.letter = "",
               .name = "--allow-empty",
               .help = "store the value even if CMD prints nothing"},
-             settings_.allow_empty);
+             allow_empty_);
     app.count({.letter = "-r",
                .name = "",
                .help = "replicas that must answer; default: the cluster's R",
@@ -118,20 +124,35 @@ Result<void> UpdateTool::take_command() {
                         fmt::format("'{}' stands before --; write dyn-update KEY -- CMD...",
                                     printable(operands_[at].text)));
         }
-        settings_.command.push_back(operands_[at].text);
+        command_.push_back(operands_[at].text);
     }
     if (persist_) {
         settings_.ttl.emplace(0);
     }
-    if (settings_.command.empty() && !settings_.ttl) {
+    if (command_.empty() && !settings_.ttl) {
         return fail(Code::bad_request, "CMD is missing; write dyn-update KEY -- CMD...");
     }
-    if (settings_.resolve && *settings_.resolve != "newest" &&
-        !settings_.resolve->starts_with("cmd:")) {
-        return fail(Code::bad_request, fmt::format("--resolve: write newest or cmd:CMD, not '{}'",
-                                                   *settings_.resolve));
+    if (resolve_ && *resolve_ != "newest" && !resolve_->starts_with("cmd:")) {
+        return fail(Code::bad_request,
+                    fmt::format("--resolve: write newest or cmd:CMD, not '{}'", *resolve_));
     }
     return {};
+}
+
+Result<std::string> UpdateTool::filtered(const std::optional<std::string>& value) const {
+    auto result = run_filter(command_, value.value_or(""));
+    if (result && result->empty() && !allow_empty_) {
+        return fail(Code::bad_request,
+                    fmt::format("'{}' printed nothing (see --allow-empty)", command_.front()));
+    }
+    return result;
+}
+
+Result<std::string> UpdateTool::resolved(const Values& siblings) const {
+    if (*resolve_ == "newest") {
+        return newest(siblings).value;
+    }
+    return run_on_values(resolve_->substr(4), bytes_of(siblings));
 }
 
 int UpdateTool::run() {
@@ -143,9 +164,19 @@ int UpdateTool::run() {
     if (!key) {
         return reporter.error(key.error());
     }
-    Update update(common_.client_options(), settings_);
-    const auto updated = update.run(*key);
+    auto client = common_.open_client();
+    if (!client) {
+        return reporter.error(client.error(), *key, "nothing was written");
+    }
+    if (resolve_) {
+        settings_.resolve = [this](const Values& siblings) { return resolved(siblings); };
+    }
+    const UpdateFunction function = [this](const auto& value) { return filtered(value); };
+    auto updated = client->update(*key, command_.empty() ? nullptr : function, settings_);
     if (!updated) {
+        if (updated.error().code == Code::conflict && updated.error().applied == Applied::no) {
+            updated.error().message += ", or use --resolve";
+        }
         const bool failed = updated.error().code == Code::bad_request;
         return reporter.error(updated.error(), *key, failed ? "nothing was written" : "");
     }

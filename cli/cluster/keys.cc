@@ -5,7 +5,7 @@
 #include <cstdlib>
 #include <system_error>
 
-#include "cli/common/args/profile.h"
+#include "cli/common/args/tool_profile.h"
 #include "cli/common/io/files.h"
 #include "dynamo/keys.h"
 
@@ -56,7 +56,7 @@ std::string local_profile(const std::filesystem::path& directory) {
 }
 
 Result<void> use_local_keys(const std::filesystem::path& directory) {
-    return use_keys_of(local_profile(directory));
+    return tool_profile().use_keys_of(local_profile(directory));
 }
 
 }  // namespace dynamo::cli

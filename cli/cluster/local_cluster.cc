@@ -11,7 +11,7 @@
 #include <utility>
 
 #include "cli/cluster/movement.h"
-#include "cli/common/args/profile.h"
+#include "cli/common/args/tool_profile.h"
 #include "cli/common/io/output.h"
 
 namespace dynamo::cli {
@@ -55,7 +55,7 @@ Result<Admin> admin_of(const std::vector<std::string>& seeds, milliseconds timeo
     options.seeds = seeds;
     options.timeout = timeout;
     options.program = "dyn-cluster";
-    auto keys = keys_of_environment();
+    auto keys = tool_profile().keys();
     if (!keys) {
         return std::unexpected(keys.error());
     }

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <array>
 #include <charconv>
+#include <cmath>
+#include <cstdlib>
 #include <limits>
 #include <span>
 #include <string>
@@ -116,6 +118,25 @@ std::optional<std::chrono::microseconds> duration_in(std::string_view text) {
         text.remove_prefix(std::min(text.find_first_not_of(" \t"), text.size()));
         if (text.empty()) return std::chrono::microseconds(static_cast<std::int64_t>(sum));
     }
+}
+
+Result<std::chrono::milliseconds> duration_from_text(const std::string& text,
+                                                     std::chrono::hours longest) {
+    const bool is_number = text.find_first_not_of("0123456789.") == std::string::npos &&
+                           std::ranges::count(text, '.') <= 1 && !text.empty() && text != ".";
+    const auto given = duration_in(text.starts_with('.') ? "0" + text : text);
+    // A lone M could be meant as a month.
+    if ((!is_number && !given) || text.ends_with('M')) {
+        return fail(Code::bad_request, "'" + text + "' is not a duration; write 500ms, 2s or 1m");
+    }
+    const double milliseconds = is_number ? std::strtod(text.c_str(), nullptr) * 1000
+                                          : static_cast<double>(given->count()) / 1000;
+    const auto hours = longest.count();
+    if (milliseconds < 1 || milliseconds > static_cast<double>(hours) * 3'600'000) {
+        return fail(Code::bad_request, text + " is not between 1ms and " +
+                                           (hours > 24 ? std::to_string(hours / 24) + "d" : "24h"));
+    }
+    return std::chrono::milliseconds(std::llround(milliseconds));
 }
 
 }  // namespace dynamo

@@ -7,7 +7,10 @@
 #include <chrono>
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <string_view>
+
+#include "dynamo/error.h"
 
 namespace dynamo {
 
@@ -15,5 +18,9 @@ namespace dynamo {
 [[nodiscard]] std::optional<std::uint64_t> size_in(std::string_view text);
 /// Parses "400ms", "1h30m", "1h 30m" or "1w".
 [[nodiscard]] std::optional<std::chrono::microseconds> duration_in(std::string_view text);
+
+/// Parses "500ms", "1h30m" or "1w"; a number without a unit is in seconds and can have a fraction.
+[[nodiscard]] Result<std::chrono::milliseconds> duration_from_text(
+    const std::string& text, std::chrono::hours longest = std::chrono::hours(24));
 
 }  // namespace dynamo

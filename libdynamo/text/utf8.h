@@ -4,9 +4,12 @@
 #pragma once
 
 #include <cstddef>
+#include <string>
 #include <string_view>
 
 namespace dynamo {
+
+inline constexpr std::string_view byte_order_mark = "\xEF\xBB\xBF";
 
 /// Returns the bytes of the character that `text` begins with, or 0 if it is none. `text` is not
 /// empty.
@@ -29,5 +32,11 @@ namespace dynamo {
 [[nodiscard]] inline bool is_c1_control(std::string_view text) {
     return text.size() >= 2 && text[0] == '\xC2' && static_cast<unsigned char>(text[1]) < 0xA0;
 }
+
+[[nodiscard]] bool is_utf8(std::string_view bytes);
+/// Replaces bytes that are not UTF-8 by U+FFFD.
+[[nodiscard]] std::string as_utf8(std::string_view bytes);
+/// Shows control characters and bytes that are not UTF-8 as \xNN.
+[[nodiscard]] std::string printable(std::string_view bytes);
 
 }  // namespace dynamo

@@ -34,4 +34,17 @@ bool is_named_before(std::string_view left, std::string_view right) {
     return ::strverscmp(std::string(left).c_str(), std::string(right).c_str()) < 0;
 }
 
+std::vector<std::string> split_at_commas(std::string_view text) {
+    std::vector<std::string> parts;
+    while (!text.empty()) {
+        const auto comma = text.find(',');
+        const std::string_view part = text.substr(0, comma);
+        if (!part.empty()) {
+            parts.emplace_back(part);
+        }
+        text.remove_prefix(comma == std::string_view::npos ? text.size() : comma + 1);
+    }
+    return parts;
+}
+
 }  // namespace dynamo

@@ -4,12 +4,17 @@
 #pragma once
 
 #include <cstddef>
+#include <string>
 #include <string_view>
+#include <vector>
 
 namespace dynamo {
 
 /// Returns the text without white space around it.
 [[nodiscard]] std::string_view trimmed(std::string_view text);
+
+/// Leaves out empty parts.
+[[nodiscard]] std::vector<std::string> split_at_commas(std::string_view text);
 
 /// Returns the edit distance; swapped neighbours count once.
 [[nodiscard]] std::size_t edits_between(std::string_view from, std::string_view to);

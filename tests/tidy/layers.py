@@ -17,9 +17,10 @@ MAX_FILES = 35
 
 # Each folder, and those that it may include beside itself, directly or through them.
 LAYERS = {
+    "libdynamo/include": [],
     "libdynamo/include/dynamo": [],
     "libdynamo/text": ["libdynamo/include/dynamo"],
-    "libdynamo/os": [],
+    "libdynamo/os": ["libdynamo/include/dynamo"],
     "libdynamo/base": ["libdynamo/include/dynamo", "libdynamo/text"],
     "libdynamo/version": ["libdynamo/base"],
     "libdynamo/ring": ["libdynamo/base"],
@@ -31,6 +32,9 @@ LAYERS = {
     "libdynamo/client/channel": ["libdynamo/wire", "libdynamo/os"],
     "libdynamo/client": ["libdynamo/client/session", "libdynamo/client/channel", "libdynamo/watch"],
     "libdynamo/admin": ["libdynamo/client"],
+    "libdynamo/recipes": ["libdynamo/text", "libdynamo/os"],
+    "libdynamo/c": ["libdynamo/include", "libdynamo/text", "libdynamo/os"],
+    "libdynamo/examples": [],
 
     "daemon/fs": ["libdynamo/base", "libdynamo/os"],
     "daemon/storage": ["libdynamo/base"],
@@ -57,7 +61,7 @@ LAYERS = {
     "daemon/config": ["daemon/shell/process"],
     "daemon": ["daemon/config", "daemon/shell"],
 
-    "cli/common/io": ["libdynamo/include/dynamo", "libdynamo/text", "libdynamo/os"],
+    "cli/common/io": ["libdynamo/recipes"],
     "cli/common/lists": ["cli/common/io"],
     "cli/common/args": ["cli/common/lists"],
     "cli/common/tool": ["cli/common/args"],
@@ -65,13 +69,14 @@ LAYERS = {
     "cli/common/bulk": ["cli/common/kv"],
     "cli/common/cluster": ["cli/common/bulk"],
     "cli/common/dumps": ["cli/common/lists"],
-    "cli/common/lock": ["cli/common/io"],
 }
 # A tool that grew too long for one file has a folder, which knows no other tool's.
 TOOLS = [f"cli/{name}" for name in
-         "bench cluster diff dump get keys load put repair ring stats top update watch".split()]
-LAYERS |= {tool: ["cli/common/cluster", "cli/common/dumps", "cli/common/lock"] for tool in TOOLS}
-LAYERS["cli"] = TOOLS
+         "bench cluster diff dump get keys load put repair ring stats top watch".split()]
+LAYERS |= {tool: ["cli/common/cluster", "cli/common/dumps"] for tool in TOOLS}
+# It serves what the others print.
+LAYERS["cli/http"] = ["cli/ring", "cli/stats"]
+LAYERS["cli"] = [*TOOLS, "cli/http"]
 
 # Single files that see more than their folder: the one that chooses an engine, and the one that
 # reads a data directory through a header that shows nothing of the daemon.
@@ -89,7 +94,8 @@ LIBRARIES = {
     "db_cxx": ["daemon/storage/bdb/*"],
     "CLI": ["cli/common/args/*", "daemon/config/*"],
     "toml++": ["daemon/config/*"],
-    "nlohmann": ["cli/*"],
+    "nlohmann": ["cli/*", "libdynamo/recipes/holder.*"],
+    "event2": ["cli/http/*"],
     "fmt": ["cli/*", "daemon/config/*", "daemon/main.cc", "daemon/shell/*", "daemon/storage/*",
             "daemon/fs/*"],
     "md5": ["libdynamo/base/hash.cc"],
@@ -106,7 +112,8 @@ ENGINES = ["daemon/storage/memory.*", "daemon/storage/open.*"]
 IMPURE = {"atomic", "barrier", "condition_variable", "ctime", "filesystem", "fstream", "future",
           "iostream", "latch", "mutex", "random", "semaphore", "shared_mutex", "stop_token",
           "thread", "cstdio"}
-PURE_EXCEPT = {("libdynamo/base/check.cc", "cstdio")}  # says what was impossible, then aborts
+PURE_EXCEPT = {("libdynamo/base/check.cc", "cstdio"),  # says what was impossible, then aborts
+               ("libdynamo/include/dynamo.h", "stddef.h"), ("libdynamo/include/dynamo.h", "stdint.h")}
 
 INCLUDE = re.compile(r'^\s*#\s*include\s*(?:"([^"]+)"|<([^>]+)>)', re.MULTILINE)
 
@@ -162,7 +169,7 @@ class Check:
         return self.errors
 
     def check_own(self, where, path, layer, included):
-        if included.startswith("dynamo/"):
+        if included.startswith(("dynamo/", "dynamo.h")):
             target = "libdynamo/include/" + included
         else:
             target = included

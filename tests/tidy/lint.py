@@ -186,6 +186,7 @@ def main() -> int:
         if not path.is_file() or not path.is_relative_to(ROOT):
             parser.error(f"{path} is no file of the project")
     os.chdir(ROOT)
+    os.environ["MYPYPATH"] = "libdynamo/python"  # for the examples
 
     files = sorted(tree())
     exempt = set() if options.no_exempt else exempt_files()

@@ -14,7 +14,7 @@ import sys
 
 C_ALLOWED = re.compile(
     r"^(mem(cpy|move|cmp|set|chr)|strlen|strcmp|strverscmp|strtol+|strtoul+|strtod|free|malloc|"
-    r"abort|fprintf|fputc|fwrite|stderr|snprintf|ceil|floor|round|log|log2|exp|pow|sqrt|"
+    r"abort|fprintf|fputc|fwrite|stderr|snprintf|ceil|floor|(ll)?round|log|log2|exp|pow|sqrt|"
     r"[nh]to[hn][sl]|__errno_location|__assert_fail|__dynamic_cast|__[a-z]+[sdt]i[234]|"
     r"MD5(Init|Update|Transform|Final)|SHA256(Init|Update|Final)|XXH3?_?\w+|XXH\w+|"
     r"__cxa_\w+|__gxx_personality_v0|_Unwind_Resume|__stack_chk_fail|__dso_handle|"

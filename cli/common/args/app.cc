@@ -152,25 +152,4 @@ Result<std::uint64_t> number_from_text(const std::string& text, std::uint64_t mo
     return number;
 }
 
-Result<std::chrono::milliseconds> duration_from_text(const std::string& text,
-                                                     std::chrono::hours longest) {
-    const bool is_number = text.find_first_not_of("0123456789.") == std::string::npos &&
-                           std::ranges::count(text, '.') <= 1 && !text.empty() && text != ".";
-    const auto given = duration_in(text.starts_with('.') ? "0" + text : text);
-    // A lone M could be meant as a month.
-    if ((!is_number && !given) || text.ends_with('M')) {
-        return fail(Code::bad_request,
-                    fmt::format("'{}' is not a duration; write 500ms, 2s or 1m", text));
-    }
-    const double milliseconds = is_number ? std::strtod(text.c_str(), nullptr) * 1000
-                                          : static_cast<double>(given->count()) / 1000;
-    const auto hours = longest.count();
-    if (milliseconds < 1 || milliseconds > static_cast<double>(hours) * 3'600'000) {
-        return fail(Code::bad_request,
-                    fmt::format("{} is not between 1ms and {}", text,
-                                hours > 24 ? fmt::format("{}d", hours / 24) : "24h"));
-    }
-    return std::chrono::milliseconds(std::llround(milliseconds));
-}
-
 }  // namespace dynamo::cli

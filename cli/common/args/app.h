@@ -20,6 +20,7 @@
 #include <vector>
 
 #include "dynamo/error.h"
+#include "libdynamo/text/units.h"
 
 namespace dynamo::cli {
 
@@ -134,10 +135,6 @@ class App {
 
 /// The largest time limit of a wait. In milliseconds it fits the int of poll(2).
 inline constexpr std::chrono::hours max_wait = std::chrono::weeks(3);
-
-/// Parses "500ms", "1h30m" or "1w"; a number without a unit is in seconds and can have a fraction.
-[[nodiscard]] Result<std::chrono::milliseconds> duration_from_text(
-    const std::string& text, std::chrono::hours longest = std::chrono::hours(24));
 
 /// Parses decimal digits; the number is at most `most`.
 [[nodiscard]] Result<std::uint64_t> number_from_text(const std::string& text, std::uint64_t most);

@@ -8,7 +8,7 @@
 #include <map>
 #include <utility>
 
-#include "cli/common/args/profile.h"
+#include "cli/common/args/tool_profile.h"
 #include "libdynamo/text/words.h"
 
 namespace dynamo::cli {
@@ -255,8 +255,9 @@ Result<void> set_option(const Option& option, const std::string& value, const st
 
 Result<void> set_from_environment(const Option& option) {
     const std::string& variable = option.text.environment;
-    const std::string value = variable.empty() ? "" : setting(variable);
-    return value.empty() ? Result<void>() : set_option(option, value, source_of_setting(variable));
+    const std::string value = variable.empty() ? "" : tool_profile().setting(variable);
+    return value.empty() ? Result<void>()
+                         : set_option(option, value, tool_profile().source_of(variable));
 }
 
 Result<void> hand_out(const Mirror& made) {

@@ -27,35 +27,6 @@ std::unexpected<Error> system_error(const std::string& what, const std::string& 
     return fail(Code::bad_request, fmt::format("cannot {} {}: {}", what, path, strerror(errno)));
 }
 
-Result<std::string> read_all(int descriptor, const std::string& name, std::size_t most) {
-    const auto too_large = [&] {
-        return fail(Code::too_large, fmt::format("{} is larger than {} bytes", name, most));
-    };
-    if (struct stat status{};
-        ::fstat(descriptor, &status) == 0 && S_ISREG(status.st_mode) &&
-        std::cmp_greater(status.st_size - ::lseek(descriptor, 0, SEEK_CUR), most)) {
-        return too_large();
-    }
-    std::string out;
-    std::array<char, 65536> chunk;
-    for (;;) {
-        const ssize_t count = ::read(descriptor, chunk.data(), chunk.size());
-        if (count < 0 && errno == EINTR) {
-            continue;
-        }
-        if (count < 0) {
-            return system_error("read", name);
-        }
-        if (count == 0) {
-            return out;
-        }
-        out.append(chunk.data(), static_cast<std::size_t>(count));
-        if (out.size() > most) {
-            return too_large();
-        }
-    }
-}
-
 bool looks_like_token(std::string_view text) {
     // A token has a cluster, a position and a checksum, so shorter text is more likely a misspelt
     // file name.
@@ -67,14 +38,8 @@ bool looks_like_token(std::string_view text) {
 
 }  // namespace
 
-Result<std::string> read_stdin(std::size_t most) { return read_all(STDIN_FILENO, "stdin", most); }
-
-Result<std::string> read_file(const std::string& path, std::size_t most) {
-    const Descriptor file(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
-    if (file.get() < 0) {
-        return system_error("open", path);
-    }
-    return read_all(file.get(), path, most);
+Result<std::string> read_stdin(std::size_t most) {
+    return read_to_end(STDIN_FILENO, "stdin", most);
 }
 
 Result<void> write_file(const std::string& path, std::string_view octets) {

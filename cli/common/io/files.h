@@ -13,12 +13,12 @@
 
 #include "dynamo/error.h"
 #include "dynamo/types.h"
+#include "libdynamo/os/read_file.h"
 
 namespace dynamo::cli {
 
 /// Reads stdin to its end, at most `most` bytes.
 [[nodiscard]] Result<std::string> read_stdin(std::size_t most);
-[[nodiscard]] Result<std::string> read_file(const std::string& path, std::size_t most);
 
 /// Replaces the whole file, or writes directly to a device or pipe (output_file.h).
 [[nodiscard]] Result<void> write_file(const std::string& path, std::string_view octets);

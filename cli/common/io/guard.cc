@@ -206,13 +206,6 @@ void Guard::reap() {
 
 }  // namespace
 
-Moment moment_now() {
-    timespec now{};
-    ::clock_gettime(CLOCK_BOOTTIME, &now);
-    return std::chrono::duration_cast<Moment>(std::chrono::seconds(now.tv_sec) +
-                                              std::chrono::nanoseconds(now.tv_nsec));
-}
-
 void guard(int socket, const GuardedCommand& command) { Guard(socket, command).run(); }
 
 }  // namespace dynamo::cli

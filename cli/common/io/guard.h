@@ -4,7 +4,6 @@
 //     tool ──orders──► guard ──starts──► COMMAND ──► its processes
 //       ◄─────report─────┘  SIGTERM, SIGKILL ───────────┘
 //
-// Shape:   a Moment is a time since the machine has started, including the time it was suspended
 // Threads: a process of its own with one thread
 #pragma once
 
@@ -13,16 +12,11 @@
 #include <string>
 #include <vector>
 
+#include "libdynamo/recipes/lease.h"
+
 namespace dynamo::cli {
 
-using Moment = std::chrono::milliseconds;
-[[nodiscard]] Moment moment_now();
-
-/// When a command must end.
-struct CommandEnd {
-    Moment ask{0};    ///< SIGTERM
-    Moment force{0};  ///< SIGKILL
-};
+using recipes::CommandEnd;
 inline constexpr CommandEnd no_end{Moment::max(), Moment::max()};
 /// Time between SIGTERM and SIGKILL for a command without an end of its own.
 inline constexpr Moment time_to_end{2000};

@@ -1,6 +1,5 @@
 #include "cli/common/io/output.h"
 
-#include <fmt/chrono.h>
 #include <fmt/format.h>
 #include <poll.h>
 #include <unistd.h>
@@ -86,44 +85,6 @@ void write_note(std::string_view text) {
 
 void silence_notes() { notes_are_silent = true; }
 
-bool is_utf8(std::string_view octets) {
-    while (!octets.empty()) {
-        const std::size_t length = utf8_length(octets);
-        if (length == 0) {
-            return false;
-        }
-        octets.remove_prefix(length);
-    }
-    return true;
-}
-
-std::string as_utf8(std::string_view octets) {
-    std::string out;
-    while (!octets.empty()) {
-        const std::size_t length = utf8_length(octets);
-        out += length == 0 ? "\xEF\xBF\xBD" : octets.substr(0, length);
-        octets.remove_prefix(std::max<std::size_t>(length, 1));
-    }
-    return out;
-}
-
-std::string printable(std::string_view octets) {
-    std::string out;
-    while (!octets.empty()) {
-        const std::size_t length = utf8_length(octets);
-        const auto first = static_cast<unsigned char>(octets.front());
-        if (length == 0 || first < 0x20 || first == 0x7F) {
-            out += fmt::format("\\x{:02x}", first);
-        } else if (is_c1_control(octets)) {
-            out += fmt::format("\\xc2\\x{:02x}", static_cast<unsigned char>(octets[1]));
-        } else {
-            out += octets.substr(0, length);
-        }
-        octets.remove_prefix(std::max<std::size_t>(length, 1));
-    }
-    return out;
-}
-
 std::string shortened(const std::string& text) {
     constexpr std::size_t shown = 64;
     if (text.size() <= shown) {
@@ -178,20 +139,6 @@ std::string bytes_text(std::uint64_t bytes) {
 
 std::string count_text(std::uint64_t count, std::string_view noun) {
     return fmt::format("{} {}{}", count, noun, count == 1 ? "" : "s");
-}
-
-std::int64_t wall_now_ms() {
-    const auto now = std::chrono::system_clock::now().time_since_epoch();
-    return std::chrono::duration_cast<std::chrono::milliseconds>(now).count();
-}
-
-std::string time_text(std::int64_t wall_ms) {
-    constexpr std::int64_t year_10000 = 253'402'300'800'000;
-    if (wall_ms < 0 || wall_ms >= year_10000) {
-        return fmt::format("{}ms", wall_ms);
-    }
-    const auto seconds = static_cast<std::time_t>(wall_ms / 1000);
-    return fmt::format("{:%Y-%m-%dT%H:%M:%S}.{:03}Z", fmt::gmtime(seconds), wall_ms % 1000);
 }
 
 std::string age_text(std::int64_t milliseconds) {

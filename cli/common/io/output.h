@@ -14,7 +14,9 @@
 #include <vector>
 
 #include "dynamo/error.h"
+#include "libdynamo/os/clocks.h"
 #include "libdynamo/text/encodings.h"
+#include "libdynamo/text/utf8.h"
 
 namespace dynamo::cli {
 
@@ -35,11 +37,6 @@ void silence_notes();
 
 // ---------------------------------------------------------------------------------------- text
 
-[[nodiscard]] bool is_utf8(std::string_view octets);
-/// Replaces bytes that are not UTF-8 by U+FFFD.
-[[nodiscard]] std::string as_utf8(std::string_view octets);
-/// Shows control characters and bytes that are not UTF-8 as \xNN.
-[[nodiscard]] std::string printable(std::string_view octets);
 /// Shortens long text to its first 64 bytes and its length.
 [[nodiscard]] std::string shortened(const std::string& text);
 /// Returns the width on a terminal, one column per code point.
@@ -56,10 +53,7 @@ void silence_notes();
 [[nodiscard]] std::string bytes_text(std::uint64_t bytes);
 /// Returns "1 key" or "3 keys".
 [[nodiscard]] std::string count_text(std::uint64_t count, std::string_view noun);
-/// Returns the milliseconds since 1970.
-[[nodiscard]] std::int64_t wall_now_ms();
-/// Returns "2024-05-01T12:00:00.123Z" for milliseconds since 1970.
-[[nodiscard]] std::string time_text(std::int64_t wall_ms);
+
 /// Returns an age, such as "3s" or "2m10s".
 [[nodiscard]] std::string age_text(std::int64_t milliseconds);
 

@@ -14,6 +14,7 @@
 
 #include "cli/common/lists/line.h"
 #include "cli/common/tool/options.h"
+#include "libdynamo/recipes/cluster_lock.h"
 
 namespace dynamo::cli {
 
@@ -22,12 +23,7 @@ namespace dynamo::cli {
 /// Parses a number for a counter.
 [[nodiscard]] Result<std::int64_t> whole_number(const std::string& text);
 
-/// dyn-update holds a lock with this prefix for a moment.
-inline constexpr std::string_view update_lock_prefix = ".lock/.update/";
-/// Returns whether it is such a lock, and the prefix does not ask for those.
-[[nodiscard]] inline bool is_hidden(std::string_view key, std::string_view prefix) {
-    return key.starts_with(update_lock_prefix) && !prefix.starts_with(update_lock_prefix);
-}
+using recipes::is_hidden;
 
 /// Returns the key as an item of a list, with its separator.
 [[nodiscard]] std::string key_line(const CommonOptions& common, std::string_view key);

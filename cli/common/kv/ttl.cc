@@ -5,15 +5,11 @@
 #include <nlohmann/json.hpp>
 
 namespace dynamo::cli {
-namespace {
-
-constexpr std::chrono::hours longest_ttl{24 * 366 * 100};
 
 Result<std::chrono::milliseconds> ttl_from_text(const std::string& text) {
+    constexpr std::chrono::hours longest_ttl{24 * 366 * 100};
     return duration_from_text(text, longest_ttl);
 }
-
-}  // namespace
 
 Option& declare_ttl(App& app, const std::string& help,
                     std::optional<std::chrono::milliseconds>& ttl) {
@@ -42,20 +38,6 @@ Result<std::optional<std::chrono::milliseconds>> ttl_in(const nlohmann::json& ob
         return fail(Code::bad_request, "\"ttl\" is neither a number of seconds nor a text like 1h");
     }
     return ttl_from_text(found->is_string() ? found->get<std::string>() : found->dump());
-}
-
-std::chrono::milliseconds time_left(const Values& values) {
-    using std::chrono::milliseconds;
-    const auto now = std::chrono::duration_cast<milliseconds>(
-        std::chrono::system_clock::now().time_since_epoch());
-    milliseconds left{0};
-    for (const Version* version : values) {
-        if (version->ends_ms == 0) {
-            return milliseconds(0);
-        }
-        left = std::max({left, milliseconds(version->ends_ms) - now, milliseconds(1)});
-    }
-    return left;
 }
 
 }  // namespace dynamo::cli

@@ -1,4 +1,4 @@
-// Values that end: the option --ttl, "ttl" in JSON, and the time that a value has left.
+// Values that end: the option --ttl, and "ttl" in JSON.
 //
 // Threads: any
 // Errors:  bad_request with the correct form
@@ -13,6 +13,8 @@
 
 namespace dynamo::cli {
 
+[[nodiscard]] Result<std::chrono::milliseconds> ttl_from_text(const std::string& text);
+
 /// Declares --ttl. `help` ends the description of the option.
 Option& declare_ttl(App& app, const std::string& help,
                     std::optional<std::chrono::milliseconds>& ttl);
@@ -20,8 +22,5 @@ Option& declare_ttl(App& app, const std::string& help,
 /// Returns "ttl" of an item: seconds as a number, or a text like that of --ttl; none if it has
 /// none.
 [[nodiscard]] Result<std::optional<std::chrono::milliseconds>> ttl_in(const nlohmann::json& object);
-
-/// Returns the time until the last of these values ends; 0 if one of them never does.
-[[nodiscard]] std::chrono::milliseconds time_left(const Values& values);
 
 }  // namespace dynamo::cli

@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "dynamo/error.h"
+#include "libdynamo/text/utf8.h"
 
 namespace dynamo::cli {
 
@@ -37,7 +38,6 @@ struct Line {
 };
 
 /// U+FEFF in UTF-8, with which some programs begin a text.
-inline constexpr std::string_view byte_order_mark = "\xEF\xBB\xBF";
 
 /// Converts line breaks in a cell, written like those between lines, to line feeds.
 void unify_line_ends(std::string& text, std::string_view written);

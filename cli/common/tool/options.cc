@@ -5,24 +5,12 @@
 #include <algorithm>
 #include <utility>
 
-#include "cli/common/args/profile.h"
+#include "cli/common/args/tool_profile.h"
 #include "cli/common/io/retries.h"
+#include "libdynamo/text/words.h"
 
 namespace dynamo::cli {
 namespace {
-
-std::vector<std::string> split_at_commas(std::string_view text) {
-    std::vector<std::string> parts;
-    while (!text.empty()) {
-        const auto comma = text.find(',');
-        const std::string_view part = text.substr(0, comma);
-        if (!part.empty()) {
-            parts.emplace_back(part);
-        }
-        text.remove_prefix(comma == std::string_view::npos ? text.size() : comma + 1);
-    }
-    return parts;
-}
 
 Format format_of(const std::string& name) {
     return name == "json"     ? Format::json
@@ -43,7 +31,7 @@ void CommonOptions::declare_network(App& app) {
                         "and none from the environment",
                 .value = "NAME",
                 .shared = true},
-               choose_profile);
+               [](const std::string& name) { return tool_profile().choose(name); });
     app.option({.letter = "-s",
                 .name = "--seed",
                 .help = "nodes to ask first; default: $DYN_SEEDS, else 127.0.0.1:7100",
@@ -192,15 +180,16 @@ ClientOptions CommonOptions::client_options() const {
     options.cluster = cluster_;
     options.timeout = timeout_;
     options.program = program_;
+    options.window = 0;  // each tool has a limit of its own, which its user sets
     // run_tool() has reported what is wrong with them.
-    options.keys = keys_of_environment().value_or(std::nullopt);
+    options.keys = tool_profile().keys().value_or(std::nullopt);
     return options;
 }
 
 CommonOptions CommonOptions::for_completion() {
     CommonOptions options("completion");
-    options.seeds_ = setting("DYN_SEEDS");
-    options.cluster_ = setting("DYN_CLUSTER");
+    options.seeds_ = tool_profile().setting("DYN_SEEDS");
+    options.cluster_ = tool_profile().setting("DYN_CLUSTER");
     options.timeout_ = std::chrono::milliseconds(300);
     return options;
 }

@@ -12,7 +12,7 @@
 #include <utility>
 
 #include "cli/common/args/parse.h"
-#include "cli/common/args/profile.h"
+#include "cli/common/args/tool_profile.h"
 #include "cli/common/io/exit.h"
 #include "cli/common/io/interrupt.h"
 #include "cli/common/io/output.h"
@@ -95,16 +95,16 @@ Result<void> check_keys(const App& command, const Result<void>& profile) {
     if (command.find_option("--seed") == nullptr) {
         return {};
     }
-    if (!profile && !is_profile_chosen()) {
+    if (!profile && !tool_profile().is_chosen()) {
         return profile;
     }
-    const auto keys = keys_of_environment();
+    const auto keys = tool_profile().keys();
     return keys ? Result<void>{} : std::unexpected(keys.error());
 }
 
 int run_words(const Spec& spec, const std::vector<std::string>& arguments) {
     // It has the defaults of the options.
-    const auto profile = load_profile();
+    const auto profile = tool_profile().load();
     App app(spec.name, spec.brief);
     spec.build(app);
     bool help = false;

@@ -1,8 +1,8 @@
-// Updates one key: read, pipe through a command, put. Concurrent updates of the key wait for each
+// Updates one key: read, call a function, put. Concurrent updates of the key wait for each
 // other.
 //
 //     the turn on this machine (turn.h)
-//     ─► read ─► run CMD ─► take the key's lock ─► read ─► put with what was read ─► release
+//     ─► read ─► compute ─► take the key's lock ─► read ─► put with what was read ─► release
 //                   ▲                                │
 //                   └──── the value has changed ─────┘
 //
@@ -21,44 +21,29 @@
 #include <string>
 #include <vector>
 
-#include "cli/common/lock/cluster_lock.h"
-#include "cli/update/turn.h"
 #include "dynamo/admin.h"
+#include "libdynamo/recipes/cluster_lock.h"
+#include "libdynamo/recipes/turn.h"
 
-namespace dynamo::cli {
-
-struct UpdateSettings {
-    std::vector<std::string> command;  ///< empty: only the TTL changes
-    unsigned r = 0;
-    unsigned w = 0;
-    unsigned retries = 5;
-    std::chrono::milliseconds patience{2000};
-    std::optional<std::chrono::milliseconds>
-        ttl;  ///< none: as long as the old value has left; 0: no expiry
-    bool if_present = false;
-    bool allow_empty = false;
-    std::optional<std::string> resolve;  ///< "newest" or "cmd:CMD"
-};
-
-struct Updated {
-    bool absent = false;  ///< the key had no value, and nothing was done because of `if_present`
-    std::string value;
-    ContextToken context;
-    unsigned runs = 0;  ///< how often the command ran
-};
+namespace dynamo::recipes {
 
 class Update {
   public:
-    Update(ClientOptions options, UpdateSettings settings)
-        : options_(std::move(options)), settings_(std::move(settings)) {}
+    Update(ClientBase& client, const UpdateFunction& function, const UpdateOptions& settings)
+        : client_(client), function_(function), settings_(settings) {}
+
+    /// The function may have thrown.
+    ~Update() { unlock(); }
+    Update(const Update&) = delete;
+    Update& operator=(const Update&) = delete;
 
     /// Errors: conflict with Applied::no if there were siblings and nothing was written, or with
     /// Applied::yes if another client wrote at the same time and both values are now siblings.
-    /// bad_request if the command failed and nothing was written.
+    /// That of the function or the resolver, if nothing was written.
     [[nodiscard]] Result<Updated> run(const std::string& key);
 
   private:
-    /// The result of a read, as input for the command.
+    /// The result of a read, as input for the function.
     struct Base {
         std::string value;
         bool absent = false;
@@ -68,7 +53,7 @@ class Update {
     [[nodiscard]] Result<Got> read();
     [[nodiscard]] Result<Got> read_settled();
     [[nodiscard]] Result<Base> base_of(const Got& got) const;
-    [[nodiscard]] Result<void> run_command_on(const Base& base);
+    [[nodiscard]] Result<void> compute_from(const Base& base);
     void lock();
     void unlock();
     [[nodiscard]] Result<std::optional<ContextToken>> compare_and_set(const Got& got);
@@ -79,12 +64,15 @@ class Update {
     [[nodiscard]] Result<Updated> confirmed(const ContextToken& context);
     [[nodiscard]] bool may_retry(const Error& error);
     void pause() const;
+    [[nodiscard]] bool is_cancelled() const {
+        return settings_.is_cancelled && settings_.is_cancelled();
+    }
 
-    ClientOptions options_;
-    UpdateSettings settings_;
+    ClientBase& client_;
+    const UpdateFunction& function_;
+    const UpdateOptions& settings_;
     std::string key_;
-    RingView ring_;
-    std::optional<Client> client_;
+    std::shared_ptr<const RingView> ring_;
     std::optional<ClusterLock> lock_;  ///< may be held
     std::optional<Base> computed_;     ///< the input from which `result_` was made
     std::string result_;
@@ -92,4 +80,4 @@ class Update {
     unsigned retried_ = 0;
 };
 
-}  // namespace dynamo::cli
+}  // namespace dynamo::recipes

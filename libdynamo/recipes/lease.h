@@ -15,9 +15,15 @@
 #include <string>
 #include <string_view>
 
-#include "cli/common/io/guard.h"
+#include "libdynamo/os/clocks.h"
 
-namespace dynamo::cli {
+namespace dynamo::recipes {
+
+/// When a command must end.
+struct CommandEnd {
+    Moment ask{0};    ///< SIGTERM
+    Moment force{0};  ///< SIGKILL
+};
 
 /// The holder's view of its lock.
 class Lease {
@@ -53,4 +59,4 @@ class OthersLock {
     Moment since_{0};
 };
 
-}  // namespace dynamo::cli
+}  // namespace dynamo::recipes

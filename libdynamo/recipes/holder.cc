@@ -1,6 +1,5 @@
-#include "cli/common/lock/holder.h"
+#include "libdynamo/recipes/holder.h"
 
-#include <fmt/format.h>
 #include <pwd.h>
 #include <unistd.h>
 
@@ -10,9 +9,11 @@
 #include <nlohmann/json.hpp>
 #include <random>
 
-#include "cli/common/io/output.h"
+#include "libdynamo/os/clocks.h"
+#include "libdynamo/text/encodings.h"
+#include "libdynamo/text/utf8.h"
 
-namespace dynamo::cli {
+namespace dynamo::recipes {
 namespace {
 
 using Json = nlohmann::ordered_json;
@@ -43,24 +44,27 @@ std::string name_of_host() {
 }
 
 std::string name_of_user() {
-    const passwd* user = ::getpwuid(::geteuid());
+    passwd entry{};
+    passwd* user = nullptr;
+    std::array<char, 4096> strings{};
+    ::getpwuid_r(::geteuid(), &entry, strings.data(), strings.size(), &user);
     return user ? user->pw_name : std::to_string(::geteuid());
 }
 
 std::string new_id() {
     std::random_device random;
-    return fmt::format("{:08x}{:08x}{:08x}", random(), random(), random());
+    const std::array words = {random(), random(), random()};
+    return to_hex({reinterpret_cast<const char*>(words.data()), sizeof words});
 }
 
 }  // namespace
 
 Holder this_process(const std::string& command, milliseconds ttl) {
-    const auto now = std::chrono::system_clock::now().time_since_epoch();
     return {.host = name_of_host(),
             .pid = ::getpid(),
             .user = name_of_user(),
             .command = command,
-            .since = time_text(std::chrono::duration_cast<milliseconds>(now).count()),
+            .since = time_text(wall_now_ms()),
             .ttl = ttl,
             .count = 0,
             .id = new_id()};
@@ -74,7 +78,7 @@ Json fields_of(const Holder& holder) {
         {"count", holder.count},        {"id", holder.id}};
 }
 
-std::string value_of(const Holder& holder) { return dumped(fields_of(holder)); }
+std::string value_of(const Holder& holder) { return fields_of(holder).dump(); }
 
 Holder holder_from(std::string_view value) {
     const Json object = Json::parse(value, nullptr, false);
@@ -95,8 +99,8 @@ std::string text_of(const Holder& holder) {
     if (holder.host.empty()) {
         return "another process";
     }
-    return printable(fmt::format("pid {} on {} ({}: {}) since {}", holder.pid, holder.host,
-                                 holder.user, holder.command, holder.since));
+    return printable("pid " + std::to_string(holder.pid) + " on " + holder.host + " (" +
+                     holder.user + ": " + holder.command + ") since " + holder.since);
 }
 
-}  // namespace dynamo::cli
+}  // namespace dynamo::recipes

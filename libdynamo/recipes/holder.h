@@ -13,7 +13,7 @@
 #include <string>
 #include <string_view>
 
-namespace dynamo::cli {
+namespace dynamo::recipes {
 
 constexpr std::chrono::milliseconds default_lock_ttl{15000};
 constexpr std::chrono::milliseconds shortest_lock_ttl{1000};
@@ -39,4 +39,4 @@ struct Holder {
 /// Returns "pid 4711 on db1 (anna: backup) since 2026-12-24T10:00:03.123Z".
 [[nodiscard]] std::string text_of(const Holder& holder);
 
-}  // namespace dynamo::cli
+}  // namespace dynamo::recipes

@@ -1,8 +1,8 @@
-#include "cli/common/lock/lease.h"
+#include "libdynamo/recipes/lease.h"
 
 #include <algorithm>
 
-namespace dynamo::cli {
+namespace dynamo::recipes {
 
 void Lease::renewed(Moment sent) {
     renew_at_ = sent + ttl_ / 3;
@@ -27,4 +27,4 @@ bool OthersLock::has_ended(std::string_view value, std::chrono::milliseconds ttl
     return now - since_ >= ttl;
 }
 
-}  // namespace dynamo::cli
+}  // namespace dynamo::recipes

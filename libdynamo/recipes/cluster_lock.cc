@@ -1,11 +1,10 @@
-#include "cli/common/lock/cluster_lock.h"
+#include "libdynamo/recipes/cluster_lock.h"
 
+#include <algorithm>
+#include <thread>
 #include <utility>
 
-#include "cli/common/io/interrupt.h"
-#include "cli/common/io/retries.h"
-
-namespace dynamo::cli {
+namespace dynamo::recipes {
 namespace {
 
 using std::chrono::milliseconds;
@@ -18,16 +17,8 @@ constexpr int most_tries = 5;
 
 }  // namespace
 
-Result<ClusterLock> ClusterLock::open(const ClientOptions& options, const std::string& name) {
-    auto client = Client::open(options);
-    if (!client) {
-        return std::unexpected(client.error());
-    }
-    return ClusterLock(options, std::move(*client), name);
-}
-
 Result<ClusterLock::State> ClusterLock::read() {
-    const auto got = client_.get(key_);
+    const auto got = client_.get(key_, {.timeout = timeout_});
     if (!got) {
         return std::unexpected(got.error());
     }
@@ -58,11 +49,10 @@ milliseconds ClusterLock::State::overdue() const {
     return now - milliseconds(renewed_ms) - (holder ? holder->ttl : milliseconds(0));
 }
 
-Result<std::optional<Holder>> ClusterLock::take(const Holder& self,
-                                                std::optional<milliseconds> limit,
-                                                const Reporter& reporter) {
-    const auto end = limit ? steady_clock::now() + *limit : steady_clock::time_point::max();
-    Retries retries(reporter, end);
+Result<std::optional<Holder>> ClusterLock::take(const Holder& self, const Waiting& waiting) {
+    const auto end =
+        waiting.limit ? steady_clock::now() + *waiting.limit : steady_clock::time_point::max();
+    bool has_told = !waiting.on_error;
     std::optional<std::string> watched;  // the value when the time was over
     for (;;) {
         const auto next = steady_clock::now() + pace;
@@ -74,18 +64,24 @@ Result<std::optional<Holder>> ClusterLock::take(const Holder& self,
             }
             other = std::unexpected(prepared.error());
         }
-        bool goes_on = other ? steady_clock::now() < end : retries.wait_after(other.error());
+        bool goes_on = steady_clock::now() < end && (other || is_retryable(other.error().code));
+        if (goes_on && !other && !std::exchange(has_told, true)) {
+            waiting.on_error(other.error());
+        }
         if (other && !goes_on && last_seen_ && last_seen_->overdue() > milliseconds(0)) {
             watched = watched.value_or(last_seen_->value);
             goes_on = watched == last_seen_->value;
         }
-        if (!goes_on || interrupted()) {
+        if (!goes_on || (waiting.is_cancelled && waiting.is_cancelled())) {
             if (sent_) {
                 static_cast<void>(release());
             }
             return other;
         }
-        static_cast<void>(sleep_until(watched ? next : std::min(next, end)));
+        std::this_thread::sleep_until(watched ? next : std::min(next, end));
+        if (waiting.is_cancelled && waiting.is_cancelled() && !sent_) {
+            return other;
+        }
     }
 }
 
@@ -143,22 +139,15 @@ Result<void> ClusterLock::write(const State& before) {
 Result<void> ClusterLock::prepare_renewals() {
     lease_ = Lease(self_.ttl, sent_.value_or(Moment(0)));
     // A renewal that gets no answer must leave time for another one.
-    if (const milliseconds longest = self_.ttl / 6; options_.timeout > longest) {
-        options_.timeout = longest;
-        auto client = Client::open(options_);
-        if (!client) {
-            return std::unexpected(client.error());
-        }
-        client_ = std::move(*client);
-    }
+    timeout_ = std::min(client_.options().timeout, self_.ttl / 6);
     return moment_now() < lease_.renew_at() ? Result<void>() : renew();
 }
 
 Result<void> ClusterLock::renew() {
     ++self_.count;
     const Moment sent = moment_now();
-    auto stored =
-        client_.put(key_, value_of(self_), {.mode = PutMode::context, .context = context_});
+    auto stored = client_.put(key_, value_of(self_),
+                              {.mode = PutMode::context, .context = context_, .timeout = timeout_});
     if (stored) {
         context_ = std::move(stored->context);
         lease_.renewed(sent);
@@ -190,22 +179,23 @@ Result<void> ClusterLock::release() {
         if (now && !is_own(*now)) {
             return {};
         }
-        const auto deleted =
-            now ? client_.del(key_, {.mode = PutMode::context, .context = now->context})
-                : std::unexpected(now.error());
+        const auto deleted = now ? client_.del(key_, {.mode = PutMode::context,
+                                                      .context = now->context,
+                                                      .timeout = timeout_})
+                                 : std::unexpected(now.error());
         if (deleted) {
             return {};
         }
         if (tries == most_tries) {
             return std::unexpected(deleted.error());
         }
-        static_cast<void>(sleep_until(steady_clock::now() + pace));
+        std::this_thread::sleep_for(pace);
     }
 }
 
 Result<std::optional<Holder>> ClusterLock::take_away() {
     for (int tries = 1;; ++tries) {
-        const auto got = client_.get(key_);
+        const auto got = client_.get(key_, {.timeout = timeout_});
         if (!got) {
             return std::unexpected(got.error());
         }
@@ -224,4 +214,4 @@ Result<std::optional<Holder>> ClusterLock::take_away() {
     }
 }
 
-}  // namespace dynamo::cli
+}  // namespace dynamo::recipes

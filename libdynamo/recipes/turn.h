@@ -18,7 +18,7 @@
 #include <chrono>
 #include <string>
 
-namespace dynamo::cli {
+namespace dynamo::recipes {
 
 class Turn {
   public:
@@ -35,4 +35,4 @@ class Turn {
     int socket_;  ///< below 0 if there is no turn, or it has ended
 };
 
-}  // namespace dynamo::cli
+}  // namespace dynamo::recipes

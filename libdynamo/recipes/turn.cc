@@ -1,4 +1,4 @@
-#include "cli/update/turn.h"
+#include "libdynamo/recipes/turn.h"
 
 #include <poll.h>
 #include <sys/socket.h>
@@ -13,7 +13,7 @@
 
 #include "dynamo/admin.h"
 
-namespace dynamo::cli {
+namespace dynamo::recipes {
 namespace {
 
 using Clock = std::chrono::steady_clock;
@@ -100,4 +100,4 @@ void Turn::end() {
     if (socket_ >= 0) ::close(std::exchange(socket_, -1));
 }
 
-}  // namespace dynamo::cli
+}  // namespace dynamo::recipes

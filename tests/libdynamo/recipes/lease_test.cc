@@ -1,12 +1,12 @@
-#include "cli/common/lock/lease.h"
+#include "libdynamo/recipes/lease.h"
 
 #include <gtest/gtest.h>
 
 #include <algorithm>
 
-#include "cli/common/lock/holder.h"
+#include "libdynamo/recipes/holder.h"
 
-namespace dynamo::cli {
+namespace dynamo::recipes {
 namespace {
 
 using std::chrono::milliseconds;
@@ -95,4 +95,4 @@ TEST(holder, of_any_other_value_is_unknown_and_gets_the_usual_time) {
 }
 
 }  // namespace
-}  // namespace dynamo::cli
+}  // namespace dynamo::recipes

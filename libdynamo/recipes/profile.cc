@@ -1,6 +1,5 @@
-#include "cli/common/args/profile.h"
+#include "libdynamo/recipes/profile.h"
 
-#include <fmt/format.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -11,13 +10,14 @@
 #include <string>
 #include <string_view>
 
-#include "cli/common/io/files.h"
-#include "cli/common/io/output.h"
-#include "cli/common/lists/line.h"
+#include "dynamo/options.h"
+#include "libdynamo/os/read_file.h"
 #include "libdynamo/text/text_decoder.h"
+#include "libdynamo/text/units.h"
+#include "libdynamo/text/utf8.h"
 #include "libdynamo/text/words.h"
 
-namespace dynamo::cli {
+namespace dynamo::recipes {
 namespace {
 
 constexpr std::array<std::string_view, 5> known = {"DYN_SEEDS", "DYN_CLUSTER", "DYN_TIMEOUT",
@@ -29,17 +29,6 @@ std::string variable(const char* name) {
 }
 
 using Settings = std::map<std::string, std::string>;
-
-struct Profile {
-    Settings settings;
-    Settings overrides;  ///< win over the environment
-    bool is_chosen = false;
-};
-
-Profile& profile() {
-    static Profile loaded;
-    return loaded;
-}
 
 /// Removes quotes and a comment, as a shell would.
 Result<std::string_view> plain_value(std::string_view text) {
@@ -81,9 +70,12 @@ Result<void> take_line(std::string_view line, const std::filesystem::path& direc
     const auto equals = line.find('=');
     const std::string name(trimmed(line.substr(0, equals)));
     if (equals == std::string_view::npos || std::ranges::find(known, name) == known.end()) {
+        std::string names;
+        for (const std::string_view one : known) {
+            names += (names.empty() ? "" : ", ") + std::string(one);
+        }
         return fail(Code::bad_request,
-                    fmt::format("'{}' is not NAME=VALUE with one of the names {}", printable(line),
-                                fmt::join(known, ", ")));
+                    "'" + printable(line) + "' is not NAME=VALUE with one of the names " + names);
     }
     const auto plain = plain_value(trimmed(line.substr(equals + 1)));
     if (!plain) {
@@ -107,8 +99,8 @@ Result<Settings> read_profile(const std::filesystem::path& file, std::string_vie
     const auto decoded =
         bytes ? TextDecoder().decode(*bytes, true, text) : std::unexpected(bytes.error());
     if (!decoded) {
-        return fail(Code::bad_request, fmt::format("cannot read the profile {} ({}); {}",
-                                                   file.string(), decoded.error().message, advice));
+        return fail(Code::bad_request, "cannot read the profile " + file.string() + " (" +
+                                           decoded.error().message + "); " + std::string(advice));
     }
     Settings settings;
     const auto directory = std::filesystem::absolute(file).parent_path();
@@ -118,8 +110,8 @@ Result<Settings> read_profile(const std::filesystem::path& file, std::string_vie
         rest.remove_prefix(line.size());
         rest.remove_prefix(rest.starts_with("\r\n") ? 2 : std::min<std::size_t>(rest.size(), 1));
         if (const auto taken = take_line(line, directory, settings); !taken) {
-            return fail(Code::bad_request,
-                        fmt::format("{}:{}: {}", file.string(), number, taken.error().message));
+            return fail(Code::bad_request, file.string() + ":" + std::to_string(number) + ": " +
+                                               taken.error().message);
         }
     }
     return settings;
@@ -127,7 +119,7 @@ Result<Settings> read_profile(const std::filesystem::path& file, std::string_vie
 
 }  // namespace
 
-Result<void> load_profile() {
+Result<void> Profile::load() {
     const std::string given = variable("DYN_PROFILE");
     const auto file = given.empty() ? place_of("profile") : std::filesystem::path(given);
     // A profile that the user may not read is that of others.
@@ -142,11 +134,11 @@ Result<void> load_profile() {
     if (!settings) {
         return std::unexpected(settings.error());
     }
-    profile().settings = std::move(*settings);
+    settings_ = std::move(*settings);
     return {};
 }
 
-Result<void> choose_profile(const std::string& name) {
+Result<void> Profile::choose(const std::string& name) {
     auto settings =
         read_profile(name.contains('/') ? std::filesystem::path(name) : place_of(name + ".profile"),
                      "make it, or write a path with a slash");
@@ -154,27 +146,25 @@ Result<void> choose_profile(const std::string& name) {
         return std::unexpected(settings.error());
     }
     for (const std::string_view one : known) {
-        profile().overrides[std::string(one)] = (*settings)[std::string(one)];
+        overrides_[std::string(one)] = (*settings)[std::string(one)];
     }
-    profile().is_chosen = true;
+    is_chosen_ = true;
     return {};
 }
 
-bool is_profile_chosen() { return profile().is_chosen; }
-
-Result<void> use_keys_of(const std::filesystem::path& file) {
+Result<void> Profile::use_keys_of(const std::filesystem::path& file) {
     auto settings = file.empty() ? Settings() : read_profile(file, "make the cluster again");
     if (!settings) {
         return std::unexpected(settings.error());
     }
     for (const char* const name : {"DYN_KEY", "DYN_DAEMON_KEYS"}) {
-        profile().overrides[name] = (*settings)[name];
+        overrides_[name] = (*settings)[name];
     }
     return {};
 }
 
-std::string setting(const std::string& name) {
-    if (const auto found = profile().overrides.find(name); found != profile().overrides.end()) {
+std::string Profile::setting(const std::string& name) const {
+    if (const auto found = overrides_.find(name); found != overrides_.end()) {
         return found->second;
     }
     // An empty variable switches a setting off. But no seeds would mean another cluster.
@@ -182,16 +172,16 @@ std::string setting(const std::string& name) {
     if (value != nullptr && (*value != '\0' || name != "DYN_SEEDS")) {
         return value;
     }
-    const auto found = profile().settings.find(name);
-    return found == profile().settings.end() ? "" : found->second;
+    const auto found = settings_.find(name);
+    return found == settings_.end() ? "" : found->second;
 }
 
-std::string source_of_setting(const std::string& name) {
-    const bool is_variable = !profile().overrides.contains(name) && !variable(name.c_str()).empty();
+std::string Profile::source_of(const std::string& name) const {
+    const bool is_variable = !overrides_.contains(name) && !variable(name.c_str()).empty();
     return is_variable ? "$" + name : name + " in the profile";
 }
 
-Result<std::optional<ClientKeys>> keys_of_environment() {
+Result<std::optional<ClientKeys>> Profile::keys() const {
     const std::string file = setting("DYN_KEY");
     std::string daemons = setting("DYN_DAEMON_KEYS");
     if (file.empty() && daemons.empty()) {
@@ -199,9 +189,9 @@ Result<std::optional<ClientKeys>> keys_of_environment() {
     }
     if (file.empty() || daemons.empty()) {
         return fail(Code::bad_request,
-                    file.empty() ? source_of_setting("DYN_DAEMON_KEYS") +
+                    file.empty() ? source_of("DYN_DAEMON_KEYS") +
                                        " is set, but not $DYN_KEY: make a key with dyn-keygen FILE"
-                                 : source_of_setting("DYN_KEY") +
+                                 : source_of("DYN_KEY") +
                                        " is set, but not $DYN_DAEMON_KEYS: dyn-keygen --public "
                                        "FILE prints the key of the daemons");
     }
@@ -209,7 +199,7 @@ Result<std::optional<ClientKeys>> keys_of_environment() {
     if (!own) {
         return std::unexpected(own.error());
     }
-    ClientKeys keys{std::move(*own), {}};
+    ClientKeys all{std::move(*own), {}};
     std::ranges::replace(daemons, ',', ' ');
     for (std::string_view rest = trimmed(daemons); !rest.empty();) {
         const auto word = rest.substr(0, rest.find(' '));
@@ -219,9 +209,37 @@ Result<std::optional<ClientKeys>> keys_of_environment() {
         if (!key) {
             return std::unexpected(key.error());
         }
-        keys.daemons.push_back(std::move(*key));
+        all.daemons.push_back(std::move(*key));
     }
-    return keys;
+    return all;
 }
 
-}  // namespace dynamo::cli
+}  // namespace dynamo::recipes
+
+namespace dynamo {
+
+Result<ClientOptions> options_from_environment(const std::string& profile) {
+    recipes::Profile found;
+    if (const auto read = profile.empty() ? found.load() : found.choose(profile); !read) {
+        return std::unexpected(read.error());
+    }
+    auto keys = found.keys();
+    if (!keys) {
+        return std::unexpected(keys.error());
+    }
+    ClientOptions options{.cluster = found.setting("DYN_CLUSTER"), .keys = std::move(*keys)};
+    if (auto seeds = split_at_commas(found.setting("DYN_SEEDS")); !seeds.empty()) {
+        options.seeds = std::move(seeds);
+    }
+    if (const std::string text = found.setting("DYN_TIMEOUT"); !text.empty()) {
+        const auto timeout = duration_from_text(text);
+        if (!timeout) {
+            return fail(Code::bad_request,
+                        found.source_of("DYN_TIMEOUT") + ": " + timeout.error().message);
+        }
+        options.timeout = *timeout;
+    }
+    return options;
+}
+
+}  // namespace dynamo

@@ -15,23 +15,39 @@
 
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 
-#include "cli/common/io/exit.h"
-#include "cli/common/lock/holder.h"
-#include "cli/common/lock/lease.h"
-#include "dynamo/client.h"
+#include "dynamo/client_base.h"
+#include "libdynamo/recipes/holder.h"
+#include "libdynamo/recipes/lease.h"
 
-namespace dynamo::cli {
+namespace dynamo::recipes {
 
 /// All names of locks begin with this as keys.
 constexpr std::string_view lock_prefix = ".lock/";
 
+/// An update holds a lock with this prefix for a moment.
+inline constexpr std::string_view update_lock_prefix = ".lock/.update/";
+/// Returns whether it is such a lock, and the prefix does not ask for those.
+[[nodiscard]] inline bool is_hidden(std::string_view key, std::string_view prefix) {
+    return key.starts_with(update_lock_prefix) && !prefix.starts_with(update_lock_prefix);
+}
+
 class ClusterLock {
   public:
-    [[nodiscard]] static Result<ClusterLock> open(const ClientOptions& options,
-                                                  const std::string& name);
+    /// The client must outlive it.
+    ClusterLock(ClientBase& client, const std::string& name)
+        : client_(client), key_(std::string(lock_prefix) + name) {}
+
+    /// How the caller takes part in waiting.
+    struct Waiting {
+        std::optional<std::chrono::milliseconds> limit;
+        std::function<bool()> is_cancelled = {};
+        /// Called with the first error after which the waiting goes on.
+        std::function<void(const Error&)> on_error = {};
+    };
 
     /// What a read has found.
     struct State {
@@ -44,13 +60,12 @@ class ClusterLock {
         [[nodiscard]] std::chrono::milliseconds overdue() const;
     };
     [[nodiscard]] Result<State> read();
+    [[nodiscard]] bool is_own(const State& state) const;
 
-    /// Waits for the lock, at most `limit`, or until interrupted(). Returns the holder if another
-    /// client still has the lock. A holder that seems dead is watched for one TTL even so, because
-    /// clocks may differ.
-    [[nodiscard]] Result<std::optional<Holder>> take(const Holder& self,
-                                                     std::optional<std::chrono::milliseconds> limit,
-                                                     const Reporter& reporter);
+    /// Waits for the lock, within its limit, or until it is cancelled. Returns the holder if
+    /// another client still has the lock. A holder that seems dead is watched for one TTL even so,
+    /// because clocks may differ.
+    [[nodiscard]] Result<std::optional<Holder>> take(const Holder& self, const Waiting& waiting);
     /// One attempt, for a lock that is not renewed. `self` is the same in each.
     [[nodiscard]] Result<std::optional<Holder>> try_to_take(const Holder& self);
     /// Sends a renewal; lease() then says what follows.
@@ -65,15 +80,11 @@ class ClusterLock {
     [[nodiscard]] std::uint64_t token() const { return token_; }
 
   private:
-    ClusterLock(const ClientOptions& options, Client client, const std::string& name)
-        : options_(options), client_(std::move(client)), key_(std::string(lock_prefix) + name) {}
-    [[nodiscard]] bool is_own(const State& state) const;
-
     [[nodiscard]] Result<void> write(const State& before);
     [[nodiscard]] Result<void> prepare_renewals();
 
-    ClientOptions options_;
-    Client client_;
+    ClientBase& client_;
+    std::chrono::milliseconds timeout_{0};  ///< of a request; 0: that of the client
     std::string key_;
     Holder self_;
     OthersLock other_;
@@ -84,4 +95,4 @@ class ClusterLock {
     std::uint64_t token_ = 0;
 };
 
-}  // namespace dynamo::cli
+}  // namespace dynamo::recipes

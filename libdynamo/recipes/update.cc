@@ -1,18 +1,11 @@
-#include "cli/update/update.h"
-
-#include <fmt/format.h>
+#include "libdynamo/recipes/update.h"
 
 #include <algorithm>
 #include <random>
 #include <thread>
 #include <utility>
 
-#include "cli/common/io/filter.h"
-#include "cli/common/kv/key_io.h"
-#include "cli/common/kv/key_list.h"
-#include "cli/common/kv/ttl.h"
-
-namespace dynamo::cli {
+namespace dynamo::recipes {
 
 namespace {
 
@@ -39,27 +32,20 @@ void wait_a_moment(unsigned round) {
 Result<Updated> Update::run(const std::string& key) {
     key_ = key;
     Turn turn = Turn::wait_for(key, settings_.patience);
-    auto admin = Admin::open(options_);
-    if (!admin) {
-        return std::unexpected(admin.error());
-    }
+
     // A very busy machine may need longer than one timeout to accept a connection. If no process
     // listens, the error comes at once.
     const auto begun = std::chrono::steady_clock::now();
-    auto ring = admin->ring();
-    while (!ring && std::chrono::steady_clock::now() - begun >= options_.timeout / 2 &&
+    auto ring = client_.cached_ring();
+    while (!ring && std::chrono::steady_clock::now() - begun >= client_.options().timeout / 2 &&
            may_retry(ring.error())) {
-        ring = admin->ring();
+        ring = client_.cached_ring();
     }
     if (!ring) {
         return std::unexpected(ring.error());
     }
     ring_ = std::move(*ring);
-    auto client = Client::open(options_);
-    if (!client) {
-        return std::unexpected(client.error());
-    }
-    client_.emplace(std::move(*client));
+
     auto updated = in_turn();
     unlock();
     turn.end();
@@ -70,16 +56,12 @@ Result<Updated> Update::run(const std::string& key) {
 void Update::lock() {
     const std::string name =
         std::string(update_lock_prefix.substr(lock_prefix.size())) + RingView::position_of(key_);
-    auto opened = ClusterLock::open(options_, name);
-    if (!opened) {
-        return;
-    }
-    ClusterLock& lock = lock_.emplace(std::move(*opened));
-    const Holder self = this_process("dyn-update", settings_.patience);
+    ClusterLock& lock = lock_.emplace(client_, name);
+    const Holder self = this_process(client_.options().program, settings_.patience);
     unsigned failures = 0;
     for (unsigned round = 1;; ++round) {
         const auto other = lock.try_to_take(self);
-        if (other && !*other) {
+        if ((other && !*other) || is_cancelled()) {
             return;
         }
         // Without a majority another attempt would only take as long again.
@@ -97,6 +79,7 @@ void Update::lock() {
 void Update::unlock() {
     if (lock_) {
         static_cast<void>(lock_->release());
+        lock_.reset();
     }
 }
 
@@ -120,7 +103,7 @@ bool Update::may_retry(const Error& error) {
 
 Result<Got> Update::read() {
     for (;;) {
-        auto got = client_->get(key_, {.r = settings_.r});
+        auto got = client_.get(key_, {.r = settings_.r});
         if (got || !may_retry(got.error())) {
             return got;
         }
@@ -136,11 +119,9 @@ Result<Got> Update::read_settled() {
             return got;
         }
         if (retried_ >= settings_.retries) {
-            return fail(
-                Code::conflict,
-                fmt::format(
-                    "{} siblings, nothing was written; merge them with dyn-merge, or use --resolve",
-                    got->values().size()));
+            return fail(Code::conflict,
+                        std::to_string(got->values().size()) +
+                            " siblings, nothing was written; merge them with dyn-merge");
         }
         ++retried_;
         pause();
@@ -154,10 +135,8 @@ Result<Update::Base> Update::base_of(const Got& got) const {
     base.absent = values.empty();
     if (values.size() == 1) {
         base.value = values.front()->value;
-    } else if (values.size() > 1 && *settings_.resolve == "newest") {
-        base.value = newest(values).value;
     } else if (values.size() > 1) {
-        auto merged = run_on_values(settings_.resolve->substr(4), bytes_of(values));
+        auto merged = settings_.resolve(values);
         if (!merged) {
             return std::unexpected(merged.error());
         }
@@ -166,20 +145,17 @@ Result<Update::Base> Update::base_of(const Got& got) const {
     return base;
 }
 
-Result<void> Update::run_command_on(const Base& base) {
-    if (settings_.command.empty()) {
+Result<void> Update::compute_from(const Base& base) {
+    if (!function_) {
         result_ = base.value;
         computed_ = base;
         return {};
     }
-    auto result = run_filter(settings_.command, base.value);
+    auto result = function_(base.absent ? std::nullopt : std::optional(base.value));
     if (!result) {
         return std::unexpected(result.error());
     }
-    if (result->empty() && !settings_.allow_empty) {
-        return fail(Code::bad_request, fmt::format("'{}' printed nothing (see --allow-empty)",
-                                                   settings_.command.front()));
-    }
+
     ++runs_;
     result_ = std::move(*result);
     computed_ = base;
@@ -197,7 +173,7 @@ PutOptions Update::options_for(const Got& got) const {
 Result<std::optional<ContextToken>> Update::compare_and_set(const Got& got) {
     std::optional<Error> unknown;
     for (;;) {
-        auto stored = client_->put(key_, result_, options_for(got));
+        auto stored = client_.put(key_, result_, options_for(got));
         if (stored) {
             return std::move(stored->context);
         }
@@ -225,7 +201,7 @@ Result<Updated> Update::expire_counter(const Got& got) {
     }
     result_ = got.values().front()->value;
     if (ttl.count() > 0) {
-        if (const auto added = client_->add(key_, 0, {.w = settings_.w, .ttl = ttl}); !added) {
+        if (const auto added = client_.add(key_, 0, {.w = settings_.w, .ttl = ttl}); !added) {
             return std::unexpected(added.error());
         }
     }
@@ -235,7 +211,7 @@ Result<Updated> Update::expire_counter(const Got& got) {
 /// Stores the new value. Returns nothing if it was not stored and the caller should read the key
 /// again.
 Result<std::optional<ContextToken>> Update::put(const Got& got) {
-    auto stored = client_->put(key_, result_, options_for(got));
+    auto stored = client_.put(key_, result_, options_for(got));
     if (stored) {
         return std::move(stored->context);
     }
@@ -257,7 +233,7 @@ Result<std::optional<ContextToken>> Update::put(const Got& got) {
     }
     const bool is_own = std::ranges::all_of(after->versions, [&](const Version& version) {
         return version.tombstone ||
-               (version.value == result_ && !ring_.covers(key_, got.context, version));
+               (version.value == result_ && !ring_->covers(key_, got.context, version));
     });
     if (!is_own) {
         return std::unexpected(error);
@@ -266,23 +242,26 @@ Result<std::optional<ContextToken>> Update::put(const Got& got) {
 }
 
 Result<Updated> Update::in_turn() {
-    const bool is_consistent = ring_.is_consistent(key_);
+    const bool is_consistent = ring_->is_consistent(key_);
     bool needs_lock = !is_consistent;
     for (unsigned round = 1;; ++round) {
+        if (is_cancelled()) {
+            return fail(Code::cancelled, "the update was cancelled");
+        }
         const auto got = read_settled();
         const auto base = got ? base_of(*got) : std::unexpected(got.error());
         if (!base) {
             return std::unexpected(base.error());
         }
-        if (base->absent && (settings_.if_present || settings_.command.empty())) {
+        if (base->absent && (settings_.if_present || !function_)) {
             return Updated{.absent = true, .value = {}, .context = {}};
         }
-        if (got->is_counter && settings_.command.empty()) {
+        if (got->is_counter && !function_) {
             return expire_counter(*got);
         }
-        // The first run comes before the lock, so that a slow or failing command blocks no others.
+        // The first run comes before the lock, so that a slow or failing function blocks no others.
         if (computed_ != *base) {
-            if (const auto ran = run_command_on(*base); !ran) {
+            if (const auto ran = compute_from(*base); !ran) {
                 return std::unexpected(ran.error());
             }
             if (!is_consistent && !needs_lock) {
@@ -307,7 +286,7 @@ Result<Updated> Update::in_turn() {
 /// Checks whether another client wrote at the same time.
 Result<Updated> Update::confirmed(const ContextToken& context) {
     Updated done{false, result_, context, runs_};
-    if (ring_.shows_latest_only(key_) || ring_.is_consistent(key_)) {
+    if (ring_->shows_latest_only(key_) || ring_->is_consistent(key_)) {
         return done;
     }
     const auto after = read();
@@ -318,10 +297,10 @@ Result<Updated> Update::confirmed(const ContextToken& context) {
         return std::unexpected(error);
     }
     const auto beside = std::ranges::count_if(after->versions, [&](const Version& version) {
-        return !version.tombstone && !ring_.covers(key_, context, version);
+        return !version.tombstone && !ring_->covers(key_, context, version);
     });
     const bool mine_stands = std::ranges::any_of(after->versions, [&](const Version& version) {
-        return !version.tombstone && ring_.covers(key_, context, version);
+        return !version.tombstone && ring_->covers(key_, context, version);
     });
     if (mine_stands && beside > 0) {
         return fail(Code::conflict,
@@ -332,4 +311,4 @@ Result<Updated> Update::confirmed(const ContextToken& context) {
     return done;
 }
 
-}  // namespace dynamo::cli
+}  // namespace dynamo::recipes

@@ -1,0 +1,1 @@
+dynamo_test(lease_test lease_test.cc LINKS dynamo_recipes)
