@@ -7,26 +7,35 @@ project(dynamo VERSION 0.8.0 LANGUAGES C CXX)
 set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
-set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
-set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
-if(NOT CMAKE_BUILD_TYPE)
-    set(CMAKE_BUILD_TYPE Release)
-    set(CMAKE_CXX_FLAGS_RELEASE "-O2 -DNDEBUG")
-endif()
-find_program(DYNAMO_CCACHE ccache)
-if(DYNAMO_CCACHE AND NOT DEFINED CMAKE_CXX_COMPILER_LAUNCHER)
-    # Without these settings it caches nothing that uses a precompiled header.
-    set(CMAKE_CXX_COMPILER_LAUNCHER
-        env CCACHE_SLOPPINESS=pch_defines,time_macros ${DYNAMO_CCACHE})
-endif()
-
 set(DYNAMO_SANITIZE "" CACHE STRING "Sanitizers to build with, as -fsanitize= takes them")
 # Most of a file's time goes into headers, which several files compiled as one read once.
-option(CMAKE_UNITY_BUILD "Compile several source files as one" ON)
-option(DYNAMO_TESTS "Build the tests and the simulator" ON)
-option(DYNAMO_SHARED "Build libdynamo.so beside the archive" OFF)
+if(PROJECT_IS_TOP_LEVEL)
+    option(CMAKE_UNITY_BUILD "Compile several source files as one" ON)
+    option(DYNAMO_LIBRARY_ONLY "Build libdynamo alone, and install nothing" OFF)
+    option(DYNAMO_TESTS "Build the tests and the simulator" ON)
+    option(DYNAMO_SHARED "Install libdynamo.so beside the archive" OFF)
+    set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
+    set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
+    if(NOT CMAKE_BUILD_TYPE)
+        set(CMAKE_BUILD_TYPE Release)
+        set(CMAKE_CXX_FLAGS_RELEASE "-O2 -DNDEBUG")
+    endif()
+    find_program(DYNAMO_CCACHE ccache)
+    if(DYNAMO_CCACHE AND NOT DEFINED CMAKE_CXX_COMPILER_LAUNCHER)
+        # Without these settings it caches nothing that uses a precompiled header.
+        set(CMAKE_CXX_COMPILER_LAUNCHER
+            env CCACHE_SLOPPINESS=pch_defines,time_macros ${DYNAMO_CCACHE})
+    endif()
+    include(GNUInstallDirs)
+else()
+    # Inside another project these hold for this folder alone.
+    set(CMAKE_UNITY_BUILD ON)
+    set(DYNAMO_LIBRARY_ONLY ON)
+    if(NOT CMAKE_BUILD_TYPE AND NOT CMAKE_CONFIGURATION_TYPES)
+        add_compile_options(-O2)
+    endif()
+endif()
 
-include(GNUInstallDirs)
 find_package(PkgConfig REQUIRED)
 find_package(Threads REQUIRED)
 
@@ -80,6 +89,11 @@ function(dynamo_layer name)
     endif()
 endfunction()
 
+if(DYNAMO_LIBRARY_ONLY)
+    add_subdirectory(libdynamo)
+    return()
+endif()
+
 # What --version prints. A source archive has no commit.
 execute_process(COMMAND git rev-parse --short=7 HEAD WORKING_DIRECTORY ${PROJECT_SOURCE_DIR}
                 OUTPUT_VARIABLE commit ERROR_QUIET OUTPUT_STRIP_TRAILING_WHITESPACE)
@@ -101,9 +115,9 @@ add_subdirectory(daemon)
 add_subdirectory(cli)
 add_subdirectory(man)
 # What ./quickstart builds, and all that is installed.
-add_custom_target(daemon_and_tools DEPENDS ${DYNAMO_LIBRARIES} dynamod dyn dyn-bench)
+add_custom_target(daemon_and_tools DEPENDS ${DYNAMO_LIBRARIES} dynamod dyn dyn-bench dyn-http)
 set(installed)
-foreach(target ${DYNAMO_LIBRARIES} dynamod dyn dyn-bench)
+foreach(target ${DYNAMO_LIBRARIES} dynamod dyn dyn-bench dyn-http)
     list(APPEND installed $<TARGET_FILE:${target}>)
 endforeach()
 file(GENERATE OUTPUT build_what_is_missing.cmake CONTENT "

@@ -1,10 +1,17 @@
 pkg_check_modules(MD REQUIRED IMPORTED_TARGET libmd)
 pkg_check_modules(XXHASH REQUIRED IMPORTED_TARGET libxxhash)
-pkg_check_modules(ZMQ REQUIRED IMPORTED_TARGET GLOBAL libzmq)
+find_package(nlohmann_json REQUIRED)
+# The daemon links it too; a project around this one may have a target of that name.
+if(PROJECT_IS_TOP_LEVEL)
+    set(scope GLOBAL)
+endif()
+pkg_check_modules(ZMQ REQUIRED IMPORTED_TARGET ${scope} libzmq)
 # Its own header alone: those of what it is made of come in another order the second time that cmake
 # runs, and all that speaks ZeroMQ would be compiled anew.
-set_target_properties(PkgConfig::ZMQ PROPERTIES INTERFACE_INCLUDE_DIRECTORIES "${ZMQ_INCLUDEDIR}"
-                                                INTERFACE_COMPILE_OPTIONS "")
+if(PROJECT_IS_TOP_LEVEL)
+    set_target_properties(PkgConfig::ZMQ PROPERTIES INTERFACE_INCLUDE_DIRECTORIES "${ZMQ_INCLUDEDIR}"
+                                                    INTERFACE_COMPILE_OPTIONS "")
+endif()
 
 # A plain path: find_package(msgpack) finds the C package as readily as the C++ one.
 find_path(MSGPACK_INCLUDE_DIR msgpack.hpp REQUIRED)
@@ -19,44 +26,60 @@ target_include_directories(dynamo_wire SYSTEM PRIVATE ${MSGPACK_INCLUDE_DIR})
 dynamo_layer(dynamo_watch FOLDERS watch LINKS dynamo_wire)
 dynamo_layer(dynamo_client FOLDERS client client/session client/channel archive admin
              LINKS dynamo_watch dynamo_keys dynamo_os PkgConfig::ZMQ)
+dynamo_layer(dynamo_recipes FOLDERS recipes LINKS dynamo_client COLD)
+target_link_libraries(dynamo_recipes PRIVATE nlohmann_json::nlohmann_json)
+dynamo_layer(dynamo_c FOLDERS c LINKS dynamo_recipes)
 
-# What is installed: one archive of all layers, the headers of include/dynamo, and what finds them.
+# What programs link: all layers as one archive, or as one shared library. The daemon and the tools are
+# made of the same objects. They stay linked with the layers, so that their packages work beside any
+# version of this library.
 add_library(dynamo STATIC)
+add_library(dynamo::dynamo ALIAS dynamo)
+add_library(dynamo_shared SHARED EXCLUDE_FROM_ALL)
+foreach(layer base os keys version ring wire watch client recipes c)
+    set_target_properties(dynamo_${layer} PROPERTIES POSITION_INDEPENDENT_CODE ON)
+    # By default g++ inlines no function that another library could replace.
+    target_compile_options(dynamo_${layer} PRIVATE -fno-semantic-interposition)
+    target_sources(dynamo PRIVATE $<TARGET_OBJECTS:dynamo_${layer}>)
+    target_sources(dynamo_shared PRIVATE $<TARGET_OBJECTS:dynamo_${layer}>)
+endforeach()
+include(exports.cmake)
+# A release that programs have to be compiled again for gets the next SOVERSION, and the package
+# libdynamo2 that number in its name.
+set_target_properties(dynamo_shared PROPERTIES
+                      OUTPUT_NAME dynamo EXPORT_NAME dynamo VERSION ${PROJECT_VERSION} SOVERSION 2
+                      LINK_DEPENDS ${exports})
+target_link_options(dynamo_shared PRIVATE -Wl,--version-script=${exports}
+                                          $<$<NOT:$<BOOL:${DYNAMO_SANITIZE}>>:-Wl,--no-undefined>)
+target_link_libraries(dynamo_shared PRIVATE PkgConfig::ZMQ PkgConfig::MD PkgConfig::XXHASH)
+target_link_libraries(dynamo INTERFACE PkgConfig::ZMQ PkgConfig::MD PkgConfig::XXHASH
+                                       Threads::Threads)
 set(DYNAMO_LIBRARIES dynamo)
 if(DYNAMO_SHARED)
-    # The daemon and the tools are made of the same objects. They stay linked with the archives, so that
-    # their packages work beside any version of this library. By default g++ inlines no function that
-    # another library could replace, which would make the daemon slower.
-    #
-    # A release that programs have to be compiled again for gets the next SOVERSION, and the package
-    # libdynamo2 that number in its name.
-    add_library(dynamo_shared SHARED)
-    set_target_properties(dynamo_shared PROPERTIES
-                          OUTPUT_NAME dynamo EXPORT_NAME dynamo VERSION ${PROJECT_VERSION} SOVERSION 2
-                          LINK_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/exports.map)
-    target_link_options(dynamo_shared PRIVATE
-                        -Wl,--version-script=${CMAKE_CURRENT_SOURCE_DIR}/exports.map -Wl,--no-undefined)
-    target_link_libraries(dynamo_shared PRIVATE PkgConfig::ZMQ PkgConfig::MD PkgConfig::XXHASH)
-    foreach(layer base os keys version ring wire watch client)
-        set_target_properties(dynamo_${layer} PROPERTIES POSITION_INDEPENDENT_CODE ON)
-        target_compile_options(dynamo_${layer} PRIVATE -fno-semantic-interposition)
-    endforeach()
     list(APPEND DYNAMO_LIBRARIES dynamo_shared)
 endif()
 set(DYNAMO_LIBRARIES ${DYNAMO_LIBRARIES} PARENT_SCOPE)
-foreach(library ${DYNAMO_LIBRARIES})
-    foreach(layer base os keys version ring wire watch client)
-        target_sources(${library} PRIVATE $<TARGET_OBJECTS:dynamo_${layer}>)
-    endforeach()
+
+# dynamo::c is the same library without the demand for C++23.
+add_library(dynamo_for_c INTERFACE)
+add_library(dynamo::c ALIAS dynamo_for_c)
+set_target_properties(dynamo_for_c PROPERTIES EXPORT_NAME c)
+list(GET DYNAMO_LIBRARIES -1 chosen)
+target_link_libraries(dynamo_for_c INTERFACE $<LINK_ONLY:${chosen}> stdc++ m)
+foreach(library dynamo dynamo_shared)
     set_target_properties(${library} PROPERTIES LINKER_LANGUAGE CXX)
     target_compile_features(${library} INTERFACE cxx_std_23)
+endforeach()
+foreach(library dynamo dynamo_shared dynamo_for_c)
     target_include_directories(${library} INTERFACE
                                $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>
                                $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include>)
 endforeach()
-target_link_libraries(dynamo INTERFACE PkgConfig::ZMQ PkgConfig::MD PkgConfig::XXHASH
-                                       Threads::Threads)
+if(DYNAMO_LIBRARY_ONLY)
+    return()
+endif()
 
+# What is installed: the libraries, the headers of include/, and what finds them.
 include(CMakePackageConfigHelpers)
 set(DYNAMO_CMAKE_DIR ${CMAKE_INSTALL_LIBDIR}/cmake/dynamo)
 configure_package_config_file(dynamoConfig.cmake.in dynamoConfig.cmake
@@ -82,8 +105,9 @@ if(DYNAMO_SHARED)
     set(DYNAMO_PC_PRIVATE .private)
 endif()
 configure_file(dynamo.pc.in dynamo.pc @ONLY)
+configure_file(dynamo-c.pc.in dynamo-c.pc @ONLY)
 
-install(DIRECTORY include/dynamo DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT library)
+install(DIRECTORY include/ DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT library)
 # dynamo::dynamo is the shared library where there is one.
 if(DYNAMO_SHARED)
     install(TARGETS dynamo_shared EXPORT dynamoTargets
@@ -93,11 +117,16 @@ else()
     install(TARGETS dynamo EXPORT dynamoTargets COMPONENT library
             ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR})
 endif()
+install(TARGETS dynamo_for_c EXPORT dynamoTargets COMPONENT library)
 install(EXPORT dynamoTargets NAMESPACE dynamo:: DESTINATION ${DYNAMO_CMAKE_DIR} COMPONENT library)
 install(FILES ${CMAKE_CURRENT_BINARY_DIR}/dynamoConfig.cmake
               ${CMAKE_CURRENT_BINARY_DIR}/dynamoConfigVersion.cmake
         DESTINATION ${DYNAMO_CMAKE_DIR} COMPONENT library)
-install(FILES ${CMAKE_CURRENT_BINARY_DIR}/dynamo.pc
+install(FILES ${CMAKE_CURRENT_BINARY_DIR}/dynamo.pc ${CMAKE_CURRENT_BINARY_DIR}/dynamo-c.pc
         DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig COMPONENT library)
-install(FILES ${PROJECT_SOURCE_DIR}/man/libdynamo.3 DESTINATION ${CMAKE_INSTALL_MANDIR}/man3
-        COMPONENT library)
+install(DIRECTORY ${PROJECT_SOURCE_DIR}/man/ DESTINATION ${CMAKE_INSTALL_MANDIR}/man3
+        COMPONENT library FILES_MATCHING PATTERN "*.3")
+install(DIRECTORY examples DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/libdynamo-dev COMPONENT library)
+# For the package python3-dynamo; elsewhere pip installs it.
+install(DIRECTORY python/dynamo DESTINATION lib/python3/dist-packages COMPONENT python
+        EXCLUDE_FROM_ALL PATTERN __pycache__ EXCLUDE)

@@ -1,0 +1,33 @@
+# The library as programs use it, against real daemons.
+# With sanitizers the archive is used: their runtime is in the program.
+if(DYNAMO_SANITIZE)
+    set(library dynamo)
+else()
+    set(library dynamo_shared)
+endif()
+add_executable(library_test library_test.cc)
+target_link_libraries(library_test PRIVATE GTest::gtest GTest::gtest_main)
+add_executable(cart ${PROJECT_SOURCE_DIR}/libdynamo/examples/cart.cc)
+foreach(program library_test cart)
+    target_link_libraries(${program} PRIVATE dynamo_flags ${library})
+    target_compile_options(${program} PRIVATE ${DYNAMO_TEST_SPEED})
+    set_target_properties(${program} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
+endforeach()
+
+set(tests programs_test.py:Cpp)
+if(NOT DYNAMO_SANITIZE)
+    list(APPEND tests programs_test.py:Manuals programs_test.py:Carts programs_test.py:Interface
+                      programs_test.py:FromGit python_test.py:Python)
+endif()
+foreach(test ${tests})
+    string(REPLACE ":" ";" test ${test})
+    list(POP_FRONT test script class)
+    string(TOLOWER ${class} name)
+    add_test(NAME programs_${name} COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/${script}
+                                           ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} ${class})
+    set_tests_properties(programs_${name} PROPERTIES LABELS cluster TIMEOUT 900)
+endforeach()
+if(NOT DYNAMO_SANITIZE)
+    # It compiles the library twice.
+    set_tests_properties(programs_fromgit PROPERTIES LABELS "cluster;long")
+endif()
