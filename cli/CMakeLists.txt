@@ -1,25 +1,26 @@
 # The tools: one file each, or a folder where one grew too long; what they share is in common/.
-# They see the installed headers of the library, libdynamo/text and libdynamo/os.
+# They see the installed headers of the library, and its folders text, os and recipes.
 find_package(fmt REQUIRED)
 find_package(nlohmann_json REQUIRED)
 find_package(CLI11 REQUIRED)
 find_package(ZLIB REQUIRED)
+pkg_check_modules(EVENT REQUIRED IMPORTED_TARGET libevent_core libevent_extra)
 
 # A new tool is one name here and in main.cc, dyn-NAME.cc and man/dyn-NAME.1.
 set(bulk_tools dyn-get dyn-put dyn-incr dyn-del dyn-keys dyn-dump dyn-load)
 set(other_tools dyn-merge dyn-update dyn-lock dyn-watch dyn-ring dyn-top dyn-stats dyn-cluster dyn-keygen
                 dyn-merkle-diff dyn-repair)
-set(DYNAMO_TOOLS ${bulk_tools} ${other_tools} dyn-bench)
+set(DYNAMO_TOOLS ${bulk_tools} ${other_tools} dyn-bench dyn-http)
 list(TRANSFORM bulk_tools APPEND .cc OUTPUT_VARIABLE bulk_sources)
 list(TRANSFORM other_tools APPEND .cc OUTPUT_VARIABLE other_sources)
 
-dynamo_layer(cli_io FOLDERS common/io common/lists LINKS dynamo_client fmt::fmt nlohmann_json::nlohmann_json)
+dynamo_layer(cli_io FOLDERS common/io common/lists LINKS dynamo_recipes fmt::fmt nlohmann_json::nlohmann_json)
 dynamo_layer(cli_tool FOLDERS common/args common/tool LINKS cli_io dynamo_release COLD)
 target_link_libraries(cli_tool PRIVATE CLI11::CLI11)
 dynamo_layer(cli_bulk FOLDERS common/kv common/bulk common/dumps LINKS cli_tool ZLIB::ZLIB)
-dynamo_layer(cli_common FOLDERS common/cluster common/lock LINKS cli_bulk COLD)
+dynamo_layer(cli_common FOLDERS common/cluster LINKS cli_bulk COLD)
 dynamo_layer(cli_bulk_tools ${bulk_sources} FOLDERS dump get keys put load LINKS cli_common)
-dynamo_layer(cli_other_tools ${other_sources} FOLDERS cluster diff repair ring stats top update watch
+dynamo_layer(cli_other_tools ${other_sources} FOLDERS cluster diff repair ring stats top watch
              LINKS cli_common dynamo_salvage COLD)
 dynamo_layer(cli_bench FOLDERS bench LINKS cli_common)
 
@@ -36,15 +37,22 @@ endforeach()
 # other tools start faster without jemalloc.
 add_executable(dyn-bench dyn-bench.cc)
 target_link_libraries(dyn-bench PRIVATE cli_bench dynamo_client dynamo_wire)
+# The other tools start faster without libevent, too.
+dynamo_layer(cli_http FOLDERS http LINKS cli_other_tools PkgConfig::EVENT)
+add_executable(dyn-http dyn-http.cc)
+target_link_libraries(dyn-http PRIVATE dynamo_client dynamo_wire cli_http)
 if(NOT DYNAMO_SANITIZE)
     target_link_libraries(dyn-bench PRIVATE PkgConfig::JEMALLOC)
+    target_link_libraries(dyn-http PRIVATE PkgConfig::JEMALLOC)
 endif()
-install(TARGETS dyn dyn-bench RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT tools)
+install(FILES http/openapi.json DESTINATION ${CMAKE_INSTALL_DATADIR}/dynamo COMPONENT tools)
+install(TARGETS dyn dyn-bench dyn-http RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT tools)
 
 # What nearly every file of the tools reads, and reads for longer than it is compiled.
 target_precompile_headers(cli_io PRIVATE <fmt/format.h> <nlohmann/json.hpp> <cli/common/io/output.h>
                                          <dynamo/admin.h> <dynamo/client.h>)
-foreach(target cli_tool cli_bulk cli_common cli_bulk_tools cli_other_tools cli_bench dyn-bench)
+foreach(target cli_tool cli_bulk cli_common cli_bulk_tools cli_other_tools cli_bench dyn-bench
+               cli_http dyn-http)
     target_precompile_headers(${target} REUSE_FROM cli_io)
 endforeach()
 
@@ -56,7 +64,7 @@ set_target_properties(dyn-docgen PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_CUR
 set(docgen_places ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} ${CMAKE_CURRENT_SOURCE_DIR}/../man
                   ${CMAKE_CURRENT_SOURCE_DIR}/../completions ${DYNAMO_TOOLS})
 set(DYNAMO_DOCGEN_PLACES ${docgen_places} PARENT_SCOPE)
-add_custom_target(docs COMMAND dyn-docgen ${docgen_places} DEPENDS dyn dyn-bench VERBATIM)
+add_custom_target(docs COMMAND dyn-docgen ${docgen_places} DEPENDS dyn dyn-bench dyn-http VERBATIM)
 
 install(FILES ${PROJECT_SOURCE_DIR}/man/dyn.1 DESTINATION ${CMAKE_INSTALL_MANDIR}/man1 COMPONENT tools)
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/man/ DESTINATION ${CMAKE_INSTALL_MANDIR}/man7 COMPONENT tools

@@ -14,6 +14,7 @@ install(FILES sysusers.conf RENAME dynamod.conf DESTINATION lib/sysusers.d
         COMPONENT service EXCLUDE_FROM_ALL)
 install(FILES dynamod.conf DESTINATION /etc/dynamo COMPONENT service EXCLUDE_FROM_ALL)
 
+install(FILES dyn-http.service DESTINATION lib/systemd/system COMPONENT gateway EXCLUDE_FROM_ALL)
 install(FILES alerts.yml dashboard.json DESTINATION ${CMAKE_INSTALL_DATADIR}/dynamo COMPONENT tools)
 
 # Packages of a later commit have a higher version: apt replaces none by another one of the same.
@@ -26,7 +27,7 @@ string(APPEND version "${committed}")
 # A new package replaces the file of the older one: of two, apt would install the last that it is given.
 execute_process(COMMAND dpkg --print-architecture OUTPUT_VARIABLE architecture ERROR_QUIET
                 OUTPUT_STRIP_TRAILING_WHITESPACE)
-foreach(package dynamod dynamo-tools libdynamo2 libdynamo-dev)
+foreach(package dynamod dynamo-tools libdynamo2 libdynamo-dev python3-dynamo)
     string(TOUPPER ${package} upper)
     set(ending _${PROJECT_VERSION}_${architecture}.deb)
     set(CPACK_DEBIAN_${upper}_FILE_NAME ${package}${ending})
@@ -47,7 +48,7 @@ set(CPACK_DEBIAN_PACKAGE_SOURCE dynamo)
 set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
 set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)
 
-set(CPACK_COMPONENTS_ALL daemon service tools completions)
+set(CPACK_COMPONENTS_ALL daemon service tools completions gateway)
 set(CPACK_COMPONENT_DAEMON_GROUP dynamod)
 set(CPACK_COMPONENT_SERVICE_GROUP dynamod)
 set(CPACK_DEBIAN_DYNAMOD_PACKAGE_NAME dynamod)
@@ -65,6 +66,7 @@ This package has the daemon and its systemd service, which an operator enables."
 
 set(CPACK_COMPONENT_TOOLS_GROUP dynamo-tools)
 set(CPACK_COMPONENT_COMPLETIONS_GROUP dynamo-tools)
+set(CPACK_COMPONENT_GATEWAY_GROUP dynamo-tools)
 set(CPACK_DEBIAN_DYNAMO-TOOLS_PACKAGE_NAME dynamo-tools)
 set(CPACK_DEBIAN_DYNAMO-TOOLS_PACKAGE_SECTION database)
 set(CPACK_DEBIAN_DYNAMO-TOOLS_PACKAGE_SUGGESTS dynamod)
@@ -74,11 +76,11 @@ Read, write, dump and compare keys, and create, grow and repair clusters.
 This package has the tools, their completions for bash, zsh and fish, and the
 manual.")
 
-# Only a build with the shared library has all that these two consist of.
+# Only a build with the shared library has all that these three consist of.
 if(DYNAMO_SHARED)
     install(FILES lintian-overrides RENAME libdynamo2 DESTINATION share/lintian/overrides
             COMPONENT shared EXCLUDE_FROM_ALL)
-    list(APPEND CPACK_COMPONENTS_ALL shared library)
+    list(APPEND CPACK_COMPONENTS_ALL shared library python)
     set(CPACK_COMPONENT_SHARED_GROUP libdynamo2)
     set(CPACK_DEBIAN_LIBDYNAMO2_PACKAGE_NAME libdynamo2)
     set(CPACK_DEBIAN_LIBDYNAMO2_PACKAGE_SECTION libs)
@@ -90,7 +92,7 @@ if(DYNAMO_SHARED)
 The library finds the nodes that own a key, tries others when one fails, and
 administers clusters.
 .
-This package has the shared library for C++ programs.")
+This package has the shared library for C and C++ programs.")
 
     set(CPACK_COMPONENT_LIBRARY_GROUP libdynamo-dev)
     set(CPACK_DEBIAN_LIBDYNAMO-DEV_PACKAGE_NAME libdynamo-dev)
@@ -102,8 +104,19 @@ This package has the shared library for C++ programs.")
 The library finds the nodes that own a key, tries others when one fails, and
 administers clusters.
 .
-This package has the headers for C++23, the archive, the manual page, and
-files for CMake and pkg-config.")
+This package has the headers for C11 and C++23, the archive, the manual pages,
+and files for CMake and pkg-config.")
+
+    set(CPACK_COMPONENT_PYTHON_GROUP python3-dynamo)
+    set(CPACK_DEBIAN_PYTHON3-DYNAMO_PACKAGE_NAME python3-dynamo)
+    set(CPACK_DEBIAN_PYTHON3-DYNAMO_PACKAGE_SECTION python)
+    set(CPACK_DEBIAN_PYTHON3-DYNAMO_PACKAGE_DEPENDS "libdynamo2 (>= ${version}), python3:any")
+    set(CPACK_DEBIAN_PYTHON3-DYNAMO_PACKAGE_SUGGESTS libdynamo-dev)
+    set(CPACK_DEBIAN_PYTHON3-DYNAMO_DESCRIPTION "client library of Dynamo for Python
+The library finds the nodes that own a key, and tries others when one fails.
+.
+This package has the module dynamo, with a blocking client and one for asyncio.
+Its manual page is in libdynamo-dev.")
 endif()
 
 # finish.cmake moves the debug symbols of a package to the folder of its symbols.

@@ -23,7 +23,7 @@ sys.path[:0] = [str(HERE.parent / "cluster"), str(HERE.parent / "install"), str(
 
 from debs import newer, pack, run  # noqa: E402
 from private import become_private, is_private, make_devices  # noqa: E402
-from project import make_project  # noqa: E402
+from project import make_project, program_in  # noqa: E402
 from support import TIMEOUT, clean_environment  # noqa: E402
 
 SCRATCH = pathlib.Path("/mnt")
@@ -116,7 +116,8 @@ class Packages(unittest.TestCase):
         if (HERE.parents[1] / ".git").exists():
             # apt replaces no package by another one of the same version: the first had this one.
             self.inside("dpkg", "--compare-versions", version, "gt", "0.1.0")
-        self.inside("systemd-analyze", "verify", "dynamod.service", "dynamod@1.service")
+        self.inside("systemd-analyze", "verify", "dynamod.service", "dynamod@1.service",
+                    "dyn-http.service")
 
     def test_2_the_configuration_is_accepted_with_each_option_that_it_shows(self):
         sample = (self.root / CONFIGURATION).read_text()
@@ -159,6 +160,13 @@ class Packages(unittest.TestCase):
         for program in ("/run/project/build/user", "/run/project/user"):
             self.assertEqual(self.inside(program, "127.0.0.1:7100"), "hello\n")
             self.assertIn("libdynamo.so.2 => /lib", self.inside("ldd", program))
+        page = self.inside("zcat", "/usr/share/man/man3/libdynamo-c.3.gz")
+        (self.root / "run/user.c").write_text(program_in(page))
+        flags = self.inside("pkg-config", "--cflags", "--libs", "dynamo-c").split()
+        self.inside("gcc", "/run/user.c", *flags, "-o", "/run/user")
+        self.assertEqual(self.inside("/run/user"), "2 siblings\nmilk,tea\n")
+        self.assertEqual(self.inside("/usr/bin/python3", "-B", "/usr/share/doc/libdynamo-dev/examples/cart.py",
+                                     "anna", "tea"), "tea\n")
 
     def test_6_a_removal_keeps_the_data_and_a_purge_deletes_it(self):
         self.stop()

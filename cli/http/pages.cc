@@ -1,0 +1,75 @@
+// The paths of dyn-http that show the cluster.
+#include <nlohmann/json.hpp>
+
+#include "cli/common/cluster/print.h"
+#include "cli/common/io/output.h"
+#include "cli/http/routes.h"
+#include "cli/ring/report.h"
+#include "cli/stats/prometheus.h"
+
+namespace dynamo::cli::http {
+namespace {
+
+void with_admin(const Call& call, std::function<Response(Admin&)> page) {
+    call.reply.from_thread([options = call.client.options(), page = std::move(page)](Stream&) {
+        auto admin = Admin::open(options);
+        return admin ? page(*admin) : error_response(admin.error());
+    });
+}
+
+}  // namespace
+
+void show_health(Call& call) {
+    with_admin(call, [may_be_degraded = call.given.degraded](Admin& admin) {
+        const auto health = survey(admin);
+        if (!health) {
+            return error_response(health.error(), 503);
+        }
+        nlohmann::ordered_json object = {
+            {"healthy", health->healthy()}, {"reasons", health->reasons}, {"next", health->next}};
+        put_verdict(object, *health);
+        const bool serves_all = !health->is_outage && health->lost == 0;
+        return json_response(health->healthy() || (may_be_degraded && serves_all) ? 200 : 503,
+                             object);
+    });
+}
+
+void show_metrics(Call& call) {
+    with_admin(call, [seeds = call.client.options().seeds](Admin& admin) {
+        Sample sample{wall_now_ms(), {}};
+        if (const auto ring = admin.ring()) {
+            std::vector<std::string> addresses;
+            for (const NodeInfo& node : ring->nodes) {
+                addresses.push_back(node.client_address);
+            }
+            for (auto& stats : admin.all_stats_at(addresses)) {
+                sample.nodes.push_back(
+                    {ring->nodes[sample.nodes.size()].name, std::move(stats), {}});
+            }
+        } else {
+            for (const std::string& seed : seeds) {
+                sample.nodes.push_back({seed, std::unexpected(ring.error()), {}});
+            }
+        }
+        return Response{200,
+                        {{"Content-Type", "text/plain; version=0.0.4; charset=utf-8"}},
+                        prometheus_of(sample, [](const std::string&) { return true; })};
+    });
+}
+
+void show_report(Call& call) {
+    with_admin(call, [](Admin& admin) {
+        const auto report = ask_report(admin);
+        Response response = report ? Response{200,
+                                              {{"Content-Type", "text/html; charset=utf-8"}},
+                                              report_html(*report)}
+                                   : error_response(report.error());
+        response.headers.emplace_back("Refresh", "5");
+        response.headers.emplace_back(
+            "Content-Security-Policy",
+            "default-src 'none'; style-src 'unsafe-inline'; img-src data:; frame-ancestors 'none'");
+        return response;
+    });
+}
+
+}  // namespace dynamo::cli::http

@@ -1,0 +1,144 @@
+#include "cli/http/routes.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+
+#include "cli/common/kv/key_list.h"
+#include "cli/common/kv/ttl.h"
+#include "libdynamo/text/words.h"
+
+namespace dynamo::cli::http {
+namespace {
+
+struct Route {
+    std::string_view method;
+    std::string_view path;  ///< a key follows a slash at the end of a name
+    std::string_view parameters;
+    void (*answer)(Call&);
+
+    [[nodiscard]] bool matches(std::string_view given) const {
+        return path.size() > 1 && path.ends_with('/') ? given.starts_with(path) : given == path;
+    }
+    [[nodiscard]] bool writes() const { return method != "GET" && method != "HEAD"; }
+};
+
+constexpr std::array routes = {
+    Route{"GET", "/keys/", "r", get_key},
+    Route{"HEAD", "/keys/", "r", get_key},
+    Route{"PUT", "/keys/", "r,w,ttl,blind,overwrite", write_key},
+    Route{"DELETE", "/keys/", "r,w", write_key},
+    Route{"POST", "/counters/", "by,w,ttl", add_to_counter},
+    Route{"GET", "/keys", "prefix,values", list_keys},
+    Route{"GET", "/watch", "prefix,since,current", watch_keys},
+    Route{"GET", "/health", "degraded", show_health},
+    Route{"HEAD", "/health", "degraded", show_health},
+    Route{"GET", "/metrics", "", show_metrics},
+    Route{"GET", "/", "", show_report},
+};
+
+template <typename T, typename Parsed>
+Result<void> assign(T& target, const Result<Parsed>& parsed) {
+    if (!parsed) {
+        return std::unexpected(parsed.error());
+    }
+    target = static_cast<T>(*parsed);
+    return {};
+}
+
+Result<void> take_parameter(const std::string& name, const std::string& text, Parameters& given) {
+    if (name == "r" || name == "w") {
+        const auto count = number_from_text(text, UINT16_MAX);
+        return count == 0U ? fail(Code::bad_request, "write 1 or more")
+                           : assign(name == "r" ? given.r : given.w, count);
+    }
+    if (name == "ttl") {
+        return assign(given.ttl, ttl_from_text(text));
+    }
+    if (name == "by") {
+        return assign(given.by, whole_number(text));
+    }
+    if (name == "prefix" || name == "since") {
+        (name == "prefix" ? given.prefix : given.since) = text;
+        return {};
+    }
+    if (!text.empty() && text != "true" && text != "false" && text != "1" && text != "0") {
+        return fail(Code::bad_request, "write true or false");
+    }
+    bool& flag = name == "blind"       ? given.blind
+                 : name == "overwrite" ? given.overwrite
+                 : name == "values"    ? given.values
+                 : name == "current"   ? given.current
+                                       : given.degraded;
+    flag = text != "false" && text != "0";
+    return {};
+}
+
+Result<Parameters> parameters_of(const Route& found, const Request& request) {
+    Parameters given;
+    for (const auto& [name, text] : request.parameters) {
+        const auto known = split_at_commas(found.parameters);
+        if (std::ranges::find(known, name) == known.end()) {
+            return fail(
+                Code::bad_request,
+                fmt::format("unknown parameter '{}'; {}; write a ? in a key as %3F",
+                            printable(shortened(name)),
+                            known.empty() ? "there are none"
+                                          : fmt::format("there are {}", fmt::join(known, ", "))));
+        }
+        if (const auto taken = take_parameter(name, text, given); !taken) {
+            return fail(Code::bad_request, name + ": " + taken.error().message);
+        }
+    }
+    return given;
+}
+
+Response no_route(const Request& request) {
+    std::vector<std::string_view> methods;
+    for (const Route& one : routes) {
+        if (one.matches(request.path)) {
+            methods.push_back(one.method);
+        }
+    }
+    // Not 404, which a caller would take for an absent key.
+    if (methods.empty()) {
+        return error_response({Code::bad_request,
+                               "unknown path; there are /keys/KEY, /keys, /counters/KEY, /watch, "
+                               "/health, /metrics and /"});
+    }
+    const std::string allowed = fmt::format("{}", fmt::join(methods, ", "));
+    Response response = error_response({Code::bad_request, "this path takes " + allowed}, 405);
+    response.headers.emplace_back("Allow", allowed);
+    return response;
+}
+
+}  // namespace
+
+void route(SharedClient& client, bool is_read_only, Request request, Reply reply) {
+    const auto* const found = std::ranges::find_if(routes, [&request](const Route& one) {
+        return one.method == request.method && one.matches(request.path);
+    });
+    if (found == routes.end()) {
+        return reply.send(no_route(request));
+    }
+    if (is_read_only && found->writes()) {
+        return reply.send(
+            error_response({Code::not_permitted, "dyn-http runs with --read-only"}, 403));
+    }
+    auto given = parameters_of(*found, request);
+    if (!given) {
+        return reply.send(error_response(given.error()));
+    }
+    if (found->answer != write_key &&
+        (request.header("If-Match") || request.header("If-None-Match"))) {
+        return reply.send(error_response(
+            {Code::bad_request,
+             "If-Match and If-None-Match are for PUT and DELETE of strongly consistent keys"}));
+    }
+    std::string key = request.path.substr(found->path.size());
+    Call call{client, std::move(request), std::move(key), std::move(*given), reply};
+    found->answer(call);
+}
+
+}  // namespace dynamo::cli::http

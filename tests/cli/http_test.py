@@ -1,0 +1,239 @@
+#!/usr/bin/env python3
+"""dyn-http. Each response is held against openapi.json.
+
+    usage: http_test.py BIN [TEST...]
+"""
+import http.client
+import json
+import pathlib
+import re
+import shutil
+import socket
+import subprocess
+import unittest
+import urllib.parse
+
+from harness import Tools, free_base_port
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+API = json.loads((ROOT / "cli/http/openapi.json").read_text())
+TYPES = {"string": str, "integer": int, "number": (int, float), "boolean": bool, "array": list, "object": dict}
+FETCH = """
+const url = process.argv[1] + "/keys/node", put = (body, query, headers) => fetch(url + query, {method: "PUT", body, headers});
+await put("milk", "?blind"); await put("tea", "?blind");
+const got = await fetch(url), merged = (await got.json()).map(one => one.value).sort().join();
+const changes = (await fetch(process.argv[1] + "/watch?prefix=node")).body.getReader();
+await put(merged, "", {"Dynamo-Context": got.headers.get("Dynamo-Context")});
+for (let seen = ""; !seen.includes(merged);) seen += Buffer.from((await changes.read()).value);
+console.log(got.status, await (await fetch(url)).text()); process.exit();
+"""
+
+
+def resolved(node):
+    if "$ref" not in node:
+        return node
+    kind, name = node["$ref"].split("/")[2:]
+    return API["components"][kind][name]
+
+
+class Gateway(Tools):
+    daemon_options = ("--partitions", "8", "--durability", "os")
+
+    def serve(self, *words):
+        self.server = self.enterContext(subprocess.Popen(
+            ["dyn-http", *(() if "--listen" in words else ("--listen", "127.0.0.1:0")), *words],
+            env=self.environment, cwd=self.scratch, stdout=subprocess.PIPE, text=True))
+        self.addCleanup(self.server.terminate)
+        self.url = self.server.stdout.readline().strip()
+
+    def connect(self):
+        connection = http.client.HTTPConnection(self.url.removeprefix("http://"), timeout=60)
+        self.addCleanup(connection.close)
+        return connection
+
+    def raw(self):
+        host, port = self.url.removeprefix("http://").split(":")
+        return self.enterContext(socket.create_connection((host, int(port)), 60))
+
+    def open(self, method, target, body=None, **headers):
+        connection = self.connect()
+        connection.request(method, target, body, {name.replace("_", "-"): value for name, value in headers.items()})
+        return connection.getresponse()
+
+    def fits(self, value, schema):
+        schema = resolved(schema)
+        if value is None and schema.get("nullable"):
+            return
+        self.assertIsInstance(value, TYPES[schema["type"]])
+        for item in value if schema["type"] == "array" else ():
+            self.fits(item, schema["items"])
+        if schema["type"] == "object" and not schema.get("additionalProperties"):
+            self.assertLessEqual(set(schema.get("required", ())), set(value))
+            for name, item in value.items():
+                self.fits(item, schema["properties"][name])
+
+    def ask(self, status, method, target, body=None, **headers):
+        response = self.open(method, target, body, **headers)
+        response.body = response.read()
+        self.assertEqual(response.status, status, response.body)
+        self.assertEqual(response.headers["X-Content-Type-Options"], "nosniff")
+        path = re.sub(r"^(/keys|/counters)/.*", r"\1/{key}", target.partition("?")[0])
+        answers = API["paths"].get(path, {}).get(method.lower(), {}).get("responses", {})
+        promised = resolved(answers.get(str(status), {"$ref": "#/components/responses/Error"}))
+        self.assertLessEqual({name for name in response.headers if name.startswith("Dynamo")},
+                             set(promised.get("headers", ())))
+        if response.body:
+            kind = response.headers.get_content_type()
+            schema = promised["content"][kind]["schema"]
+            for line in response.body.splitlines() if "json" in kind else ():
+                self.fits(json.loads(line), schema)
+        return response
+
+
+class Http(Gateway):
+    def test_keys_are_any_bytes(self):
+        self.serve()
+        target = "/keys/" + urllib.parse.quote(b"any/\0\xff +?%")
+        self.ask(404, "GET", target)
+        self.ask(204, "PUT", target + "?ttl=1h&w=3", b"<script>\xff")
+        got = self.ask(200, "GET", target + "?r=1")
+        self.assertEqual(got.body, b"<script>\xff")
+        self.assertGreater(float(got.headers["Dynamo-TTL"]), 3000)
+        self.assertEqual(self.ask(200, "HEAD", target).headers["Content-Length"], "9")
+        [line] = self.ask(200, "GET", "/keys?prefix=any%2F%00&values").body.splitlines()
+        self.assertEqual(self.ok("dyn-get", "--key-encoding", "b64", json.loads(line)["key_b64"]), got.body)
+        self.ask(204, "DELETE", target)
+        self.assertEqual(self.ask(200, "GET", "/keys?prefix=any").body, b"")
+        self.assertEqual(json.loads(self.ask(200, "POST", "/counters/n?by=-5").body), {"total": -5})
+
+    def test_curl_and_fetch_merge_siblings(self):
+        self.serve()
+        [script] = re.findall(r"^(url=.*?)^\.Ed", (ROOT / "man/dyn-http.1").read_text(), re.S | re.M)
+        script = script.replace("\\e", "\\").replace("http://127.0.0.1:7080", self.url)
+        self.assertEqual(self.ok("bash", "-eo", "pipefail", "-c", script), b"milk,tea")
+        self.assertEqual(self.ok("node", "--input-type=module", "-e", FETCH, self.url), b"300 milk,tea\n")
+        self.ask(204, "PUT", "/keys/node?blind", b"jam")
+        self.ask(300, "GET", "/keys/node")
+        self.ask(409, "PUT", "/keys/node", b"x")
+        self.ask(204, "PUT", "/keys/node?overwrite", b"x")
+
+    def test_conditions_hold_on_consistent_keys_only(self):
+        self.serve()
+        self.ask(422, "PUT", "/keys/seat:1", b"anna", If_None_Match="*")
+        self.ok("dyn-ring", "prefix", "seat:", "--consistent")
+        context = self.ask(204, "PUT", "/keys/seat:1", b"anna", If_None_Match="*").headers["Dynamo-Context"]
+        self.ask(412, "PUT", "/keys/seat:1", b"bob", If_None_Match="*")
+        self.ask(204, "PUT", "/keys/seat:1", b"carl", If_Match=f'"{context}"')
+        self.ask(412, "DELETE", "/keys/seat:1", If_Match=context)
+        self.ask(422, "DELETE", "/keys/other", If_Match=context)
+
+    def test_the_description_has_all_paths_methods_and_parameters(self):
+        self.serve()
+        paths = re.findall(r" (/[\w/]*)", json.loads(self.ask(400, "GET", "/nothing").body)["message"])
+        self.assertEqual({path.replace("KEY", "{key}") for path in paths}, set(API["paths"]))
+        for path, methods in API["paths"].items():
+            target = path.replace("{key}", "k")
+            self.assertEqual(set(self.ask(405, "PATCH", target).headers["Allow"].lower().split(", ")), set(methods))
+            for method in set(methods) - {"head"}:
+                said = json.loads(self.ask(400, method.upper(), target + "?nothing").body)["message"]
+                named = [one["name"] for one in map(resolved, methods[method]["parameters"]) if one["in"] == "query"]
+                self.assertIn(f"there are {', '.join(named) or 'none'};", said)
+        for target in ("/keys/", "/keys/%zz", "/keys/a%", "/keys/k?r=0", "/keys/k?r=1&r=2", "/watch?since=x"):
+            self.ask(400, "GET", target)
+
+    def test_web_pages_and_other_hosts_are_kept_out(self):
+        self.exits(6, "dyn-http", "--listen", "0.0.0.0:0")
+        self.exits(2, "dyn-http", "--listen", "7080")
+        self.serve("--read-only", "--allow-host", "gateway")
+        for headers in ({"Origin": "null"}, {"Host": "localhost.example:80"}, {"Sec_Fetch_Site": "cross-site"}):
+            self.ask(403, "GET", "/keys/none", **headers)
+        for host in ("GATEWAY:1", "localhost", "[::1]:7080"):
+            self.ask(404, "GET", "/keys/none", Host=host)
+        for method, target in (("PUT", "/keys/k"), ("DELETE", "/keys/k"), ("POST", "/counters/k")):
+            self.ask(403, method, target)
+
+    def test_a_unix_socket_is_taken_over_after_a_kill(self):
+        self.serve("--listen", "./socket")
+        self.exits(2, "dyn-http", "--listen", "./socket")
+        self.server.kill()
+        self.server.wait()
+        self.serve("--listen", "./socket")
+        self.ok("curl", "-fsS", "--unix-socket", "socket", "-X", "PUT", "-d", "v", "http://any/keys/unix")
+        self.server.terminate()
+        self.assertEqual(self.server.wait(60), 0)
+        self.assertFalse(pathlib.Path(self.scratch, "socket").exists())
+
+    def test_sizes_and_connections_are_bounded(self):
+        self.serve("--max-body", "1KiB", "--max-connections", "3", "--caller-timeout", "1h")
+        self.assertEqual(self.open("PUT", "/keys/big", b"x" * 300_000).status, 413)
+        self.assertIn(self.open("GET", "/keys/big", Cookie="x" * 33_000).status, (400, 413))
+        self.serve("--max-connections", "3", "--caller-timeout", "1h")
+        held = [self.raw() for _ in range(3)]
+        self.assertIn(b"raise --max-connections", self.raw().recv(9999))
+        held[0].sendall(b"GET /keys/none HTTP/1.1\r\nHost: localhost\r\n\r\n" * 2 +
+                        b"GET /keys/none HTTP/1.0\r\nHost: localhost\r\n\r\n")
+        with held[0].makefile("rb") as answers:
+            self.assertEqual(answers.read().count(b"no such key"), 3)
+        self.ask(404, "GET", "/keys/none")
+
+    def test_slow_callers_and_those_that_leave_are_dropped(self):
+        self.ok("dyn-bench", "load", "--prefix", "big:", "--keys", "40", "--value-size", "500KiB")
+        self.serve("--caller-timeout", "2s")
+        threads = pathlib.Path(f"/proc/{self.server.pid}/task")
+        self.ask(404, "GET", "/keys/none")
+        before = len(list(threads.iterdir()))
+        idle, stalled = self.raw(), self.open("GET", "/keys?prefix=big:&values")
+        for target in ("/watch", "/keys/none", "/health", "/keys?values") * 5:
+            with self.raw() as leaving:
+                leaving.sendall(f"GET {target} HTTP/1.1\r\nHost: localhost\r\n\r\n".encode())
+        self.assertEqual(idle.recv(1), b"")
+        self.eventually(lambda: len(list(threads.iterdir())) == before, "all streams have ended")
+        self.assertRaises((http.client.IncompleteRead, ConnectionError), stalled.read)
+        self.assertEqual(len(self.ask(200, "GET", "/keys?prefix=big:&values").body.splitlines()), 40)
+
+
+class HttpFailures(Gateway):
+    def test_show_in_every_path(self):
+        self.serve()
+        self.ok("dyn-ring", "prefix", "<img src=x>", "--ttl", "1h")
+        self.ok("dyn-ring", "commit", "--wait")
+        self.eventually(lambda: self.open("GET", "/health").status == 200, "healthy")
+        self.assertNotIn(b"<img", self.ask(200, "GET", "/").body)
+        watch = self.open("GET", "/watch?prefix=w")
+        token = json.loads(watch.readline())["token"]
+        self.ok("dyn-cluster", "kill", "n2")
+        self.ask(204, "PUT", "/keys/w", b"v")
+        self.assertEqual(next(line for line in map(json.loads, watch) if "key" in line)["value"], "v")
+        again = self.open("GET", "/watch?prefix=w&since=" + token)
+        self.assertEqual(next(line for line in map(json.loads, again) if "key" in line)["key"], "w")
+        self.assertIn("n2", json.loads(self.ask(503, "GET", "/health").body)["verdict"])
+        self.ask(200, "GET", "/health?degraded")
+        self.assertIn(b'dynamo_up{node="n2"} 0', self.ask(200, "GET", "/metrics").body)
+        for node in ("n1", "n3"):
+            self.ok("dyn-cluster", "kill", node)
+        for target in ("/keys/w", "/keys", "/watch", "/health?degraded"):
+            self.ask(503, "GET", target)
+        self.assertEqual(json.loads(self.ask(503, "PUT", "/keys/w", b"v").body)["applied"], "no")
+        self.assertEqual(self.ask(200, "GET", "/metrics").body.count(b"} 0\n"), 3)
+        self.server.terminate()
+        self.assertEqual(self.server.wait(60), 0)
+        self.assertRaises(http.client.IncompleteRead, watch.read)
+
+
+@unittest.skipUnless(shutil.which("prometheus"), "./check --long installs it")
+class Scrapes(Gateway):
+    def test_of_a_real_prometheus_find_all_nodes(self):
+        self.serve()
+        pathlib.Path(self.scratch, "prometheus.yml").write_text(json.dumps({"scrape_configs": [
+            {"job_name": "dynamo", "scrape_interval": "1s", "static_configs": [{"targets": [self.url[7:]]}]}]}))
+        address = f"127.0.0.1:{free_base_port(1)}"
+        prometheus = self.enterContext(subprocess.Popen(
+            ["prometheus", "--config.file=prometheus.yml", "--storage.tsdb.path=tsdb",
+             f"--web.listen-address={address}"], cwd=self.scratch, stderr=subprocess.DEVNULL))
+        self.addCleanup(prometheus.kill)
+        self.eventually(lambda: b'"3"]' in self.tool(
+            "curl", "-s", f"http://{address}/api/v1/query?query=sum(dynamo_up)").stdout, "three nodes are up")
+
+
+if __name__ == "__main__":
+    unittest.main()
