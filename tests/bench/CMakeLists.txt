@@ -3,6 +3,9 @@ add_executable(costs costs.cc)
 target_link_libraries(costs PRIVATE dynamo_node dynamo_storage_memory)
 target_precompile_headers(costs REUSE_FROM dynamo_node)
 set_target_properties(costs PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
+add_executable(shared_client EXCLUDE_FROM_ALL shared_client.cc)
+target_link_libraries(shared_client PRIVATE dynamo_flags dynamo)
+set_target_properties(shared_client PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
 # The table is that of the compiler and the options of the release preset.
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND NOT DYNAMO_SANITIZE)
     add_test(NAME bench_instructions
