@@ -119,7 +119,7 @@ Result<std::vector<PrefixRule>> adopt_settings(const CommonOptions& common,
         return std::vector<PrefixRule>();
     }
     const Reporter reporter = common.reporter();
-    const auto rules = lacking_rules(with.ring, head);
+    auto rules = lacking_rules(with.ring, head);
     // In its own cluster, somebody has changed the settings on purpose.
     const bool is_foreign = head.cluster_id != with.ring.cluster_id;
     if (is_foreign && !head.is_incremental()) {

@@ -1,6 +1,7 @@
 #include "libdynamo/client/backlog.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace dynamo {
 
@@ -23,8 +24,7 @@ std::vector<Backlog::Request> Backlog::take_if(
     for (Request& request : requests_)
         if (is_meant(request)) {
             bytes_ -= request.bytes;
-            taken.push_back(std::move(request));
-            request.id = 0;
+            taken.push_back(std::exchange(request, {}));
         }
     std::erase_if(requests_, [](const Request& request) { return request.id == 0; });
     return taken;

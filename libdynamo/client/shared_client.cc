@@ -144,7 +144,7 @@ class SharedClient::Worker {
         if (destroys_itself_) delete this;
     }
 
-    const unsigned generation_ = fork_generation();
+    unsigned generation_ = fork_generation();
     Wakeup wakeup_;
     Client client_;
     std::mutex lister_mutex_;

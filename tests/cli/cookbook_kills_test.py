@@ -145,13 +145,13 @@ class CookbookKills(Tools):
             self.ok("./copy", "cart:", seed)
             self.assertEqual(self.ok("dyn-get", "cart:total"), b"5")
 
-    def test_follow(self):
+    def test_standby(self):
         self.path("chain").mkdir()
         seed = self.environment["DYN_SEEDS"]
-        for step in self.kills("follow", "chain", seed):
+        for step in self.kills("standby", "chain", seed):
             self.ok("dyn-put", "followed", str(step))
-            self.ok("./follow", "chain", seed)
-            self.ok("./follow", "chain", seed)
+            self.ok("./standby", "chain", seed)
+            self.ok("./standby", "chain", seed)
             self.ok("dyn-merkle-diff", "--prefix", "followed", f"@{max(self.path('chain').glob('*.dump'))}")
 
 

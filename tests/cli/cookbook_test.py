@@ -345,21 +345,21 @@ class Cookbook(Tools):
         with self.another_cluster():
             self.exits(1, "dyn-get", "cart:3")
 
-    def test_follow(self):
+    def test_standby(self):
         self.path("chain").mkdir()
         self.ok("dyn-put", "--", "stays", ODD)
         self.ok("dyn-put", "goes", "soon")
         with self.another_cluster():
             self.exits(1, "dyn-get", "stays")
-        self.ok("follow", "chain", self.other)
+        self.ok("standby", "chain", self.other)
         with self.a_node_dies("goes"):
             self.ok("dyn-del", "goes")
             self.ok("dyn-put", "comes", "later")
-            self.ok("follow", "chain", self.other)
+            self.ok("standby", "chain", self.other)
         for number in range(300):
             self.path(f"chain/0-{number}.dump").touch()
         self.ok("dyn-del", "comes")
-        self.ok("follow", "chain", self.other)
+        self.ok("standby", "chain", self.other)
         self.assertEqual(len(list(self.path("chain").iterdir())), 1)
         with self.another_cluster():
             self.assertEqual(self.ok("dyn-get", "stays").decode(), ODD)
