@@ -49,8 +49,10 @@ include(exports.cmake)
 set_target_properties(dynamo_shared PROPERTIES
                       OUTPUT_NAME dynamo EXPORT_NAME dynamo VERSION ${PROJECT_VERSION} SOVERSION 2
                       LINK_DEPENDS ${exports})
-target_link_options(dynamo_shared PRIVATE -Wl,--version-script=${exports}
-                                          $<$<NOT:$<BOOL:${DYNAMO_SANITIZE}>>:-Wl,--no-undefined>)
+target_link_options(dynamo_shared PRIVATE -Wl,--version-script=${exports})
+if(NOT DYNAMO_SANITIZE)
+    target_link_options(dynamo_shared PRIVATE -Wl,--no-undefined)
+endif()
 target_link_libraries(dynamo_shared PRIVATE PkgConfig::ZMQ PkgConfig::MD PkgConfig::XXHASH)
 target_link_libraries(dynamo INTERFACE PkgConfig::ZMQ PkgConfig::MD PkgConfig::XXHASH
                                        Threads::Threads)
