@@ -3,5 +3,6 @@
 if(NOT DYNAMO_SANITIZE)
     add_test(NAME packages
              COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/packages_test.py ${CMAKE_BINARY_DIR})
-    set_tests_properties(packages PROPERTIES LABELS cluster TIMEOUT 900 SKIP_RETURN_CODE 77)
+    set_tests_properties(packages PROPERTIES LABELS cluster TIMEOUT 900 SKIP_RETURN_CODE 77
+                                             RESOURCE_LOCK archive)
 endif()
