@@ -23,6 +23,8 @@ class Inbox {
     void watch(zmq::socket_t& socket);
 
     [[nodiscard]] bool may_have() const { return may_have_; }
+    [[nodiscard]] int descriptor() const { return descriptor_; }
+    void signalled() { may_have_ = true; }
     /// A receive has returned nothing.
     void emptied() { may_have_ = false; }
     /// Something was sent to the socket.

@@ -248,9 +248,10 @@ bool Link::refuses_key() const { return lost_ && (trouble_ == locked || trouble_
 
 bool Link::is_silent() {
     if (state_ != State::connected || Clock::now() < next_look_) return false;
-    next_look_ = Clock::now() + peer_look_interval;
     const auto flow = flow_of(descriptor_);
-    return flow && flow->unanswered > longest_peer_silence;
+    if (flow && flow->unanswered > longest_peer_silence) return true;
+    next_look_ = Clock::now() + peer_look_interval;
+    return false;
 }
 
 void Link::lose(std::string_view trouble) {

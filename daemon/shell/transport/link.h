@@ -53,6 +53,13 @@ class Link {
 
     /// Adds what has to be waited for.
     void add_to(Poll& poll);
+    /// Returns a descriptor if the link has nothing to do until that can be read, except for rare
+    /// calls of follow(); otherwise -1.
+    [[nodiscard]] int rests_on() const {
+        return is_connected() && waiting_.empty() && !lookup_ && !events_.may_have()
+                   ? events_.descriptor()
+                   : -1;
+    }
 
     /// Returns false if the frames were dropped because too much is waiting. If is_refused() is
     /// true after this call, the refusal is new.
@@ -60,6 +67,9 @@ class Link {
     /// Handles events of the connection and sends what waits. Returns true if the connection was
     /// refused or broke since the last call.
     bool follow();
+
+    /// The descriptor of rests_on() may have become readable.
+    void expect_event() { events_.signalled(); }
 
     /// The access file has changed: closes the connection if the peer's key is no longer in it.
     void on_access();
@@ -69,6 +79,8 @@ class Link {
     /// Returns why it was refused.
     [[nodiscard]] std::string_view trouble() const { return trouble_; }
     [[nodiscard]] bool refuses_key() const;
+    /// Returns whether the peer's host acknowledges nothing; follow() then gives the connection up.
+    [[nodiscard]] bool is_silent();
     [[nodiscard]] std::chrono::steady_clock::time_point last_used() const { return last_used_; }
 
   private:
@@ -85,7 +97,7 @@ class Link {
     [[nodiscard]] std::vector<std::string> offers() const;
     [[nodiscard]] bool try_next_offer();
     [[nodiscard]] bool take_event(const SocketEvent& event);
-    [[nodiscard]] bool is_silent();
+
     [[nodiscard]] bool try_send(wire::Frames& frames);
     [[nodiscard]] std::uint64_t in_socket();
     void lose(std::string_view trouble);

@@ -1,6 +1,7 @@
 #include "daemon/shell/transport/transport.h"
 
 #include <fmt/format.h>
+#include <sys/epoll.h>
 
 #include <algorithm>
 #include <cerrno>
@@ -20,6 +21,7 @@
 #include "daemon/shell/transport/listener.h"
 #include "daemon/shell/transport/resolver.h"
 #include "daemon/shell/transport/socket.h"
+#include "libdynamo/os/descriptor.h"
 
 namespace dynamo {
 
@@ -34,7 +36,7 @@ constexpr auto link_patience = std::chrono::minutes(10);
 constexpr int most_sockets = 65536;
 
 /// For libzmq's threads, both listening sockets and their monitors.
-constexpr int own_descriptors = 26;
+constexpr int own_descriptors = 27;
 /// A peer takes four: one for its connection to us, three for ours to it.
 constexpr int least_for_peers = 16;
 constexpr int most_for_peers = 1024;
@@ -81,7 +83,9 @@ struct Transport::Parts {
         std::unique_ptr<Link> link;
         NodeId node;           ///< the node that was last addressed there
         bool is_told = false;  ///< it was logged that the address cannot be reached
+        int rests_on = -1;     ///< its descriptor in `resting`
     };
+    using Links = std::map<std::string, Peer>;  // by address
 
     Parts(const TransportOptions& options, const Descriptors& shares, Log& its_log)
         : log(its_log),
@@ -118,6 +122,10 @@ struct Transport::Parts {
     }
     [[nodiscard]] Result<void> check_gate();
     void look_at_access();
+    void wake(Links::iterator link);
+    void wake_all();
+    /// Returns false if the link has to stay awake.
+    [[nodiscard]] bool rest(Peer& peer) const;
 
     zmq::context_t context{io_threads};
     Log& log;
@@ -129,7 +137,11 @@ struct Transport::Parts {
     LinkOptions link_options;
     Listener clients;
     Listener peers;
-    std::map<std::string, Peer> links;  // by address
+    Links links;
+    /// A step costs the same with any number of peers: it looks only at these links. Those that are
+    /// connected and have nothing to send share one descriptor.
+    std::vector<Links::iterator> awake;
+    Descriptor resting{::epoll_create1(EPOLL_CLOEXEC)};
     LinkCounters link_counters;
     std::set<NodeId> unreachable;
     bool has_new_access = false;
@@ -150,6 +162,26 @@ Result<void> Transport::Parts::check_gate() {
     return {};
 }
 
+void Transport::Parts::wake(Links::iterator link) {
+    const int descriptor = std::exchange(link->second.rests_on, -1);
+    if (descriptor < 0) return;
+    (void)::epoll_ctl(resting.get(), EPOLL_CTL_DEL, descriptor, nullptr);
+    awake.push_back(link);
+}
+
+void Transport::Parts::wake_all() {
+    for (auto link = links.begin(); link != links.end(); ++link) wake(link);
+}
+
+bool Transport::Parts::rest(Peer& peer) const {
+    const int descriptor = peer.link->rests_on();
+    epoll_event event{.events = EPOLLIN, .data = {}};
+    if (descriptor < 0 || ::epoll_ctl(resting.get(), EPOLL_CTL_ADD, descriptor, &event) != 0)
+        return false;
+    peer.rests_on = descriptor;
+    return true;
+}
+
 /// An operator may have added a key, or taken one away.
 void Transport::Parts::look_at_access() {
     const auto now = std::chrono::steady_clock::now();
@@ -161,6 +193,7 @@ void Transport::Parts::look_at_access() {
         log.write_rarely("access", Severity::error,
                          looked.error().message + "; the keys before this change stay in force");
     if (!looked.value_or(false)) return;
+    wake_all();
     for (auto& [address, peer] : links) peer.link->on_access();
     log.write(Severity::info, "the --access file has changed and is in force");
 }
@@ -202,11 +235,12 @@ bool Transport::wait(Duration at_most, int descriptor, int other) {
     poll.clear();
     poll.add(descriptor);
     poll.add(parts_->resolver.descriptor());
+    poll.add(parts_->resting.get());
     if (other >= 0) poll.add(other);
     parts_->clients.add_to(poll);
     parts_->peers.add_to(poll);
     if (parts_->gate) parts_->gate->add_to(poll);
-    for (auto& [address, peer] : parts_->links) peer.link->add_to(poll);
+    for (const auto link : parts_->awake) link->second.link->add_to(poll);
 
     const bool guarded = !parts_->clients.is_idle() || !parts_->peers.is_idle();
     auto patience = std::chrono::ceil<std::chrono::milliseconds>(at_most);
@@ -218,6 +252,10 @@ bool Transport::wait(Duration at_most, int descriptor, int other) {
                                  fmt::format("cannot wait for messages: {}", std::strerror(errno)));
     // The links check their lookups after this, so none is missed.
     if (poll.is_readable(1)) parts_->resolver.clear();
+    if (poll.is_readable(2)) {
+        parts_->wake_all();
+        for (const auto link : parts_->awake) link->second.link->expect_event();
+    }
     if (parts_->gate) parts_->gate->answer();
     parts_->look_at_access();
     if (std::chrono::steady_clock::now() >= parts_->next_guard) guard();
@@ -229,9 +267,13 @@ void Transport::guard() {
     const auto resident = resident_bytes();
     parts_->clients.guard(resident);
     parts_->peers.guard(resident);
-    std::erase_if(parts_->links, [](const auto& entry) {
-        return std::chrono::steady_clock::now() - entry.second.link->last_used() > link_patience;
-    });
+    for (auto link = parts_->links.begin(); link != parts_->links.end();) {
+        Link& one = *link->second.link;
+        const bool is_unused = std::chrono::steady_clock::now() - one.last_used() > link_patience;
+        if (is_unused || one.is_silent()) parts_->wake(link);
+        if (is_unused) std::erase(parts_->awake, link);
+        link = is_unused ? parts_->links.erase(link) : std::next(link);
+    }
     const auto refused = refused_for_descriptors();
     if (refused == std::exchange(parts_->refused, refused)) return;
     const auto& shares = parts_->descriptors;
@@ -261,13 +303,15 @@ bool Transport::send_stray(ClientHandle client, wire::Frames frames) {
 }
 
 bool Transport::send_peer(const std::string& address, const NodeId& node, wire::Frames frames) {
-    auto& peer = parts_->links[address];
+    const auto link = parts_->links.try_emplace(address).first;
+    auto& peer = link->second;
     if (!peer.link) {
         try {
             const auto parsed = parse_address(address, default_peer_port);
             if (!parsed) throw zmq::error_t(EINVAL);
             peer.link = std::make_unique<Link>(parts_->context, parts_->resolver, *parsed,
                                                parts_->link_options, parts_->link_counters);
+            parts_->awake.push_back(link);
         } catch (const zmq::error_t& error) {
             parts_->log.write_rarely(
                 "link", Severity::warning,
@@ -280,11 +324,12 @@ bool Transport::send_peer(const std::string& address, const NodeId& node, wire::
     }
     if (!node.is_none() && peer.node != node) {
         // The node may have had another address before: a refusal there does not count any more.
-        for (auto& [other, link] : parts_->links)
-            if (link.node == node) link.node = {};
+        for (auto& [its_address, other] : parts_->links)
+            if (other.node == node) other.node = {};
         peer.node = node;
     }
     const bool taken = peer.link->send(std::move(frames));
+    if (peer.link->rests_on() < 0) parts_->wake(link);
     // The refusal is new: after an older one the link would have connected again.
     if (peer.link->is_refused() && !node.is_none()) parts_->unreachable.insert(node);
     return taken;
@@ -294,7 +339,8 @@ Transport::Noticed Transport::take_noticed() {
     parts_->clients.follow();
     parts_->peers.follow();
     (void)parts_->peers.take_gone();
-    for (auto& [address, peer] : parts_->links) {
+    std::erase_if(parts_->awake, [this](Parts::Links::iterator link) {
+        auto& [address, peer] = *link;
         const bool lost = peer.link->follow();
         if (lost && !peer.node.is_none()) parts_->unreachable.insert(peer.node);
         if (lost && !std::exchange(peer.is_told, true))
@@ -302,7 +348,8 @@ Transport::Noticed Transport::take_noticed() {
                               fmt::format("cannot reach the peer address {}: {}; keeps trying",
                                           address, peer.link->trouble()));
         if (peer.link->is_connected()) peer.is_told = false;
-    }
+        return parts_->rest(peer);
+    });
     Noticed noticed;
     noticed.gone = parts_->clients.take_gone();
     noticed.paces = parts_->clients.take_paces();
