@@ -8,3 +8,5 @@ foreach(class Operations Beginnings Page)
                      ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} ${class})
     set_tests_properties(hosts_${name} PROPERTIES LABELS cluster TIMEOUT 900 SKIP_RETURN_CODE 77)
 endforeach()
+# The longest tests begin first, so that none runs alone at the end.
+set_tests_properties(hosts_operations PROPERTIES COST 200)
