@@ -45,7 +45,8 @@ class DumpTool {
                                             const std::vector<TreeRange>& ranges);
     [[nodiscard]] Result<void> dump_range(Client& client, const KeyQuery& query,
                                           std::vector<DumpedKey> dumped);
-    [[nodiscard]] Result<void> read(Client& client, DumpedKey key, bool may_be_old);
+    [[nodiscard]] Result<void> read(Client& client, DumpedKey key, bool may_be_old,
+                                    KeyState listed = {});
 
     [[nodiscard]] std::optional<KeyPage> next_page(Client& client, unsigned partition);
     [[nodiscard]] Result<void> take_answers(Client& client, bool all);
@@ -82,7 +83,7 @@ Spec DumpTool::spec() {
         .name = "dyn-dump",
         .brief = "write every key with all its versions to a file or a pipe",
         .about =
-            "Each key is read from R nodes, as dyn-get does, with its siblings, tombstones and "
+            "Each key is read from R nodes, with its siblings, tombstones and "
             "version clock, so that dyn-load can merge it into any cluster. Every record has a "
             "checksum; the trailer has their number and a root hash. A key that is written during "
             "the dump is in it as it was before or after that write. A dump also has the rules for "
@@ -232,14 +233,21 @@ std::optional<KeyPage> DumpTool::next_page(Client& client, unsigned partition) {
     }
 }
 
-Result<void> DumpTool::read(Client& client, DumpedKey key, bool may_be_old) {
+Result<void> DumpTool::read(Client& client, DumpedKey key, bool may_be_old, KeyState listed) {
     while (!window_.has_room()) {
-        client.poll(std::chrono::milliseconds(50));
         if (auto taken = take_answers(client, false); !taken) {
             return taken;
         }
+        if (!window_.has_room()) {
+            client.poll(std::chrono::milliseconds(50));
+        }
     }
-    client.state_async(key.key, r_, window_.open({0, key.key, {}, {}}));
+    auto answer = window_.open({0, key.key, {}, {}});
+    if (listed.empty()) {
+        client.state_async(key.key, r_, std::move(answer));
+    } else {
+        answer(std::move(listed));
+    }
     asked_.emplace_back(std::move(key), may_be_old);
     return {};
 }
@@ -263,7 +271,7 @@ Result<void> DumpTool::dump_range(Client& client, const KeyQuery& query,
     };
     pages_.turn_to(query);
     while (!pages_.at_end()) {
-        const auto page = interrupted() ? std::nullopt : next_page(client, *query.partition);
+        auto page = interrupted() ? std::nullopt : next_page(client, *query.partition);
         if (!page) {
             return {};
         }
@@ -273,12 +281,12 @@ Result<void> DumpTool::dump_range(Client& client, const KeyQuery& query,
             unread_.partition(*query.partition, page->lost ? lost_keys_error() : few_owners_error(),
                               common_.reporter());
         }
-        for (const KeyInfo& info : page->keys) {
+        for (KeyInfo& info : page->keys) {
             Result<void> done = read_gone(&info.key);
             const bool is_dumped = older != dumped.end() && older->key == info.key;
             DumpedKey key = is_dumped ? std::move(*older++) : DumpedKey{info.key};
             if (done && (full_ || info.digest.empty() || info.digest != key.digest)) {
-                done = read(client, std::move(key), may_lack);
+                done = read(client, std::move(key), may_lack, std::move(info.state));
             }
             if (!done) {
                 return done;
@@ -307,6 +315,7 @@ Result<void> DumpTool::dump_changes(Client& client, KeyQuery query,
 /// Writes the answers that have arrived; with `all`, waits for the others.
 Result<void> DumpTool::take_answers(Client& client, bool all) {
     for (;;) {
+        std::string records;
         while (auto slot = window_.take()) {
             const auto [before, may_be_old] = std::move(asked_.front());
             asked_.pop_front();
@@ -318,9 +327,12 @@ Result<void> DumpTool::take_answers(Client& client, bool all) {
             if (!record) {
                 progress_.clear();
                 unread_.key(common_.key_text(slot->key), record.error(), common_.reporter());
-            } else if (auto put = write(*record); !put) {
-                return put;
+            } else {
+                records += *record;
             }
+        }
+        if (auto put = write(records); !put) {
+            return put;
         }
         progress_.show(writer_.records(), unread_.keys(), share_);
         if (!all || window_.empty()) {
@@ -350,6 +362,7 @@ Result<void> DumpTool::dump_all(Client& client, CommonOptions::Operator& with,
         query.partition = at;
         query.prefix = head.prefix;
         query.r = r_;
+        query.states = !chain_ || full_;
         if (auto done =
                 chain_ ? dump_changes(client, query, ranges_of(at)) : dump_range(client, query, {});
             !done) {

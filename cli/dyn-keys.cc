@@ -13,6 +13,7 @@
 #include "cli/common/lists/csv.h"
 #include "cli/common/tool/options.h"
 #include "cli/common/tool/spec.h"
+#include "cli/keys/level.h"
 #include "cli/keys/sizes.h"
 
 namespace dynamo::cli {
@@ -24,9 +25,11 @@ class KeysTool {
 
   private:
     void build(App& app);
+    void build_order(App& app);
     void build_sizes(App& app);
     [[nodiscard]] int list(Client& client, KeyQuery query) const;
     int run();
+    [[nodiscard]] Result<KeyQuery> query() const;
     [[nodiscard]] bool wanted(const KeyInfo& info) const;
     [[nodiscard]] std::string line_of(const KeyInfo& info) const;
     [[nodiscard]] int finish(const KeyPages& pages) const;
@@ -45,6 +48,10 @@ class KeysTool {
     unsigned largest_ = 0;
     bool by_prefix_ = false;
     std::string delimiters_ = ":/";
+    bool sorted_ = false;
+    std::string from_;
+    std::string to_;
+    std::string delimiter_;
 };
 
 Spec KeysTool::spec() {
@@ -52,7 +59,8 @@ Spec KeysTool::spec() {
         .name = "dyn-keys",
         .brief = "list the keys that are stored",
         .about =
-            "Keys are printed while they are read, partition by partition, so a list needs little "
+            "Keys are printed while they are read, partition by partition or sorted, so a list "
+            "needs little "
             "memory. Deleted keys are left out unless --tombstones is given. A key that is written "
             "or deleted during the listing may or may not be listed.",
         .build = [this](App& app) { build(app); },
@@ -60,6 +68,9 @@ Spec KeysTool::spec() {
                      {"dyn-keys --conflicts-only -0 | dyn-merge --batch - -0 --with 'sort -u'",
                       "Merge all conflicts."},
                      {"dyn-keys --count --prefix cart:", "Count the keys with a prefix."},
+                     {"dyn-keys --from log/2026-03 --to log/2026-04",
+                      "List a range of keys, sorted."},
+                     {"dyn-keys --prefix log/ --delimiter /", "List one level, like a directory."},
                      {"dyn-keys --largest 10", "Show the ten largest keys."},
                      {"dyn-keys --by-prefix", "Show which kinds of keys take the room."},
                      {"dyn-keys --limit 1000 --format ndjson >page.ndjson",
@@ -111,10 +122,35 @@ void KeysTool::build(App& app) {
                .help = "owners of a partition that suffice if no more answer; default: N-W+1",
                .value = "N"},
               r_);
+    build_order(app);
     build_sizes(app);
     common_.declare(
         app, {.formats = {"human", "json", "ndjson", "tsv", "csv"}, .keys = true, .lists = true});
     app.action([this] { return run(); });
+}
+
+void KeysTool::build_order(App& app) {
+    app.flag({.letter = "", .name = "--sorted", .help = "in the order of the keys' bytes"}, sorted_)
+        .excludes = {"--partition"};
+    app.option({.letter = "",
+                .name = "--from",
+                .help = "only this key and later ones; implies --sorted",
+                .value = "KEY"},
+               from_)
+        .excludes = {"--partition"};
+    app.option({.letter = "",
+                .name = "--to",
+                .help = "only keys before this one; implies --sorted",
+                .value = "KEY"},
+               to_)
+        .excludes = {"--partition"};
+    app.option({.letter = "",
+                .name = "--delimiter",
+                .help = "print keys only up to the first TEXT after --prefix, and each such "
+                        "beginning once; implies --sorted",
+                .value = "TEXT"},
+               delimiter_)
+        .excludes = {"--partition", "--by-prefix", "--largest", "--limit", "--cursor"};
 }
 
 void KeysTool::build_sizes(App& app) {
@@ -185,20 +221,32 @@ int KeysTool::print_count(std::uint64_t count, bool is_whole) const {
     return print(common_.json() ? dumped(object) + "\n" : fmt::format("{}\n", count));
 }
 
+Result<KeyQuery> KeysTool::query() const {
+    KeyQuery query{.partition = partition_, .cursor = cursor_, .r = r_};
+    query.sorted = sorted_ || !from_.empty() || !to_.empty() || !delimiter_.empty();
+    for (const auto& [text, bytes] :
+         {std::pair(&prefix_, &query.prefix), {&from_, &query.from}, {&to_, &query.to}}) {
+        auto decoded = prefix_from_text(common_, *text);
+        if (!decoded) {
+            return std::unexpected(decoded.error());
+        }
+        *bytes = std::move(*decoded);
+    }
+    if (!query.to.empty() && query.to < query.from) {
+        return fail(Code::bad_request, "--to is before --from in the order of bytes; swap them");
+    }
+    return query;
+}
+
 int KeysTool::run() {
     const Reporter reporter = common_.reporter();
     if (const auto good = common_.check_csv(!count_); !good) {
         return reporter.usage(good.error());
     }
-    KeyQuery query;
-    query.partition = partition_;
-    query.cursor = cursor_;
-    query.r = r_;
-    auto prefix = prefix_from_text(common_, prefix_);
-    if (!prefix) {
-        return reporter.error(prefix.error());
+    auto query = this->query();
+    if (!query) {
+        return reporter.error(query.error());
     }
-    query.prefix = std::move(*prefix);
     if (limit_ && *limit_ == 0) {
         return reporter.usage(Error{Code::bad_request, "--limit is at least 1"});
     }
@@ -206,7 +254,7 @@ int KeysTool::run() {
     if (!client) {
         return reporter.error(client.error());
     }
-    return list(*client, std::move(query));
+    return list(*client, std::move(*query));
 }
 
 int KeysTool::list(Client& client, KeyQuery query) const {
@@ -218,21 +266,22 @@ int KeysTool::list(Client& client, KeyQuery query) const {
         return exits::server;
     }
     catch_interrupt();
+    KeyLevel level(query.prefix.size(), delimiter_);
     KeyPages pages(std::move(query), rate_);
     std::uint64_t counted = 0;
     std::size_t left = limit_ ? *limit_ : std::numeric_limits<std::size_t>::max();
     while (!pages.at_end() && left > 0 && !interrupted()) {
-        const auto page = pages.next(client, left);
+        auto page = pages.next(client, left);
         if (!page) {
-            return reporter.error(
-                page.error(), {},
-                pages.cursor().empty() || adds_up || page.error().code == Code::bad_request
-                    ? ""
-                    : fmt::format("continue with --cursor {}", pages.cursor()));
+            return reporter.error(page.error(), {},
+                                  pages.cursor().empty() || adds_up || !delimiter_.empty() ||
+                                          page.error().code == Code::bad_request
+                                      ? ""
+                                      : fmt::format("continue with --cursor {}", pages.cursor()));
         }
         std::string out;
-        for (const KeyInfo& info : page->keys) {
-            if (!wanted(info)) {
+        for (KeyInfo& info : page->keys) {
+            if (!wanted(info) || !level.take(info.key)) {
                 continue;
             }
             ++counted;
@@ -242,6 +291,9 @@ int KeysTool::list(Client& client, KeyQuery query) const {
                 out += line_of(info);
                 left -= left > 0 ? 1 : 0;
             }
+        }
+        if (auto next = level.next()) {
+            pages.skip_to(std::move(*next));
         }
         if (!out.empty() && !write_data(out)) {
             return exits::server;

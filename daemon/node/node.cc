@@ -7,6 +7,7 @@
 #include "daemon/node/answers/gc.h"
 #include "daemon/node/answers/inspect.h"
 #include "daemon/node/answers/lost.h"
+#include "daemon/node/answers/range.h"
 #include "daemon/node/answers/status.h"
 #include "daemon/node/answers/stored_keys.h"
 #include "daemon/node/answers/upkeep.h"
@@ -386,6 +387,7 @@ void Node::tick(Now now) {
     parts.scrubber.tick();
     parts.tombstones.tick();
     for (const auto& shard : parts.shards) shard->store.trees().tick();
+    for (const auto& shard : parts.shards) shard->store.index().tick();
     parts.vote.tick();
     parts.announcer.tick();
     parts.follow_shards();

@@ -48,6 +48,7 @@ void Node::commit_failed(const Error& error) {
     for (const auto& shard : parts.shards) {
         shard->store.forget_seen();
         shard->store.trees().rolled_back();
+        shard->store.index().forget();
         parts.report(shard->store.count_hints());
         shard->handoff.rolled_back();
     }

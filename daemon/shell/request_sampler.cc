@@ -16,7 +16,9 @@ constexpr Duration max_sampling = std::chrono::minutes(10);
 void RequestSampler::note(const wire::Request& request,
                           const std::function<std::string()>& client) {
     const BytesView key = key_in(request);
-    if (key.empty()) return;
+    const auto* const get = std::get_if<wire::GetRequest>(&request.body);
+    // Another owner has the same get.
+    if (key.empty() || (get != nullptr && get->brief)) return;
     const std::uint64_t place = seen_ < max_samples ? seen_ : random_.below(seen_ + 1);
     ++seen_;
     if (place >= max_samples) return;

@@ -6,21 +6,40 @@
 
 #include "libdynamo/base/bytes.h"
 #include "libdynamo/base/hash.h"
+#include "libdynamo/base/numbers.h"
+#include "libdynamo/client/channel/clock.h"
 #include "libdynamo/client/parts.h"
 #include "libdynamo/ring/transition.h"
 #include "libdynamo/version/siblings.h"
 #include "libdynamo/wire/state_codec.h"
 
 namespace dynamo {
-namespace {
-
-constexpr unsigned most_keys = 1000;
 
 /// The start of a page: "PARTITION:ROW", with the row in hexadecimal digits.
-struct Place {
+struct ListingPlace {
     unsigned partition = 0;
     Bytes row;
 };
+
+/// What the owners have answered.
+struct Listed {
+    std::vector<wire::KeysReply> pages;
+    std::vector<unsigned> owners;  ///< by partition: how many of the pages are about it
+    bool is_range = false;         ///< of all partitions
+    bool is_partial = false;       ///< too few for a partition
+    bool is_building = false;      ///< a node has no index yet
+
+    std::optional<Error> error;  ///< too few even for KeyQuery::r
+};
+
+namespace {
+
+using Place = ListingPlace;
+
+constexpr unsigned most_keys = 1000;
+/// A cursor of a sorted listing is this, and the next key in hexadecimal digits.
+constexpr std::string_view key_cursor = "key:";
+constexpr Duration while_index_is_built = std::chrono::milliseconds(50);
 
 std::string to_text(const Place& place) {
     return std::to_string(place.partition) + ":" + to_hex(place.row);
@@ -46,30 +65,49 @@ Result<Place> place_of(const KeyQuery& query, unsigned partitions) {
 
 /// The owners' answers about one row: the first one, and how many were equal to it.
 struct Row {
-    wire::KeyRow said;
-    std::size_t agree = 0;
+    wire::KeyRow* said = nullptr;
+    unsigned agree = 0;
 };
+
+BytesView sort_key(const wire::KeyRow& said, bool sorted) {
+    return BytesView(said.row).substr(sorted ? position_bytes : 0);
+}
 
 /// Merges the owners' pages. From the smallest `next` on, some owners have not listed their rows
 /// yet, so these rows are left to the next page.
-std::map<Bytes, Row> joined(const std::vector<wire::KeysReply>& pages, Bytes& next) {
+std::vector<Row> joined(std::vector<wire::KeysReply>& pages, bool sorted, Bytes& next) {
     for (const auto& page : pages)
         if (!page.next.empty() && (next.empty() || page.next < next)) next = page.next;
-    std::map<Bytes, Row> rows;
-    for (const auto& page : pages)
-        for (const auto& said : page.rows) {
-            if (!next.empty() && said.row >= next) break;
-            if (said.row.size() <= position_bytes)
-                continue;  // not a valid daemon: the row has no key
-            Row& row = rows.try_emplace(said.row, Row{said, 0}).first->second;
-            if (row.said.digest == said.digest && !said.digest.empty()) ++row.agree;
+    const auto key_of = [sorted](const Row& row) { return sort_key(*row.said, sorted); };
+    std::vector<Row> all;
+    for (auto& page : pages)
+        for (auto& said : page.rows)
+            // A valid daemon sends no row without a key.
+            if (said.row.size() > position_bytes && (next.empty() || sort_key(said, sorted) < next))
+                all.push_back({&said, said.digest.empty() ? 0U : 1U});
+    std::ranges::stable_sort(all, {}, key_of);
+    std::vector<Row> rows;
+    for (const Row& one : all) {
+        if (rows.empty() || rows.back().said->row != one.said->row) {
+            rows.push_back(one);
+        } else if (Row& row = rows.back(); row.said->digest == one.said->digest) {
+            row.agree += one.agree;
+            if (!one.said->state.empty()) row.said = one.said;
         }
+    }
     return rows;
 }
 
-KeyInfo info_of(const wire::KeyRow& said, unsigned partition) {
-    return {
-        said.row.substr(position_bytes), said.values, said.tombstone, partition, {}, said.bytes};
+std::uint16_t partition_of_row(const Routes& routes, BytesView row) {
+    return routes.partition_of({big_endian(row.substr(0, position_bytes))});
+}
+
+Error too_few_listers(unsigned partition, std::size_t answered, std::size_t owners,
+                      std::size_t needed, const std::string& why) {
+    return {Code::quorum_not_met,
+            "partition " + std::to_string(partition) + ": " + std::to_string(answered) +
+                " of its " + std::to_string(owners) + " owners answered, a listing needs " +
+                std::to_string(needed) + "; " + why};
 }
 
 /// The owners of one live list, and how many of them have all that W of them stored.
@@ -115,19 +153,129 @@ Result<KeyPage> Client::keys(const KeyQuery& query) {
         page = parts.list(query, true);
     // Decided here, so that one owner that knows of the loss is not outvoted by the others.
     if (page && page->lost && !query.allow_lost)
-        return fail(Code::lost,
-                    "keys may be missing: partition " +
-                        std::to_string(place_of(query, parts.ring_routes.partitions())->partition) +
-                        " has lost data on too many nodes; see dyn-repair lost");
+        return fail(
+            Code::lost,
+            "keys may be missing: " +
+                (query.sorted
+                     ? "a partition"
+                     : "partition " +
+                           std::to_string(
+                               place_of(query, parts.ring_routes.partitions())->partition)) +
+                " has lost data on too many nodes; see dyn-repair lost");
     return page;
 }
 
 Result<KeyPage> Client::Parts::list(const KeyQuery& query, bool learns_ring) {
     if (learns_ring)
         if (const auto learned = learn_ring(); !learned) return std::unexpected(learned.error());
+    if (query.sorted) return list_sorted(query);
     const auto place = place_of(query, ring_routes.partitions());
     if (!place) return std::unexpected(place.error());
-    const auto partition = static_cast<std::uint16_t>(place->partition);
+    lists_by_index = lists_by_index || query.cursor.empty();
+    if (lists_by_index && !query.prefix.empty() && !query.partition && query.node.empty()) {
+        if (auto page = list_by_index(query, *place)) return std::move(*page);
+        lists_by_index = false;
+    }
+    return list_partition(query, *place);
+}
+
+/// What is not plainly whole is left to the partitions: they can say where it is not.
+std::optional<Result<KeyPage>> Client::Parts::list_by_index(const KeyQuery& query,
+                                                            const Place& place) {
+    Bytes first;
+    append_big_endian(first, place.partition * (UINT64_MAX / ring_routes.partitions() + 1));
+    Listed listed = ask_range(query, std::max(first, place.row));
+    if (listed.is_partial || std::ranges::any_of(listed.pages, &wire::KeysReply::lost))
+        return std::nullopt;
+    Bytes next;
+    auto page = to_page(query, listed, next);
+    if (page && page->lost) return std::nullopt;
+    if (page && !next.empty()) page->cursor = to_text({partition_of_row(ring_routes, next), next});
+    return page;
+}
+
+Result<KeyPage> Client::Parts::list_sorted(const KeyQuery& query) {
+    if (query.partition || !query.node.empty())
+        return fail(Code::bad_request, "a sorted listing is of all partitions and nodes");
+    Bytes first;
+    if (!query.cursor.empty() && (!query.cursor.starts_with(key_cursor) ||
+                                  !from_hex(query.cursor.substr(key_cursor.size()), first)))
+        return fail(Code::bad_request, "'" + query.cursor + "' is not a cursor of this listing");
+    first = std::max(first, query.from);
+    Listed listed = ask_range(query, first);
+    if (listed.is_partial && listed.is_building) {
+        // An empty page lets the caller stop.
+        const Instant until = steady_now() + while_index_is_built;
+        while (steady_now() < until) poll(until - steady_now());
+        return KeyPage{.cursor = std::string(key_cursor) + to_hex(first)};
+    }
+    if (listed.error) return std::unexpected(*listed.error);
+    Bytes next;
+    auto page = to_page(query, listed, next);
+    if (page && !next.empty()) page->cursor = std::string(key_cursor) + to_hex(next);
+    return page;
+}
+
+Listed Client::Parts::ask_range(const KeyQuery& query, const Bytes& first) {
+    std::vector<std::vector<Listers>> listers;
+    std::set<std::string> all;
+    std::size_t spare = SIZE_MAX;
+    for (std::uint32_t partition = 0; partition < ring_routes.partitions(); ++partition)
+        for (const Listers& one :
+             listers.emplace_back(listers_of(ring_routes, static_cast<std::uint16_t>(partition)))) {
+            all.insert(one.addresses.begin(), one.addresses.end());
+            spare = std::min(spare, one.addresses.size() - one.needed);
+        }
+    // In a large cluster each node has only a share of the page.
+    const std::size_t limit = std::clamp(query.limit, 1U, most_keys);
+    const std::size_t share =
+        limit * ring_routes.replication().copies / std::max<std::size_t>(all.size(), 1) + 8;
+    const wire::RangeRequest request{query.prefix, query.sorted, first, query.to,
+                                     static_cast<std::uint32_t>(std::min(limit, share))};
+    Listed listed;
+    listed.is_range = true;
+    listed.owners.resize(ring_routes.partitions());
+    std::map<std::string, std::vector<std::uint16_t>> complete;
+    Error last{Code::busy, "copies are being rebuilt; try again, or see dyn-repair status"};
+    for (auto& completion : ask_enough({all.begin(), all.end()}, request, all.size() - spare)) {
+        const std::string address = completion.address;
+        auto reply = reply_as<wire::RangeReply>(std::move(completion));
+        if (!reply) {
+            last = reply.error();
+            if (last.code == Code::timed_out || last.code == Code::unreachable)
+                silent.insert(address);
+            if (last.code == Code::unknown_op)
+                last.message =
+                    address + " runs an older release; upgrade it, or sort the plain listing";
+            continue;
+        }
+        listed.is_building = listed.is_building || reply->building;
+        if (reply->partitions.empty())
+            last.message = address + " has no index of keys, or no complete copy; see its log";
+        for (const std::uint16_t partition : reply->partitions)
+            if (partition < listed.owners.size()) ++listed.owners[partition];
+        complete[address] = std::move(reply->partitions);
+        listed.pages.push_back(std::move(*reply));
+    }
+    for (unsigned partition = 0; partition < listers.size() && !listed.error; ++partition)
+        for (const Listers& one : listers[partition]) {
+            const auto count = static_cast<std::size_t>(
+                std::ranges::count_if(one.addresses, [&](const std::string& address) {
+                    return std::ranges::binary_search(complete[address], partition);
+                }));
+            if (count >= one.needed) continue;
+            listed.is_partial = true;
+            if (query.r > 0 && listed.owners[partition] >= query.r) continue;
+            listed.error = last.code == Code::not_permitted
+                               ? last
+                               : too_few_listers(partition, count, one.addresses.size(), one.needed,
+                                                 last.message);
+        }
+    return listed;
+}
+
+Result<KeyPage> Client::Parts::list_partition(const KeyQuery& query, const Place& place) {
+    const auto partition = static_cast<std::uint16_t>(place.partition);
     const auto lists = query.node.empty() ? listers_of(ring_routes, partition)
                                           : std::vector<Listers>{{{query.node}, 1}};
     std::vector<std::string> addresses;
@@ -144,14 +292,20 @@ Result<KeyPage> Client::Parts::list(const KeyQuery& query, bool learns_ring) {
             addresses, [this](const std::string& address) { return !silent.contains(address); });
         enough = std::min(enough, std::max<std::size_t>(query.r, static_cast<std::size_t>(heard)));
     }
-    const wire::KeysRequest request{.partition = partition,
-                                    .first = place->row,
-                                    .prefix = query.prefix,
-                                    .limit = std::clamp(query.limit, 1u, most_keys),
-                                    .level = static_cast<std::uint8_t>(query.tree_level),
-                                    .node = query.tree_node,
-                                    .allow_lost = true};
-    std::vector<wire::KeysReply> pages;
+    wire::KeysRequest request{.partition = partition,
+                              .first = place.row,
+                              .prefix = query.prefix,
+                              .limit = std::clamp(query.limit, 1u, most_keys),
+                              .level = static_cast<std::uint8_t>(query.tree_level),
+                              .node = query.tree_node,
+                              .allow_lost = true};
+    if (query.states && ring_routes.stable(partition))
+        for (const NodeId& owner : ring_routes.owners(partition))
+            if (const Member* const member = ring_routes.find(owner);
+                request.states_from.empty() && member && !silent.contains(member->client_address))
+                request.states_from = owner.bytes();
+    Listed listed;
+    std::vector<wire::KeysReply>& pages = listed.pages;
     std::set<std::string> answered;
     Error last;
     for (auto& completion : ask_enough(addresses, request, enough)) {
@@ -165,7 +319,6 @@ Result<KeyPage> Client::Parts::list(const KeyQuery& query, bool learns_ring) {
         last = page.error();
         if (last.code == Code::timed_out || last.code == Code::unreachable) silent.insert(address);
     }
-    bool is_partial = false;
     for (const Listers& listers : lists) {
         const auto count = !query.node.empty()
                                ? pages.size()
@@ -174,48 +327,57 @@ Result<KeyPage> Client::Parts::list(const KeyQuery& query, bool learns_ring) {
                                          return answered.contains(address);
                                      }));
         if (count >= listers.needed) continue;
-        is_partial = true;
+        listed.is_partial = true;
         if (query.r > 0 && pages.size() >= query.r) continue;
         if (last.code == Code::not_permitted) return std::unexpected(last);
         ring.reset();  // it may be outdated and have the wrong owners
-        return fail(Code::quorum_not_met,
-                    "partition " + std::to_string(partition) + ": " + std::to_string(count) +
-                        " of its " + std::to_string(listers.addresses.size()) +
-                        " owners answered, a listing needs " +
-                        std::to_string(query.r > 0 ? std::min<std::size_t>(query.r, listers.needed)
-                                                   : listers.needed) +
-                        "; " + last.message);
+        return std::unexpected(too_few_listers(
+            partition, count, listers.addresses.size(),
+            query.r > 0 ? std::min<std::size_t>(query.r, listers.needed) : listers.needed,
+            last.message));
     }
-    auto page = to_page(query, partition, pages);
-    if (page) page->partial = is_partial;
+    listed.owners.assign(ring_routes.partitions(), static_cast<unsigned>(pages.size()));
+    Bytes next;
+    auto page = to_page(query, listed, next);
+    if (!page) return page;
+    for (KeyInfo& info : page->keys) info.partition = partition;
+    if (!next.empty())
+        page->cursor = to_text({partition, next});
+    else if (!query.partition && partition + 1 < ring_routes.partitions())
+        page->cursor = to_text({partition + 1U, {}});
     return page;
 }
 
-Result<KeyPage> Client::Parts::to_page(const KeyQuery& query, unsigned partition,
-                                       const std::vector<wire::KeysReply>& pages) {
+Result<KeyPage> Client::Parts::to_page(const KeyQuery& query, Listed& listed, Bytes& next) {
     KeyPage page;
-    page.lost = std::ranges::any_of(pages, &wire::KeysReply::lost);
-    Bytes next;
-    std::vector<KeyInfo> keys;
+    page.lost = std::ranges::any_of(listed.pages, &wire::KeysReply::lost);
+    page.partial = listed.is_partial;
+    std::vector<Row> rows = joined(listed.pages, query.sorted, next);
+    if (const unsigned limit = std::clamp(query.limit, 1U, most_keys);
+        listed.is_range && rows.size() > limit) {
+        next = sort_key(*rows[limit].said, query.sorted);
+        rows.resize(limit);
+    }
+    const unsigned r = query.r != 0 ? query.r : ring_routes.replication().read_quorum;
+    std::vector<KeyInfo>& keys = page.keys;
+    keys.reserve(rows.size());
     std::vector<std::size_t> doubtful;
-    for (const auto& [row, what] : joined(pages, next)) {
-        keys.push_back(info_of(what.said, partition));
-        if (what.agree < pages.size())
+    for (const auto& [said, agree] : rows) {
+        const std::uint16_t partition = partition_of_row(ring_routes, said->row);
+        KeyInfo& info = keys.emplace_back(said->row.substr(position_bytes), said->values,
+                                          said->tombstone, partition, std::string(), said->bytes);
+        if (agree < listed.owners[partition]) {
             doubtful.push_back(keys.size() - 1);
-        else
-            keys.back().digest = to_hex(what.said.digest);
+            continue;
+        }
+        info.digest = to_hex(said->digest);
+        if (agree >= r) info.state.octets = std::move(said->state);
     }
     if (query.node.empty())
         if (const auto settled = settle(keys, doubtful, query.r, page.lost); !settled)
             return std::unexpected(settled.error());
     // Keys that no owner holds any more: they were removed during the listing.
     std::erase_if(keys, [](const KeyInfo& info) { return info.key.empty(); });
-    page.keys = std::move(keys);
-    const bool more = !query.partition && partition + 1 < ring_routes.partitions();
-    if (!next.empty())
-        page.cursor = to_text({partition, next});
-    else if (more)
-        page.cursor = to_text({partition + 1, {}});
     return page;
 }
 

@@ -21,6 +21,9 @@
 
 namespace dynamo {
 
+struct Listed;
+struct ListingPlace;
+
 struct Client::Parts : std::enable_shared_from_this<Parts> {
     using Completion = Session::Completion;
     using Done = std::function<void(Completion&&)>;
@@ -74,8 +77,14 @@ struct Client::Parts : std::enable_shared_from_this<Parts> {
     /// Asks for the ring, for calls that need it whatever the routing is.
     [[nodiscard]] Result<void> learn_ring();
     [[nodiscard]] Result<KeyPage> list(const KeyQuery& query, bool learns_ring);
-    [[nodiscard]] Result<KeyPage> to_page(const KeyQuery& query, unsigned partition,
-                                          const std::vector<wire::KeysReply>& pages);
+    [[nodiscard]] Result<KeyPage> list_partition(const KeyQuery& query, const ListingPlace& place);
+    /// Asks each node once. Returns nothing if the partitions have to be listed one by one.
+    [[nodiscard]] std::optional<Result<KeyPage>> list_by_index(const KeyQuery& query,
+                                                               const ListingPlace& place);
+    [[nodiscard]] Result<KeyPage> list_sorted(const KeyQuery& query);
+    [[nodiscard]] Listed ask_range(const KeyQuery& query, const Bytes& first);
+    /// Merges the owners' pages, and sets `next` to the row or key at which the next page begins.
+    [[nodiscard]] Result<KeyPage> to_page(const KeyQuery& query, Listed& listed, Bytes& next);
     /// Reads the keys at these places, on which owners differ, and corrects their entries. Sets
     /// `lost` if one of them is lost.
     [[nodiscard]] Result<void> settle(std::vector<KeyInfo>& keys,
@@ -106,6 +115,7 @@ struct Client::Parts : std::enable_shared_from_this<Parts> {
     std::uint64_t octets = 0;      ///< of all frames, sent and received
     std::optional<RingState> ring;  ///< the ring that learn_ring() last received
     Routes ring_routes;             ///< those of its current version
+    bool lists_by_index = true;     ///< the present listing has not failed to
     struct Caller {
         Done done;
         RequestId id = 0;  ///< 0: it is outside the window

@@ -20,8 +20,8 @@
 namespace dynamo::recipes {
 namespace {
 
-constexpr std::array<std::string_view, 5> known = {"DYN_SEEDS", "DYN_CLUSTER", "DYN_TIMEOUT",
-                                                   "DYN_KEY", "DYN_DAEMON_KEYS"};
+constexpr std::array<std::string_view, 6> known = {"DYN_SEEDS", "DYN_CLUSTER",     "DYN_TIMEOUT",
+                                                   "DYN_KEY",   "DYN_DAEMON_KEYS", "DYN_ZONE"};
 
 std::string variable(const char* name) {
     const char* const value = std::getenv(name);
@@ -227,7 +227,9 @@ Result<ClientOptions> options_from_environment(const std::string& profile) {
     if (!keys) {
         return std::unexpected(keys.error());
     }
-    ClientOptions options{.cluster = found.setting("DYN_CLUSTER"), .keys = std::move(*keys)};
+    ClientOptions options{.cluster = found.setting("DYN_CLUSTER"),
+                          .keys = std::move(*keys),
+                          .zone = found.setting("DYN_ZONE")};
     if (auto seeds = split_at_commas(found.setting("DYN_SEEDS")); !seeds.empty()) {
         options.seeds = std::move(seeds);
     }

@@ -84,10 +84,15 @@ struct GetRequest {
     Bytes key;
     std::uint32_t r = 0;  ///< 0: the cluster's R
     bool trace = false;   ///< return which nodes were asked, and when each answered
+    /// The client asks R owners of this ring version itself: answer with the own copy, if it
+    /// counts.
+    std::uint64_t ring = 0;
+    bool brief = false;  ///< with `ring`: only `digest` and `fence` are wanted
     static constexpr std::string_view op = "get";
     static constexpr auto fields(auto&& use) {
         return use(bin("key", &GetRequest::key), field("r", &GetRequest::r),
-                   field("trace", &GetRequest::trace));
+                   field("trace", &GetRequest::trace), field("ring", &GetRequest::ring),
+                   field("brief", &GetRequest::brief));
     }
 };
 /// One version, as clients receive it.
@@ -112,11 +117,15 @@ struct GetReply {
     std::uint64_t clock_entries = 0;
     std::vector<TraceStep> trace;
     bool is_counter = false;  ///< its one value is a total
+    /// If this is one owner's copy and not the answer of R: 1 + its fence number. Otherwise 0.
+    std::uint64_t fence = 0;
+    Bytes digest;  ///< with `fence`: equal for equal copies; empty: the copy does not count
     static constexpr Traits traits{.shows_records = true};
     static constexpr auto fields(auto&& use) {
         return use(field("versions", &GetReply::versions), bin("context", &GetReply::context),
                    field("clock_entries", &GetReply::clock_entries),
-                   field("trace", &GetReply::trace), field("is_counter", &GetReply::is_counter));
+                   field("trace", &GetReply::trace), field("is_counter", &GetReply::is_counter),
+                   field("fence", &GetReply::fence), bin("digest", &GetReply::digest));
     }
 };
 
@@ -307,12 +316,14 @@ struct KeysRequest {
     std::uint8_t level = 0;
     std::uint32_t node = 0;
     bool allow_lost = false;  ///< list what is left of a lost partition instead of failing
+    Bytes states_from;        ///< the node with this id adds the states to its rows
     static constexpr std::string_view op = "keys";
     static constexpr auto fields(auto&& use) {
         return use(field("partition", &KeysRequest::partition), bin("first", &KeysRequest::first),
                    bin("prefix", &KeysRequest::prefix), field("limit", &KeysRequest::limit),
                    field("level", &KeysRequest::level), field("node", &KeysRequest::node),
-                   field("allow_lost", &KeysRequest::allow_lost));
+                   field("allow_lost", &KeysRequest::allow_lost),
+                   bin("states_from", &KeysRequest::states_from));
     }
 };
 struct KeyRow {
@@ -321,10 +332,11 @@ struct KeyRow {
     std::uint32_t values = 0;  ///< number of differing live values; 0: deleted
     bool tombstone = false;    ///< one of its versions is a delete
     std::uint64_t bytes = 0;   ///< of its values
+    Bytes state;  ///< as in StateReply, if it was asked for and the key is not consistent
     static constexpr auto fields(auto&& use) {
         return use(bin("row", &KeyRow::row), bin("digest", &KeyRow::digest),
                    field("values", &KeyRow::values), field("tombstone", &KeyRow::tombstone),
-                   field("bytes", &KeyRow::bytes));
+                   field("bytes", &KeyRow::bytes), bin("state", &KeyRow::state));
     }
 };
 struct KeysReply {
@@ -335,6 +347,36 @@ struct KeysReply {
     static constexpr auto fields(auto&& use) {
         return use(field("rows", &KeysReply::rows), bin("next", &KeysReply::next),
                    field("lost", &KeysReply::lost));
+    }
+};
+
+/// Returns a page of the keys with a prefix that this one node holds, of all its partitions, from
+/// its index of keys.
+struct RangeRequest {
+    Bytes prefix;
+    bool sorted = false;      ///< in the order of keys; otherwise in that of rows
+    Bytes first;              ///< the key or the row to start at
+    Bytes last;               ///< only keys before this one; empty: no bound
+    std::uint32_t limit = 0;  ///< as in KeysRequest
+    static constexpr std::string_view op = "range";
+    static constexpr auto fields(auto&& use) {
+        return use(bin("prefix", &RangeRequest::prefix), field("sorted", &RangeRequest::sorted),
+                   bin("first", &RangeRequest::first), bin("last", &RangeRequest::last),
+                   field("limit", &RangeRequest::limit));
+    }
+};
+/// `next` is a key if the request was sorted.
+struct RangeReply : KeysReply {
+    /// Partitions whose copies here are complete. The rows are of these. None without an index, or
+    /// if too many keys have the prefix to be put in the order of rows.
+    std::vector<std::uint16_t> partitions;
+    bool building = false;  ///< the index is being built: ask again
+
+    static constexpr auto fields(auto&& use) {
+        return KeysReply::fields([&](const auto&... of_keys) {
+            return use(of_keys..., field("partitions", &RangeReply::partitions),
+                       field("building", &RangeReply::building));
+        });
     }
 };
 
@@ -421,18 +463,20 @@ struct ErrorReply {
     }
 };
 
-using ClientRequest = std::variant<
-    HelloRequest, GetRequest, PutRequest, DelRequest, RingRequest, StatsRequest, StatusRequest,
-    StageRequest, PlanRequest, CommitRequest, PeekRequest, KeysRequest, TreeRequest, RootsRequest,
-    StateRequest, MergeRequest, RepairRequest, ThrottleRequest, FlushRequest, ScrubRequest,
-    CheckRequest, GcRequest, JobRequest, JobsRequest, DrainRequest, KeyJobRequest, TimedPutRequest,
-    AddRequest, WatchRequest, StoredKeysRequest, LostRequest, AcceptLossRequest, SetCounterRequest>;
+using ClientRequest =
+    std::variant<HelloRequest, GetRequest, PutRequest, DelRequest, RingRequest, StatsRequest,
+                 StatusRequest, StageRequest, PlanRequest, CommitRequest, PeekRequest, KeysRequest,
+                 TreeRequest, RootsRequest, StateRequest, MergeRequest, RepairRequest,
+                 ThrottleRequest, FlushRequest, ScrubRequest, CheckRequest, GcRequest, JobRequest,
+                 JobsRequest, DrainRequest, KeyJobRequest, TimedPutRequest, AddRequest,
+                 WatchRequest, StoredKeysRequest, LostRequest, AcceptLossRequest, SetCounterRequest,
+                 RangeRequest>;
 using ClientReply =
     std::variant<ErrorReply, HelloReply, GetReply, PutReply, DelReply, RingReply, StatsReply,
                  StatusReply, StageReply, PlanReply, CommitReply, PeekReply, KeysReply,
                  TreeNodesReply, RootsReply, StateReply, MergeReply, RepairReply, ThrottleReply,
                  FlushReply, ScrubReply, CheckReply, GcReply, JobReply, JobsReply, DrainReply,
                  KeyJobReply, TimedPutReply, AddReply, WatchReply, StoredKeysReply, LostReply,
-                 AcceptLossReply, SetCounterReply>;
+                 AcceptLossReply, SetCounterReply, RangeReply>;
 
 }  // namespace dynamo::wire

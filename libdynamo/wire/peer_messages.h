@@ -75,6 +75,35 @@ struct WriteReply {
     }
 };
 
+/// A client's write that the sender has not stored yet. The receiver stores it only if the state
+/// covers all that it holds (daemon/node/coordination/conditional_round.h).
+struct ConditionalWrite : WriteRequest {
+    std::uint64_t run = 0;  ///< of the receiver; another run stores nothing
+    static constexpr auto fields(auto&& use) {
+        return WriteRequest::fields([&](const auto&... of_write) {
+            return use(of_write..., field("run", &ConditionalWrite::run));
+        });
+    }
+};
+struct ConditionalReply {
+    enum class Verdict : std::uint8_t {
+        accepted = 0,  ///< a WriteReply follows after the commit
+        declined = 1,  ///< it is not stored, and never will be
+        unknown = 2,   ///< it may have been stored
+    };
+    std::uint64_t id = 0;
+    Verdict verdict = Verdict::unknown;
+    static constexpr Traits traits{.leaves_early = true};
+    static constexpr auto fields(auto&& use) {
+        return use(field("id", &ConditionalReply::id),
+                   field("verdict", &ConditionalReply::verdict));
+    }
+};
+template <>
+struct LastOf<ConditionalReply::Verdict> {
+    static constexpr ConditionalReply::Verdict value = ConditionalReply::Verdict::unknown;
+};
+
 /// Forwards a client's write that the first node may not coordinate (paper section 4.5), at most
 /// once.
 ///
@@ -162,11 +191,14 @@ struct ExchangeOffer {
     /// The sender keeps none of these records: the receiver sends nothing back, and reports what it
     /// cannot store.
     bool hands_over = false;
+    bool wants_run =
+        false;  ///< the sender lacks most of these rows, and is idle: send many at once
     static constexpr auto fields(auto&& use) {
         return use(field("id", &ExchangeOffer::id), field("partition", &ExchangeOffer::partition),
                    bin("first", &ExchangeOffer::first), bin("last", &ExchangeOffer::last),
                    field("items", &ExchangeOffer::items),
-                   field("hands_over", &ExchangeOffer::hands_over));
+                   field("hands_over", &ExchangeOffer::hands_over),
+                   field("wants_run", &ExchangeOffer::wants_run));
     }
 };
 /// The complete state of one key.
@@ -188,14 +220,16 @@ struct ExchangeReply {
     std::uint64_t fence = 0;            ///< the fence number at which they were read
     /// The sender asks for a pause of this length before the next offer (section 6.5).
     std::uint64_t rest_us = 0;
-    std::int64_t lost_ms = 0;  ///< Loss::lost_ms of the partition, unless it was accepted
+    std::int64_t lost_ms = 0;    ///< Loss::lost_ms of the partition, unless it was accepted
+    std::uint64_t checksum = 0;  ///< of `states`; 0: none
     static constexpr Traits traits{.shows_records = true};
     static constexpr auto fields(auto&& use) {
         return use(field("id", &ExchangeReply::id), field("status", &ExchangeReply::status),
                    bin("want", &ExchangeReply::want), bin("resume", &ExchangeReply::resume),
                    field("states", &ExchangeReply::states), field("fence", &ExchangeReply::fence),
                    field("rest_us", &ExchangeReply::rest_us),
-                   field("lost_ms", &ExchangeReply::lost_ms));
+                   field("lost_ms", &ExchangeReply::lost_ms),
+                   field("checksum", &ExchangeReply::checksum));
     }
 };
 
@@ -357,7 +391,7 @@ using PeerMessage =
                  Ping, Pong, GossipDigest, GossipState, ExchangeOffer, ExchangeReply, TreeOffer,
                  TreeReply, FenceAsk, FenceReply, PurgeOffer, PurgeReply, PurgeOrder, VoteAsk,
                  VoteReply, IdentityNotice, Places, RegisterAsk, RegisterReply, RegisterRowsAsk,
-                 RegisterRowsReply, LossTable>;
+                 RegisterRowsReply, LossTable, ConditionalWrite, ConditionalReply>;
 
 /// The sender, the receiver and the sender's ring, once per peer frame. A frame for another cluster
 /// or another node is dropped unread.

@@ -45,8 +45,9 @@ enum class Stores : std::uint32_t {
     ends = 2,         ///< format 2: versions that end, and subtotals
     registers = 3,    ///< registers (daemon/node/registers), and rules for prefixes
     replication = 4,  ///< rings with another N, R or W, and with forced removals
+    conditional = 5,  ///< writes on a condition (ConditionalWrite)
 };
-inline constexpr Stores newest_stored = Stores::replication;
+inline constexpr Stores newest_stored = Stores::conditional;
 [[nodiscard]] Bytes encode(const Object& object);
 /// Returns whether releases that know only format 1 cannot read the object.
 [[nodiscard]] bool needs_longer_format(const Object& object);

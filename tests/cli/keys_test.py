@@ -34,6 +34,33 @@ class Keys(Tools):
                          sorted(row.split("\t")[0] for row in rows
                                 if row.split("\t")[3] == partition))
 
+    def test_the_index_changes_no_order(self):
+        self.fill("order:", 1500)
+        self.listed("--sorted", "--limit", "1")
+        self.assertEqual(self.listed("--prefix", "order:"),
+                         [key for key in self.listed() if key.startswith("order:")])
+
+    def test_sorted_ranges(self):
+        self.fill("range:", 2500)
+        self.ok("dyn-del", "range:11")
+        keys = sorted({f"range:{number}" for number in range(2500)} - {"range:11"})
+        self.assertEqual(self.listed("--prefix", "range:", "--sorted"), keys)
+        self.assertEqual(self.listed("--from", "range:109", "--to", "range:1101"),
+                         [key for key in keys if "range:109" <= key < "range:1101"])
+        page = self.ok("dyn-keys", "--from", "range:", "--limit", "3", "--format", "ndjson")
+        cursor = json.loads(page.splitlines()[-1])["cursor"]
+        self.assertEqual(self.listed("--prefix", "range:", "--sorted", "--cursor", cursor), keys[3:])
+        self.exits(2, "dyn-keys", "--cursor", cursor)
+        self.exits(2, "dyn-keys", "--from", "b", "--to", "a")
+
+    def test_one_level(self):
+        self.fill("tree/large/", 2500)
+        for key in "tree/a", "tree/gone/1", "tree/large", "tree/large0", "tree/z/1/2", "tree/z/2":
+            self.ok("dyn-put", key, "v")
+        self.ok("dyn-del", "tree/gone/1")
+        self.assertEqual(self.listed("--prefix", "tree/", "--delimiter", "/"),
+                         ["tree/a", "tree/large", "tree/large/", "tree/large0", "tree/z/"])
+
     def test_a_cursor_goes_on_where_a_page_ended(self):
         self.fill("page:", 300)
         keys, cursor = [], None

@@ -36,12 +36,12 @@ NodeId sender_of(std::uint8_t kind) {
 /// The operation whose reply that alternative is.
 std::string_view op_of_reply(const wire::ClientReply& reply) {
     // An error may be the reply to any operation.
-    constexpr std::array<std::string_view, 34> ops = {
-        "get",    "hello", "get",         "put",    "del",         "ring",       "stats",
-        "status", "stage", "plan",        "commit", "peek",        "keys",       "tree",
-        "roots",  "state", "merge",       "repair", "throttle",    "flush",      "scrub",
-        "check",  "gc",    "job",         "jobs",   "drain",       "key_job",    "put_ttl",
-        "add",    "watch", "stored_keys", "lost",   "accept_loss", "set_counter"};
+    constexpr std::array<std::string_view, 35> ops = {
+        "get",    "hello", "get",         "put",    "del",         "ring",        "stats",
+        "status", "stage", "plan",        "commit", "peek",        "keys",        "tree",
+        "roots",  "state", "merge",       "repair", "throttle",    "flush",       "scrub",
+        "check",  "gc",    "job",         "jobs",   "drain",       "key_job",     "put_ttl",
+        "add",    "watch", "stored_keys", "lost",   "accept_loss", "set_counter", "range"};
     static_assert(std::variant_size_v<wire::ClientReply> == ops.size());
     return ops[reply.index()];
 }
@@ -49,6 +49,7 @@ std::string_view op_of_reply(const wire::ClientReply& reply) {
 bool is_request(const wire::PeerMessage& message) {
     return std::holds_alternative<wire::ReadRequest>(message) ||
            std::holds_alternative<wire::WriteRequest>(message) ||
+           std::holds_alternative<wire::ConditionalWrite>(message) ||
            std::holds_alternative<wire::ForwardRequest>(message) ||
            std::holds_alternative<wire::ExchangeOffer>(message);
 }

@@ -61,7 +61,7 @@ TEST(section_4_5, is_successful_when_w_minus_1_others_have_responded) {
     TestCluster rig;
     std::size_t arrived = 0;
     rig.filter = [&](std::size_t, std::size_t, const wire::PeerMessage& message) {
-        return !std::holds_alternative<wire::WriteRequest>(message) || ++arrived <= 1;
+        return !test::is_write(message) || ++arrived <= 1;
     };
     const std::size_t request = rig.ask(0, wire::PutRequest{.key = "k", .value = "v", .w = 2});
     rig.settle();

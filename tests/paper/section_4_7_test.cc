@@ -14,7 +14,7 @@ TEST(section_4_7, synchronizes_replicas_though_no_hint_ever_arrives) {
     TestCluster rig({.nodes = 3, .cluster = {.partitions = 2}});
     // Writes of any kind never reach node 3; what anti-entropy sends does.
     rig.filter = [](std::size_t, std::size_t to, const wire::PeerMessage& message) {
-        return to != 2 || !std::holds_alternative<wire::WriteRequest>(message);
+        return to != 2 || !test::is_write(message);
     };
     for (int i = 0; i < 5; ++i) (void)rig.put(0, "key " + std::to_string(i), "v");
     EXPECT_TRUE(rig.stored(2, "key 0").siblings.empty());

@@ -38,7 +38,9 @@ file(GLOB scenarios CONFIGURE_DEPENDS scenarios/*.txt)
 add_test(NAME sim_scenarios COMMAND dyn-sim --scenario ${scenarios})
 add_test(NAME sim_scenarios_with_shards COMMAND dyn-sim --loops 3 --scenario ${scenarios})
 add_test(NAME sim_seeds COMMAND dyn-sim --seeds 1..400 --jobs 2 --check-determinism --require-marks)
-add_test(NAME sim_planted COMMAND dyn-sim --planted --jobs 2 --scenario ${scenarios})
+# When it gets slow, write found_by.txt anew: ctest -V -R sim_planted | sed -n 's/.*found: //p'
+add_test(NAME sim_planted COMMAND dyn-sim --planted --jobs 2 --scenario ${scenarios}
+                                  --found-before ${CMAKE_CURRENT_SOURCE_DIR}/found_by.txt)
 # The core is free of I/O because nothing here could do it: no ZeroMQ, no Berkeley DB.
 add_test(NAME sim_links_no_transport_and_no_engine
          COMMAND sh -c "! ldd $<TARGET_FILE:dyn-sim> | grep -E 'zmq|libdb'")

@@ -309,6 +309,11 @@ void Cluster::announced(unsigned node, const std::vector<Disk::Change>& changes)
     }
 }
 
+void Cluster::proposed(unsigned node, const wire::ConditionalWrite& write) {
+    if (is_in_ledger(write.key))
+        world_.ledger.proposed(node, write.key, *wire::decode_object(write.object));
+}
+
 void Cluster::committed(unsigned node, const std::vector<Disk::Change>& changes) {
     // The note is committed last, by the first shard.
     const bool gives_up = std::ranges::any_of(changes, is_giving_up) ||

@@ -95,6 +95,7 @@ class Cluster final : public Surroundings {
     void send_peer(unsigned from, const std::string& address, wire::Frames frames) override;
     void send_client(unsigned from, ClientHandle client, wire::Frames frames) override;
     void announced(unsigned node, const std::vector<Disk::Change>& changes) override;
+    void proposed(unsigned node, const wire::ConditionalWrite& write) override;
     void committed(unsigned node, const std::vector<Disk::Change>& changes) override;
     void saved_ring(unsigned node, const RingState& ring) override;
     void replied(unsigned node, ClientHandle client, const wire::Reply& reply,

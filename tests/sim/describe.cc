@@ -39,6 +39,14 @@ struct Words {
         return "write " + number(m.id % 100000) + " " + m.key + " for " + brief(m.hint_for) + " " +
                object(m.object);
     }
+    std::string operator()(const wire::ConditionalWrite& m) const {
+        return "conditional " + (*this)(static_cast<const wire::WriteRequest&>(m));
+    }
+    std::string operator()(const wire::ConditionalReply& m) const {
+        constexpr std::array<const char*, 3> verdicts = {" accepted", " declined", " unknown"};
+        return "verdict " + number(m.id % 100000) +
+               verdicts.at(static_cast<std::size_t>(m.verdict));
+    }
     std::string operator()(const wire::WriteReply& m) const {
         return "write-reply " + number(m.id % 100000) + " status " +
                number(static_cast<std::uint64_t>(m.status));
@@ -114,7 +122,7 @@ struct Words {
     }
 
     std::string operator()(const wire::GetRequest& m) const {
-        return "get " + m.key + " r=" + number(m.r);
+        return "get " + m.key + " r=" + number(m.r) + (m.ring != 0 ? " own copy" : "");
     }
     std::string operator()(const wire::PutRequest& m) const {
         return "put " + m.key + " \"" + m.value.substr(0, 24) + "\" mode " +

@@ -151,12 +151,21 @@ void Ledger::mint(unsigned node, const Bytes& key, const Sibling& sibling, Write
                       show(key, number) + " was reported as not applied, and is stored now");
 }
 
+void Ledger::proposed(unsigned node, const Bytes& key, const Object& state) {
+    keys_[key].proposals[state.siblings.front().dot] = {node, state};
+}
+
 void Ledger::announced(const Where& where, const Bytes& key, const Object& before,
                        const Object& after) {
     const Sibling* fresh = nullptr;
+    const std::pair<unsigned, Object>* proposal = nullptr;
     for (const Sibling& sibling : after.siblings) {
         if (find(key, sibling.dot)) continue;
-        if (sibling.dot.actor.node != where.id || fresh)
+        const auto& proposals = keys_[key].proposals;
+        if (const auto found = proposals.find(sibling.dot);
+            found != proposals.end() && found->second.second.siblings.front() == sibling)
+            proposal = &found->second;
+        if ((sibling.dot.actor.node != where.id && !proposal) || fresh)
             verdict_.fail(rule::invented, key,
                           node_name(where.node) + " stores \"" + sibling.value +
                               "\", which its coordinator has not written");
@@ -170,7 +179,9 @@ void Ledger::announced(const Where& where, const Bytes& key, const Object& befor
     const WriteSet gone_before = superseded(key, before);
     WriteSet effect = superseded(key, known);
     effect.remove(gone_before);
-    mint(where.node, key, *fresh, std::move(effect), read_siblings(key, known));
+    if (proposal) effect.add(superseded(key, proposal->second));
+    mint(proposal ? proposal->first : where.node, key, *fresh, std::move(effect),
+         read_siblings(key, known));
     counts_.minted_by_stand_in += where.hint;
 }
 

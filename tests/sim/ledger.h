@@ -97,6 +97,9 @@ class Ledger {
         bool hint = false;  ///< kept for an owner, not its own record
     };
     void announced(const Where& where, const Bytes& key, const Object& before, const Object& after);
+    /// A node asks others to store the state if they hold no more. Its one version counts as minted
+    /// when any node stores it.
+    void proposed(unsigned node, const Bytes& key, const Object& state);
     /// A node committed `after` where it had `before`; notes what was minted and checks the state.
     void committed(unsigned node, const NodeId& id, const Bytes& key, const Object& before,
                    const Object& after, bool hint);
@@ -152,6 +155,7 @@ class Ledger {
         std::vector<Object> states;
         WriteSet purged;
         std::size_t commits = 0;
+        std::map<Dot, std::pair<unsigned, Object>> proposals;
     };
     /// `effect`: what the minting was seen to supersede.
     void mint(unsigned node, const Bytes& key, const Sibling& sibling, WriteSet effect,

@@ -5,6 +5,7 @@
 #include <CLI/CLI.hpp>
 #include <csignal>
 #include <cstdio>
+#include <filesystem>
 #include <fstream>
 #include <string>
 #include <thread>
@@ -33,6 +34,7 @@ struct Arguments {
     bool check_determinism = false;
     bool require_marks = false;
     std::string plant;
+    std::string found_before;
     bool planted = false;
     bool list_planted = false;
     std::vector<std::string> scenarios;
@@ -124,6 +126,8 @@ bool run_recording(const std::string& file, std::istream& in, Bug bug, bool trac
         run(recording.setup, recording.plan, trace ? Trace::Mode::print : Trace::Mode::hash);
     const std::string violated = outcome.violation ? outcome.violation->rule : "";
     if (trace) print_outcome(outcome);
+    // What it names holds for its own bug only.
+    if (bug != Bug::none) recording.violates.clear();
     if (violated == recording.violates) return true;
     std::printf("%s: should violate %s\n", file.c_str(),
                 recording.violates.empty() ? "nothing" : recording.violates.c_str());
@@ -197,27 +201,48 @@ int run_many(const Arguments& arguments, Range seeds, Bug bug) {
     return result;
 }
 
-/// Runs these seeds until one finds the bug, and prints it.
+void print_found(const PlantedBug& bug, const std::string& by) {
+    std::printf("found: %s %s\n", std::string(bug.name).c_str(), by.c_str());
+}
+
+/// Runs these seeds until one finds the bug.
 bool find_by_seeds(const PlantedBug& bug, const Arguments& arguments, Range seeds) {
     const Summary summary = run_all({seeds, arguments.jobs, bug.bug, false, 1});
     if (summary.failures.empty()) return false;
-    std::printf("%-30s %6s  %s\n", std::string(bug.name).c_str(),
-                std::to_string(summary.failures.front().seed).c_str(),
-                summary.failures.front().violation.rule.c_str());
+    std::printf("violates %s\n", summary.failures.front().violation.rule.c_str());
+    print_found(bug, std::to_string(summary.failures.front().seed));
     return true;
 }
 
-/// True when the planted bug is found: soon by a seed, or by one of the scenarios, which says how,
-/// or by many seeds.
+/// `name`: of the only scenario to try; empty: all.
+bool find_by_scenarios(const PlantedBug& bug, const Arguments& arguments, const std::string& name) {
+    return std::ranges::any_of(arguments.scenarios, [&](const std::string& file) {
+        const std::string its = std::filesystem::path(file).filename();
+        if ((!name.empty() && its != name) || run_scenario_file(file, bug.bug, arguments))
+            return false;
+        print_found(bug, its);
+        return true;
+    });
+}
+
+bool find_as_before(const PlantedBug& bug, const Arguments& arguments) {
+    std::ifstream in(arguments.found_before);
+    std::string name;
+    std::string by;
+    while (in >> name >> by) {
+        if (name != bug.name) continue;
+        if (by.ends_with(".txt")) return find_by_scenarios(bug, arguments, by);
+        return find_by_seeds(bug, arguments, {std::stoull(by), std::stoull(by)});
+    }
+    return false;
+}
+
+/// True when the planted bug is found: as before, or by a scenario, or by seeds. A scenario comes
+/// first because it finds the bug again after any change of the simulator.
 bool find_planted(const PlantedBug& bug, const Arguments& arguments) {
-    constexpr std::uint64_t few_seeds = 40;
-    const bool found = find_by_seeds(bug, arguments, {1, few_seeds}) ||
-                       std::ranges::any_of(arguments.scenarios,
-                                           [&](const auto& file) {
-                                               return !run_scenario_file(file, bug.bug, arguments);
-                                           }) ||
-                       find_by_seeds(bug, arguments, {few_seeds + 1, bug_seeds});
-    if (!found) std::printf("%-30s NOT FOUND\n", std::string(bug.name).c_str());
+    const bool found = find_as_before(bug, arguments) || find_by_scenarios(bug, arguments, {}) ||
+                       find_by_seeds(bug, arguments, {1, bug_seeds});
+    if (!found) std::printf("NOT FOUND: %s\n", std::string(bug.name).c_str());
     std::fflush(stdout);
     return found;
 }
@@ -225,17 +250,16 @@ bool find_planted(const PlantedBug& bug, const Arguments& arguments) {
 /// Each in a process of its own: some make the core's own checks fail, which ends the process.
 int run_planted(const Arguments& arguments) {
     int missed = 0;
-    std::printf("%-30s %6s  %s\n", "planted bug", "seed", "found as a violation of");
-    std::fflush(stdout);
+
     for (const PlantedBug& bug : planted_bugs) {
+        if (!arguments.plant.empty() && arguments.plant != bug.name) continue;
         std::fflush(stdout);
         const pid_t child = fork();
         if (child == 0) _exit(find_planted(bug, arguments) ? 0 : 1);
         int status = 0;
         if (child < 0 || waitpid(child, &status, 0) != child) return 1;
         if (WIFSIGNALED(status) && WTERMSIG(status) == SIGABRT)
-            std::printf("%-30s %6s  %s\n", std::string(bug.name).c_str(), "above",
-                        "a check of the core");
+            std::printf("a check of the core has found %s\n", std::string(bug.name).c_str());
         else
             missed += status != 0;
     }
@@ -313,6 +337,10 @@ int main(int argc, char** argv) {
     auto* planted = app.add_flag("--planted", arguments.planted,
                                  "find every planted bug, by seeds or by --scenario");
     auto* list = app.add_flag("--list-planted", arguments.list_planted, "list the planted bugs");
+    app.add_option(
+           "--found-before", arguments.found_before,
+           "with --planted: try first what this file has of the lines that began with 'found: '")
+        ->check(CLI::ExistingFile);
     app.add_option("--plant", arguments.plant, "run with this planted bug");
     try {
         app.parse(argc, argv);

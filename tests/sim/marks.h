@@ -67,6 +67,10 @@ enum class Mark : std::uint8_t {
     replication_changed,
     removal_forced,
     ring_forked,
+    condition_met,
+    condition_failed,
+    owners_agreed,
+    owners_differed,
     count_,
 };
 
@@ -128,6 +132,10 @@ inline constexpr std::array<std::string_view, static_cast<std::size_t>(Mark::cou
     "N, R or W changed",
     "members were removed without a majority",
     "the removed side made a ring of its own",
+    "a conditional write was accepted",
+    "a conditional write was not accepted",
+    "the owners that a client asked agreed",
+    "the owners that a client asked differed",
 };
 
 class Marks {

@@ -261,6 +261,10 @@ void Process::take_peer(const Packet& packet) {
                        describe(message));
         if (std::holds_alternative<wire::ForwardRequest>(message))
             world_.marks.hit(Mark::forwarded);
+        if (const auto* reply = std::get_if<wire::ConditionalReply>(&message))
+            world_.marks.hit(reply->verdict == wire::ConditionalReply::Verdict::accepted
+                                 ? Mark::condition_met
+                                 : Mark::condition_failed);
         if (const auto* reply = std::get_if<wire::TreeReply>(&message))
             if (reply->status == wire::PeerStatusCode::ok)
                 world_.marks.hit(reply->nodes.empty() ? Mark::trees_compared
@@ -476,6 +480,8 @@ void Process::send(const Outbox& outbox, const wire::PeerEnvelope& envelope, Bou
     std::vector<std::pair<std::string, wire::PeerFrame>> frames;
     for (const Outbox::ToPeer& peer : outbox.peers) {
         if (is_unheard(peer)) continue;
+        if (const auto* write = std::get_if<wire::ConditionalWrite>(&peer.message))
+            around_.proposed(index_, *write);
         auto at =
             std::ranges::find(frames, peer.address, [](const auto& frame) { return frame.first; });
         if (at == frames.end()) {

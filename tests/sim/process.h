@@ -52,6 +52,8 @@ class Surroundings {
     virtual void send_client(unsigned from, ClientHandle client, wire::Frames frames) = 0;
     /// What a transaction wrote may be sent to peers from now on; it is not committed yet.
     virtual void announced(unsigned node, const std::vector<Disk::Change>& changes) = 0;
+    /// The node sends a write that it has not stored.
+    virtual void proposed(unsigned node, const wire::ConditionalWrite& write) = 0;
     /// A transaction of the node is committed.
     virtual void committed(unsigned node, const std::vector<Disk::Change>& changes) = 0;
     /// The node has saved this ring.

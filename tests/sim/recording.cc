@@ -134,6 +134,7 @@ void fields(Operation& operation, const Visit& visit) {
     visit("node", operation.node), visit("any_node", operation.any_node);
     visit("resend", operation.resend), visit("padding", operation.padding);
     visit("timeout", operation.timeout), visit("ttl", operation.ttl);
+    visit("direct", operation.direct);
 }
 
 template <typename Visit>

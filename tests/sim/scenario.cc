@@ -161,6 +161,8 @@ std::string Story::options_of(const LineWords& words, Operation& operation) cons
             operation.mode = PutMode::context;
         } else if (word == "observe") {
             operation.mode = PutMode::observe;
+        } else if (word == "direct") {
+            operation.direct = true;
         } else if (word == "overwrite") {
             operation.overwrite = true;
         } else if (const auto ttl = setting(word, "ttl")) {

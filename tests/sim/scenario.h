@@ -10,6 +10,7 @@
 //     put ann milk via o1 blind -> ok         session, value, node, way; "w=3", "overwrite" too
 //     del ann via o1 context -> ok            answers: ok, or an error's name, or silence
 //     get bob via o2 -> milk bread            what it shows, tombstones left out; "none"
+//     get bob via o2 direct                   it asks that owner and the next ones itself
 //     get bob via o2 r=3 &                    "&": goes on without waiting for the answer
 //     await                                   waits for all of those
 //     change n1 | release n1                  a put or delete of a key with one winner;

@@ -13,6 +13,8 @@ namespace {
 
 constexpr std::uint64_t resent = 1'000'000;  ///< added to the number of an operation sent again
 
+constexpr std::uint64_t per_owner = 10 * resent;  ///< added for each further owner of a get
+
 std::string_view op_name(Operation::Kind kind) {
     constexpr std::array<std::string_view, 5> names = {"get", "put", "del", "state", "merge"};
     return names[static_cast<std::size_t>(kind)];
@@ -67,6 +69,7 @@ Operation draw_operation(const Setup& setup, std::uint64_t number, Random random
     if (random.below(100) < setup.ttl_percent)
         operation.ttl =
             std::chrono::milliseconds(1 + random.below(random.chance(0.5) ? 500 : 20'000));
+    operation.direct = random.chance(0.4);
     return operation;
 }
 
@@ -182,11 +185,61 @@ void Workload::begin(const Operation& operation, const Bytes& value) {
                               entry.seen});
     entry.status = Status::sent;
     ++in_flight_;
-    cluster_.ask(first_session + operation.session, *node,
-                 {operation.number, operation.timeout, {}, std::move(body)});
+    if (!ask_owners(entry))
+        cluster_.ask(first_session + operation.session, *node,
+                     {operation.number, operation.timeout, {}, std::move(body)});
     // The client waits a little longer than the daemon, which answers at the deadline.
     world_.timeline.after(operation.timeout + std::chrono::milliseconds(300),
                           [this, number = operation.number] { give_up(number); });
+}
+
+/// The client has the ring of any node, which may be an old one.
+bool Workload::ask_owners(const LogEntry& entry) {
+    const Operation& operation = entry.operation;
+    const Node* const node = cluster_.process(entry.asked).node();
+    if (operation.kind != Operation::Kind::get || !operation.direct || !node || !node->ring())
+        return false;
+    const auto lists = cluster_.lists_at(entry.asked, operation.key);
+    if (lists.size() != 1) return false;
+    std::vector<unsigned> owners;
+    for (const NodeId& owner : lists.front().owners)
+        if (const unsigned index = cluster_.index_of(owner);
+            index < cluster_.size() && !cluster_.process(index).refuses())
+            owners.push_back(index);
+    const std::size_t r = operation.r != 0 ? operation.r : lists.front().replication.read_quorum;
+    if (owners.size() < r) return false;
+    if (const auto first = std::ranges::find(owners, entry.asked); first != owners.end())
+        std::ranges::rotate(owners, first);
+    Direct& direct = direct_.try_emplace(operation.number, OwnerReads(r)).first->second;
+    for (std::size_t at = 0; at < r; ++at) {
+        const std::uint64_t id = operation.number + at * per_owner;
+        direct.missing.insert(id);
+        direct.steps.push_back(
+            {0, Bytes(cluster_.process(owners[at]).id().bytes()), "read answered"});
+        cluster_.ask(first_session + operation.session, owners[at],
+                     {id,
+                      operation.timeout,
+                      {},
+                      wire::GetRequest{operation.key, operation.r, true,
+                                       node->ring()->head().number, at > 0}});
+    }
+    return true;
+}
+
+std::optional<wire::GetReply> Workload::take_copy(LogEntry& entry, std::uint64_t id,
+                                                  const wire::GetReply& copy) {
+    const Operation& operation = entry.operation;
+    Direct& direct = direct_.at(operation.number);
+    if (direct.missing.erase(id) == 0) return std::nullopt;
+    auto agreed = direct.reads.take(copy);
+    if (!direct.missing.empty()) return std::nullopt;
+    world_.marks.hit(agreed ? Mark::owners_agreed : Mark::owners_differed);
+    if (agreed)
+        agreed->trace = direct.steps;
+    else
+        cluster_.ask(first_session + operation.session, entry.asked,
+                     {operation.number, operation.timeout, {}, request_of(entry)});
+    return agreed;
 }
 
 void Workload::conclude(LogEntry& entry, Status status) {
@@ -314,19 +367,25 @@ void Workload::check_session(const LogEntry& entry, const wire::GetReply& reply)
 }
 
 void Workload::arrives(unsigned client, const wire::Frames& frames) {
-    const auto replies =
+    auto replies =
         wire::decode_replies(frames.header, frames.body, [&](std::uint64_t id) -> std::string_view {
-            const auto at = log_.find(id);
+            const auto at = log_.find(id % per_owner);
             return at == log_.end() ? std::string_view{} : op_name(at->second.operation.kind);
         });
     if (!replies)
         return world_.verdict.fail(rule::answered, {},
                                    "a reply is no reply: " + replies.error().message);
-    for (const wire::Reply& reply : *replies) {
-        LogEntry& entry = log_.at(reply.id);
+    for (wire::Reply& reply : *replies) {
+        LogEntry& entry = log_.at(reply.id % per_owner);
         if (world_.trace.wordy())
             world_.say("client " + std::to_string(client) + " <- " + describe(reply));
         if (entry.status != Status::sent) continue;  // it has given up already
+        if (auto* copy = std::get_if<wire::GetReply>(&reply.body);
+            copy && OwnerReads::is_copy(*copy)) {
+            auto agreed = take_copy(entry, reply.id, *copy);
+            if (!agreed) continue;
+            *copy = std::move(*agreed);
+        }
         const auto remember = [&](const Bytes& token) {
             Memory& memory = memories_[{entry.operation.session, entry.operation.key}];
             memory.token = token;

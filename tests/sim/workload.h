@@ -12,9 +12,11 @@
 
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
+#include "libdynamo/client/session/owner_reads.h"
 #include "tests/sim/cluster.h"
 
 namespace dynamo::sim {
@@ -45,6 +47,7 @@ struct Operation {
     std::size_t padding = 0;                      ///< bytes beyond the unique value
     Duration ttl{0};                              ///< of a put
     Duration timeout{0};
+    bool direct = false;  ///< a get that asks R owners itself
 };
 
 enum class Status : std::uint8_t { planned, sent, ok, failed, unknown };
@@ -99,6 +102,11 @@ class Workload {
     };
     [[nodiscard]] std::optional<unsigned> choose_node(const Operation& operation);
     [[nodiscard]] wire::ClientRequest request_of(LogEntry& entry);
+    /// Returns false if the get needs a coordinator.
+    [[nodiscard]] bool ask_owners(const LogEntry& entry);
+    /// Returns the answer if the copies agree; if they do not, asks a coordinator.
+    [[nodiscard]] std::optional<wire::GetReply> take_copy(LogEntry& entry, std::uint64_t id,
+                                                          const wire::GetReply& copy);
     void leaves(unsigned node, const wire::Reply& reply, bool passed_on);
     void arrives(unsigned client, const wire::Frames& frames);
     void refused(unsigned client, const wire::Frames& frames);
@@ -112,6 +120,12 @@ class Workload {
     Cluster& cluster_;
     std::map<std::uint64_t, LogEntry> log_;
     std::map<std::pair<unsigned, Bytes>, Memory> memories_;
+    struct Direct {
+        OwnerReads reads;
+        std::set<std::uint64_t> missing;  ///< ids
+        std::vector<wire::TraceStep> steps;
+    };
+    std::map<std::uint64_t, Direct> direct_;
     std::size_t in_flight_ = 0;
     std::uint64_t last_plain_ = 10'000;
 };

@@ -23,6 +23,9 @@ class KeyPages {
     /// Starts another listing at the same rate.
     void turn_to(KeyQuery query);
 
+    /// A sorted listing goes on with this key, unless it is past it.
+    void skip_to(std::string key) { query_.from = std::move(key); }
+
     /// Returns the next page with at most `most` keys (a few more if replicas differ), and waits if
     /// the rate requires it. A page can be empty.
     [[nodiscard]] Result<KeyPage> next(Client& client, std::size_t most);

@@ -180,6 +180,7 @@ ClientOptions CommonOptions::client_options() const {
     options.cluster = cluster_;
     options.timeout = timeout_;
     options.program = program_;
+    options.zone = tool_profile().setting("DYN_ZONE");
     options.window = 0;  // each tool has a limit of its own, which its user sets
     // run_tool() has reported what is wrong with them.
     options.keys = tool_profile().keys().value_or(std::nullopt);
@@ -227,13 +228,14 @@ Candidates CommonOptions::live_keys(const std::string& begun) {
             // Shells read candidates line by line; a key with a dash would be an option.
             const bool is_word = printable(info.key) == info.key && !info.key.starts_with('-') &&
                                  info.key.find('\\') == std::string::npos;
-            if (info.values > 0 && is_word && candidates.size() < most) {
+            if (info.values > 0 && is_word) {
                 candidates.push_back({info.key, info.values > 1 ? "siblings" : ""});
             }
         }
         query.cursor = page->cursor;
-        is_whole = query.cursor.empty();
+        is_whole = query.cursor.empty() && candidates.size() <= most;
     }
+    candidates.resize(std::min(candidates.size(), most));
     // Otherwise a shell would insert what the found keys have in common, or the only one.
     if (!is_whole && !begun.empty() && !candidates.empty()) {
         candidates.push_back({begun, "there may be more keys"});

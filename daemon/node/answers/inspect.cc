@@ -4,6 +4,7 @@
 
 #include "daemon/node/local/local_stores.h"
 #include "daemon/node/local/shown.h"
+#include "libdynamo/base/numbers.h"
 #include "libdynamo/wire/state_codec.h"
 
 namespace dynamo {
@@ -13,7 +14,34 @@ constexpr unsigned most_levels_down = 4;
 constexpr std::size_t most_nodes_asked = 2048;
 constexpr std::size_t most_roots_asked = 4096;
 
-/// Returns whether this node can answer for the partition.
+/// Returns whether a tree can have such a node. The level is then small enough to shift by.
+bool may_have(const LocalStore& store, unsigned level, std::uint32_t node) {
+    return level <= store.trees().most_depth() && node < std::uint64_t{1} << level;
+}
+
+/// Up to so many keys with a prefix are found sooner in the index than in their partitions.
+constexpr std::size_t max_rows_from_index = 1024;
+
+/// Visits the rows of a partition from `first` on: at least those with the prefix.
+Result<void> scan_for(const NodeView& node, const wire::KeysRequest& request, const RowRange& range,
+                      const LocalStore::VisitRow& visit) {
+    LocalStore& store = node.stores.of(request.partition);
+    const Bytes& first = std::max(request.first, range.first);
+    const auto rows = request.prefix.empty()
+                          ? std::nullopt
+                          : store.index().rows_with(request.prefix, max_rows_from_index);
+    if (!rows) return store.scan_objects(request.partition, first, visit);
+    for (auto row = std::ranges::lower_bound(*rows, first); row != rows->end(); ++row) {
+        if (node.runtime.routes.partition_of({big_endian_at(*row, 0)}) != request.partition) break;
+        const auto record = store.storage().get(Table::objects(request.partition), *row);
+        if (!record) return std::unexpected(record.error());
+        if (*record && !visit(*row, **record)) break;
+    }
+    return {};
+}
+
+}  // namespace
+
 Result<void> holds(const NodeView& node, std::uint16_t partition) {
     const NodeRuntime& runtime = node.runtime;
     if (partition >= runtime.routes.partitions())
@@ -27,11 +55,6 @@ Result<void> holds(const NodeView& node, std::uint16_t partition) {
         return fail(Code::busy, "this node's copy of partition " + std::to_string(partition) +
                                     " is being rebuilt");
     return {};
-}
-
-/// Returns whether a tree can have such a node. The level is then small enough to shift by.
-bool may_have(const LocalStore& store, unsigned level, std::uint32_t node) {
-    return level <= store.trees().most_depth() && node < std::uint64_t{1} << level;
 }
 
 wire::KeyRow row_of(const NodeRuntime& runtime, BytesView row, BytesView record) {
@@ -49,8 +72,6 @@ wire::KeyRow row_of(const NodeRuntime& runtime, BytesView row, BytesView record)
         std::ranges::any_of(shown(runtime, *object, room).siblings, &Sibling::tombstone);
     return listed;
 }
-
-}  // namespace
 
 Result<wire::PeekReply> answer(const NodeView& node, const wire::PeekRequest& request) {
     const BytesView key = request.key;
@@ -103,14 +124,19 @@ Result<wire::KeysReply> answer(const NodeView& node, const wire::KeysRequest& re
         }
         ++examined;
         octets += row.size() + record.size();
-        if (row.substr(std::min(position_bytes, row.size())).starts_with(request.prefix))
-            reply.rows.push_back(row_of(node.runtime, row, record));
+        const BytesView key = row.substr(std::min(position_bytes, row.size()));
+        if (!key.starts_with(request.prefix)) return true;
+        wire::KeyRow& listed = reply.rows.emplace_back(row_of(node.runtime, row, record));
+        if (request.states_from.empty() || listed.digest.empty()) return true;
+        // It would not count for a read of the state.
+        if (is_partial(record))
+            listed.digest.clear();
+        else if (request.states_from == node.runtime.self().bytes() &&
+                 !node.runtime.is_consistent(key))
+            listed.state = known_object_bytes(record);
         return true;
     };
-    if (const auto scanned =
-            node.stores.of(request.partition)
-                .scan_objects(request.partition, std::max(request.first, range.first), visit);
-        !scanned)
+    if (const auto scanned = scan_for(node, request, range, visit); !scanned)
         return std::unexpected(scanned.error());
     // The scan may have met damage.
     if (const auto held = holds(node, request.partition); !held)

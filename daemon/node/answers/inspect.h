@@ -22,6 +22,10 @@ inline constexpr std::size_t rows_examined = 4096;
 inline constexpr std::size_t bytes_examined = 4u << 20;
 inline constexpr std::size_t rows_returned = 1000;
 
+/// Returns whether this node can answer for the partition.
+[[nodiscard]] Result<void> holds(const NodeView& node, std::uint16_t partition);
+[[nodiscard]] wire::KeyRow row_of(const NodeRuntime& runtime, BytesView row, BytesView record);
+
 [[nodiscard]] Result<wire::PeekReply> answer(const NodeView& node,
                                              const wire::PeekRequest& request);
 [[nodiscard]] Result<wire::KeysReply> answer(const NodeView& node,

@@ -21,9 +21,9 @@ Result<wire::HelloReply> answer(const NodeView& node, const wire::HelloRequest&)
     const Member& self = options.self;
     wire::HelloReply reply;
     reply.server = "dynamod " + options.version;
-    reply.features = {"batch", "forward",     "jobs",  "keys",   "lost",
-                      "merge", "observe",     "peek",  "repair", "replication",
-                      "rules", "set_counter", "trace", "tree",   "watch"};
+    reply.features = {"batch",       "forward", "jobs",  "keys",   "lost",        "merge",
+                      "observe",     "peek",    "range", "repair", "replication", "rules",
+                      "set_counter", "trace",   "tree",  "watch"};
     reply.max_key = options.limits.key_bytes;
     reply.max_value = options.limits.value_bytes;
     reply.max_context = options.limits.context_bytes;

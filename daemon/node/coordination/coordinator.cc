@@ -71,7 +71,11 @@ void Coordinator::run(std::uint64_t id, std::unique_ptr<Operation> operation) {
 
 void Coordinator::follow_turns() {
     if (std::exchange(follows_turns_, true)) return;
-    while (const std::uint64_t id = services_.turns.take_next()) {
+    const auto take_next = [this] {
+        const std::uint64_t id = services_.turns.take_next();
+        return id != 0 ? id : services_.objects.reserved().take_ready();
+    };
+    while (const std::uint64_t id = take_next()) {
         Running* running = find(id);
         if (!running) continue;
         running->operation->on_turn();
@@ -90,7 +94,6 @@ void Coordinator::set_timer(std::uint64_t id, Running& running) {
 void Coordinator::settle(std::uint64_t id, Running& running) {
     if (running.operation->finished()) {
         operations_.erase(id);
-        follow_turns();
     } else if (running.operation->outdated()) {
         auto operation = std::move(running.operation);
         operations_.erase(id);
@@ -98,6 +101,7 @@ void Coordinator::settle(std::uint64_t id, Running& running) {
     } else {
         set_timer(id, running);
     }
+    follow_turns();
 }
 
 void Coordinator::begin_again(std::unique_ptr<Operation> operation) {
@@ -125,6 +129,9 @@ void Coordinator::on_ring() {
 
 void Coordinator::on(const Origin& origin, wire::GetRequest request, Duration timeout) {
     if (!admits(origin)) return;
+    if (request.ring != 0)
+        if (auto own = own_copy(services_, origin, request))
+            return services_.answer(origin, std::move(*own));
     read(origin, std::move(request), timeout);
 }
 
@@ -202,7 +209,13 @@ void Coordinator::write(const Origin& origin, WriteRequest&& request, Duration t
             return is_healthy(node) && !services_.failure_detector.drained(node);
         };
         auto owner = std::ranges::find(owners, preferred(runtime, request, position));
-        if (owner == owners.end() || !stays(*owner)) owner = std::ranges::find_if(owners, stays);
+        const auto stays_near = [&](const NodeId& node) {
+            const Member* const member = runtime.routes.find(node);
+            return stays(node) && member != nullptr && member->zone == runtime.options.self.zone;
+        };
+        if (owner == owners.end() || !stays(*owner))
+            owner = std::ranges::find_if(owners, stays_near);
+        if (owner == owners.end()) owner = std::ranges::find_if(owners, stays);
         if (owner == owners.end() && !may_lead) owner = std::ranges::find_if(owners, is_healthy);
         if (owner != owners.end() && !origin.forwarder.is_none())
             return services_.answer(
@@ -264,6 +277,13 @@ void Coordinator::carry(Bytes key) {
 }
 
 void Coordinator::on(const NodeId& from, const wire::RegisterReply& reply) {
+    Running* running = find(reply.id);
+    if (!running) return;
+    running->operation->on(from, reply);
+    settle(reply.id, *running);
+}
+
+void Coordinator::on(const NodeId& from, const wire::ConditionalReply& reply) {
     Running* running = find(reply.id);
     if (!running) return;
     running->operation->on(from, reply);

@@ -2,9 +2,9 @@
 // (paper sections 4.5, 6.4).
 //
 //     get, state        any node coordinates it
-//     put, del, merge   an owner coordinates it; another node forwards it to the first healthy
-//                       owner, and coordinates it itself, as a fallback, only if no owner can be
-//                       reached
+//     put, del, merge   an owner coordinates it; another node forwards it to a healthy owner, in
+//                       its own zone if it can, and coordinates it itself, as a fallback, only if
+//                       no owner can be reached
 //     a drained node    coordinates a client's write only if no other owner can
 //     keys with one winner (registers/voter.h): any owner coordinates writes, but while several do,
 //                       they refuse each other, and forward them to the first healthy owner
@@ -45,6 +45,7 @@ class Coordinator {
     bool on(const NodeId& from, const wire::ReadReply& reply);
     bool on(const NodeId& from, const wire::WriteReply& reply);
     void on(const NodeId& from, const wire::RegisterReply& reply);
+    void on(const NodeId& from, const wire::ConditionalReply& reply);
     /// Writes a register anew under the present ring.
     void carry(Bytes key);
 
@@ -80,7 +81,7 @@ class Coordinator {
                         Duration timeout);
     void run(std::uint64_t id, std::unique_ptr<Operation> operation);
     void each(const std::function<void(Operation&)>& step);
-    /// Lets requests begin that have waited for the register that they change.
+    /// Lets requests go on that have waited for the register or the record that they change.
     void follow_turns();
     void begin_waiting_reads();
     void begin_again(std::unique_ptr<Operation> operation);

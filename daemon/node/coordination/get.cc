@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "daemon/node/local/shown.h"
+#include "libdynamo/base/numbers.h"
 #include "libdynamo/version/context.h"
 #include "libdynamo/version/counter.h"
 #include "libdynamo/wire/state_codec.h"
@@ -31,7 +32,49 @@ wire::GetReply to_reply(const OperationServices& services, BytesView key, const 
     return reply;
 }
 
+/// Returns the state if it would count for R at a coordinator with the client's ring.
+std::optional<StoredState> counting_state(OperationServices& services, const RecordLocation& own,
+                                          std::uint64_t ring) {
+    const NodeRuntime& runtime = services.runtime;
+    if (ring != runtime.routes.number() || !runtime.routes.stable(own.partition) ||
+        !runtime.routes.is_owner(runtime.self(), own.partition) || runtime.fence.unsure() ||
+        runtime.losses.is_lost(own.partition) || runtime.is_consistent(own.key()))
+        return std::nullopt;
+    if (services.objects.rebuilding(own.partition)) return std::nullopt;
+    auto state = services.objects.read_state(own);
+    // Large values have to take turns.
+    if (!state || state->size >= ReadTurns::large) return std::nullopt;
+    return std::move(*state);
+}
+
 }  // namespace
+
+std::optional<wire::GetReply> own_copy(OperationServices& services, const Origin& origin,
+                                       const wire::GetRequest& request) {
+    NodeRuntime& runtime = services.runtime;
+    if (!request.brief && !services.read_turns.is_next(origin.client)) return std::nullopt;
+    const Position position = runtime.keys.position_of(request.key);
+    const auto state = counting_state(
+        services, RecordLocation::of(runtime.routes, position, request.key), request.ring);
+    wire::GetReply reply;
+    if (!request.brief) {
+        if (!state) return std::nullopt;
+        const auto object = state->size == 0 ? Object{} : wire::decode_object(state->view());
+        if (!object) return std::nullopt;
+        reply = to_reply(
+            services, request.key, *object,
+            {runtime.cluster, position, with_subtotals(object->clock, *object), runtime.self()});
+        runtime.counters.add("get.count");
+        runtime.counters.add("get.own_copy");
+        if (reply.versions.size() > 1)
+            runtime.counters.saw_values(values_shown(runtime, request.key, *object));
+        runtime.outbox.answered.push_back({true, runtime.now.instant});
+    }
+    reply.fence = runtime.fence.number() + 1;
+    // Two rings may have one number.
+    if (state) append_number(reply.digest, checksum(state->view(), runtime.routes.fingerprint()));
+    return reply;
+}
 
 Get::Get(OperationServices& service, std::uint64_t id, Origin origin, wire::GetRequest request,
          Instant deadline)

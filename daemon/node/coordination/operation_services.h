@@ -63,8 +63,9 @@ class Operation {
     virtual void on(const NodeId&, const wire::ReadReply&) {}
     virtual void on(const NodeId&, const wire::WriteReply&) {}
     virtual void on(const NodeId&, const wire::RegisterReply&) {}
+    virtual void on(const NodeId&, const wire::ConditionalReply&) {}
     /// It may begin: the requests before it that change the same register have ended, or enough of
-    /// the large reads.
+    /// the large reads, or the dot of its record is not reserved any more.
     virtual void on_turn() {}
     /// The node's address refuses connections.
     virtual void on_unreachable(const NodeId& node) = 0;

@@ -37,6 +37,7 @@ void Put::start() {
     if (!given) return give_up(given.error());
     given_ = std::move(*given);
     if (!intent_.looks_first()) return claim();
+    if (write_conditionally()) return;
     if (const auto observed = observe(); !observed) give_up(observed.error());
 }
 
@@ -140,6 +141,7 @@ Result<void> Put::observe() {
 }
 
 void Put::advance_observing() {
+    if (is_in_doubt()) return advance_in_doubt();
     if (outdated()) return;
     if (services_.runtime.fence.out_of_date()) return give_up(OperationServices::put_back());
     if (round_->met()) return decide(round_->merged(), true);
@@ -206,6 +208,13 @@ void Put::write(const Clock& context) {
         return give_up({Code::busy, "the ring has just moved the key to other nodes; try again"});
     // The rules may have changed while other nodes were asked.
     if (const auto open = check_ordinary(runtime, intent_.key); !open) return give_up(open.error());
+    if (ReservedDots::Reserved* const reserved = services_.objects.reserved().find(slot().row);
+        reserved != nullptr && intent_.kind != WriteIntent::Kind::merge) {
+        reserved->waiting.push_back(id_);
+        given_ = Clock(context);
+        phase_ = Phase::waiting;
+        return;
+    }
     phase_ = Phase::writing;
     follow_lists();
     preference_list_ =
@@ -235,6 +244,10 @@ void Put::write(const Clock& context) {
     advance_writing();
 }
 
+void Put::on_turn() {
+    if (phase_ == Phase::waiting) write(given_);
+}
+
 void Put::fill(ActivePreferenceList::Place& place) {
     if (place.by_nobody())
         keep_hint(place.owner);
@@ -255,7 +268,7 @@ Result<void> Put::merge(const RecordLocation& slot) {
     return {};
 }
 
-Result<void> Put::mint(const RecordLocation& slot, const Clock& context) {
+Sibling Put::new_version() {
     const NodeRuntime& runtime = services_.runtime;
     Sibling sibling{{},
                     intent_.kind == WriteIntent::Kind::remove,
@@ -263,6 +276,12 @@ Result<void> Put::mint(const RecordLocation& slot, const Clock& context) {
                     std::move(intent_.value)};
     if (intent_.ttl_ms > 0) sibling.ends_ms = runtime.expiry_after(intent_.ttl_ms);
     sibling.subtotal = intent_.kind == WriteIntent::Kind::add;
+    return sibling;
+}
+
+Result<void> Put::mint(const RecordLocation& slot, const Clock& context) {
+    const NodeRuntime& runtime = services_.runtime;
+    Sibling sibling = new_version();
     const Sibling* seen_last =
         runtime.last_write_wins(intent_.key) && round_ ? newest(round_->merged()) : nullptr;
     if (seen_last) sibling.wall_ms = std::max(sibling.wall_ms, seen_last->wall_ms + 1);
@@ -323,17 +342,19 @@ void Put::stored_by(const NodeId& node) {
 }
 
 void Put::on(const NodeId& from, const wire::ReadReply& reply) {
-    if (phase_ == Phase::writing) return;
     if (phase_ == Phase::claiming) {
         claims_->heard(from);
         return advance_claiming();
     }
+    if (phase_ != Phase::observing || !round_) return;
     round_->on(from, reply);
     advance_observing();
 }
 
 void Put::on(const NodeId& from, const wire::WriteReply& reply) {
-    if (phase_ != Phase::writing) return;
+    // It may overtake the verdict.
+    if (is_in_doubt()) on_verdict(from, ConditionalRound::Answer::accepted);
+    if (phase_ != Phase::writing || finished_ || outdated()) return;
     if (reply.status == wire::PeerStatusCode::ok) {
         trace_.add(from, "stored");
         stored_by(from);
@@ -392,7 +413,8 @@ void Put::follow_lists() {
 }
 
 bool Put::outdated() const {
-    if (finished_) return false;
+    // Under a new id it would miss the verdicts, or its turn.
+    if (finished_ || is_in_doubt() || phase_ == Phase::waiting) return false;
     if (phase_ == Phase::observing) return round_ && round_->is_outdated();
     const Routes& routes = services_.runtime.routes;
     return routes.version(partition_) != version_ || routes.base(partition_) != base_;
@@ -400,7 +422,9 @@ bool Put::outdated() const {
 
 void Put::begin_again(std::uint64_t id) {
     id_ = id;
+    conditional_.reset();
     if (phase_ == Phase::writing) return ask_by_new_lists();
+    round_.reset();
     const Routes& routes = services_.runtime.routes;
     if (!stands_for_.is_none() && !routes.serves(stands_for_, partition_))
         stands_for_ = routes.serving(partition_).front();
@@ -411,6 +435,9 @@ void Put::begin_again(std::uint64_t id) {
 }
 
 void Put::on_unreachable(const NodeId& node) {
+    if (phase_ == Phase::waiting) return;
+    if (is_in_doubt() && !round_) return on_verdict(node, ConditionalRound::Answer::unreachable);
+    if (conditional_) conditional_->on(node, ConditionalRound::Answer::unreachable);
     if (phase_ == Phase::observing) {
         round_->on_unreachable(node);
         return advance_observing();
@@ -427,6 +454,11 @@ void Put::on_unreachable(const NodeId& node) {
 }
 
 void Put::on_timer() {
+    if (phase_ == Phase::waiting)
+        return give_up(
+            {Code::busy,
+             "an earlier write of the key took all the time; nothing was written; try again"});
+    if (is_in_doubt() && !round_) return read_in_doubt();
     if (phase_ == Phase::observing) {
         round_->on_silence(false);
         return advance_observing();
@@ -459,11 +491,13 @@ void Put::on_timer() {
 /// earlier step stored continues.
 void Put::on_undone(const Error& error) {
     if (phase_ == Phase::observing) {
-        if (!round_->own_answer_stands())
+        if (round_ && !round_->own_answer_stands())
             give_up({Code::busy, "a change of this key was just undone (" + error.message +
                                      "); nothing was written; try again"});
         return;
     }
+    if (phase_ == Phase::waiting)
+        return give_up({Code::busy, "a commit was just undone; nothing was written; try again"});
     if (phase_ == Phase::claiming) return;
     const auto is_undone = [&](const ActivePreferenceList::Place& place) {
         if (place.asked != services_.runtime.self()) return false;
@@ -519,6 +553,7 @@ void Put::end_trace(const Error* error) {
 }
 
 void Put::give_up(Error error) {
+    if (is_in_doubt()) abandon_conditional(error);
     end_trace(&error);
     services_.answer(origin_, std::move(error));
     replied_ = finished_ = true;
@@ -534,6 +569,9 @@ Instant Put::looks_until() const {
 }
 
 Instant Put::wake_at() const {
+    if (phase_ == Phase::waiting) return deadline_;
+    if (is_in_doubt() && !round_)
+        return std::min(looks_from_ + services_.runtime.options.replica_timeout, looks_until());
     if (phase_ == Phase::writing) {
         const auto silence =
             preference_list_.next_silence(services_.runtime.options.replica_timeout);

@@ -18,6 +18,9 @@
 // those within reach. A write is refused only if its own W cannot be reached (section 2, "always
 // writeable"), or an R that the client has set.
 //
+// Mostly the other owners hold nothing that this node has not seen. So it first tries to read and
+// write in one round trip (conditional_round.h, put_conditional.cc).
+//
 // While the partition moves, W owners of each of its lists in force must store it; the lists that
 // count are those in force when the last of them answers. New lists add places to a write in
 // progress, and what is already stored still counts.
@@ -28,6 +31,7 @@
 #pragma once
 
 #include "daemon/node/coordination/claims.h"
+#include "daemon/node/coordination/conditional_round.h"
 #include "daemon/node/coordination/intent.h"
 #include "daemon/node/coordination/read_round.h"
 
@@ -42,6 +46,8 @@ class Put final : public Operation {
     void start() override;
     void on(const NodeId& from, const wire::ReadReply& reply) override;
     void on(const NodeId& from, const wire::WriteReply& reply) override;
+    void on(const NodeId& from, const wire::ConditionalReply& reply) override;
+    void on_turn() override;
     void on_unreachable(const NodeId& node) override;
     void on_timer() override;
     void on_undone(const Error& error) override;
@@ -51,7 +57,25 @@ class Put final : public Operation {
     [[nodiscard]] bool finished() const override { return finished_; }
 
   private:
-    enum class Phase : std::uint8_t { observing, claiming, writing };
+    enum class Phase : std::uint8_t {
+        observing,
+        claiming,
+        waiting,  ///< another put has reserved the next dot
+        writing,
+    };
+
+    /// Returns false if the put cannot begin with a conditional write.
+    [[nodiscard]] bool write_conditionally();
+    /// Returns whether its conditional write may be stored elsewhere, and is not stored here.
+    [[nodiscard]] bool is_in_doubt() const { return conditional_ && phase_ == Phase::observing; }
+    void on_verdict(const NodeId& from, ConditionalRound::Answer answer);
+    void read_in_doubt();
+    void advance_in_doubt();
+    void store_conditional();
+    void withdraw_conditional();
+    /// Makes the error one that says "may be applied", and releases the dot.
+    void abandon_conditional(Error& error);
+    [[nodiscard]] Sibling new_version();
 
     [[nodiscard]] Result<Clock> given_clock();
     void claim();
@@ -101,6 +125,7 @@ class Put final : public Operation {
     Phase phase_ = Phase::observing;
     Trace trace_;
     std::optional<ReadRound> round_;
+    std::optional<ConditionalRound> conditional_;
     Clock given_;  ///< the writes that the client has seen
     std::optional<Claims> claims_;
     Quorum quorum_;  ///< owners whose place has stored it durably

@@ -16,7 +16,7 @@
 #include "daemon/node/coordination/active_preference_list.h"
 #include "daemon/node/coordination/operation_services.h"
 #include "daemon/node/coordination/quorum.h"
-#include "daemon/node/coordination/trace.h"
+#include "daemon/node/runtime/trace.h"
 #include "libdynamo/version/siblings.h"
 
 namespace dynamo {

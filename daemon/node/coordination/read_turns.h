@@ -55,9 +55,13 @@ class ReadTurns {
         const auto own = waiting_.find(client);
         return own != waiting_.end() && own->second.size() >= most / 4 / waiting_.size();
     }
+    /// Returns whether the client fetches its replies, and none of its reads waits.
+    [[nodiscard]] bool is_next(ClientHandle client) const {
+        return !waiting_.contains(client) && !slow_.contains(client);
+    }
     /// Returns whether the read may begin at once. Otherwise take_next() names it when it may.
     [[nodiscard]] bool enter(ClientHandle client, std::uint64_t read) {
-        const bool is_next = !waiting_.contains(client) && !slow_.contains(client);
+        const bool is_next = this->is_next(client);
         const bool is_first = !held_by_.contains(client);
         if (is_next && is_first && std::max(held_, begun_) < most_at_first / shards_) return true;
         if (is_next && held_ < most_bytes && !has_read_much()) return true;

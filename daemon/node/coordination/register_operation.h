@@ -24,7 +24,7 @@
 #include <set>
 
 #include "daemon/node/coordination/register_request.h"
-#include "daemon/node/coordination/trace.h"
+#include "daemon/node/runtime/trace.h"
 
 namespace dynamo {
 

@@ -79,9 +79,35 @@ PeerStatusCode Replica::read(const wire::ReadRequest& request, std::uint64_t rin
 }
 
 bool Replica::on(const NodeId& from, std::uint64_t ring, const wire::WriteRequest& request) {
-    const PeerStatusCode status = store(request, ring);
+    const PeerStatusCode status = store(request, ring, false);
     if (request.id != 0) services_.runtime.send(from, wire::WriteReply{request.id, status});
     return status != PeerStatusCode::not_owner;
+}
+
+bool Replica::on(const NodeId& from, std::uint64_t its_run, std::uint64_t ring,
+                 const wire::ConditionalWrite& request) {
+    using Verdict = wire::ConditionalReply::Verdict;
+    NodeRuntime& runtime = services_.runtime;
+    std::uint64_t& last = last_conditional_[{from, its_run, request.id % most_shards}];
+    if (request.run != runtime.run || request.id <= last) {
+        runtime.send(from, wire::ConditionalReply{request.id, Verdict::unknown});
+        return true;
+    }
+    last = request.id;
+    const PeerStatusCode status = store(request, ring, true);
+    const bool is_stored = status == PeerStatusCode::ok;
+    const bool may_be_stored = status == PeerStatusCode::storage;
+    runtime.send(from, wire::ConditionalReply{request.id, is_stored       ? Verdict::accepted
+                                                          : may_be_stored ? Verdict::unknown
+                                                                          : Verdict::declined});
+    if (is_stored) runtime.send(from, wire::WriteReply{request.id, status});
+    return status != PeerStatusCode::not_owner;
+}
+
+bool Replica::holds_no_more(const RecordLocation& slot, const Clock& seen) {
+    const auto held = services_.objects.read(slot);
+    return held && !(*held)->partial && seen.covers((*held)->object.clock) &&
+           !services_.objects.rebuilding(slot.partition);
 }
 
 bool Replica::on(const NodeId& from, std::uint64_t ring, const wire::RegisterAsk& ask) {
@@ -114,7 +140,8 @@ bool Replica::on(const NodeId& from, std::uint64_t ring, const wire::RegisterRow
     return may != PeerStatusCode::not_owner;
 }
 
-PeerStatusCode Replica::store(const wire::WriteRequest& request, std::uint64_t ring) {
+PeerStatusCode Replica::store(const wire::WriteRequest& request, std::uint64_t ring,
+                              bool is_conditional) {
     NodeRuntime& runtime = services_.runtime;
     const NodeId hint_for = NodeId::from(request.hint_for);
     const bool own = hint_for.is_none() || hint_for == runtime.self();
@@ -136,6 +163,7 @@ PeerStatusCode Replica::store(const wire::WriteRequest& request, std::uint64_t r
             return sibling.dot.actor != register_actor;
         }))
         return PeerStatusCode::not_owner;
+    if (is_conditional && !holds_no_more(slot, object->clock)) return PeerStatusCode::not_ready;
     const auto merged = services_.objects.merge_in(slot, *object, request.object, request.fence);
     // Also if it had come by a repair already, which was not noted: this node counts towards W.
     if (merged && !request.late) services_.objects.note_change(request.key);

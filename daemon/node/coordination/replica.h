@@ -7,6 +7,9 @@
 // Errors:  returned as PeerStatusCode; a failed read is never an empty answer
 #pragma once
 
+#include <map>
+#include <tuple>
+
 #include "daemon/node/coordination/operation_services.h"
 
 namespace dynamo {
@@ -20,6 +23,8 @@ class Replica {
     [[nodiscard]] bool on(const NodeId& from, std::uint64_t ring, const wire::ReadRequest& request);
     [[nodiscard]] bool on(const NodeId& from, std::uint64_t ring,
                           const wire::WriteRequest& request);
+    [[nodiscard]] bool on(const NodeId& from, std::uint64_t its_run, std::uint64_t ring,
+                          const wire::ConditionalWrite& request);
     [[nodiscard]] bool on(const NodeId& from, std::uint64_t ring, const wire::RegisterAsk& ask);
     [[nodiscard]] bool on(const NodeId& from, std::uint64_t ring, const wire::RegisterRowsAsk& ask);
 
@@ -33,9 +38,14 @@ class Replica {
                                                  const NodeId& hint_for) const;
     [[nodiscard]] wire::PeerStatusCode read(const wire::ReadRequest& request, std::uint64_t ring,
                                             wire::ReadReply& reply);
-    [[nodiscard]] wire::PeerStatusCode store(const wire::WriteRequest& request, std::uint64_t ring);
+    [[nodiscard]] wire::PeerStatusCode store(const wire::WriteRequest& request, std::uint64_t ring,
+                                             bool is_conditional);
+    /// Returns whether a read here would count, and find no write beyond these.
+    [[nodiscard]] bool holds_no_more(const RecordLocation& slot, const Clock& seen);
 
     OperationServices& services_;
+    /// The highest id that got a verdict, by the sender's node, run and shard.
+    std::map<std::tuple<NodeId, std::uint64_t, std::uint64_t>, std::uint64_t> last_conditional_;
 };
 
 }  // namespace dynamo

@@ -86,7 +86,7 @@ Bytes RecordLocation::storage_key() const {
 }
 
 LocalStore::LocalStore(NodeRuntime& runtime)
-    : runtime_(runtime), trees_(runtime), reducible_(runtime.storage) {}
+    : runtime_(runtime), trees_(runtime), index_(runtime), reducible_(runtime.storage) {}
 
 Result<const Record*> LocalStore::read(const RecordLocation& slot) {
     Bytes bytes;
@@ -196,6 +196,7 @@ Result<void> LocalStore::store(const RecordLocation& slot, const Changing& chang
     if (in_tree && !changing.record.partial && encoded.size() >= StateDigests::large)
         digests_.note(slot.row, digest(encoded));
     if (changing.is_new && !slot.hint_for.is_none()) ++hints_[slot.hint_for];
+    if (changing.is_new && in_tree) index_.insert(slot.key());
     if (in_tree) trees_.changed(slot.partition, slot.row, changing.before, after);
     if (in_tree && runtime_.is_watched)
         if (const WallMs end = first_end(changing.record.object, runtime_.time()); end != 0)
@@ -222,13 +223,20 @@ Result<void> LocalStore::erase(const RecordLocation& slot, const Changing& chang
     if (!erased) return erased;
     if (in_tree) digests_.forget(slot.row);
     if (in_tree) trees_.changed(slot.partition, slot.row, changing.before, {});
+    if (in_tree) index_.erase(slot.key());
     return reducible_.forget(slot.partition, slot.row);
 }
 
-bool LocalStore::is_invented(const Record& record, const Clock& claimed) const {
+bool LocalStore::is_invented(const RecordLocation& slot, const Record& record,
+                             const Clock& claimed) {
     const Actor own{runtime_.self(), record.own_birth};
-    return record.own_birth != 0 && record.own_run == runtime_.run &&
-           claimed.top(own) > record.object.clock.top(own);
+    std::uint64_t made = record.object.clock.top(own);
+    if (ReservedDots::Reserved* const reserved = reserved_.find(slot.row)) {
+        const Dot& dot = reserved->dot;
+        if (claimed.top(dot.actor) >= dot.counter) reserved->is_claimed = true;
+        if (dot.actor == own) made = std::max(made, dot.counter);
+    }
+    return live_actor(record) && claimed.top(own) > made;
 }
 
 void LocalStore::give_up_actor(Record& record) {
@@ -267,7 +275,7 @@ void LocalStore::write_again(Record& record, const Object& other) {
 Result<void> LocalStore::heed(const RecordLocation& slot, const Clock& claimed) {
     auto changing = read_to_change(slot);
     if (!changing) return std::unexpected(changing.error());
-    if (!is_invented(changing->record, claimed)) return {};
+    if (!is_invented(slot, changing->record, claimed)) return {};
     // The claim may arrive late and already hide writes that were made since.
     write_again(changing->record, {claimed, {}});
     return store(slot, *changing, wire::encode(changing->record.object));
@@ -281,15 +289,41 @@ Result<bool> LocalStore::merge_in(const RecordLocation& slot, const Object& obje
     }
     auto changing = read_to_change(slot);
     if (!changing) return std::unexpected(changing.error());
-    Record& record = changing->record;
+    if (is_invented(slot, changing->record, object.clock)) write_again(changing->record, object);
+    return merge_into(slot, *changing, object, encoded);
+}
 
-    if (is_invented(record, object.clock)) write_again(record, object);
+Dot LocalStore::reserve_dot(const RecordLocation& slot, const Record& record) {
+    const auto live = live_actor(record);
+    const Actor actor = live ? *live : Actor{runtime_.self(), runtime_.random.bits()};
+    const Dot dot{actor, record.object.clock.top(actor) + 1};
+    reserved_.reserve(slot.row, dot, runtime_.run);
+    return dot;
+}
+
+Result<bool> LocalStore::store_reserved(const RecordLocation& slot, const Object& object,
+                                        BytesView encoded) {
+    auto changing = read_to_change(slot);
+    if (!changing) return std::unexpected(changing.error());
+    // The actor was made for this write; the next ones go on with it.
+    if (const ReservedDots::Reserved& reserved = *reserved_.find(slot.row);
+        reserved.dot.counter == 1) {
+        changing->record.own_birth = reserved.dot.actor.birth;
+        changing->record.own_run = reserved.run;
+        runtime_.counters.add("versions.new_actors");
+    }
+    return merge_into(slot, *changing, object, encoded);
+}
+
+Result<bool> LocalStore::merge_into(const RecordLocation& slot, Changing& changing,
+                                    const Object& object, BytesView encoded) {
+    Record& record = changing.record;
     if (!merge(record.object, object)) return false;
     // Usually the new state is newer than everything here, and need not be encoded again.
     const bool is_newer = record.object == object;
     Bytes joined;
     if (!is_newer) encoded = joined = wire::encode(record.object);
-    const auto put = store(slot, *changing, encoded);
+    const auto put = store(slot, changing, encoded);
     if (!put) return std::unexpected(put.error());
     if (runtime_.is_watched) changes_.push_back({Bytes(slot.key()), true});
     return true;
@@ -318,7 +352,7 @@ Result<bool> LocalStore::merge_given(const RecordLocation& slot, const Object& o
 
 /// An actor never outlives its process run, because the record may be restored from an old image.
 Dot LocalStore::next_dot(Record& record) {
-    if (record.own_birth == 0 || record.own_run != runtime_.run) {
+    if (!live_actor(record)) {
         record.own_birth = runtime_.random.bits();
         runtime_.counters.add("versions.new_actors");
     }
@@ -337,7 +371,7 @@ Result<LocalStore::Written> LocalStore::write(const RecordLocation& slot, const 
     // The context names writes of this node that were never made. So it does not show which of this
     // node's writes the client has read: they may have been made while the request was on its way.
     std::optional<Clock> credible;
-    if (is_invented(record, context)) {
+    if (is_invented(slot, record, context)) {
         credible = without(context, {runtime_.self(), record.own_birth});
         give_up_actor(record);
     }
@@ -380,7 +414,7 @@ Result<bool> LocalStore::reduce(const RecordLocation& slot, const Digest& expect
     auto changing = read_to_change(slot);
     if (!changing) return std::unexpected(changing.error());
     Record& record = changing->record;
-    if (changing->is_new || record.partial) return false;
+    if (changing->is_new || record.partial || reserved_.find(slot.row)) return false;
     const auto held = object_bytes(slot.row, changing->before);
     if (!held || digest(*held) != expected) return false;
     record.object = purged(runtime_, slot.key(), record.object, ended_by);
@@ -409,7 +443,9 @@ Result<bool> LocalStore::reduce(const RecordLocation& slot, const Digest& expect
 }
 
 std::optional<Actor> LocalStore::live_actor(const Record& record) const {
-    if (record.own_birth == 0 || record.own_run != runtime_.run) return std::nullopt;
+    if (record.own_birth == 0 || record.own_run != runtime_.run ||
+        reserved_.is_retired(record.own_birth))
+        return std::nullopt;
     return Actor{runtime_.self(), record.own_birth};
 }
 
@@ -424,7 +460,7 @@ Result<void> LocalStore::compact(const RecordLocation& slot) {
     auto changing = read_to_change(slot);
     if (!changing) return std::unexpected(changing.error());
     Record& record = changing->record;
-    if (record.partial || !runtime_.fence.is_quiet() ||
+    if (record.partial || !runtime_.fence.is_quiet() || reserved_.find(slot.row) ||
         !compact_subtotals(record.object, runtime_.self(), live_actor(record), runtime_.time()))
         return {};
     runtime_.counters.add("versions.joined_subtotals");
@@ -433,6 +469,7 @@ Result<void> LocalStore::compact(const RecordLocation& slot) {
 
 Result<void> LocalStore::drop_all() {
     forget_seen();
+    index_.forget();
     if (auto dropped = trees_.drop_all(); !dropped) return dropped;
     damaged_.clear();
     hints_.clear();
@@ -579,6 +616,7 @@ Result<void> LocalStore::count_hints() {
 
 Result<void> LocalStore::review(std::uint16_t partition) {
     forget_seen();
+    index_.forget();
     std::vector<RecordLocation> damaged;
     std::vector<std::pair<RecordLocation, Changing>> reducibles;
     const auto scanned = scan_objects(partition, {}, [&](BytesView row, BytesView bytes) {

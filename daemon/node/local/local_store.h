@@ -18,10 +18,12 @@
 #include <set>
 #include <vector>
 
+#include "daemon/node/index/key_index.h"
 #include "daemon/node/local/change_feed.h"
 #include "daemon/node/local/lost_registers.h"
 #include "daemon/node/local/record.h"
 #include "daemon/node/local/reducible.h"
+#include "daemon/node/local/reserved_dots.h"
 #include "daemon/node/local/state_digests.h"
 #include "daemon/node/local/trees.h"
 #include "daemon/node/runtime/runtime.h"
@@ -88,6 +90,15 @@ class LocalStore {
     /// object_full if the record grows beyond the limits of the options.
     [[nodiscard]] Result<Written> write(const RecordLocation& slot, const Clock& context,
                                         Sibling sibling);
+
+    /// Returns the dot of this node's next write of `record`, and reserves it. The caller has to
+    /// release it.
+    [[nodiscard]] Dot reserve_dot(const RecordLocation& slot, const Record& record);
+    [[nodiscard]] ReservedDots& reserved() { return reserved_; }
+    /// Merges the state that has the reserved dot. It is never too old: until the dot is released,
+    /// the record keeps its tombstones.
+    [[nodiscard]] Result<bool> store_reserved(const RecordLocation& slot, const Object& object,
+                                              BytesView encoded);
 
     /// Removes tombstones, versions that have ended by `ended_by`, and clock entries that no record
     /// needs any more. The record keeps only what reduced() leaves, and only if its object's digest
@@ -171,6 +182,8 @@ class LocalStore {
     /// The Merkle trees of the main tables. They are updated with every change of a record.
     [[nodiscard]] Trees& trees() { return trees_; }
     [[nodiscard]] const Trees& trees() const { return trees_; }
+    [[nodiscard]] KeyIndex& index() { return index_; }
+    [[nodiscard]] const KeyIndex& index() const { return index_; }
 
     /// Returns whether the partition's copy was lost or never arrived, and is not complete yet: it
     /// accepts writes and answers no reads. AntiEntropy decides which partitions these are; on a
@@ -192,7 +205,11 @@ class LocalStore {
     /// Also returns the row's bytes; empty if there is none.
     [[nodiscard]] Result<Record> read(const RecordLocation& slot, Bytes& bytes);
     /// Returns whether `claimed` has more writes of the record's present actor than were ever made.
-    [[nodiscard]] bool is_invented(const Record& record, const Clock& claimed) const;
+    [[nodiscard]] bool is_invented(const RecordLocation& slot, const Record& record,
+                                   const Clock& claimed);
+
+    [[nodiscard]] Result<bool> merge_into(const RecordLocation& slot, Changing& changing,
+                                          const Object& object, BytesView encoded);
     /// Gives the record's next write a new actor, which no client can have named.
     void give_up_actor(Record& record);
     void write_again(Record& record, const Object& other);
@@ -224,6 +241,8 @@ class LocalStore {
     LostRegisters lost_registers_;
     std::map<Bytes, RecordLocation> damaged_;  ///< by row
     Trees trees_;
+    KeyIndex index_;
+    ReservedDots reserved_;
     Reducible reducible_;
     StateDigests digests_;
     std::vector<KeyChange> changes_;

@@ -12,6 +12,8 @@ namespace {
 
 /// Most bytes of rows with their records that one offer spans.
 constexpr std::size_t max_bytes_offered = 256u << 10;
+/// An offer that asks for a run is so many times as long.
+constexpr std::size_t long_offer_factor = 8;
 /// The longest pause that a partner can ask for.
 constexpr Duration longest_rest = std::chrono::seconds(10);
 constexpr Duration until_salvaged = std::chrono::milliseconds(5);
@@ -126,12 +128,16 @@ Result<wire::ExchangeOffer> AntiEntropy::make_offer() {
     offer.partition = pass_->partition;
     offer.first = pass_->first;
     offer.hands_over = hands_over();
+    offer.wants_run =
+        (pass_->rebuilds || pass_->purpose == Purpose::gain) && runtime_.throttle.is_unlimited();
+    const std::size_t factor = offer.wants_run ? long_offer_factor : 1;
     std::size_t bytes = 0;
     const auto visit = [&](BytesView row, BytesView record) {
         if (!pass_->end.empty() && row >= pass_->end) return false;
         bytes += row.size() + record.size();
         if (!offer.items.empty() &&
-            (offer.items.size() == runtime_.options.exchange_rows || bytes > max_bytes_offered)) {
+            (offer.items.size() == factor * runtime_.options.exchange_rows ||
+             bytes > factor * max_bytes_offered)) {
             offer.last = row;
             return false;
         }
@@ -153,7 +159,7 @@ void AntiEntropy::on(const NodeId& from, wire::ExchangeReply reply) {
     if (!pass_ || pass_->resting || !pass_->nodes.empty() || pass_->id != reply.id ||
         pass_->partner != from)
         return;
-    if (!belongs(reply)) {
+    if (!belongs(reply) || (reply.checksum != 0 && reply.checksum != checksum_of(reply.states))) {
         runtime_.counters.add("exchange.odd");
         return;
     }

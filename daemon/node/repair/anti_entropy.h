@@ -26,6 +26,9 @@
 // allow. A node that hands a partition over has each state confirmed. In other comparisons a lost
 // state is found by the next one.
 //
+// A copy that is gained or rebuilt comes as runs: the reply has up to a megabyte of records in the
+// order in which both ends store them. While either end serves requests, the runs are short.
+//
 // Shape:   an offer is bounded in rows and bytes, and so is what is sent for one
 // Threads: event loop only
 #pragma once

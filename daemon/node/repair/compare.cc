@@ -13,6 +13,8 @@ constexpr std::size_t max_bytes_given = 1u << 20;
 /// more after these bytes.
 constexpr std::size_t offers_read = 4;
 constexpr std::size_t max_bytes_read = 2 * max_bytes_given;
+/// The same for a run, while no request would wait for it.
+constexpr std::size_t run_factor = 32;
 constexpr std::size_t max_items = 4096;
 constexpr std::size_t sum_bytes = 16;
 
@@ -25,7 +27,8 @@ class Comparison {
           store_(objects),
           offer_(offer),
           reply_(reply),
-          item_(offer.items.begin()) {}
+          item_(offer.items.begin()),
+          factor_(offer.wants_run && runtime.throttle.is_unlimited() ? run_factor : 1) {}
 
     /// Compares the next row held here. Returns false at the end of the stretch or when a bound is
     /// reached.
@@ -48,6 +51,7 @@ class Comparison {
     const wire::ExchangeOffer& offer_;
     wire::ExchangeReply& reply_;
     std::vector<wire::ExchangeItem>::const_iterator item_;
+    std::size_t factor_;
     std::size_t rows_ = 0;
     std::size_t bytes_ = 0;
     std::size_t bytes_read_ = 0;
@@ -57,7 +61,8 @@ bool Comparison::take(BytesView row, BytesView record) {
     if (!offer_.last.empty() && row >= offer_.last) return false;
     // Also if it stops here: the next offer begins with this row.
     while (item_ != offer_.items.end() && item_->row < row) want_item();
-    if (rows_++ == offers_read * runtime_.options.exchange_rows || bytes_read_ > max_bytes_read)
+    if (rows_++ == factor_ * offers_read * runtime_.options.exchange_rows ||
+        bytes_read_ > max_bytes_read)
         return stop_at(row);
     bytes_read_ += row.size() + record.size();
     const bool offered = item_ != offer_.items.end() && item_->row == row;
@@ -97,7 +102,7 @@ bool Comparison::stop_at(BytesView row) {
 
 bool Comparison::has_room(std::size_t bytes) const {
     return reply_.states.empty() ||
-           (reply_.states.size() < max_states_given && bytes_ + bytes <= max_bytes_given);
+           (reply_.states.size() < factor_ * max_states_given && bytes_ + bytes <= max_bytes_given);
 }
 
 void Comparison::want_item() {
@@ -112,6 +117,13 @@ Bytes exchange_digest(BytesView row, BytesView record) {
     const auto object = object_bytes(row, record);
     if (!object) return {};
     return digest_bytes(*object);
+}
+
+std::uint64_t checksum_of(const std::vector<wire::ExchangeState>& states) {
+    std::uint64_t sum = 0;
+    for (const wire::ExchangeState& state : states)
+        sum = checksum(state.object, checksum(state.key, sum));
+    return sum;
 }
 
 bool is_sound(const wire::ExchangeOffer& offer) {
@@ -157,6 +169,7 @@ Result<void> compare(NodeRuntime& runtime, LocalStore& objects, const wire::Exch
     comparison.pay();
     if (!scanned) return scanned;
     comparison.finish();
+    reply.checksum = checksum_of(reply.states);
     return {};
 }
 

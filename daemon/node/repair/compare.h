@@ -17,6 +17,10 @@ namespace dynamo {
 /// end may then send its own state, and asks for none.
 [[nodiscard]] Bytes exchange_digest(BytesView row, BytesView record);
 
+/// Returns ExchangeReply::checksum. A state that was damaged on its way would get a good checksum
+/// on the disk.
+[[nodiscard]] std::uint64_t checksum_of(const std::vector<wire::ExchangeState>& states);
+
 /// Returns whether an offer is valid: rows ascending and within the stretch, digests of the right
 /// length.
 [[nodiscard]] bool is_sound(const wire::ExchangeOffer& offer);

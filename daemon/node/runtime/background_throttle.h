@@ -64,6 +64,8 @@ class BackgroundThrottle {
     void fix(std::uint64_t rate, Instant now);
     /// Returns the rate of all kinds together, in bytes per second.
     [[nodiscard]] std::uint64_t rate() const;
+    /// Returns whether background work may take steps that would delay requests.
+    [[nodiscard]] bool is_unlimited() const { return idle_ && rate() >= most_rate; }
     /// Returns the whole state, for `repair` and `stats`.
     [[nodiscard]] wire::Pace pace(Instant now);
 

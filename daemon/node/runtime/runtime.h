@@ -187,6 +187,10 @@ class NodeRuntime {
     /// Returns a member whose release cannot store that; null if none is known.
     [[nodiscard]] const NodeId* who_lacks(wire::Stores what) const;
     [[nodiscard]] bool lacks(const NodeId& member, wire::Stores what) const;
+    /// Returns whether the member is known to have a release that can.
+    [[nodiscard]] bool knows(const NodeId& member, wire::Stores what) const {
+        return common_->heard.contains(member) && !lacks(member, what);
+    }
     /// Returns the nodes that use the ring and have not gossiped since this one was started: their
     /// releases are unknown.
     [[nodiscard]] std::vector<NodeId> unheard() const;

@@ -19,11 +19,12 @@ template <typename Message>
 concept ReplyToShard =
     std::is_same_v<Message, wire::ReadReply> || std::is_same_v<Message, wire::WriteReply> ||
     std::is_same_v<Message, wire::ForwardReply> || std::is_same_v<Message, wire::RegisterReply> ||
-    std::is_same_v<Message, wire::RegisterRowsReply>;
+    std::is_same_v<Message, wire::RegisterRowsReply> ||
+    std::is_same_v<Message, wire::ConditionalReply>;
 template <typename Message>
 concept AboutKey =
     std::is_same_v<Message, wire::ReadRequest> || std::is_same_v<Message, wire::WriteRequest> ||
-    std::is_same_v<Message, wire::RegisterAsk>;
+    std::is_same_v<Message, wire::RegisterAsk> || std::is_same_v<Message, wire::ConditionalWrite>;
 template <typename Message>
 concept ForShard =
     ReplyToShard<Message> || AboutKey<Message> || std::is_same_v<Message, wire::ForwardRequest> ||

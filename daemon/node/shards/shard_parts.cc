@@ -51,13 +51,17 @@ void ShardParts::on_peer(const Sender& from, const wire::PeerMessage& message, N
             if constexpr (is_one_of<Message, wire::ReadRequest, wire::WriteRequest,
                                     wire::RegisterAsk, wire::RegisterRowsAsk>) {
                 if (!replica.on(from.node, from.ring, body)) outdated_peers.insert(from.node);
+            } else if constexpr (std::is_same_v<Message, wire::ConditionalWrite>) {
+                if (!replica.on(from.node, from.run, from.ring, body))
+                    outdated_peers.insert(from.node);
             } else if constexpr (std::is_same_v<Message, wire::ReadReply>) {
                 if (!coordinator.on(from.node, body)) record_repair.on(from.node, body);
             } else if constexpr (std::is_same_v<Message, wire::WriteReply>) {
                 if (!coordinator.on(from.node, body)) handoff.on(from.node, body);
             } else if constexpr (std::is_same_v<Message, wire::RegisterRowsReply>) {
                 register_copies.on(from.node, body);
-            } else if constexpr (is_one_of<Message, wire::ForwardReply, wire::RegisterReply>) {
+            } else if constexpr (is_one_of<Message, wire::ForwardReply, wire::RegisterReply,
+                                           wire::ConditionalReply>) {
                 coordinator.on(from.node, body);
             } else if constexpr (std::is_same_v<Message, wire::ForwardRequest>) {
                 coordinator.on(from.node, from.run, body);
@@ -73,7 +77,7 @@ void ShardParts::on_sent(const Outbox& outbox, Instant now) {
 
 Instant ShardParts::wake_at() const {
     return std::min({coordinator.wake_at(), handoff.wake_at(), record_repair.wake_at(),
-                     store.trees().wake_at(), register_copies.wake_at(),
+                     store.trees().wake_at(), store.index().wake_at(), register_copies.wake_at(),
                      has_news() ? news_taken + between_news : Instant::max()});
 }
 

@@ -102,6 +102,9 @@ std::optional<Error> KeyLimit::refuses(const wire::ClientRequest& request) const
             if constexpr (std::is_same_v<Request, wire::KeysRequest>) {
                 if (may_list(body.prefix)) return std::nullopt;
                 return refusal("list keys that begin with " + quote(body.prefix), add_a_prefix);
+            } else if constexpr (std::is_same_v<Request, wire::RangeRequest>) {
+                if (may_read(body.prefix)) return std::nullopt;
+                return refusal("list keys that begin with " + quote(body.prefix), add_a_prefix);
             } else if constexpr (std::is_same_v<Request, wire::WatchRequest>) {
                 // The reply may come later, so hide() does not see it.
                 const std::vector<Bytes>& keys = body.keys;

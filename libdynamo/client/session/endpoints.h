@@ -18,6 +18,7 @@
 
 #include "libdynamo/base/address.h"
 #include "libdynamo/base/time.h"
+#include "libdynamo/client/session/distance.h"
 
 namespace dynamo {
 
@@ -34,6 +35,8 @@ struct Endpoint {
     bool silent = false;    ///< it took a request and has not answered since, or announced its stop
     bool probing = false;   ///< a probe was sent and not answered yet
     bool locked = false;    ///< it refused the last connection because of a key
+    bool is_remote = false;  ///< in another zone than the client
+    Distance distance;
     std::vector<std::uint64_t> waiting;  ///< requests held until it is connected
 
     [[nodiscard]] bool is_healthy(Instant now) const { return !silent && avoid_until <= now; }

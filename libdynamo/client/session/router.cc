@@ -1,6 +1,7 @@
 #include "libdynamo/client/session/router.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "libdynamo/base/address.h"
 #include "libdynamo/wire/state_codec.h"
@@ -41,7 +42,8 @@ const Bytes* key_of(const wire::ClientRequest& request) {
 
 }  // namespace
 
-Router::Router(Routing routing, const std::vector<std::string>& seeds) : routing_(routing) {
+Router::Router(Routing routing, const std::vector<std::string>& seeds, std::string zone)
+    : routing_(routing), zone_(std::move(zone)) {
     for (const auto& seed : seeds) {
         const auto index = endpoints_.intern(seed);
         if (!holds(seeds_, index)) seeds_.push_back(index);
@@ -68,6 +70,70 @@ void Router::adopt(const RingState& state) {
                 owners_[partition].push_back(found->second);
     // In one order, so that the rotation goes to another node also when the partition is another.
     for (auto& owners : owners_) std::ranges::sort(owners);
+    mark_remote();
+}
+
+void Router::mark_remote() {
+    std::string zone = zone_;
+    for (const EndpointIndex seed : seeds_)
+        for (const auto& [id, index] : members_)
+            if (zone.empty() && index == seed) zone = routes_.find(id)->zone;
+    for (const auto& [id, index] : members_)
+        endpoints_[index].is_remote = !zone.empty() && routes_.find(id)->zone != zone;
+}
+
+void Router::rank(std::uint16_t partition, Instant now) {
+    const auto distance_of = [this](EndpointIndex index) {
+        constexpr Duration far = std::chrono::hours(1);
+        const Endpoint& endpoint = endpoints_[index];
+        return endpoint.distance.value().value_or(endpoint.is_remote ? far : Duration{0});
+    };
+    const auto& owners = owners_[partition];
+    const std::size_t start = turn_++;
+    ranked_.clear();
+    Duration nearest = Duration::max();
+    for (std::size_t i = 0; i < owners.size(); ++i) {
+        const EndpointIndex index = owners[(start + i) % owners.size()];
+        Endpoint& endpoint = endpoints_[index];
+        if (!endpoint.is_healthy(now)) continue;
+        ranked_.push_back(index);
+        nearest = std::min(nearest, distance_of(index));
+        if (distance_of(index) > Distance::noise && !endpoint.probing &&
+            endpoint.distance.take_turn(now))
+            unmeasured_.push_back(index);
+    }
+    if (ranked_.empty()) return;
+    const Duration near = nearest + nearest / 4 + Distance::noise;
+    const auto rank_of = [&](EndpointIndex index) {
+        const auto group = std::ranges::find(groups_, index, &Group::endpoint);
+        return std::pair(std::max(distance_of(index), near), group - groups_.begin());
+    };
+    // Stable, and without the memory that std::stable_sort takes.
+    for (auto next = ranked_.begin(); next != ranked_.end(); ++next)
+        std::rotate(std::ranges::upper_bound(ranked_.begin(), next, rank_of(*next), {}, rank_of),
+                    next, next + 1);
+}
+
+std::span<const EndpointIndex> Router::readers(const wire::GetRequest& get, Instant now) {
+    if (!has_ring() || routing_ != Routing::coordinator) return {};
+    const std::uint16_t partition = routes_.partition_of(position_of(get.key));
+    const std::size_t r = get.r != 0 ? get.r : routes_.replication().read_quorum;
+    if (!routes_.stable(partition)) return {};
+    rank(partition, now);
+    const auto is_connected = [this](EndpointIndex index) {
+        return endpoints_[index].state == Endpoint::State::connected;
+    };
+    if (r <= ranked_.size() && std::ranges::all_of(std::span(ranked_).first(r), is_connected))
+        return std::span(ranked_).first(r);
+    --turn_;  // choose() takes this turn
+    return {};
+}
+
+std::optional<EndpointIndex> Router::take_unmeasured() {
+    if (unmeasured_.empty()) return std::nullopt;
+    const EndpointIndex index = unmeasured_.back();
+    unmeasured_.pop_back();
+    return index;
 }
 
 std::optional<EndpointIndex> Router::choose(const wire::ClientRequest& request,
@@ -81,18 +147,15 @@ std::optional<EndpointIndex> Router::choose(const wire::ClientRequest& request,
 
     if (const auto fastest = fastest_of(request); fastest && usable(*fastest)) return fastest;
 
-    if (partition && routing_ == Routing::coordinator)
-        for (const Group& group : groups_)
-            if (holds(owners_[*partition], group.endpoint) && usable(group.endpoint))
-                return group.endpoint;
-
-    // The usual case: takes the first ones in turn, without building a list.
-    const bool in_turn = partition.has_value() || routing_ == Routing::any;
-    const auto& first = partition ? owners_[*partition] : seeds_;
-    if (!first.empty()) {
-        const std::size_t start = in_turn ? turn_++ : 0;
-        for (std::size_t i = 0; i < first.size(); ++i)
-            if (const auto index = first[(start + i) % first.size()]; usable(index)) return index;
+    // The usual cases: without building a list of all endpoints.
+    if (partition) {
+        rank(*partition, now);
+        if (const auto found = std::ranges::find_if(ranked_, usable); found != ranked_.end())
+            return *found;
+    } else {
+        const std::size_t start = routing_ == Routing::any ? turn_++ : 0;
+        for (std::size_t i = 0; i < seeds_.size(); ++i)
+            if (const auto index = seeds_[(start + i) % seeds_.size()]; usable(index)) return index;
     }
     const auto rest = everyone(partition);
     if (const auto found = std::ranges::find_if(rest, usable); found != rest.end()) return *found;

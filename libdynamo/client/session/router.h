@@ -2,10 +2,12 @@
 //
 // With a cached ring and Routing::coordinator:
 // - a write with a context first tries the node that answered its read first (section 5);
-// - then comes an owner of the key for which other requests are waiting to be sent: a message costs
+// - then come the owners that are about as near as the nearest (distance.h). Until it is measured,
+//   an owner in another zone counts as far;
+// - of those, one for which other requests are waiting to be sent comes first: a message costs
 //   the nodes as much as a dozen requests in it (section 4.5 lets any of the top N coordinate);
-// - then the owners in rotation, so that one popular key does not overload one node;
-// - then their fallbacks, then the seeds.
+// - otherwise they come in rotation, so that one popular key does not overload one node;
+// - then the other owners, their fallbacks, and the seeds.
 // Without a ring, or with Routing::any, only the seeds are tried. Endpoints that failed lately come
 // last, but they are still tried when no other is left.
 //
@@ -13,6 +15,7 @@
 #pragma once
 
 #include <optional>
+#include <span>
 
 #include "dynamo/client.h"
 #include "libdynamo/client/session/endpoints.h"
@@ -23,7 +26,8 @@ namespace dynamo {
 
 class Router {
   public:
-    Router(Routing routing, const std::vector<std::string>& seeds);
+    /// `zone`: of the client; empty: that of the first seed that is a member.
+    Router(Routing routing, const std::vector<std::string>& seeds, std::string zone = {});
 
     [[nodiscard]] Endpoints& endpoints() { return endpoints_; }
     [[nodiscard]] const Endpoints& endpoints() const { return endpoints_; }
@@ -37,6 +41,12 @@ class Router {
     [[nodiscard]] std::optional<EndpointIndex> choose(const wire::ClientRequest& request,
                                                       const std::vector<EndpointIndex>& tried,
                                                       Instant now);
+
+    /// Returns R owners that the client can ask itself, in the same order; none if a coordinator
+    /// has to. Valid until the next call.
+    [[nodiscard]] std::span<const EndpointIndex> readers(const wire::GetRequest& get, Instant now);
+    /// Returns an owner whose distance is to be measured now.
+    [[nodiscard]] std::optional<EndpointIndex> take_unmeasured();
 
     /// A request waits to be sent to the endpoint, together with those since the last on_sent().
     void on_queued(EndpointIndex index, std::size_t bytes);
@@ -53,14 +63,21 @@ class Router {
     /// For a write with a context: returns the node that answered the read first, if the context
     /// names it.
     [[nodiscard]] std::optional<EndpointIndex> fastest_of(const wire::ClientRequest& request) const;
+    /// Fills ranked_ with the healthy owners, the best first.
+    void rank(std::uint16_t partition, Instant now);
+    void mark_remote();
     [[nodiscard]] std::vector<EndpointIndex> everyone(std::optional<std::uint16_t> partition) const;
 
     Routing routing_;
+    std::string zone_;
     Endpoints endpoints_;
     std::vector<EndpointIndex> seeds_;
     /// Position of the rotation over owners, or over seeds with Routing::any.
     std::size_t turn_ = 0;
     std::vector<Group> groups_;  ///< those that take more requests, the oldest first
+
+    std::vector<EndpointIndex> ranked_;
+    std::vector<EndpointIndex> unmeasured_;
 
     Routes routes_;
     ClusterId cluster_;

@@ -61,6 +61,10 @@ constexpr Duration usual_connect = std::chrono::milliseconds(20);
 // first.
 constexpr std::uint64_t requests_before_ring = 4;
 
+// One of so many gets goes to a coordinator, which also repairs the owners that the client does not
+// ask.
+constexpr std::uint64_t gets_per_coordinated = 61;
+
 // Pause between two refreshes that replies caused, and after a failed one.
 constexpr Duration refresh_pause = std::chrono::milliseconds(100);
 constexpr Duration refresh_failed_pause = std::chrono::milliseconds(1000);
@@ -87,7 +91,7 @@ std::size_t bytes_of(const wire::ClientRequest& request) {
 Session::Session(ClientOptions options)
     : options_(std::move(options)),
       timeout_(std::max(options_.timeout, std::chrono::milliseconds(1))),
-      router_(options_.routing, options_.seeds),
+      router_(options_.routing, options_.seeds, options_.zone),
       endpoints_(router_.endpoints()) {
     DYN_CHECK(!options_.seeds.empty());
 }
@@ -97,7 +101,7 @@ Session::Ticket Session::submit(wire::ClientRequest request, Instant now, Durati
     ++in_flight_;
     const Ticket ticket = start(Purpose::caller, std::move(request), {}, now, timeout);
     keep_ring_fresh(now);
-    probe_silent(now);
+    probe(now);
     return ticket;
 }
 
@@ -123,7 +127,7 @@ Session::Ticket Session::start(Purpose purpose, wire::ClientRequest&& body,
     request.deadline = now + request.timeout;
     const bool is_hello = std::holds_alternative<wire::HelloRequest>(request.body);
     if (options_.cluster.empty() || !cluster_.empty() || is_hello) {
-        dispatch(ticket, now);
+        if (!ask_owners(ticket, request, now)) dispatch(ticket, now);
         return ticket;
     }
     // The header has the cluster's id, and only a hello returns the id for the name.
@@ -156,8 +160,34 @@ void Session::dispatch(Ticket ticket, Instant now) {
         wait_for(ticket, *index, now);
 }
 
+bool Session::ask_owners(Ticket ticket, Request& request, Instant now) {
+    const auto* const get = std::get_if<wire::GetRequest>(&request.body);
+    if (get == nullptr || get->trace || request.pinned || ++gets_ % gets_per_coordinated == 0)
+        return false;
+    if (outbox_.sends.empty()) router_.on_sent();
+    const auto readers = router_.readers(*get, now);
+    if (readers.empty()) return false;
+    request.reads.emplace(readers.size());
+    request.reader = readers.front();
+    request.tried.assign(readers.begin(), readers.end());
+    request.sent.reserve(readers.size());
+    for (const EndpointIndex index : readers) {
+        attempt(ticket, request, index, now);
+        auto& sent = std::get<wire::GetRequest>(outbox_.sends.back().request.body);
+        sent.ring = routes().number();
+        sent.brief = index != request.reader;
+    }
+    set_wake(ticket, request, silent_from(request));
+    return true;
+}
+
 void Session::send(Ticket ticket, EndpointIndex index, Instant now) {
     Request& request = requests_.at(ticket);
+    attempt(ticket, request, index, now);
+    set_wake(ticket, request, silent_from(request));
+}
+
+void Session::attempt(Ticket ticket, Request& request, EndpointIndex index, Instant now) {
     const std::uint64_t id = ++last_id_;
     attempts_[id] = {ticket, index, now, wire::op_of(request.body)};
     endpoints_[index].used = now;
@@ -172,7 +202,6 @@ void Session::send(Ticket ticket, EndpointIndex index, Instant now) {
     if (!is_hello) send.request.cluster = cluster_;
     send.request.body = request.body;
     request.patient_until = patience(now, request.deadline);
-    set_wake(ticket, request, silent_from(request));
 }
 
 /// Returns when all endpoints that were asked have been silent for too long. From the third on,
@@ -245,11 +274,18 @@ void Session::on_reply(EndpointIndex index, wire::Reply reply, Instant now) {
     }
     const auto found = attempts_.find(reply.id);
     if (found == attempts_.end() || found->second.endpoint != index) return;
-    const auto [ticket, endpoint, sent_at, op] = found->second;
+    const Attempt attempt = found->second;
+    const Ticket ticket = attempt.ticket;
     attempts_.erase(found);
     Request& request = requests_.at(ticket);
     std::erase(request.sent, reply.id);
-    if (is_quick(request.body)) time_reply(request, sent_at, reply.body, now);
+    endpoints_[index].distance.add(now - attempt.sent_at, now);
+    if (auto* got = std::get_if<wire::GetReply>(&reply.body);
+        got && request.reads && OwnerReads::is_copy(*got)) {
+        on_copy(ticket, request, attempt, std::move(*got), now);
+        return keep_ring_fresh(now);
+    }
+    if (is_quick(request.body)) time_reply(request, attempt.sent_at, reply.body, now);
 
     const auto* failure = std::get_if<wire::ErrorReply>(&reply.body);
     const auto* hello = std::get_if<wire::HelloReply>(&reply.body);
@@ -263,6 +299,20 @@ void Session::on_reply(EndpointIndex index, wire::Reply reply, Instant now) {
     else
         complete(ticket, std::move(reply.body), endpoints_[index].address, now);
     keep_ring_fresh(now);
+}
+
+void Session::on_copy(Ticket ticket, Request& request, const Attempt& attempt, wire::GetReply copy,
+                      Instant now) {
+    if (auto agreed = request.reads->take(std::move(copy))) {
+        response_time_.add(now - attempt.sent_at);
+        return complete(ticket, std::move(*agreed), endpoints_[request.reader].address, now);
+    }
+    // It may still coordinate the get.
+    std::erase(request.tried, attempt.endpoint);
+    if (request.sent.empty() && !request.waiting_on)
+        dispatch(ticket, now);
+    else if (request.wake == request.deadline && !request.waiting_on)
+        set_wake(ticket, request, silent_from(request));
 }
 
 /// `request.sent` has the other attempts, whose replies will be of no use.
@@ -605,11 +655,14 @@ void Session::learn(const RingState& ring, Instant now) {
     refresh_due_ = now + options_.ring_refresh;
 }
 
-void Session::probe_silent(Instant now) {
-    const EndpointIndex index = endpoints_.to_probe(now);
-    if (index == endpoints_.count()) return;
-    endpoints_[index].probing = true;
-    start(Purpose::probe, wire::HelloRequest{options_.program}, index, now);
+void Session::probe(Instant now) {
+    const auto ask = [&](EndpointIndex index) {
+        if (!std::exchange(endpoints_[index].probing, true))
+            start(Purpose::probe, wire::HelloRequest{options_.program}, index, now);
+    };
+    if (const EndpointIndex silent = endpoints_.to_probe(now); silent != endpoints_.count())
+        ask(silent);
+    while (const auto index = router_.take_unmeasured()) ask(*index);
 }
 
 void Session::close_unused(Instant now) {

@@ -13,6 +13,7 @@
 // - after a closed connection or a timeout, if the request changes nothing or the caller allows it
 //   (`resend_unknown`);
 // - for a read, soon after its answer is late, if the endpoint has been silent since.
+// A get first goes to R owners at once, if they are connected (owner_reads.h).
 // A write that was sent and whose answer is lost ends as timed_out, Applied::maybe.
 //
 // Threads: one owner at a time
@@ -23,6 +24,7 @@
 #include <unordered_map>
 
 #include "libdynamo/base/timers.h"
+#include "libdynamo/client/session/owner_reads.h"
 #include "libdynamo/client/session/response_time.h"
 #include "libdynamo/client/session/router.h"
 #include "libdynamo/wire/frames.h"
@@ -128,6 +130,8 @@ class Session {
         Duration pause{0};   ///< length of the pause before the last round
         std::vector<Failure> failures;  ///< the latest one of each endpoint
         std::optional<Error> answer;    ///< the latest error that a daemon returned
+        std::optional<OwnerReads> reads;
+        EndpointIndex reader = 0;  ///< the owner that was asked for the versions
     };
     struct Attempt {
         Ticket ticket = 0;
@@ -141,6 +145,11 @@ class Session {
     std::optional<EndpointIndex> next_for(const Request& request, Instant now);
     void dispatch(Ticket ticket, Instant now);
     void send(Ticket ticket, EndpointIndex index, Instant now);
+    /// Returns false if the request needs a coordinator.
+    [[nodiscard]] bool ask_owners(Ticket ticket, Request& request, Instant now);
+    void attempt(Ticket ticket, Request& request, EndpointIndex index, Instant now);
+    void on_copy(Ticket ticket, Request& request, const Attempt& attempt, wire::GetReply copy,
+                 Instant now);
     void connect(EndpointIndex index, Instant now);
     void wait_for(Ticket ticket, EndpointIndex index, Instant now);
     void set_wake(Ticket ticket, Request& request, Instant at);
@@ -164,7 +173,7 @@ class Session {
     void keep_ring_fresh(Instant now);
     void ask_ring(std::optional<EndpointIndex> from, Instant now);
     [[nodiscard]] bool may_learn_ring(Instant now) const;
-    void probe_silent(Instant now);
+    void probe(Instant now);
     void close_unused(Instant now);
 
     static void note(Request& request, EndpointIndex index, std::string what);
@@ -193,6 +202,7 @@ class Session {
 
     Instant unused_due_;  ///< when to look for connections that nothing needs
     std::uint64_t submitted_ = 0;
+    std::uint64_t gets_ = 0;
     bool refreshing_ = false;
     Instant refresh_due_;            ///< when the cached ring has to be refreshed
     Instant refresh_not_before_;     ///< no refresh before this, even if the ring is outdated

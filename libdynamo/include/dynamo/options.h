@@ -32,10 +32,13 @@ struct ClientOptions {
     std::optional<ClientKeys> keys = {};
     /// Max requests that have started at once; others wait in a queue. 0: no limit.
     unsigned window = 512;
+    /// Where the client is. Nodes of this zone come first until others are measured to be as near.
+    /// Empty: the zone of the first seed.
+    std::string zone = {};
 };
 
-/// Returns the seeds, cluster, timeout and keys that the tools would use: those of $DYN_SEEDS and
-/// its siblings, else of the profile (dyn(1)). With a name, those of that profile alone.
+/// Returns the seeds, cluster, zone, timeout and keys that the tools would use: those of $DYN_SEEDS
+/// and its siblings, else of the profile (dyn(1)). With a name, those of that profile alone.
 [[nodiscard]] Result<ClientOptions> options_from_environment(const std::string& profile = {});
 
 struct GetOptions {
@@ -85,6 +88,11 @@ struct KeyQuery {
     /// With `partition`: only keys under this node of its Merkle tree; level 0 is the root.
     unsigned tree_level = 0;
     std::uint32_t tree_node = 0;
+    /// In the order of the keys' bytes; not with `partition` or `node`. All nodes need release 0.8.
+    bool sorted = false;
+    std::string from = {};  ///< with `sorted`: only this key and later ones
+    std::string to = {};    ///< with `sorted`: only keys before this one; empty: no bound
+    bool states = false;    ///< with `partition`: set KeyInfo::state where R owners agree
 };
 
 }  // namespace dynamo

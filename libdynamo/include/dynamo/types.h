@@ -139,6 +139,7 @@ struct KeyInfo {
     unsigned partition = 0;
     std::string digest;  ///< digest of its state, as in HeldCopy; empty where its owners differ
     std::uint64_t bytes = 0;  ///< of its values; 0 from daemons before release 0.8
+    KeyState state = {};      ///< see KeyQuery::states; if it is empty, Client::state() has it
 };
 
 /// A page of a listing.

@@ -21,6 +21,11 @@
 
 namespace dynamo::test {
 
+[[nodiscard]] inline bool is_write(const wire::PeerMessage& message) {
+    return std::holds_alternative<wire::WriteRequest>(message) ||
+           std::holds_alternative<wire::ConditionalWrite>(message);
+}
+
 class TestCluster {
   public:
     struct Settings {

@@ -87,7 +87,8 @@ std::vector<ClientRequest> client_requests() {
         WatchRequest{7'000'000'000, 41, "cart:", {"cart:7", "cart:8"}, 800},
         StoredKeysRequest{"cart:", true, "row-1"}, LostRequest{"row-1"},
         AcceptLossRequest{{{17, 1'700'000'000'000}}},
-        SetCounterRequest{{"visits", 42, 2, 60000, true}});
+        SetCounterRequest{{"visits", 42, 2, 60000, true}},
+        RangeRequest{"cart:", true, "cart:7", "cart:9", 100});
 }
 Pace sample_pace() { return {4u << 20, true, false, 1800, 2400}; }
 
@@ -158,7 +159,8 @@ std::vector<ClientReply> client_replies() {
         AddReply{42, get_reply().trace}, WatchReply{7'000'000'000, 43, false, {{42, "cart:7"}}},
         StoredKeysReply{{"cart:7"}, "row-2"},
         LostReply{{{17, 1'700'000'000'000}}, {"cart:7"}, "row-2"},
-        AcceptLossReply{{{17, 1'700'000'000'000}}}, SetCounterReply{{42, get_reply().trace}});
+        AcceptLossReply{{{17, 1'700'000'000'000}}}, SetCounterReply{{42, get_reply().trace}},
+        RangeReply{{{{"row-1", Bytes(16, '\x55'), 2, true}}, "cart:8"}, {0, 17}, true});
 }
 
 RegisterValue sample_register() { return {{18, 5, 77}, {{17, 4, 76}}, encode(sample_object())}; }
@@ -212,7 +214,9 @@ std::vector<PeerMessage> peer_messages() {
                           {{"row-1", {18, 5, 77}, sample_register()}},
                           "row-2",
                           {17, 3, 76}},
-        LossTable{{{17, 1'700'000'000'000, 1'600'000'000'000, 3, 4, 2}}});
+        LossTable{{{17, 1'700'000'000'000, 1'600'000'000'000, 3, 4, 2}}},
+        ConditionalWrite{{8, {}, "cart:7", encode(sample_object()), 5}, 77},
+        ConditionalReply{8, ConditionalReply::Verdict::declined});
 }
 constexpr std::string_view peer_names[] = {"read_request",
                                            "read_reply",
@@ -241,7 +245,9 @@ constexpr std::string_view peer_names[] = {"read_request",
                                            "register_reply",
                                            "register_rows_ask",
                                            "register_rows_reply",
-                                           "loss_table"};
+                                           "loss_table",
+                                           "conditional_write",
+                                           "conditional_reply"};
 static_assert(std::size(peer_names) == std::variant_size_v<PeerMessage>);
 
 // ------------------------------------------------------------------------------------ there and

@@ -121,7 +121,7 @@ TEST(gc, names_whom_hints_are_held_for_and_who_stays_behind_for_them) {
     rig.heal();
     // What 2 then hands back does not arrive.
     rig.filter = [](std::size_t from, std::size_t to, const wire::PeerMessage& message) {
-        return from != 2 || to != 1 || !std::holds_alternative<wire::WriteRequest>(message);
+        return from != 2 || to != 1 || !test::is_write(message);
     };
     rig.pass(4min);
     EXPECT_EQ(reason(told(rig, 2), "hints", rig.id(1)), 1u);

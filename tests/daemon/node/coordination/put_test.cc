@@ -126,7 +126,7 @@ TEST(put, is_not_acknowledged_before_w_nodes_have_it) {
 struct SlowReplicas : TestCluster {
     SlowReplicas() {
         filter = [this](std::size_t, std::size_t to, const PeerMessage& message) {
-            if (!std::holds_alternative<wire::WriteRequest>(message)) return true;
+            if (!test::is_write(message)) return true;
             if (to == 1 && !held) held = message;
             return false;
         };

@@ -1,5 +1,5 @@
 // What a traced request tells of itself.
-#include "daemon/node/coordination/trace.h"
+#include "daemon/node/runtime/trace.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -63,8 +63,8 @@ TEST(trace, of_a_put_and_a_delete_names_who_stored) {
                 UnorderedElementsAre("n1 coordinates", "n1 stored", "n2 write asked", "n2 stored",
                                      "n3 write asked", "n3 stored"));
     EXPECT_THAT(traced<wire::DelReply>(rig, 1, wire::DelRequest{.key = "k", .w = 3, .trace = true}),
-                testing::IsSupersetOf({"n2 coordinates", "n2 read asked", "n2 read answered",
-                                       "n2 stored", "n1 stored", "n3 stored"}));
+                testing::IsSupersetOf({"n2 coordinates", "n1 write asked on condition",
+                                       "n2 read answered", "n2 stored", "n1 stored", "n3 stored"}));
 }
 
 TEST(trace, of_a_delete_that_had_nothing_to_delete_is_given_too) {

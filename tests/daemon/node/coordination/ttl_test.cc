@@ -69,8 +69,7 @@ TEST(ttl, an_end_that_passes_causes_no_traffic) {
     std::size_t states = 0;
     rig.filter = [&](std::size_t, std::size_t, const wire::PeerMessage& message) {
         const auto* exchange = std::get_if<wire::ExchangeReply>(&message);
-        states += std::holds_alternative<wire::WriteRequest>(message) ||
-                  (exchange && !exchange->states.empty());
+        states += test::is_write(message) || (exchange && !exchange->states.empty());
         return true;
     };
     rig.pass(2min);

@@ -131,9 +131,22 @@ TEST(exchange, ends_rebuilding_when_nobody_is_left_to_learn_from) {
     EXPECT_GE(told, 4u);
 }
 
+TEST(exchange, rebuilds_with_long_runs_while_no_request_would_wait) {
+    Group group(2, {.copies = 2, .partitions = 1, .read_quorum = 1, .write_quorum = 1});
+    for (unsigned i = 0; i < 1000; ++i) group.at(0).keep(key(i), object(key(i)));
+    group.lose(1);
+    group.at(1).exchange.tick();
+    group.settle();
+    EXPECT_EQ(group.at(1).everything().size(), 1000u);
+    EXPECT_EQ(group.offers, 1u);
+}
+
 TEST(exchange, resumes_an_abandoned_rebuild_where_it_had_come_to) {
     Group group(2, {.copies = 2, .partitions = 1, .read_quorum = 1, .write_quorum = 1});
     for (unsigned i = 0; i < 1000; ++i) group.at(0).keep(key(i), object(key(i)));
+    // With any limit the runs are short.
+    group.at(0).runtime.throttle.fix(BackgroundThrottle::most_rate - 1,
+                                     group.at(0).runtime.now.instant);
     group.lose(1);
     std::size_t replies = 0;
     group.lost = [&](const NodeId&, const NodeId&, const wire::PeerMessage& message) {

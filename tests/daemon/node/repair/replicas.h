@@ -92,15 +92,17 @@ struct Group {
                 }
         }
     }
+    std::size_t factor = 1;  ///< of the limits, after the last offer
     bool deliverable(const Replica& from, const Replica& to, const wire::PeerMessage& message) {
         if (lost && lost(from.runtime.self(), to.runtime.self(), message)) return false;
         if (const auto* offer = std::get_if<wire::ExchangeOffer>(&message)) {
             ++offers;
-            EXPECT_LE(offer->items.size(), 256u);
+            factor = offer->wants_run ? 32 : 1;
+            EXPECT_LE(offer->items.size(), factor * 256u);
         }
         if (const auto* reply = std::get_if<wire::ExchangeReply>(&message)) {
-            EXPECT_LE(reply->states.size(), states_an_answer);
-            EXPECT_LE(reply->want.size(), 256u);
+            EXPECT_LE(reply->states.size(), factor * states_an_answer);
+            EXPECT_LE(reply->want.size(), factor * 256u);
         }
         return true;
     }

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "daemon/node/local/local_store.h"
+#include "daemon/node/shards/shard_parts.h"
 #include "daemon/storage/storage.h"
 #include "libdynamo/base/check.h"
 #include "libdynamo/base/numbers.h"
@@ -82,6 +83,15 @@ TEST(purge, removes_large_values_that_have_ended_in_small_batches) {
     rig.pass(minutes(10));
     EXPECT_EQ(largest, 2u);
     for (int i = 0; i < keys; ++i) EXPECT_EQ(copies(rig, std::to_string(i)), 0u) << i;
+}
+
+TEST(purge, raises_the_number_once_in_a_commit) {
+    TestCluster rig;
+    rig.pass(3s);
+    wire::PeerEnvelope from = rig.node(1).envelope();
+    for (from.fence = 1; from.fence <= 2; ++from.fence)
+        rig.node(0).on_peer(from, wire::Ping{}, rig.node(0).shard(0).runtime.now);
+    EXPECT_EQ(rig.node(0).envelope().fence, 1u);
 }
 
 TEST(purge, leaves_the_number_alone_when_there_is_nothing_to_forget) {

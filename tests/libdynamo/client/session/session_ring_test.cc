@@ -26,7 +26,7 @@ TEST_F(session_ring, sends_requests_of_one_poll_to_one_owner_and_those_of_the_ne
     ASSERT_EQ(sends().size(), 3u);
     std::set<EndpointIndex> used;
     for (std::size_t poll = 1; poll <= 3; ++poll) {
-        for (int i = 0; i < 10; ++i) session_->submit(wire::GetRequest{std::to_string(i)}, now_);
+        for (int i = 0; i < 10; ++i) put(std::to_string(i));
         for (const auto& send : sends()) used.insert(send.endpoint);
         EXPECT_EQ(used.size(), poll);
     }

@@ -1,4 +1,4 @@
-#include "daemon/node/coordination/trace.h"
+#include "daemon/node/runtime/trace.h"
 
 #include <algorithm>
 #include <string>

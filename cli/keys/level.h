@@ -1,0 +1,45 @@
+// Makes one level of a sorted listing: keys with the same beginning count as one.
+//
+// Threads: value type
+#pragma once
+
+#include <optional>
+#include <string>
+#include <utility>
+
+namespace dynamo::cli {
+
+class KeyLevel {
+  public:
+    /// A beginning ends with the first `delimiter` after the prefix; empty: all keys stay whole.
+    KeyLevel(std::size_t prefix_bytes, std::string delimiter)
+        : prefix_bytes_(prefix_bytes), delimiter_(std::move(delimiter)) {}
+
+    /// Cuts the key to its beginning. Returns false if that was taken before.
+    [[nodiscard]] bool take(std::string& key) {
+        const auto at =
+            delimiter_.empty() ? std::string::npos : key.find(delimiter_, prefix_bytes_);
+        if (at == std::string::npos) {
+            return true;
+        }
+        key.resize(at + delimiter_.size());
+        return std::exchange(last_, key) != key;
+    }
+
+    /// Returns a key after all that have the last beginning, and before all later ones.
+    [[nodiscard]] std::optional<std::string> next() const {
+        std::string key = last_.substr(0, last_.find_last_not_of('\xff') + 1);
+        if (key.empty()) {
+            return std::nullopt;
+        }
+        key.back() = static_cast<char>(static_cast<unsigned char>(key.back()) + 1);
+        return key;
+    }
+
+  private:
+    std::size_t prefix_bytes_;
+    std::string delimiter_;
+    std::string last_;
+};
+
+}  // namespace dynamo::cli

@@ -1,0 +1,91 @@
+#include "daemon/node/answers/range.h"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+#include "daemon/node/answers/inspect.h"
+#include "daemon/node/local/local_stores.h"
+
+namespace dynamo {
+namespace {
+
+/// Each page in the order of rows hashes and sorts all keys with the prefix.
+constexpr std::size_t max_rows_sorted = 16384;
+
+/// Returns the first keys of the range, or its rows; one more than `limit` if there are so many.
+/// Nothing if the rows are too many.
+std::optional<std::vector<Bytes>> candidates(const NodeView& node,
+                                             const wire::RangeRequest& request, std::size_t limit) {
+    std::vector<Bytes> all;
+    for (LocalStore* const store : node.stores.all()) {
+        if (!request.sorted) {
+            auto rows =
+                store->index().rows_with(request.prefix, node.runtime.share_of(max_rows_sorted));
+            if (!rows) return std::nullopt;
+            std::move(std::ranges::lower_bound(*rows, request.first), rows->end(),
+                      std::back_inserter(all));
+            continue;
+        }
+        const std::size_t end = all.size() + limit + 1;
+        store->index().want()->scan(std::max(request.prefix, request.first), [&](BytesView key) {
+            if (!key.starts_with(request.prefix) || (!request.last.empty() && key >= request.last))
+                return false;
+            all.emplace_back(key);
+            return all.size() < end;
+        });
+    }
+    std::ranges::sort(all);
+    return all;
+}
+
+}  // namespace
+
+Result<wire::RangeReply> answer(const NodeView& node, const wire::RangeRequest& request) {
+    const NodeRuntime& runtime = node.runtime;
+    wire::RangeReply reply;
+    bool is_indexed = true;
+    for (LocalStore* const store : node.stores.all()) {
+        is_indexed = store->index().want() != nullptr && is_indexed;
+        reply.building = reply.building || store->index().is_building();
+    }
+    if (!is_indexed) return reply;
+    const std::size_t limit =
+        request.limit == 0 ? rows_returned : std::min<std::size_t>(request.limit, rows_returned);
+    const auto found = candidates(node, request, limit);
+
+    if (!found) return reply;
+
+    std::vector<std::pair<std::uint16_t, wire::KeyRow>> listed;
+    std::size_t examined = 0;
+    std::size_t bytes = 0;
+    for (const Bytes& one : *found) {
+        if (examined++ == limit || bytes > bytes_examined) {
+            reply.next = one;
+            break;
+        }
+        const BytesView key = BytesView(one).substr(request.sorted ? 0 : position_bytes);
+        const RecordLocation slot = RecordLocation::of(runtime.routes, key);
+        LocalStore& store = node.stores.of(slot.partition);
+        const auto record = store.storage().get(slot.table(), slot.row);
+        if (!record) return std::unexpected(record.error());
+        if (!*record) {
+            store.index().erase(key);
+            continue;
+        }
+        bytes += (*record)->size();
+        listed.emplace_back(slot.partition, row_of(runtime, slot.row, **record));
+    }
+    // After the reads, which may have met damage.
+    for (const std::uint16_t partition : runtime.routes.served_by(runtime.self())) {
+        if (!holds(node, partition)) continue;
+        reply.partitions.push_back(partition);
+        reply.lost = reply.lost || runtime.losses.is_lost(partition);
+    }
+    for (auto& [partition, row] : listed)
+        if (std::ranges::binary_search(reply.partitions, partition))
+            reply.rows.push_back(std::move(row));
+    return reply;
+}
+
+}  // namespace dynamo

@@ -1,0 +1,156 @@
+// How an observing put begins with a conditional write (conditional_round.h).
+#include <algorithm>
+#include <utility>
+
+#include "daemon/node/coordination/put.h"
+#include "daemon/node/coordination/write_rules.h"
+#include "daemon/node/local/shown.h"
+#include "libdynamo/version/counter.h"
+#include "libdynamo/wire/state_codec.h"
+
+namespace dynamo {
+
+bool Put::write_conditionally() {
+    NodeRuntime& runtime = services_.runtime;
+    LocalStore& store = services_.objects;
+    const bool removes = intent_.kind == WriteIntent::Kind::remove;
+    // With W=1 the read is the only round trip. The others may have to refuse after any answer.
+    if ((intent_.kind != WriteIntent::Kind::put && !removes) || intent_.mode != PutMode::observe ||
+        intent_.if_absent || intent_.observe_r != 0 || quorum_.needed() < 2 ||
+        intent_.value.size() > runtime.options.max_object_bytes || !stands_for_.is_none() ||
+        !ConditionalRound::is_possible(services_, partition_))
+        return false;
+    const RecordLocation own = slot();
+    if (store.reserved().find(own.row) != nullptr) return false;
+    const auto held = store.read(own);
+    if (!held || (*held)->partial || store.rebuilding(partition_)) return false;
+    const Object& before = (*held)->object;
+    const std::size_t values = values_shown(runtime, intent_.key, before);
+    if ((values > 1 && !intent_.overwrite) || (values == 0 && removes) || has_counter(before) ||
+        !check_ordinary(runtime, intent_.key))
+        return false;
+
+    existed_ = values > 0;
+    Sibling sibling = new_version();
+    if (const Sibling* last = runtime.last_write_wins(intent_.key) ? newest(before) : nullptr)
+        sibling.wall_ms = std::max(sibling.wall_ms, last->wall_ms + 1);
+    sibling.dot = store.reserve_dot(own, **held);
+    object_ = {};
+    add_version(object_, before.clock, std::move(sibling));
+    encoded_ = wire::encode(object_);
+    stamp_ = runtime.fence.number();
+    follow_lists();
+    preference_list_ = ActivePreferenceList(runtime, services_.failure_detector, partition_);
+    trace_.add(runtime.self(), "read answered");
+    for (ActivePreferenceList::Place& place : preference_list_.places()) {
+        if (place.asked == runtime.self()) continue;
+        place.asks = 1;
+        trace_.add(place.asked, "write asked on condition");
+    }
+    conditional_.emplace(services_, partition_,
+                         wire::ConditionalWrite{{id_, {}, intent_.key, encoded_, stamp_}});
+    return true;
+}
+
+void Put::on(const NodeId& from, const wire::ConditionalReply& reply) {
+    using Verdict = wire::ConditionalReply::Verdict;
+    using Answer = ConditionalRound::Answer;
+    if (!conditional_) return;
+    on_verdict(from, reply.verdict == Verdict::accepted   ? Answer::accepted
+                     : reply.verdict == Verdict::declined ? Answer::declined
+                                                          : Answer::unknown);
+}
+
+void Put::on_verdict(const NodeId& from, ConditionalRound::Answer answer) {
+    if (!conditional_->on(from, answer)) return;
+    const bool accepts = answer == ConditionalRound::Answer::accepted;
+    trace_.add(from, accepts ? "read answered" : "condition not met");
+    if (phase_ == Phase::writing) {
+        ActivePreferenceList::Place* const place = preference_list_.place_of(from);
+        if (!accepts && place != nullptr && place->asked == from && !place->settled) ask(*place);
+        return;
+    }
+    if (accepts) return store_conditional();
+    if (conditional_->is_declined()) withdraw_conditional();
+    round_ ? advance_observing() : read_in_doubt();
+}
+
+/// The read begins while verdicts may still come, because one of them may never do so.
+void Put::read_in_doubt() {
+    auto r = services_.quorum(0, &Replication::read_quorum, partition_, "R");
+    if (!r) return give_up(r.error());
+    round_.emplace(services_, trace_,
+                   ReadRound::Question{id_, intent_.key, intent_.position, std::move(*r), true});
+    if (const auto asked = round_->start(); !asked) return give_up(asked.error());
+    advance_observing();
+}
+
+/// If the read finds nothing else, the usual write would be this very state. If it finds more, the
+/// state would stay beside it as a sibling. A second dot, which supersedes both, could bring back a
+/// value that a reader has replaced already. So only a "declined" of all owners helps then.
+void Put::advance_in_doubt() {
+    if (!round_) return;
+    if (services_.runtime.fence.out_of_date()) return give_up(OperationServices::put_back());
+    const bool in_time = services_.runtime.now.instant < looks_until();
+    const Clock& seen = round_->merged().clock;
+    if (seen.covers(object_.siblings.front().dot)) return store_conditional();
+    if (object_.clock.covers(seen) && !round_->is_outdated()) {
+        if (!round_->met() && !round_->all_settled() && in_time) return;
+        if (!round_->met()) services_.runtime.counters.add("put.observed_fewer");
+        return store_conditional();
+    }
+    if (conditional_->is_awaited() && in_time) return;
+    // The next attempt finds this node's copy up to date.
+    if (!round_->is_outdated()) round_->repair();
+    give_up({Code::timed_out, {}});
+}
+
+void Put::store_conditional() {
+    NodeRuntime& runtime = services_.runtime;
+    if (runtime.fence.out_of_date()) return give_up(OperationServices::put_back());
+    if (!runtime.routes.serves(runtime.self(), partition_) || !check_ordinary(runtime, intent_.key))
+        return give_up({Code::timed_out, {}});
+    const RecordLocation own = slot();
+    const auto stored = services_.objects.store_reserved(own, object_, encoded_);
+    if (!stored) return give_up(stored.error());
+    services_.objects.reserved().release(own.row, true);
+    phase_ = Phase::writing;
+    runtime.counters.add("put.conditional");
+    services_.objects.note_change(intent_.key);
+    context_ =
+        services_.token_of({runtime.cluster, intent_.position, object_.clock, runtime.self()});
+    trace_.add(runtime.self(), "stored");
+    stored_by(runtime.self());
+    if (outdated()) return;
+    for (ActivePreferenceList::Place& place : preference_list_.places()) {
+        if (place.settled) continue;
+        const ConditionalRound::Answer answer = conditional_->answer_of(place.owner);
+        if (answer == ConditionalRound::Answer::unreachable)
+            replace(place, ActivePreferenceList::Because::refused);
+        else if (answer == ConditionalRound::Answer::declined ||
+                 answer == ConditionalRound::Answer::unknown)
+            ask(place);
+    }
+    advance_writing();
+}
+
+void Put::withdraw_conditional() {
+    services_.objects.reserved().release(slot().row, true);
+    services_.runtime.counters.add("put.conditional_declined");
+    intent_.value = std::move(object_.siblings.front().value);
+    conditional_.reset();
+}
+
+void Put::abandon_conditional(Error& error) {
+    services_.objects.reserved().release(slot().row, false);
+    error = {Code::timed_out,
+             "it is unknown whether " + services_.runtime.name_of(conditional_->doubtful_owner()) +
+                 " has stored it" +
+                 (error.message.empty() ? "" : " (" + std::string(name_of(error.code)) + " here)") +
+                 "; the write may be applied: read the key before writing it again",
+             {},
+             Applied::maybe};
+    conditional_.reset();
+}
+
+}  // namespace dynamo
