@@ -6,11 +6,16 @@ set_target_properties(costs PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_D
 add_executable(shared_client EXCLUDE_FROM_ALL shared_client.cc)
 target_link_libraries(shared_client PRIVATE dynamo_flags dynamo)
 set_target_properties(shared_client PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
+add_executable(bare_chain EXCLUDE_FROM_ALL bare_chain.cc)
+target_link_libraries(bare_chain PRIVATE dynamo_flags PkgConfig::ZMQ)
+set_target_properties(bare_chain PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
 # The table is that of the compiler and the options of the release preset.
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND NOT DYNAMO_SANITIZE)
     add_test(NAME bench_instructions
              COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/instructions $<TARGET_FILE:costs>)
-    set_tests_properties(bench_instructions PROPERTIES SKIP_RETURN_CODE 77)
+    add_test(NAME bench_calls
+             COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/calls --check --bin ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
+    set_tests_properties(bench_instructions bench_calls PROPERTIES SKIP_RETURN_CODE 77)
 endif()
 
 # A benchmark's figures are no test; that it names the keys which differ, and for less than a scan

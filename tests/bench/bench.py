@@ -63,6 +63,17 @@ class Local(LocalCluster):
         """One number that a node tells of itself."""
         return float(self.must("dyn-stats", "--node", node, name, "--format", "tsv").split()[-1])
 
+    def pids(self):
+        return [node["pid"] for node in self.object_of("dyn-cluster", "list")["nodes"]]
+
+    def requests(self, kind, in_flight, *words):
+        """The report of gets, or of default puts, which read R copies first."""
+        told = self.object_of("dyn-bench", "run", "--reads", "100" if kind == "get" else "0",
+                              "--observe-r", "0", "--in-flight", str(in_flight), "--quiet", *words)
+        if told["errors"]:
+            raise Stuck(f"dyn-bench: {told['errors_by_code']}")
+        return told
+
     def cluster(self, *words):
         self.must("dyn-cluster", "--wait", "120s", *words)
 
@@ -162,6 +173,19 @@ def timed(action):
     began = time.monotonic()
     value = action()
     return value, time.monotonic() - began
+
+
+def ratios(given, rows):
+    """Prints the median of the rounds for each (name, goal, function that measures a ratio).
+    Returns what --check has to report."""
+    missed = []
+    for name, goal, measure in rows:
+        found = sorted(measure() for _ in range(given.rounds))
+        print(f"{name:<44} {median(found):>6.2f}  ({found[0]:.2f} to {found[-1]:.2f}), goal {goal}",
+              flush=True)
+        if given.check and median(found) > goal:
+            missed.append(f"{name}: {median(found):.2f} is more than {goal}")
+    return missed
 
 
 def numbers(text):
