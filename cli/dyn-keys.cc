@@ -27,11 +27,12 @@ class KeysTool {
     void build(App& app);
     void build_order(App& app);
     void build_sizes(App& app);
-    [[nodiscard]] int list(Client& client, KeyQuery query) const;
+    [[nodiscard]] int list(Client& client, KeyQuery query, const std::string& delimiter) const;
     int run();
     [[nodiscard]] Result<KeyQuery> query() const;
     [[nodiscard]] bool wanted(const KeyInfo& info) const;
     [[nodiscard]] std::string line_of(const KeyInfo& info) const;
+    [[nodiscard]] std::string line_of_group(const std::string& beginning) const;
     [[nodiscard]] int finish(const KeyPages& pages) const;
     [[nodiscard]] int print_count(std::uint64_t count, bool is_whole) const;
 
@@ -199,6 +200,22 @@ std::string KeysTool::line_of(const KeyInfo& info) const {
                        info.tombstone ? 1 : 0, info.partition, common_.separator());
 }
 
+/// It is no key, so the other fields stay empty.
+std::string KeysTool::line_of_group(const std::string& beginning) const {
+    if (common_.json()) {
+        nlohmann::ordered_json object;
+        put_bytes(object, "key", beginning);
+        object["group"] = true;
+        return dumped(object) + "\n";
+    }
+    if (common_.format() == Format::csv) {
+        return csv_line({common_.key_text(beginning), "", "", ""});
+    }
+    return common_.format() == Format::tsv
+               ? fmt::format("{}\t\t\t{}", key_cell(common_, beginning), common_.separator())
+               : key_line(common_, beginning);
+}
+
 int KeysTool::finish(const KeyPages& pages) const {
     if (pages.at_end()) {
         return exits::done;
@@ -247,6 +264,10 @@ int KeysTool::run() {
     if (!query) {
         return reporter.error(query.error());
     }
+    const auto delimiter = prefix_from_text(common_, delimiter_);
+    if (!delimiter) {
+        return reporter.error(delimiter.error());
+    }
     if (limit_ && *limit_ == 0) {
         return reporter.usage(Error{Code::bad_request, "--limit is at least 1"});
     }
@@ -254,10 +275,10 @@ int KeysTool::run() {
     if (!client) {
         return reporter.error(client.error());
     }
-    return list(*client, std::move(*query));
+    return list(*client, std::move(*query), *delimiter);
 }
 
-int KeysTool::list(Client& client, KeyQuery query) const {
+int KeysTool::list(Client& client, KeyQuery query, const std::string& delimiter) const {
     const Reporter reporter = common_.reporter();
     const bool adds_up = largest_ > 0 || by_prefix_;
     KeySizes sizes({largest_, by_prefix_, query.prefix.size(), delimiters_});
@@ -266,7 +287,7 @@ int KeysTool::list(Client& client, KeyQuery query) const {
         return exits::server;
     }
     catch_interrupt();
-    KeyLevel level(query.prefix.size(), delimiter_);
+    KeyLevel level(query.prefix.size(), delimiter);
     KeyPages pages(std::move(query), rate_);
     std::uint64_t counted = 0;
     std::size_t left = limit_ ? *limit_ : std::numeric_limits<std::size_t>::max();
@@ -274,7 +295,8 @@ int KeysTool::list(Client& client, KeyQuery query) const {
         auto page = pages.next(client, left);
         if (!page) {
             return reporter.error(page.error(), {},
-                                  pages.cursor().empty() || adds_up || !delimiter_.empty() ||
+                                  pages.cursor().empty() || adds_up || count_ ||
+                                          !delimiter_.empty() ||
                                           page.error().code == Code::bad_request
                                       ? ""
                                       : fmt::format("continue with --cursor {}", pages.cursor()));
@@ -288,7 +310,7 @@ int KeysTool::list(Client& client, KeyQuery query) const {
             if (adds_up) {
                 sizes.add(info);
             } else if (!count_) {
-                out += line_of(info);
+                out += level.is_group(info.key) ? line_of_group(info.key) : line_of(info);
                 left -= left > 0 ? 1 : 0;
             }
         }

@@ -26,6 +26,9 @@ class KeyLevel {
         return std::exchange(last_, key) != key;
     }
 
+    /// Returns whether take() has just made this of a longer key, or of the beginning itself.
+    [[nodiscard]] bool is_group(const std::string& key) const { return key == last_; }
+
     /// Returns a key after all that have the last beginning, and before all later ones.
     [[nodiscard]] std::optional<std::string> next() const {
         std::string key = last_.substr(0, last_.find_last_not_of('\xff') + 1);

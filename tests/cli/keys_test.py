@@ -60,6 +60,9 @@ class Keys(Tools):
         self.ok("dyn-del", "tree/gone/1")
         self.assertEqual(self.listed("--prefix", "tree/", "--delimiter", "/"),
                          ["tree/a", "tree/large", "tree/large/", "tree/large0", "tree/z/"])
+        self.assertEqual(self.ok("dyn-keys", "--key-encoding", "hex", "--prefix", b"tree/z".hex(),
+                                 "--delimiter", "2f", "--format", "ndjson"),
+                         b'{"key":"tree/z/","group":true}\n')
 
     def test_a_cursor_goes_on_where_a_page_ended(self):
         self.fill("page:", 300)

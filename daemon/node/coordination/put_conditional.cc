@@ -64,7 +64,7 @@ void Put::on(const NodeId& from, const wire::ConditionalReply& reply) {
 void Put::on_verdict(const NodeId& from, ConditionalRound::Answer answer) {
     if (!conditional_->on(from, answer)) return;
     const bool accepts = answer == ConditionalRound::Answer::accepted;
-    trace_.add(from, accepts ? "read answered" : "condition not met");
+    trace_.add(from, accepts ? "condition met" : "condition not met");
     if (phase_ == Phase::writing) {
         ActivePreferenceList::Place* const place = preference_list_.place_of(from);
         if (!accepts && place != nullptr && place->asked == from && !place->settled) ask(*place);
