@@ -152,6 +152,7 @@ void RegisterCopies::work_on(std::uint16_t partition, Job& job) {
     }
     for (const NodeId& node : runtime_.routes.serving(partition)) {
         Source& source = job.sources[node];
+        if (!job.lost && source.done && !source.whole) source = {};
         if (source.done || (job.lost && node == runtime_.self())) continue;
         ask(partition, node, source);
     }
@@ -177,7 +178,8 @@ void RegisterCopies::on(const NodeId& from, const wire::RegisterRowsReply& reply
             reply.status != wire::PeerStatusCode::not_ready)
             return;
         take(partition, job, from, reply);
-        if (!source->second.done) ask(partition, from, source->second);
+        // A page that could not be stored is asked for again after a pause.
+        if (!source->second.done && source->second.asked == 0) ask(partition, from, source->second);
         return;
     }
 }
@@ -206,13 +208,15 @@ bool RegisterCopies::is_enough(std::uint16_t partition, const Job& job) const {
         const auto source = job.sources.find(node);
         return source != job.sources.end() && source->second.done;
     };
+    // An owner that has lost its registers restores them, or reports the loss. If the partition
+    // moved on before that, nobody would.
+    const auto is_whole = [&](const NodeId& node) {
+        return is_done(node) && job.sources.at(node).whole;
+    };
     if (!job.lost)
-        return is_majority(routes, partition,
-                           [&](const NodeId& node) {
-                               return is_done(node) && job.sources.at(node).whole;
-                           }) ||
+        return is_majority(routes, partition, is_whole) ||
                std::ranges::all_of(routes.serving(partition), [&](const NodeId& node) {
-                   return is_done(node) || routes.is_lost(node);
+                   return is_whole(node) || routes.is_lost(node);
                });
     return has_each_value(partition, job, true);
 }
