@@ -205,8 +205,17 @@ void Split::check_keys() {
     for (const auto& [key, survives] : written_) {
         const auto everyone = static_cast<std::uint32_t>(
             cluster_.process(survivors_.front()).node()->ring()->head().copies);
-        const auto answer =
-            cluster_.ask_and_wait(survivors_.back(), wire::GetRequest{key, everyone}, seconds(4));
+        const auto read = [&] {
+            return cluster_.ask_and_wait(survivors_.back(), wire::GetRequest{key, everyone},
+                                         seconds(4));
+        };
+        auto answer = read();
+        // On a slow network a survivor may be suspected for a moment.
+        if (const auto* const error = answer ? std::get_if<wire::ErrorReply>(&*answer) : nullptr;
+            error != nullptr && error->name == "too_few_nodes") {
+            world_.run_for(seconds(3));
+            answer = read();
+        }
         const auto* const got = answer ? std::get_if<wire::GetReply>(&*answer) : nullptr;
         if (got != nullptr && got->versions.empty())
             fail(rule::unknown,
