@@ -5,10 +5,10 @@ add_test(NAME cluster_ledger COMMAND /usr/bin/python3 -B ${here}/ledger_test.py)
 add_test(NAME cluster_harness COMMAND /usr/bin/python3 -B ${here}/harness_test.py)
 
 # One test for faults of a kind, so that they run side by side. Those that lack what they need
-# (root, libfaketime) are skipped, by themselves or with the whole test.
+# (root, libfaketime) are skipped, by themselves or with the whole test. New seeds are for the long form.
 function(dynamo_soak_test name)
     add_test(NAME cluster_${name}
-             COMMAND ${here}/soak --bin ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} ${ARGN})
+             COMMAND ${here}/soak --bin ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} --seed 3590397309 ${ARGN})
     set_tests_properties(cluster_${name} PROPERTIES LABELS cluster TIMEOUT 900
                                                     SKIP_RETURN_CODE 77)
 endfunction()

@@ -37,6 +37,14 @@ std::vector<Table> all_tables(std::uint16_t partitions) {
     return tables;
 }
 
+/// The engine ends a scan in which it has salvaged the table. What is left has to move all the
+/// same; the note of the salvage moves too. Rows may be visited twice.
+Result<void> scan_salvaged(Storage& storage, Table table, BytesView first,
+                           const Storage::Visit& visit) {
+    auto scanned = storage.scan(table, first, visit);
+    return scanned || !storage.is_incomplete(table) ? scanned : storage.scan(table, first, visit);
+}
+
 struct Moved {
     unsigned to = 0;
     Bytes key;
@@ -54,11 +62,13 @@ unsigned home_of(Table table, BytesView key, std::uint16_t partitions, unsigned 
 Result<bool> ShardSet::holds_rows(unsigned shard, std::uint16_t partitions) const {
     bool found = false;
     for (const Table table : all_tables(partitions)) {
-        const auto scanned = shards_[shard]->scan(table, {}, [&](BytesView key, BytesView) {
-            // A salvage leaves a note even in a store that holds nothing.
-            found = !is_shard_note(table, key) && !(table == Table::notes() && salvaged_table(key));
-            return !found;
-        });
+        const auto scanned =
+            scan_salvaged(*shards_[shard], table, {}, [&](BytesView key, BytesView) {
+                // A salvage leaves a note even in a store that holds nothing.
+                found =
+                    !is_shard_note(table, key) && !(table == Table::notes() && salvaged_table(key));
+                return !found;
+            });
         if (!scanned) return std::unexpected(scanned.error());
         if (found) return true;
     }
@@ -74,6 +84,13 @@ Result<void> ShardSet::divide_into(unsigned count, std::uint16_t partitions) {
         for (unsigned from = 0; from < shards_.size(); ++from)
             if (auto moved = move_table(from, table, count, partitions); !moved)
                 return undone(std::move(moved.error()));
+    // That note has moved to the first shard, but the lost hints may be of any partition.
+    for (unsigned shard = 1; shard < count && shards_.front()->is_incomplete(Table::hints());
+         ++shard)
+        if (auto noted = shards_[shard]->put(Table::notes(), salvaged_key(Table::hints()),
+                                             Bytes(1, static_cast<char>(Salvage::incomplete)));
+            !noted)
+            return undone(std::move(noted.error()));
     return seal(count, false);
 }
 
@@ -88,7 +105,7 @@ Result<void> ShardSet::move_table(unsigned from, Table table, unsigned count,
         std::vector<Moved> batch;
         std::size_t bytes = 0;
         const Bytes first = *std::exchange(next, std::nullopt);
-        auto done = source.scan(table, first, [&](BytesView key, BytesView value) {
+        auto done = scan_salvaged(source, table, first, [&](BytesView key, BytesView value) {
             if (bytes >= batch_bytes) {
                 next = Bytes(key);
                 return false;

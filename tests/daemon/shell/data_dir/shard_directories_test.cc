@@ -284,6 +284,29 @@ TEST_F(shard, fewer_loops_keep_all_rows_and_remove_the_empty_directory) {
     EXPECT_FALSE(std::filesystem::exists(directory_ / "shard-unused"));
 }
 
+TEST_F(shard, damage_that_a_move_meets_does_not_stop_it) {
+    fill_two();
+    std::fstream table(shard_->path(1) / "objects-0001.db",
+                       std::ios::in | std::ios::out | std::ios::ate);
+    const std::streamoff half = table.tellp() / 2;
+    table.seekp(half) << std::string(static_cast<std::size_t>(half), 'x') << std::flush;
+    const auto shards = open_several(1);
+    ASSERT_TRUE(shards) << shards.error().message;
+    EXPECT_TRUE(has_row(*shards->storages[0], 0));
+    EXPECT_TRUE(shards->storages[0]->is_incomplete(Table::objects(1)));
+}
+
+TEST_F(shard, lost_hints_are_known_to_all_after_a_move) {
+    {
+        const auto storage = open();
+        ASSERT_TRUE((*storage)->put(Table::notes(), salvaged_key(Table::hints()), "1"));
+        ASSERT_TRUE((*storage)->commit(Durability::os));
+    }
+    const auto shards = open_several(2);
+    ASSERT_TRUE(shards) << shards.error().message;
+    EXPECT_TRUE(shards->storages[1]->is_incomplete(Table::hints()));
+}
+
 TEST_F(shard, damage_in_one_costs_the_other_nothing) {
     fill_two();
     std::ofstream(shard_->path(1) / "catalog.db", std::ios::trunc) << "nothing";
