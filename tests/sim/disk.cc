@@ -29,11 +29,12 @@ class Disk::Shard final : public Storage {
         return disk_.get(table, key);
     }
     Result<void> put(Table table, BytesView key, BytesView value) override {
+        table = table_for(table, key);
         DYN_CHECK(holds(table, key));
         return disk_.put(table, key, value);
     }
     Result<void> erase(Table table, BytesView key) override {
-        if (table == Table::notes() && salvaged_table(key)) table = salvage_notes(number_);
+        table = table_for(table, key);
         DYN_CHECK(holds(table, key));
         return disk_.erase(table, key);
     }
@@ -58,6 +59,9 @@ class Disk::Shard final : public Storage {
     }
 
   private:
+    [[nodiscard]] Table table_for(Table table, BytesView key) const {
+        return table == Table::notes() && salvaged_table(key) ? salvage_notes(number_) : table;
+    }
     [[nodiscard]] bool holds(Table table, BytesView key) const {
         return disk_.shard_of(table, key) == number_;
     }
