@@ -61,9 +61,8 @@ Spec KeysTool::spec() {
         .brief = "list the keys that are stored",
         .about =
             "Keys are printed while they are read, partition by partition or sorted, so a list "
-            "needs little "
-            "memory. Deleted keys are left out unless --tombstones is given. A key that is written "
-            "or deleted during the listing may or may not be listed.",
+            "needs little memory. Deleted keys are left out unless --tombstones is given. A key "
+            "that is written or deleted during the listing may or may not be listed.",
         .build = [this](App& app) { build(app); },
         .examples = {{"dyn-keys --prefix cart:", "List the keys with a prefix."},
                      {"dyn-keys --conflicts-only -0 | dyn-merge --batch - -0 --with 'sort -u'",
@@ -220,6 +219,9 @@ int KeysTool::finish(const KeyPages& pages) const {
     if (pages.at_end()) {
         return exits::done;
     }
+    if (!delimiter_.empty()) {
+        return common_.reporter().partial("interrupted; continue with --from and the last line");
+    }
     if (common_.json()) {
         const nlohmann::ordered_json object = {{"schema", common_.reporter().schema()},
                                                {"cursor", pages.cursor()}};
@@ -294,12 +296,12 @@ int KeysTool::list(Client& client, KeyQuery query, const std::string& delimiter)
     while (!pages.at_end() && left > 0 && !interrupted()) {
         auto page = pages.next(client, left);
         if (!page) {
-            return reporter.error(page.error(), {},
-                                  pages.cursor().empty() || adds_up || count_ ||
-                                          !delimiter_.empty() ||
-                                          page.error().code == Code::bad_request
-                                      ? ""
-                                      : fmt::format("continue with --cursor {}", pages.cursor()));
+            const bool takes_cursor = !adds_up && !count_ && delimiter.empty();
+            return reporter.error(
+                page.error(), {},
+                pages.cursor().empty() || !takes_cursor || page.error().code == Code::bad_request
+                    ? ""
+                    : fmt::format("continue with --cursor {}", pages.cursor()));
         }
         std::string out;
         for (KeyInfo& info : page->keys) {
