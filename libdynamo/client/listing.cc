@@ -28,25 +28,22 @@ struct Listed {
     bool is_range = false;         ///< of all partitions
     bool is_partial = false;       ///< too few for a partition
     bool is_building = false;      ///< a node has no index yet
-
-    std::optional<Error> error;  ///< too few even for KeyQuery::r
+    std::optional<Error> error;    ///< too few even for KeyQuery::r
 };
 
 namespace {
-
-using Place = ListingPlace;
 
 constexpr unsigned most_keys = 1000;
 /// A cursor of a sorted listing is this, and the next key in hexadecimal digits.
 constexpr std::string_view key_cursor = "key:";
 constexpr Duration while_index_is_built = std::chrono::milliseconds(50);
 
-std::string to_text(const Place& place) {
+std::string to_text(const ListingPlace& place) {
     return std::to_string(place.partition) + ":" + to_hex(place.row);
 }
 
-Result<Place> place_of(const KeyQuery& query, unsigned partitions) {
-    Place place{query.partition.value_or(0), {}};
+Result<ListingPlace> place_of(const KeyQuery& query, unsigned partitions) {
+    ListingPlace place{query.partition.value_or(0), {}};
     if (!query.cursor.empty()) {
         const char* end = query.cursor.data() + query.cursor.size();
         const auto number = std::from_chars(query.cursor.data(), end, place.partition);
@@ -152,17 +149,14 @@ Result<KeyPage> Client::keys(const KeyQuery& query) {
         (!is_new || !parts.ring_routes.moving().empty()))
         page = parts.list(query, true);
     // Decided here, so that one owner that knows of the loss is not outvoted by the others.
-    if (page && page->lost && !query.allow_lost)
-        return fail(
-            Code::lost,
-            "keys may be missing: " +
-                (query.sorted
-                     ? "a partition"
-                     : "partition " +
-                           std::to_string(
-                               place_of(query, parts.ring_routes.partitions())->partition)) +
-                " has lost data on too many nodes; see dyn-repair lost");
-    return page;
+    if (!page || !page->lost || query.allow_lost) return page;
+    const std::string which =
+        query.sorted
+            ? "a partition"
+            : "partition " +
+                  std::to_string(place_of(query, parts.ring_routes.partitions())->partition);
+    return fail(Code::lost, "keys may be missing: " + which +
+                                " has lost data on too many nodes; see dyn-repair lost");
 }
 
 Result<KeyPage> Client::Parts::list(const KeyQuery& query, bool learns_ring) {
@@ -181,7 +175,7 @@ Result<KeyPage> Client::Parts::list(const KeyQuery& query, bool learns_ring) {
 
 /// What is not plainly whole is left to the partitions: they can say where it is not.
 std::optional<Result<KeyPage>> Client::Parts::list_by_index(const KeyQuery& query,
-                                                            const Place& place) {
+                                                            const ListingPlace& place) {
     Bytes first;
     append_big_endian(first, place.partition * (UINT64_MAX / ring_routes.partitions() + 1));
     Listed listed = ask_range(query, std::max(first, place.row));
@@ -274,7 +268,7 @@ Listed Client::Parts::ask_range(const KeyQuery& query, const Bytes& first) {
     return listed;
 }
 
-Result<KeyPage> Client::Parts::list_partition(const KeyQuery& query, const Place& place) {
+Result<KeyPage> Client::Parts::list_partition(const KeyQuery& query, const ListingPlace& place) {
     const auto partition = static_cast<std::uint16_t>(place.partition);
     const auto lists = query.node.empty() ? listers_of(ring_routes, partition)
                                           : std::vector<Listers>{{{query.node}, 1}};

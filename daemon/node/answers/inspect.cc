@@ -111,8 +111,7 @@ Result<wire::KeysReply> answer(const NodeView& node, const wire::KeysRequest& re
         return fail(Code::bad_request, "no tree has such a node");
     const RowRange range = rows_under(node.stores.of(request.partition).trees().partition_bits(),
                                       request.partition, request.level, request.node);
-    const std::size_t limit =
-        request.limit == 0 ? rows_returned : std::min<std::size_t>(request.limit, rows_returned);
+    const std::size_t limit = rows_of_page(request.limit);
     wire::KeysReply reply;
     std::size_t examined = 0;
     std::size_t octets = 0;  // read from storage

@@ -21,6 +21,9 @@ namespace dynamo {
 inline constexpr std::size_t rows_examined = 4096;
 inline constexpr std::size_t bytes_examined = 4u << 20;
 inline constexpr std::size_t rows_returned = 1000;
+[[nodiscard]] constexpr std::size_t rows_of_page(std::size_t wanted) {
+    return wanted == 0 || wanted > rows_returned ? rows_returned : wanted;
+}
 
 /// Returns whether this node can answer for the partition.
 [[nodiscard]] Result<void> holds(const NodeView& node, std::uint16_t partition);

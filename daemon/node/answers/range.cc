@@ -50,10 +50,8 @@ Result<wire::RangeReply> answer(const NodeView& node, const wire::RangeRequest& 
         reply.building = reply.building || store->index().is_building();
     }
     if (!is_indexed) return reply;
-    const std::size_t limit =
-        request.limit == 0 ? rows_returned : std::min<std::size_t>(request.limit, rows_returned);
+    const std::size_t limit = rows_of_page(request.limit);
     const auto found = candidates(node, request, limit);
-
     if (!found) return reply;
 
     std::vector<std::pair<std::uint16_t, wire::KeyRow>> listed;

@@ -276,18 +276,19 @@ void Coordinator::carry(Bytes key) {
                                                 deadline(Duration{0})));
 }
 
-void Coordinator::on(const NodeId& from, const wire::RegisterReply& reply) {
+template <typename Reply>
+bool Coordinator::pass_on(const NodeId& from, const Reply& reply) {
     Running* running = find(reply.id);
-    if (!running) return;
+    if (!running) return false;
     running->operation->on(from, reply);
     settle(reply.id, *running);
+    return true;
 }
 
+void Coordinator::on(const NodeId& from, const wire::RegisterReply& reply) { pass_on(from, reply); }
+
 void Coordinator::on(const NodeId& from, const wire::ConditionalReply& reply) {
-    Running* running = find(reply.id);
-    if (!running) return;
-    running->operation->on(from, reply);
-    settle(reply.id, *running);
+    pass_on(from, reply);
 }
 
 void Coordinator::on(const NodeId& from, std::uint64_t its_run,
@@ -336,19 +337,11 @@ void Coordinator::on(const NodeId& from, const wire::ForwardReply& reply) {
 }
 
 bool Coordinator::on(const NodeId& from, const wire::ReadReply& reply) {
-    Running* running = find(reply.id);
-    if (!running) return false;
-    running->operation->on(from, reply);
-    settle(reply.id, *running);
-    return true;
+    return pass_on(from, reply);
 }
 
 bool Coordinator::on(const NodeId& from, const wire::WriteReply& reply) {
-    Running* running = find(reply.id);
-    if (!running) return false;
-    running->operation->on(from, reply);
-    settle(reply.id, *running);
-    return true;
+    return pass_on(from, reply);
 }
 
 std::vector<std::uint64_t> Coordinator::ids() const {

@@ -79,6 +79,9 @@ class Coordinator {
     template <typename WriteRequest>
     void write_register(const Origin& origin, WriteRequest&& request, const Position& position,
                         Duration timeout);
+    /// Returns false if the operation has ended.
+    template <typename Reply>
+    bool pass_on(const NodeId& from, const Reply& reply);
     void run(std::uint64_t id, std::unique_ptr<Operation> operation);
     void each(const std::function<void(Operation&)>& step);
     /// Lets requests go on that have waited for the register or the record that they change.

@@ -32,6 +32,13 @@ wire::GetReply to_reply(const OperationServices& services, BytesView key, const 
     return reply;
 }
 
+void count_get(NodeRuntime& runtime, BytesView key, const Object& object,
+               const wire::GetReply& reply, Instant started) {
+    runtime.counters.add("get.count");
+    if (reply.versions.size() > 1) runtime.counters.saw_values(values_shown(runtime, key, object));
+    runtime.outbox.answered.push_back({true, started});
+}
+
 /// Returns the state if it would count for R at a coordinator with the client's ring.
 std::optional<StoredState> counting_state(OperationServices& services, const RecordLocation& own,
                                           std::uint64_t ring) {
@@ -64,11 +71,8 @@ std::optional<wire::GetReply> own_copy(OperationServices& services, const Origin
         reply = to_reply(
             services, request.key, *object,
             {runtime.cluster, position, with_subtotals(object->clock, *object), runtime.self()});
-        runtime.counters.add("get.count");
+        count_get(runtime, request.key, *object, reply, runtime.now.instant);
         runtime.counters.add("get.own_copy");
-        if (reply.versions.size() > 1)
-            runtime.counters.saw_values(values_shown(runtime, request.key, *object));
-        runtime.outbox.answered.push_back({true, runtime.now.instant});
     }
     reply.fence = runtime.fence.number() + 1;
     // Two rings may have one number.
@@ -218,10 +222,7 @@ void Get::reply() {
         services_, request_.key, merged,
         {runtime.cluster, position_, with_subtotals(merged.clock, merged), round_->first_owner()});
     answer.trace = trace_.take();
-    runtime.counters.add("get.count");
-    if (answer.versions.size() > 1)
-        runtime.counters.saw_values(values_shown(runtime, request_.key, merged));
-    runtime.outbox.answered.push_back({true, started_});
+    count_get(runtime, request_.key, merged, answer, started_);
     services_.answer(origin_, std::move(answer));
 }
 
