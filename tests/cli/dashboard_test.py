@@ -97,9 +97,11 @@ class Dashboard(Tools):
             unit = panel["fieldConfig"]["defaults"]["unit"]
             for target in panel["targets"]:
                 with self.subTest(panel["title"], query=target["expr"]):
-                    shown = self.values(target["expr"])
-                    self.assertEqual(len(shown), 3 if "{{node}}" in target["legendFormat"] else 1)
-                    for _, value in shown:
+                    # A counter appears with its first event, and a rate needs two samples of it.
+                    query, series = target["expr"], 3 if "{{node}}" in target["legendFormat"] else 1
+                    self.eventually(lambda q=query, n=series: len(self.values(q)) == n,
+                                    f"{series} series")
+                    for _, value in self.values(query):
                         self.assertTrue(0 <= value <= MOST.get(unit, math.inf), value)
         down = next(panel for panel in panels if panel["title"] == "Nodes down")["targets"][0]
         self.assertEqual([value for _, value in self.values(down["expr"])], [0])
