@@ -1,6 +1,6 @@
-# The paper's own sentences, one test each, by section. Sections 4.5 to 4.8 are held by whole nodes
-# in the rig.
-dynamo_test(paper_test section_4_1_test.cc section_4_2_test.cc section_4_3_test.cc section_4_4_test.cc
-            section_4_5_test.cc section_4_6_test.cc section_4_7_test.cc section_4_8_test.cc
-            section_6_2_test.cc ../libdynamo/ring/rings.cc
+# The paper's own sentences, one test each, by section. Most are held by whole nodes in the rig.
+dynamo_test(paper_test section_2_3_test.cc section_4_1_test.cc section_4_2_test.cc section_4_3_test.cc
+            section_4_4_test.cc section_4_5_test.cc section_4_6_test.cc section_4_7_test.cc
+            section_4_8_test.cc section_4_8_2_test.cc section_6_test.cc section_6_2_test.cc
+            ../libdynamo/ring/rings.cc
             LINKS dynamo_rig)

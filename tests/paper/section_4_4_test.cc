@@ -5,6 +5,7 @@
 
 #include "libdynamo/base/hash.h"
 #include "libdynamo/version/siblings.h"
+#include "tests/daemon/node/test_cluster.h"
 
 namespace dynamo {
 namespace {
@@ -139,6 +140,26 @@ TEST(section_4_4, keeps_two_writes_of_one_context_through_one_node) {
     (void)write(replica, "Sx", read, "ours");
     (void)write(replica, "Sx", read, "theirs");
     EXPECT_EQ(values(replica), "ours theirs");
+}
+
+// Whole nodes in a network partition: one side adds to a cart, and the other removes from it.
+TEST(section_4_4, loses_no_addition_to_a_cart_and_may_bring_a_removed_item_back) {
+    test::TestCluster rig;
+    const Bytes read = rig.put(0, "cart", "book pen");
+    rig.isolate(0);
+    const auto alone = rig.call(
+        0, wire::PutRequest{
+               .key = "cart", .value = "book", .mode = PutMode::context, .context = read, .w = 1});
+    ASSERT_TRUE(std::holds_alternative<wire::PutReply>(alone));
+    (void)rig.put(1, "cart", "book ink pen", PutMode::context, read);
+    rig.heal();
+    rig.pass(std::chrono::seconds(10));
+
+    // The union of the two carts has the ink, and the pen that was removed.
+    EXPECT_EQ(rig.get(2, "cart"), "book,book ink pen");
+    const auto both = std::get<wire::GetReply>(rig.call(2, wire::GetRequest{"cart"}));
+    (void)rig.put(2, "cart", "book ink pen", PutMode::context, both.context);
+    for (std::size_t node = 0; node < 3; ++node) EXPECT_EQ(rig.get(node, "cart"), "book ink pen");
 }
 
 }  // namespace

@@ -82,5 +82,26 @@ TEST(section_4_5, returns_all_causally_unrelated_versions) {
     EXPECT_EQ(rig.get(0, "k"), "left,right");
 }
 
+// The slowest of the R or W replicas sets the latency, not the slowest of all N.
+TEST(section_4_5, waits_for_r_or_w_replicas_and_no_more) {
+    for (const std::uint32_t quorum : {2U, 3U}) {
+        TestCluster rig;
+        rig.cut(2, 0);
+        const std::size_t get = rig.ask(0, wire::GetRequest{.key = "k", .r = quorum});
+        const std::size_t put = rig.ask(0, wire::PutRequest{.key = "k", .value = "v", .w = quorum});
+        // No time passes, so no timeout can give an answer.
+        rig.settle();
+        const auto* got = rig.answer(get);
+        const auto* stored = rig.answer(put);
+        if (quorum == 2) {
+            EXPECT_TRUE(got != nullptr && std::holds_alternative<wire::GetReply>(*got));
+            EXPECT_TRUE(stored != nullptr && std::holds_alternative<wire::PutReply>(*stored));
+        } else {
+            EXPECT_EQ(got, nullptr);
+            EXPECT_EQ(stored, nullptr);
+        }
+    }
+}
+
 }  // namespace
 }  // namespace dynamo

@@ -92,5 +92,20 @@ TEST(section_4_6, keeps_every_item_when_a_data_center_fails) {
         }
 }
 
+// The single node need not be an owner of the key.
+TEST(section_4_6, accepts_a_write_at_w_1_when_all_owners_are_down) {
+    TestCluster rig({.nodes = 4});
+    const auto owners = rig.owners("k");
+    const std::size_t survivor = rig.stranger("k");
+    for (const std::size_t owner : owners) rig.stop(owner);
+    // A get finds out that the owners are down.
+    EXPECT_EQ(rig.get(survivor, "k"), "error: quorum_not_met");
+    const auto reply = rig.call(survivor, wire::PutRequest{.key = "k", .value = "v", .w = 1});
+    EXPECT_TRUE(std::holds_alternative<wire::PutReply>(reply));
+    for (const std::size_t owner : owners) rig.restart(owner);
+    rig.pass(std::chrono::seconds(30));
+    for (const std::size_t owner : owners) EXPECT_EQ(rig.get(owner, "k"), "v") << owner;
+}
+
 }  // namespace
 }  // namespace dynamo
