@@ -16,6 +16,9 @@ namespace {
 
 constexpr std::uint64_t holder_seed = 1;
 constexpr std::uint64_t rank_seed = 2;
+/// A flow with more arcs than this takes a node's loop for longer than requests may wait.
+constexpr std::size_t max_full_arcs = std::size_t{1} << 18;
+constexpr std::size_t candidates_per_row = 48;
 
 /// Returns a keyed hash of (partition, node). Arcs in this order spread a node's partitions over
 /// all partners, so that many nodes take over the load of a failed one. It uses ids, not indexes,
@@ -59,6 +62,21 @@ std::size_t count_zones(const std::vector<Weighted>& nodes) {
     return zones;
 }
 
+/// Returns how many rows each node holds.
+std::vector<std::int64_t> loads_of(const Rows& rows, std::size_t nodes) {
+    std::vector<std::int64_t> loads(nodes, 0);
+    for (const auto& row : rows)
+        for (const std::uint16_t node : row)
+            if (node != Epoch::nobody) ++loads[node];
+    return loads;
+}
+
+/// Which nodes a row is offered to.
+enum class Offer : std::uint8_t {
+    to_all,
+    to_few,  ///< its holders, and some nodes that lack copies; the flow may not get through
+};
+
 // Assigns copies to nodes by one flow of Q * N units. A row sends `zones` copies that must go to
 // different zones, and N - zones that may go to any (a node still takes one of each row):
 //
@@ -72,7 +90,7 @@ std::size_t count_zones(const std::vector<Weighted>& nodes) {
 class Holders {
   public:
     Holders(const std::vector<Member>& members, const std::vector<Weighted>& nodes,
-            const Demand& demand, const Rows& before)
+            const Demand& demand, const Rows& before, Offer offer)
         : members_(members),
           nodes_(nodes),
           before_(before),
@@ -83,10 +101,23 @@ class Holders {
           row_vertices_(zone_count_ == 0 ? 1 : 2 + zone_count_),
           flow_(3 + partitions_ * row_vertices_ + nodes.size()),
           rows_(partitions_) {
-        add_sinks(fair_shares(nodes, demand));
-        for (std::size_t p = 0; p < partitions_; ++p) add_row(p);
+        const std::vector<Share> shares = fair_shares(nodes, demand);
+        add_sinks(shares);
+        const auto had = loads_of(before, nodes.size());
+        std::vector<std::uint16_t> lacking;
+        std::vector<std::uint16_t> with_fraction;
+        for (std::uint16_t node = 0; node < nodes.size(); ++node) {
+            if (offer == Offer::to_all || had[node] < shares[node].whole)
+                lacking.push_back(node);
+            else if (had[node] == shares[node].whole && shares[node].has_fraction)
+                with_fraction.push_back(node);
+        }
+        for (std::size_t p = 0; p < partitions_; ++p)
+            add_row(p, offer == Offer::to_all ? in_order(p, lacking, lacking.size())
+                                              : few_for(p, lacking, with_fraction));
     }
 
+    /// Returns nothing if not all copies could be placed.
     Rows run() {
         std::int64_t placed = 0;
         if (!before_.empty())
@@ -94,13 +125,14 @@ class Holders {
                 for (const std::uint16_t node : before_[p])
                     if (node != Epoch::nobody && keep(p, node)) ++placed;
         placed += flow_.run(source, sink);
-        DYN_CHECK(placed == static_cast<std::int64_t>(partitions_) * copies_);
+        if (placed != static_cast<std::int64_t>(partitions_) * copies_) return {};
 
         Rows holders(partitions_);
-        for (std::size_t p = 0; p < partitions_; ++p)
-            for (std::size_t node = 0; node < nodes_.size(); ++node)
-                if (flow_.carried(rows_[p].to_node[node]) > 0)
-                    holders[p].push_back(static_cast<std::uint16_t>(node));
+        for (std::size_t p = 0; p < partitions_; ++p) {
+            for (const auto& [node, arc] : rows_[p].to_node)
+                if (flow_.carried(arc) > 0) holders[p].push_back(node);
+            std::ranges::sort(holders[p]);
+        }
         return holders;
     }
 
@@ -114,7 +146,7 @@ class Holders {
         std::optional<Flow::ArcId> free;     ///< from the source
         std::vector<Flow::ArcId> spread_to;  ///< by zone
         std::vector<Flow::ArcId> free_to;    ///< by zone
-        std::vector<Flow::ArcId> to_node;    ///< by node
+        std::vector<std::pair<std::uint16_t, Flow::ArcId>> to_node;
     };
 
     [[nodiscard]] Flow::Vertex row_vertex(std::size_t partition, std::size_t part = 0) const {
@@ -135,7 +167,37 @@ class Holders {
         extra_to_sink_ = flow_.add_arc(extra, sink, fractions);
     }
 
-    void add_row(std::size_t p) {
+    /// Returns the first `count` of these nodes in the row's order.
+    [[nodiscard]] std::vector<std::uint16_t> in_order(std::size_t p,
+                                                      const std::vector<std::uint16_t>& nodes,
+                                                      std::size_t count) const {
+        std::vector<std::pair<std::uint64_t, std::uint16_t>> order;
+        order.reserve(nodes.size());
+        for (const std::uint16_t node : nodes)
+            order.emplace_back(order_of(members_[node].id, p, holder_seed), node);
+        std::vector<std::uint16_t> first(std::min(count, order.size()));
+        std::ranges::partial_sort(order, order.begin() + std::ssize(first));
+        for (std::size_t i = 0; i < first.size(); ++i) first[i] = order[i].second;
+        return first;
+    }
+
+    [[nodiscard]] std::vector<std::uint16_t> few_for(
+        std::size_t p, const std::vector<std::uint16_t>& lacking,
+        const std::vector<std::uint16_t>& with_fraction) const {
+        std::vector<std::uint16_t> few =
+            before_.empty() ? std::vector<std::uint16_t>{} : before_[p];
+        std::erase(few, Epoch::nobody);
+        const bool has_vacancy = std::ssize(few) < copies_;
+        const auto add_some_of = [&](const std::vector<std::uint16_t>& nodes) {
+            for (const std::uint16_t node : in_order(p, nodes, candidates_per_row))
+                if (std::ranges::find(few, node) == few.end()) few.push_back(node);
+        };
+        add_some_of(lacking);
+        if (has_vacancy) add_some_of(with_fraction);
+        return few;
+    }
+
+    void add_row(std::size_t p, const std::vector<std::uint16_t>& candidates) {
         Row& row = rows_[p];
         if (zone_count_ == 0) {
             row.spread = flow_.add_arc(source, row_vertex(p), copies_);
@@ -150,16 +212,11 @@ class Holders {
                 row.free_to.push_back(
                     flow_.add_arc(row_vertex(p, 1), row_vertex(p, 2 + zone), copies_ - zones_));
         }
-        std::vector<std::pair<std::uint64_t, std::size_t>> order;
-        for (std::size_t node = 0; node < nodes_.size(); ++node)
-            order.emplace_back(order_of(members_[node].id, p, holder_seed), node);
-        std::ranges::sort(order);
-        row.to_node.resize(nodes_.size());
-        for (const auto& [hash, node] : order) {
+        for (const std::uint16_t node : candidates) {
             const std::size_t part = zone_count_ == 0 ? 0 : 2 + nodes_[node].zone;
             const bool holds = !before_.empty() && std::ranges::count(before_[p], node) > 0;
-            row.to_node[node] =
-                flow_.add_arc(row_vertex(p, part), node_vertex(node), 1, holds ? 0 : 1);
+            row.to_node.emplace_back(
+                node, flow_.add_arc(row_vertex(p, part), node_vertex(node), 1, holds ? 0 : 1));
         }
     }
 
@@ -167,7 +224,9 @@ class Holders {
     // is the cheapest of its size, so the result is as good as without this start.
     bool keep(std::size_t p, std::uint16_t node) {
         const Row& row = rows_[p];
-        std::vector<Flow::ArcId> path{row.to_node[node]};
+        const auto holder =
+            std::ranges::find(row.to_node, node, [](const auto& to) { return to.first; });
+        std::vector<Flow::ArcId> path{holder->second};
         if (flow_.has_room(whole_[node])) {
             path.push_back(whole_[node]);
         } else {
@@ -221,6 +280,14 @@ Demand demand_of(const std::vector<Weighted>& nodes, std::uint16_t partitions,
             static_cast<std::int64_t>(std::min(held, count_zones(nodes)))};
 }
 
+std::size_t moves_between(const Rows& before, const Rows& after) {
+    std::size_t moves = 0;
+    for (std::size_t p = 0; p < after.size(); ++p)
+        for (const std::uint16_t node : after[p])
+            moves += std::ranges::count(before[p], node) == 0 ? 1 : 0;
+    return moves;
+}
+
 }  // namespace
 
 std::size_t fewest_moves(const std::vector<Member>& members, const Epoch& before,
@@ -228,10 +295,7 @@ std::size_t fewest_moves(const std::vector<Member>& members, const Epoch& before
     const std::vector<Weighted> nodes = weighted(members);
     const Demand demand = demand_of(nodes, before.partitions, copies.value_or(before.copies));
     const std::vector<Share> shares = fair_shares(nodes, demand);
-    std::vector<std::int64_t> had(members.size(), 0);
-    for (const auto& row : rows_of(before, members))
-        for (const std::uint16_t node : row)
-            if (node != Epoch::nobody) ++had[node];
+    const auto had = loads_of(rows_of(before, members), members.size());
     std::int64_t moves = 0;
     std::int64_t extras = demand.partitions * demand.copies;
     for (std::size_t node = 0; node < members.size(); ++node) {
@@ -251,7 +315,15 @@ std::vector<std::uint16_t> place(const std::vector<Member>& members, std::uint16
     const Demand demand = demand_of(nodes, partitions, copies);
     const bool follows = before && before->partitions == partitions;
     const Rows old_rows = follows ? rows_of(*before, members) : Rows{};
-    const Rows holders = Holders(members, nodes, demand, old_rows).run();
+    Rows holders;
+    // The short search counts only if the full one could not do better.
+    if (members.size() * partitions > max_full_arcs) {
+        holders = Holders(members, nodes, demand, old_rows, Offer::to_few).run();
+        if (follows && moves_between(old_rows, holders) > fewest_moves(members, *before, copies))
+            holders.clear();
+    }
+    if (holders.empty()) holders = Holders(members, nodes, demand, old_rows, Offer::to_all).run();
+    DYN_CHECK(!holders.empty());
     const Rows ranked = rank_holders(holders, members.size(), old_rows,
                                      [&](std::size_t partition, std::uint16_t node) {
                                          return order_of(members[node].id, partition, rank_seed);

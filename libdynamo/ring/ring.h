@@ -137,10 +137,12 @@ struct ClusterSettings {
     bool operator==(const ClusterSettings&) const = default;
 };
 
+using RingHistory = std::map<NodeId, std::vector<MemberOp>>;
+
 struct RingState {
     ClusterId cluster;
     ClusterSettings settings;
-    std::map<NodeId, std::vector<MemberOp>> history;
+    RingHistory history;
     /// Without gaps; the last one is the head. The first is number 1, or the oldest that was not
     /// removed (forget_rings() in transition.h).
     std::vector<Epoch> epochs;
@@ -180,8 +182,8 @@ enum class Precedence : std::uint8_t { neither, ours, theirs };
 /// Call it before stage(): every peer refuses a state that fails this check.
 [[nodiscard]] Result<void> validate(const Member& member);
 
-/// Checks the invariants of the types above.
-[[nodiscard]] Result<void> validate(const RingState& state);
+/// Checks the invariants of the types above. Epochs up to number `checked` are known to be valid.
+[[nodiscard]] Result<void> validate(const RingState& state, std::uint64_t checked = 0);
 
 /// Returns a new cluster with one member, at epoch 1. Its history begins with that member's
 /// joining.

@@ -11,41 +11,54 @@ namespace {
 std::map<NodeId, Member> former_members(const RingState& state) {
     std::map<NodeId, Member> former;
     for (const Epoch& epoch : state.epochs)
-        for (const Member& member : epoch.members) former[member.id] = member;
-    for (const Member& member : state.head().members) former.erase(member.id);
+        for (const Member& member : epoch.members)
+            if (!std::ranges::binary_search(state.head().members, member.id, {}, &Member::id))
+                former[member.id] = member;
     return former;
 }
 
 }  // namespace
 
 Routes::Routes(const RingState& state, const Sha256& digest)
-    : number_(state.head().number),
+    : digest_(digest),
+      number_(state.head().number),
       partitions_(state.head().partitions),
       members_(state.head().members),
-      peers_(members_),
       lost_(state.head().lost),
       forced_(state.head().forced),
       replication_(replication_of(state.settings, state.head())),
-      least_(replication_),
       version_(state.head().version),
-      owners_(partitions_) {
+      list_size_(std::min<std::size_t>(state.head().copies, members_.size())) {
     const Epoch& head = state.head();
     for (std::size_t i = 0; i < sizeof fingerprint_; ++i)
         fingerprint_ = fingerprint_ << 8 | digest[i];
-    for (auto& [id, member] : former_members(state))
-        if (!is_released(state, id) && !is_lost(id)) peers_.push_back(std::move(member));
-    std::ranges::sort(peers_, {}, &Member::id);
+    std::vector<std::vector<std::uint16_t>> owned(members_.size());
+    std::vector<std::uint16_t> changed;
+    owners_.reserve(partitions_ * list_size_);
     for (std::uint16_t p = 0; p < partitions_; ++p) {
-        for (std::size_t rank = 0; rank < head.copies; ++rank) {
+        for (std::size_t rank = 0; rank < list_size_; ++rank) {
             const std::uint16_t index = head.table[std::size_t{p} * head.copies + rank];
-            if (index == Epoch::nobody) continue;
-            owners_[p].push_back(members_[index].id);
-            owned_[members_[index].id].push_back(p);
+            owners_.push_back(members_[index].id);
+            owned[index].push_back(p);
         }
+        if (version_[p] > state.epochs.front().number) changed.push_back(p);
+    }
+    for (std::size_t i = 0; i < members_.size(); ++i)
+        owned_.emplace_hint(owned_.end(), members_[i].id, std::move(owned[i]));
+    follow_notes(state, changed);
+}
+
+void Routes::follow_notes(const RingState& state, const std::vector<std::uint16_t>& may_move) {
+    peers_ = members_;
+    for (auto& [id, member] : former_members(state))
+        if (!is_released(state, id) && !is_lost(id))
+            peers_.insert(std::ranges::lower_bound(peers_, id, {}, &Member::id), std::move(member));
+    least_ = replication_;
+    moving_.clear();
+    served_.clear();
+    for (const std::uint16_t p : may_move)
         if (auto lists = live_lists(state, p); lists.size() > 1)
             moving_[p].lists = std::move(lists);
-    }
-    if (moving_.empty()) return;
     for (auto& [p, moving] : moving_) {
         for (const OwnerList& list : moving.lists)
             for (const NodeId& owner : list.owners)
@@ -55,11 +68,14 @@ Routes::Routes(const RingState& state, const Sha256& digest)
             for (const auto field :
                  {&Replication::copies, &Replication::read_quorum, &Replication::write_quorum})
                 least_.*field = std::min(least_.*field, list.replication.*field);
-        for (const NodeId& owner : owners_[p])
+        for (const NodeId& owner : owners(p))
             if (dynamo::is_synced(state, version_[p], owner, p)) moving.synced.push_back(owner);
+        for (const NodeId& node : moving.serving) {
+            if (is_owner(node, p)) continue;
+            auto& served = served_.try_emplace(node, owned_by(node)).first->second;
+            served.insert(std::ranges::lower_bound(served, p), p);
+        }
     }
-    for (std::uint16_t p = 0; p < partitions_; ++p)
-        for (const NodeId& node : serving(p)) served_[node].push_back(p);
 }
 
 std::uint16_t Routes::partition_of(const Position& position) const {
@@ -79,7 +95,7 @@ bool Routes::is_lost(const NodeId& id) const { return std::ranges::binary_search
 
 std::span<const NodeId> Routes::owners(std::uint16_t partition) const {
     if (partition >= partitions_) return {};
-    return owners_[partition];
+    return std::span(owners_).subspan(partition * list_size_, list_size_);
 }
 
 bool Routes::is_owner(const NodeId& node, std::uint16_t partition) const {
@@ -129,22 +145,21 @@ bool Routes::is_synced(const NodeId& node, std::uint16_t partition) const {
            std::ranges::find(at->second.synced, node) != at->second.synced.end();
 }
 
-std::vector<NodeId> Routes::fallbacks(std::uint16_t partition) const {
+std::vector<NodeId> Routes::fallbacks(std::uint16_t partition, std::size_t limit) const {
     if (partition >= partitions_) return {};
     const auto in_lists = serving(partition);
     std::set<NodeId> seen(in_lists.begin(), in_lists.end());
     const auto serving_members =
         std::ranges::count_if(in_lists, [this](const NodeId& node) { return is_member(node); });
-    const std::size_t others = members_.size() - static_cast<std::size_t>(serving_members);
+    const std::size_t others =
+        std::min(limit, members_.size() - static_cast<std::size_t>(serving_members));
     std::vector<NodeId> standing_in;
     const auto take = [&](const NodeId& node) {
         if (seen.insert(node).second) standing_in.push_back(node);
     };
-    for (std::size_t step = 1; step < partitions_ && standing_in.size() < others; ++step) {
-        const auto& list = owners_[(partition + step) % partitions_];
-        if (!list.empty()) take(list.front());
-    }
-    for (const Member& member : members_) take(member.id);
+    for (std::size_t step = 1; step < partitions_ && standing_in.size() < others; ++step)
+        take(owners_[(partition + step) % partitions_ * list_size_]);
+    for (std::size_t i = 0; standing_in.size() < others; ++i) take(members_[i].id);
     return standing_in;
 }
 
@@ -164,7 +179,7 @@ const std::vector<std::uint16_t>& Routes::owned_by(const NodeId& node) const {
 }
 
 const std::vector<std::uint16_t>& Routes::served_by(const NodeId& node) const {
-    return partitions_in(moving_.empty() ? owned_ : served_, node);
+    return partitions_in(served_.contains(node) ? served_ : owned_, node);
 }
 
 std::vector<std::uint16_t> Routes::moving() const {

@@ -5,7 +5,7 @@
 // that of the current ring; `lists`, `serving` and `serves` use all live lists.
 //
 // Shape:   owners are distinct, at most N; fallbacks are the other members, clockwise
-// Threads: thread-safe; immutable after construction
+// Threads: thread-safe, except for follow_notes()
 #pragma once
 
 #include <map>
@@ -22,6 +22,13 @@ class Routes {
     Routes() = default;  ///< without members: every list is empty
     /// `digest` is the head's (wire/state_codec.h).
     Routes(const RingState& state, const Sha256& digest);
+    /// Returns whether this is the digest of its head.
+    [[nodiscard]] bool is_of(const Sha256& digest) const {
+        return number_ != 0 && digest == digest_;
+    }
+    /// The same as new routes, at a small part of the cost. `state` has the same head, and knows
+    /// all that the earlier state knew.
+    void follow_notes(const RingState& state) { follow_notes(state, moving()); }
 
     [[nodiscard]] std::uint64_t number() const { return number_; }
     /// Returns the first four bytes of the head's digest, big-endian: peers compare it together
@@ -72,8 +79,9 @@ class Routes {
     [[nodiscard]] RingComparison standing(std::uint64_t number, std::uint16_t partition) const;
     /// Returns the members outside all live lists, in the order in which they are used as
     /// fallbacks: the first owners of the following partitions, clockwise, distinct, then all
-    /// others.
-    [[nodiscard]] std::vector<NodeId> fallbacks(std::uint16_t partition) const;
+    /// others. Only the first `limit` are looked for.
+    [[nodiscard]] std::vector<NodeId> fallbacks(std::uint16_t partition,
+                                                std::size_t limit = max_members) const;
     /// Returns the partitions that the node owns, ascending.
     [[nodiscard]] const std::vector<std::uint16_t>& owned_by(const NodeId& node) const;
     /// Returns the partitions that the node serves, ascending.
@@ -85,6 +93,9 @@ class Routes {
     [[nodiscard]] std::vector<std::uint16_t> moving() const;
 
   private:
+    void follow_notes(const RingState& state, const std::vector<std::uint16_t>& may_move);
+
+    Sha256 digest_{};
     std::uint64_t number_ = 0;
     std::uint32_t fingerprint_ = 0;
     std::uint16_t partitions_ = 0;
@@ -95,7 +106,8 @@ class Routes {
     Replication replication_;
     Replication least_;
     std::vector<std::uint64_t> version_;
-    std::vector<std::vector<NodeId>> owners_;
+    std::size_t list_size_ = 0;
+    std::vector<NodeId> owners_;  ///< one list after the other
     std::map<NodeId, std::vector<std::uint16_t>> owned_;
     struct Moving {
         std::vector<OwnerList> lists;

@@ -130,6 +130,10 @@ void forget_rings(RingState& state, std::size_t kept) {
         if (number != last && !is_released(state, node) &&
             !std::ranges::binary_search(state.head().lost, node))
             first = std::min(first, number);
+    forget_rings_before(state, first);
+}
+
+void forget_rings_before(RingState& state, std::uint64_t first) {
     std::erase_if(state.epochs, [&](const Epoch& epoch) { return epoch.number < first; });
     std::erase_if(state.synced,
                   [&](const auto& noted) { return noted.first <= state.epochs.front().number; });

@@ -73,6 +73,8 @@ bool note_synced(RingState& state, const NodeId& node, std::uint16_t partition);
 /// last `kept` ones, those with a live list, and those that have a removed node which still holds
 /// data. Equal states stay equal.
 void forget_rings(RingState& state, std::size_t kept);
+/// Removes the older epochs and their notes, whatever needs them. `first` is at most the head's.
+void forget_rings_before(RingState& state, std::uint64_t first);
 
 /// Returns whether a removed node holds no data any more.
 [[nodiscard]] bool is_released(const RingState& state, const NodeId& node);

@@ -242,7 +242,7 @@ Result<void> validate(const Replication& replication) {
     return {};
 }
 
-Result<void> validate(const RingState& state) {
+Result<void> validate(const RingState& state, std::uint64_t checked) {
     if (state.cluster.is_none()) return bad("the ring names no cluster");
     if (auto valid = check_settings(state.settings); !valid) return valid;
     for (const auto& [issuer, operations] : state.history)
@@ -250,7 +250,8 @@ Result<void> validate(const RingState& state) {
     if (state.epochs.empty()) return bad("the cluster has no ring");
     const Epoch* before = nullptr;
     for (const Epoch& epoch : state.epochs) {
-        if (auto valid = check_epoch(epoch, before, state); !valid)
+        const bool is_checked = epoch.number != 0 && epoch.number <= checked;
+        if (auto valid = is_checked ? Result<void>{} : check_epoch(epoch, before, state); !valid)
             return bad("ring " + std::to_string(epoch.number) + ": " + valid.error().message);
         before = &epoch;
     }

@@ -3,6 +3,11 @@
 #include <algorithm>
 
 namespace dynamo {
+namespace {
+
+constexpr std::size_t first_fallbacks = 16;
+
+}  // namespace
 
 ActivePreferenceList::ActivePreferenceList(const NodeRuntime& runtime,
                                            const FailureDetector& failure_detector,
@@ -77,7 +82,6 @@ void ActivePreferenceList::replace(const NodeRuntime& runtime,
     place.is_starting = false;
     place.settled = true;
     place.asked_at = runtime.now.instant;
-    const auto fallbacks = runtime.routes.fallbacks(partition_);
     const auto is_usable = [&](const NodeId& node) {
         return (node == runtime.self() || failure_detector.healthy(node)) && !in_use(node);
     };
@@ -85,14 +89,18 @@ void ActivePreferenceList::replace(const NodeRuntime& runtime,
     // of another copy can be lost together with it. So others are preferred.
     NodeId chosen;
     int least = 4;
-    for (const NodeId& node : fallbacks) {
-        if (!is_usable(node)) continue;
-        const int drawbacks =
-            (failure_detector.drained(node) ? 2 : 0) + (shares_zone(runtime.routes, node) ? 1 : 0);
-        if (drawbacks >= least) continue;
-        least = drawbacks;
-        chosen = node;
-        if (least == 0) break;
+    // To list all members takes long in a large cluster, and one of the first few mostly fits.
+    for (const std::size_t limit : {first_fallbacks, max_members}) {
+        const auto fallbacks = runtime.routes.fallbacks(partition_, limit);
+        for (const NodeId& node : fallbacks) {
+            if (least == 0 || !is_usable(node)) continue;
+            const int drawbacks = (failure_detector.drained(node) ? 2 : 0) +
+                                  (shares_zone(runtime.routes, node) ? 1 : 0);
+            if (drawbacks >= least) continue;
+            least = drawbacks;
+            chosen = node;
+        }
+        if (least == 0 || fallbacks.size() < limit) break;
     }
     place.asked = chosen;
     place.settled = chosen.is_none();

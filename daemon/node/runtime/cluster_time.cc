@@ -18,12 +18,19 @@ std::int64_t offset(WallMs wall_ms, Instant instant) {
 }  // namespace
 
 void ClusterTime::heard(const NodeId& from, WallMs theirs, const Now& now) {
+    if (const auto known = offsets_.find(from); known != offsets_.end())
+        sorted_.erase(sorted_.find(known->second.offset));
+    sorted_.insert(offset(theirs, now.instant));
     offsets_[from] = {offset(theirs, now.instant), offset(now.wall_ms, now.instant),
                       now.instant + max_age};
 }
 
 void ClusterTime::keep(const std::function<bool(const NodeId&)>& is_member) {
-    std::erase_if(offsets_, [&](const auto& entry) { return !is_member(entry.first); });
+    std::erase_if(offsets_, [&](const auto& entry) {
+        if (is_member(entry.first)) return false;
+        sorted_.erase(sorted_.find(entry.second.offset));
+        return true;
+    });
 }
 
 WallMs ClusterTime::latest(const Now& now) const {
@@ -40,6 +47,9 @@ WallMs ClusterTime::latest(const Now& now) const {
 
 std::int64_t ClusterTime::error_ms(const Now& now) const {
     const std::int64_t own = offset(now.wall_ms, now.instant);
+    // While all clocks agree, the cost of a request does not grow with the members.
+    if (sorted_.empty() || std::max(own - *sorted_.begin(), *sorted_.rbegin() - own) < tolerance_ms)
+        return 0;
     std::vector<std::int64_t> all = {own};
     for (const auto& [node, theirs] : offsets_)
         if (now.instant < theirs.until) all.push_back(theirs.offset);

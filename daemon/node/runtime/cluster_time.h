@@ -16,6 +16,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <set>
 
 #include "libdynamo/base/id.h"
 #include "libdynamo/base/time.h"
@@ -45,6 +46,7 @@ class ClusterTime {
         Instant until;
     };
     std::map<NodeId, Heard> offsets_;
+    std::multiset<std::int64_t> sorted_;  ///< their offsets
 };
 
 }  // namespace dynamo

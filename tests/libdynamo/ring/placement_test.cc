@@ -188,6 +188,31 @@ TEST(placement, grows_to_thirty_nodes_one_by_one) {
     EXPECT_TRUE(validate(ring).has_value());
 }
 
+TEST(placement, is_as_exact_for_hundreds_of_nodes) {
+    const auto in_zones = [](unsigned first, unsigned last) {
+        std::vector<Member> all;
+        for (unsigned i = first; i <= last; ++i)
+            all.push_back(member(i, 1, "z" + std::to_string(i % 3)));
+        return all;
+    };
+    RingState ring = ring_of(in_zones(1, 300), {4096, 3});
+    for (const auto& next :
+         {in_zones(1, 301), in_zones(2, 301), in_zones(5, 330), in_zones(9, 330)}) {
+        const Epoch before = ring.head();
+        change_to(ring, next);
+        // The bound ignores that rows span zones, which costs one more in the largest change.
+        const std::size_t fewest = fewest_moves(ring.head().members, before);
+        EXPECT_LE(copies_moved(before, ring.head()), fewest + fewest / 1000);
+        const auto shares = shares_of(ring.head());
+        const auto held = loads(ring.head());
+        for (std::size_t node = 0; node < held.size(); ++node) {
+            const std::int64_t beyond = static_cast<std::int64_t>(held[node]) - shares[node].whole;
+            EXPECT_TRUE(beyond == 0 || (beyond == 1 && shares[node].has_fraction)) << node;
+        }
+        for (std::size_t p = 0; p < 4096; ++p) ASSERT_EQ(zones_of(row(ring.head(), p)), 3U);
+    }
+}
+
 TEST(placement, follows_the_weights_as_far_as_distinct_nodes_allow) {
     const std::vector<Member> five{member(1, 1), member(2, 1), member(3, 2), member(4, 2),
                                    member(5, 4)};
