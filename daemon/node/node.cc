@@ -19,9 +19,13 @@ namespace dynamo {
 
 namespace {
 
+template <typename Message>
+concept Gossip =
+    std::is_same_v<Message, wire::GossipDigest> || std::is_same_v<Message, wire::GossipState> ||
+    std::is_same_v<Message, wire::GossipSummary> || std::is_same_v<Message, wire::GossipDelta>;
+
 bool is_gossip(const wire::PeerMessage& message) {
-    return std::holds_alternative<wire::GossipDigest>(message) ||
-           std::holds_alternative<wire::GossipState>(message);
+    return std::visit([]<typename Message>(const Message&) { return Gossip<Message>; }, message);
 }
 
 }  // namespace
@@ -180,12 +184,12 @@ void Node::Parts::dispatch(const wire::PeerEnvelope& envelope, wire::PeerMessage
                 anti_entropy.on(from, body);
             } else if constexpr (ForShard<Message>) {
                 DYN_CHECK(!"a shard has taken it");
-            } else if constexpr (std::is_same_v<Message, wire::GossipDigest> ||
-                                 std::is_same_v<Message, wire::GossipState>) {
+            } else if constexpr (Gossip<Message>) {
                 membership.on(envelope, body);
                 if constexpr (std::is_same_v<Message, wire::GossipDigest>)
                     loss_keeper.on(from, body);
-            } else if constexpr (std::is_same_v<Message, wire::LossTable>) {
+            } else if constexpr (std::is_same_v<Message, wire::LossTable> ||
+                                 std::is_same_v<Message, wire::LossGroups>) {
                 loss_keeper.on(from, body);
             } else if constexpr (std::is_same_v<Message, wire::Ping>) {
                 membership.answer(envelope, announcer.answer(from, body));
@@ -241,13 +245,13 @@ void Node::Parts::hear(const wire::PeerEnvelope& envelope, const Heard& heard) {
         // One of the two was started, and does not know the other's release.
         runtime.restarted(heard.from);
         membership.greet(heard.from);
-        tombstones.on_heard_again();
     }
     failure_detector.set_drained(heard.from, heard.drained);
     tombstones.on_member(heard.from, heard.fence, run != 0 && run != heard.run);
-    if (!failure_detector.heard(heard.from)) return;
+    const bool was_suspected = failure_detector.heard(heard.from);
+    if (was_suspected || run != heard.run) tombstones.on_heard_again(heard.from);
+    if (!was_suspected) return;
     membership.whereabouts().heard_again(envelope);
-    tombstones.on_heard_again();
     for (const auto& shard : shards) shard->handoff.on_heard(heard.from);
 }
 

@@ -85,11 +85,14 @@ struct Node::Parts {
     void follow_revision() {
         if (membership.revision() == known_revision) return;
         known_revision = membership.revision();
-        failure_detector.on_ring();
         const bool is_replaced = membership.take_replaced();
-        if (runtime.routes.number() == known_ring && !is_replaced) {
+        const bool is_same_ring = runtime.routes.number() == known_ring && !is_replaced;
+        const std::size_t peers = runtime.routes.peers().size();
+        const bool has_other_peers = std::exchange(known_peers, peers) != peers;
+        if (!is_same_ring || has_other_peers) failure_detector.on_ring();
+        if (is_same_ring) {
             anti_entropy.on_lists();
-            tombstones.on_peers();
+            if (has_other_peers) tombstones.on_peers();
         } else {
             last_heard = {};  // its fence number may count now
             known_ring = runtime.routes.number();
@@ -202,6 +205,7 @@ struct Node::Parts {
     Heard last_heard;      ///< from a peer
     std::uint64_t known_ring = 0;
     std::uint64_t known_revision = 0;
+    std::size_t known_peers = 0;       ///< under one ring they only become fewer
     std::uint64_t split_told = 0;      ///< ring version of the last split that was logged
     std::set<Bytes> foreign_clusters;  ///< clusters whose messages were refused and logged once
 };

@@ -37,6 +37,23 @@ struct LossTable {
     static constexpr auto fields(auto&& use) { return use(field("losses", &LossTable::losses)); }
 };
 
+/// Partitions with the same history.
+struct LossGroup {
+    Loss loss;
+    Bytes others;  ///< a set of partitions (libdynamo/ring/partition_set.h), or empty
+
+    static constexpr auto fields(auto&& use) {
+        return use(field("loss", &LossGroup::loss), bin("others", &LossGroup::others));
+    }
+};
+
+/// A LossTable in fewer bytes: one lost disk can have held hints for every partition.
+struct LossGroups {
+    std::vector<LossGroup> groups;
+
+    static constexpr auto fields(auto&& use) { return use(field("groups", &LossGroups::groups)); }
+};
+
 struct LostPartition {
     std::uint16_t partition = 0;
     std::int64_t since_ms = 0;  ///< when the loss was found

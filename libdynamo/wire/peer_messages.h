@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "libdynamo/wire/codec.h"
+#include "libdynamo/wire/delta_messages.h"
 #include "libdynamo/wire/loss_messages.h"
 #include "libdynamo/wire/peer_status.h"
 #include "libdynamo/wire/register_messages.h"
@@ -153,7 +154,8 @@ struct Pong {
 /// The root of the sender's ring state. A receiver with a different root answers with its own
 /// state.
 struct GossipDigest {
-    Bytes root;                ///< 32 bytes; empty: the sender has no ring
+    /// 32 bytes: digest_of() the state; 16: GossipSummary::root; empty: the sender has no ring.
+    Bytes root;
     std::int64_t wall_ms = 0;  ///< the sender's clock
     /// The last of wire::Stores that the sender knows (state_codec.h).
     std::uint32_t objects = 1;
@@ -266,7 +268,10 @@ struct TreeReply {
 /// (daemon/node/repair/tombstone_collector.h).
 struct FenceAsk {
     std::uint64_t id = 0;
-    static constexpr auto fields(auto&& use) { return use(field("id", &FenceAsk::id)); }
+    std::uint64_t faults = 0;  ///< checksum of the sender's LossTable without `healed_ms`
+    static constexpr auto fields(auto&& use) {
+        return use(field("id", &FenceAsk::id), field("faults", &FenceAsk::faults));
+    }
 };
 struct FenceReply {
     std::uint64_t id = 0;
@@ -391,7 +396,8 @@ using PeerMessage =
                  Ping, Pong, GossipDigest, GossipState, ExchangeOffer, ExchangeReply, TreeOffer,
                  TreeReply, FenceAsk, FenceReply, PurgeOffer, PurgeReply, PurgeOrder, VoteAsk,
                  VoteReply, IdentityNotice, Places, RegisterAsk, RegisterReply, RegisterRowsAsk,
-                 RegisterRowsReply, LossTable, ConditionalWrite, ConditionalReply>;
+                 RegisterRowsReply, LossTable, ConditionalWrite, ConditionalReply, GossipSummary,
+                 GossipDelta, LossGroups>;
 
 /// The sender, the receiver and the sender's ring, once per peer frame. A frame for another cluster
 /// or another node is dropped unread.

@@ -420,6 +420,22 @@ Result<Epoch> decode_epoch(BytesView bytes) {
     return epoch;
 }
 
+Bytes encode(const RingHistory& history) {
+    Bytes out;
+    Writer writer(out);
+    encode_history(writer, history);
+    return out;
+}
+
+Result<RingHistory> decode_history(BytesView bytes) {
+    Reader reader(bytes);
+    RingHistory history;
+    decode_history(reader, history);
+    if (auto finished = finish(reader, "history"); !finished)
+        return std::unexpected(finished.error());
+    return history;
+}
+
 Bytes encode(const RingState& state) {
     Bytes out;
     Writer writer(out);

@@ -46,8 +46,9 @@ enum class Stores : std::uint32_t {
     registers = 3,    ///< registers (daemon/node/registers), and rules for prefixes
     replication = 4,  ///< rings with another N, R or W, and with forced removals
     conditional = 5,  ///< writes on a condition (ConditionalWrite)
+    deltas = 6,       ///< GossipSummary, GossipDelta and LossGroups
 };
-inline constexpr Stores newest_stored = Stores::conditional;
+inline constexpr Stores newest_stored = Stores::deltas;
 [[nodiscard]] Bytes encode(const Object& object);
 /// Returns whether releases that know only format 1 cannot read the object.
 [[nodiscard]] bool needs_longer_format(const Object& object);
@@ -62,6 +63,9 @@ inline constexpr Stores newest_stored = Stores::conditional;
 
 [[nodiscard]] Bytes encode(const Epoch& epoch);
 [[nodiscard]] Result<Epoch> decode_epoch(BytesView bytes);
+/// The operations need not begin at 1; they are not checked.
+[[nodiscard]] Bytes encode(const RingHistory& history);
+[[nodiscard]] Result<RingHistory> decode_history(BytesView bytes);
 [[nodiscard]] Bytes encode(const RingState& state);
 /// Also checks the state (ring.h), and that each epoch has its parent's digest.
 [[nodiscard]] Result<RingState> decode_ring(BytesView bytes);

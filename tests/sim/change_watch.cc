@@ -16,7 +16,7 @@ constexpr Duration between_steps = milliseconds(20);
 constexpr Duration wait_at_node = milliseconds(400);
 constexpr Duration watch_timeout = seconds(1);
 constexpr Duration to_catch_up = seconds(12);
-constexpr Duration longest_catching_up = seconds(120);
+constexpr Duration longest_catching_up = seconds(600);
 
 }  // namespace
 
@@ -46,7 +46,7 @@ void ChangeWatch::step() {
     world_.timeline.after(pauses ? Duration(milliseconds(random.below(6000))) : between_steps,
                           [this] { step(); });
     if (is_busy_) return;
-    if (follower_->has_begun() && random.chance(0.002)) resume();
+    if (follower_->has_begun() && !is_ending_ && random.chance(0.002)) resume();
     const Instant now = world_.timeline.now();
     if (cluster_.routes().number() != ring_) {
         ring_ = cluster_.routes().number();
@@ -95,7 +95,7 @@ void ChangeWatch::ask_nodes() {
 }
 
 void ChangeWatch::read_keys() {
-    constexpr std::size_t most = 16;
+    const std::size_t most = 16 + world_.setup.cold_keys / 4;
     std::vector<Follower::Look> looks = follower_->looks(most, world_.timeline.now());
     reading_ += looks.size();
     for (Follower::Look& look : looks) read({std::move(look)});
@@ -148,8 +148,12 @@ void ChangeWatch::list_keys() {
 void ChangeWatch::finish(const Scene& scene) {
     if (!follower_ || scene.alive.size() < cluster_.size()) return;
     world_.run_for(to_catch_up);
+    // A watcher that is restarted begins to catch up again, and thousands of keys take minutes.
+    is_ending_ = true;
     // It lists one partition in a step, and may pause for seconds after each.
-    world_.run_for(longest_catching_up, [this] { return !follower_->catches_up(); });
+    world_.run_for(longest_catching_up, [this] {
+        return !follower_->catches_up() && reading_ == 0 && follower_->looks_at() == Instant::max();
+    });
     for (const Bytes& key : scene.keys)
         if (!world_.verdict.failed()) check(key);
 }

@@ -52,6 +52,7 @@ class ChangeWatch {
     std::optional<Follower> follower_;
     std::uint64_t ring_ = 0;
     bool is_busy_ = false;
+    bool is_ending_ = false;
     std::uint64_t steps_ = 0;
     std::uint64_t asked_ = std::uint64_t{1} << 41;
     std::map<std::uint64_t, Done> open_;

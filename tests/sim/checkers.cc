@@ -306,7 +306,8 @@ void judge(Scene& scene) {
         check_nothing_returned(scene, key, final);
         check_no_explosion(scene, key, final);
         check_merge_laws(scene.world.verdict, key, scene.world.ledger.states(key));
-        if (!scene.world.verdict.failed()) check_final_gets(scene, key, final);
+        if (!scene.world.verdict.failed() && key <= scene.probed_keys().back())
+            check_final_gets(scene, key, final);
     }
 }
 

@@ -6,6 +6,8 @@
 // Threads: one
 #pragma once
 
+#include <algorithm>
+#include <span>
 #include <vector>
 
 #include "tests/sim/cluster.h"
@@ -19,6 +21,10 @@ struct Scene {
     Cluster& cluster;
     std::vector<unsigned> alive;
     std::vector<Bytes> keys;
+    /// The keys that are also read and written through every node; the busiest come first.
+    [[nodiscard]] std::span<const Bytes> probed_keys() const {
+        return std::span(keys).first(std::min<std::size_t>(keys.size(), 16));
+    }
     /// The owners of a key that are alive.
     [[nodiscard]] std::vector<unsigned> owners(const Bytes& key) const;
 };

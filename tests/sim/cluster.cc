@@ -66,6 +66,7 @@ NodeOptions Cluster::options_of(unsigned index) const {
     options.founding.write_quorum = static_cast<std::uint16_t>(world_.setup.w);
     options.exchange_interval = world_.setup.exchange_every;
     options.kept_rings = world_.setup.kept_rings;
+    if (world_.setup.deltas) options.max_whole_gossip_bytes = 0;
     options.scrub_every = world_.setup.scrub_every;
     if (world_.setup.has(Fault::bad_page) || world_.setup.has(Fault::wreck))
         options.scrub_interval = seconds(8);

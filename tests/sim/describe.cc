@@ -61,6 +61,8 @@ struct Words {
     std::string operator()(const wire::Pong&) const { return "pong"; }
     std::string operator()(const wire::GossipDigest&) const { return "gossip-digest"; }
     std::string operator()(const wire::GossipState&) const { return "gossip-state"; }
+    std::string operator()(const wire::GossipSummary&) const { return "gossip-summary"; }
+    std::string operator()(const wire::GossipDelta&) const { return "gossip-delta"; }
     std::string operator()(const wire::TreeOffer& m) const {
         return "tree-offer partition " + number(m.partition) + " level " + number(m.level) + ", " +
                number(m.nodes.size()) + " nodes";
@@ -104,6 +106,9 @@ struct Words {
     }
     std::string operator()(const wire::LossTable& m) const {
         return "losses of " + number(m.losses.size());
+    }
+    std::string operator()(const wire::LossGroups& m) const {
+        return "losses in groups: " + number(m.groups.size());
     }
     std::string operator()(const wire::PurgeReply& m) const {
         return "purge-reply status " + number(static_cast<std::uint64_t>(m.status)) + ", " +

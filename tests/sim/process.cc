@@ -468,7 +468,8 @@ void Process::wake_for_work() { wake(inbox_.empty() ? node_->wake_at() : world_.
 
 /// Some nodes hear of rings late: what they coordinate and answer by then, they do by an old one.
 bool Process::is_unheard(const Outbox::ToPeer& to) const {
-    if (!world_.rings_spread_slowly || !std::holds_alternative<wire::GossipState>(to.message))
+    if (!world_.rings_spread_slowly || !(std::holds_alternative<wire::GossipState>(to.message) ||
+                                         std::holds_alternative<wire::GossipDelta>(to.message)))
         return false;
     const std::uint64_t receiver = checksum(to.node.bytes());
     if (!world_.chance.at(Stream::ring, receiver).chance(0.35)) return false;

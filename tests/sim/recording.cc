@@ -116,6 +116,7 @@ void fields(Setup& setup, const Visit& visit) {
     visit("replicates", setup.replicates), visit("splits", setup.splits);
     visit("durability", setup.durability), visit("sessions", setup.sessions);
     visit("chaos", setup.chaos), visit("keys", setup.keys);
+    visit("deltas", setup.deltas), visit("cold_keys", setup.cold_keys);
     visit("commit_most", setup.commit_most), visit("least", network.least);
     visit("most", network.most), visit("drop", network.drop);
     visit("duplicate", network.duplicate), visit("slow", network.slow);

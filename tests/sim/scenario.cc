@@ -31,6 +31,7 @@ class Story {
         : mode_(trace ? Trace::Mode::print : Trace::Mode::hash) {
         setup_.bug = bug;
         setup_.loops = loops;
+        setup_.deltas = loops > 1;
         setup_.nodes = 5;
         setup_.network.most = Duration(500);
         setup_.network.held_when_cut = 0;
@@ -112,6 +113,10 @@ std::string Story::cluster(const LineWords& words) {
             setup_.seed = number_in(*s);
         else if (const auto loops = setting(word, "loops"))
             setup_.loops = number_in(*loops);
+        else if (const auto every = setting(word, "purge"))
+            setup_.purge_every = std::chrono::milliseconds(number_in(*every));
+        else if (word == "deltas")
+            setup_.deltas = true;
         else if (word == "hurried")
             setup_.hurried = true;
         else if (word == "last-write-wins")
@@ -428,6 +433,7 @@ std::string Story::expect(const LineWords& words) {
                                                 &wire::LostPartition::partition) > 0;
         return is_lost == (words[1] == "lost") ? std::string{} : "it says otherwise";
     }
+    if (words[1] == "erased") return cluster_->stored(*index, key_) ? "it has a record" : "";
     if (words[1] == "replica") {
         const auto object = cluster_->stored(*index, key_);
         const LineWords values(words.begin() + 3, words.end());

@@ -4,6 +4,8 @@
 //     cluster nodes=5 members=3               two nodes wait to be joined
 //     cluster hurried                         short timeouts, and one row in each offer
 //     cluster loops=2                         two nodes in three have so many shards
+//     cluster deltas                          ring states are gossiped in parts; also with --loops
+//     cluster purge=200                       milliseconds between the steps of tombstone GC
 //     key cart                                what the story is about: o1 o2 o3 are its owners in
 //                                             order of preference, s1 s2 ... those who stand in
 //                                             n1 n2 ... all nodes
@@ -42,6 +44,7 @@
 //     watch again                             it ends, and another one continues with its token
 //     run 5s                                  or 300ms
 //     expect replica o1 milk bread            what its record shows; "none"
+//     expect erased o1                        it has no record, not even a tombstone
 //     expect hints s1 o1 1                    how many it holds for whom
 //     expect lost o1 | expect whole o1        whether it reports the key's partition as lost
 //     expect converged

@@ -237,6 +237,24 @@ void allow_wrecks(Setup& setup, Random& random) {
     setup.nodes = 1;
 }
 
+/// Up to 30 nodes in zones, thousands of keys, or both. Few runs, because they take long.
+void draw_size(Setup& setup, Random random) {
+    const std::uint64_t drawn = random.below(200);
+    const bool is_staged_for_few =
+        setup.nodes == 1 || setup.tempts_voters || setup.one_compares || setup.has(Fault::ambush);
+    if (drawn < 8 && !is_staged_for_few) {
+        const unsigned added = 4 + static_cast<unsigned>(random.below(21));
+        setup.nodes += added;
+        if (setup.first_members != 0) setup.first_members += added;
+        setup.zones = true;
+        setup.partitions = random.chance(0.5) ? 32 : 64;
+    }
+    // The wrecker counts the copies of all keys whenever one is erased.
+    if (drawn < 6 || drawn >= 10 || setup.has(Fault::wreck)) return;
+    setup.cold_keys = 1000 + static_cast<unsigned>(random.below(3000));
+    setup.hurried = false;
+}
+
 }  // namespace
 
 Setup draw_setup(std::uint64_t seed) {
@@ -268,6 +286,8 @@ Setup draw_setup(std::uint64_t seed) {
     setup.replicates = later.chance(0.5) && setup.ring_changes > 0 && !setup.has(Fault::wreck) &&
                        !setup.has(Fault::ambush);
     if (setup.replicates) setup.vary_quorums = false;
+    setup.deltas = Chance(seed).at(Stream::setup, 16).chance(0.5);
+    draw_size(setup, Chance(seed).at(Stream::setup, 17));
     return setup;
 }
 
@@ -297,8 +317,8 @@ std::string describe(const Setup& setup) {
         (setup.jobs > 0 ? " jobs=" + std::to_string(setup.jobs) : "") +
         (setup.watches ? " watches" : "") + (setup.splits ? " splits" : "") +
         (setup.scrub_every > 2 ? " no-scrub" : "") + " sessions=" + std::to_string(setup.sessions) +
-        " keys=" + std::to_string(setup.keys) + " operations=" + std::to_string(setup.operations) +
-        " seconds=" +
+        (setup.deltas ? " deltas" : "") + " keys=" + std::to_string(setup.keys + setup.cold_keys) +
+        " operations=" + std::to_string(setup.operations) + " seconds=" +
         std::to_string(std::chrono::duration_cast<std::chrono::seconds>(setup.chaos).count());
     const NetworkOptions& network = setup.network;
     const auto percent = [&](const char* name, double probability) {

@@ -103,6 +103,8 @@ struct Setup {
     unsigned sessions = 3;
     unsigned keys = 2;
     unsigned operations = 60;
+    unsigned cold_keys = 0;       ///< further keys, with one or two operations each
+    bool deltas = false;          ///< even small ring states are gossiped in parts
     unsigned large_percent = 0;   ///< of values that are some thousand bytes
     unsigned ttl_percent = 0;     ///< of puts whose value ends
     unsigned additions = 0;       ///< to a counter

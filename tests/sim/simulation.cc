@@ -78,7 +78,7 @@ class Run {
         if (!world_.verdict.failed()) accept_all_losses(scene);
         // The next puts would tell the watcher of everything that it has missed.
         if (!world_.verdict.failed()) watch_.finish(scene);
-        for (const Bytes& key : scene.keys)
+        for (const Bytes& key : scene.probed_keys())
             if (!world_.verdict.failed()) check_available(scene, workload, key);
         settle(scene, workload);
         if (!world_.verdict.failed()) jobs_.finish(scene);

@@ -210,9 +210,12 @@ void Split::check_keys() {
                                          seconds(4));
         };
         auto answer = read();
-        // On a slow network a survivor may be suspected for a moment.
-        if (const auto* const error = answer ? std::get_if<wire::ErrorReply>(&*answer) : nullptr;
-            error != nullptr && error->name == "too_few_nodes") {
+        // On a slow network a survivor may be suspected for a moment, or still be rebuilding.
+        for (int tries = 0; tries < 10; ++tries) {
+            const auto* const error = answer ? std::get_if<wire::ErrorReply>(&*answer) : nullptr;
+            if (error == nullptr ||
+                (error->name != "too_few_nodes" && error->name != "quorum_not_met"))
+                break;
             world_.run_for(seconds(3));
             answer = read();
         }

@@ -86,6 +86,13 @@ std::vector<Operation> plan_operations(const Setup& setup) {
     std::vector<Operation> plan;
     for (std::uint64_t number = 1; number <= setup.operations; ++number)
         plan.push_back(draw_operation(setup, number, chance.at(Stream::workload, number)));
+    for (unsigned cold = 0; cold < setup.cold_keys * 3 / 2; ++cold) {
+        const std::uint64_t number = plan.size() + 1;
+        Operation& operation =
+            plan.emplace_back(draw_operation(setup, number, chance.at(Stream::workload, number)));
+        operation.key = "z" + std::to_string(cold % setup.cold_keys);
+        if (cold < setup.cold_keys) operation.kind = Operation::Kind::put;
+    }
     return plan;
 }
 

@@ -70,7 +70,7 @@ Result<wire::StatsReply> answer(const NodeView& node, const wire::StatsRequest&)
     add("partitions.owned", node.runtime.routes.owned_by(node.runtime.self()).size());
     add("partitions.rebuilding", node.runtime.rebuilding.size());
     add("partitions.lost", node.runtime.losses.lost().size());
-    add("partitions.unhealed", node.runtime.losses.unhealed().size());
+    add("partitions.unhealed", node.runtime.losses.unhealed());
     if (const auto age = node.scrubber.age_ms())
         add("scrub.age_ms", static_cast<std::uint64_t>(*age));
     add("partitions.gaining", node.transfer.gaining());

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "daemon/node/membership/change.h"
+#include "daemon/node/membership/ring_delta.h"
 #include "libdynamo/base/quote.h"
 #include "libdynamo/wire/state_codec.h"
 
@@ -12,6 +13,8 @@ namespace {
 
 /// Gossip out of turn with one peer may be this many times as frequent as regular gossip.
 constexpr int out_of_turn_share = 10;
+/// And with this many peers at a time: a node that lags behind hears of that from all members.
+constexpr std::size_t max_out_of_turn = 8;
 /// Lines that are logged once are remembered up to this number; after that no new ones are logged.
 constexpr std::size_t max_refusals_told = 64;
 /// Nodes that were forced out are looked for in one of so many rounds of gossip, for this long.
@@ -162,7 +165,7 @@ void Membership::tick() {
         else
             runtime_.send_to_address(seeds_.address(chosen - others.size()), std::move(message));
     };
-    send(root_message());
+    send(root_message(chosen < others.size() ? others[chosen]->id : NodeId{}));
     if (auto places = whereabouts_.places(); !places.places.empty()) send(std::move(places));
     runtime_.counters.add("gossip.sent");
 }
@@ -197,10 +200,54 @@ void Membership::on(const wire::PeerEnvelope& from, const wire::GossipDigest& me
         if (!message.root.empty()) answer(from, root_message());
         return;
     }
-    if (message.root == view_of(root_)) return;
+    const bool is_of_summary = message.root.size() == summary_.root.size();
+    if (message.root == (is_of_summary ? BytesView(summary_.root) : view_of(root()))) return;
     // An unknown node that has not joined gets no ring state until an operator has named it.
     if (message.root.empty() && !concerns(*ring_, NodeId::from(from.from))) return;
-    tell_state(from, true);
+    if (!message.root.empty() && takes_deltas(NodeId::from(from.from)))
+        tell_summary(from, true);
+    else
+        tell_state(from, true);
+}
+
+bool Membership::takes_deltas(const NodeId& node) const {
+    if (!ring_ || !runtime_.knows(node, wire::Stores::deltas)) return false;
+    constexpr std::size_t member_bytes = 100;
+    const Epoch& head = ring_->head();
+    const std::size_t epoch_bytes =
+        head.table.size() * sizeof head.table[0] + head.members.size() * member_bytes;
+    return ring_->epochs.size() * epoch_bytes > runtime_.options.max_whole_gossip_bytes;
+}
+
+bool Membership::admits_part(const wire::PeerEnvelope& from) {
+    if (ring_ && shuts_out(from)) tell_state(from, true);
+    return ring_ && !shuts_out(from);
+}
+
+void Membership::tell_summary(const wire::PeerEnvelope& from, bool answer_wanted) {
+    wire::GossipSummary summary = summary_;
+    summary.answer = answer_wanted;
+    answer(from, std::move(summary));
+}
+
+void Membership::on(const wire::PeerEnvelope& from, const wire::GossipSummary& message) {
+    if (!admits_part(from) || message.root == summary_.root) return;
+    // Only the node with the later ring can tell whether both are on one line.
+    if (message.last <= summary_.last) {
+        auto delta = delta_for(*ring_, summary_, message);
+        if (!delta) return tell_state(from, true);
+        answer(from, std::move(*delta));
+        runtime_.counters.add("gossip.deltas_sent");
+    }
+    if (message.answer) tell_summary(from, false);
+}
+
+void Membership::on(const wire::PeerEnvelope& from, const wire::GossipDelta& message) {
+    if (!admits_part(from) || message.last < summary_.last || !may_add(*ring_, summary_, message))
+        return;
+    auto joined_state = with_delta(*ring_, summary_, message);
+    if (!joined_state) return tell_state(from, true);
+    if (*joined_state != *ring_) adopt(std::move(*joined_state));
 }
 
 void Membership::on(const wire::PeerEnvelope& from, const wire::GossipState& message) {
@@ -217,8 +264,7 @@ void Membership::on(const wire::PeerEnvelope& from, const wire::GossipState& mes
         return;
     }
     if (settle_precedence(from, *theirs, message.answer)) return;
-    const Sha256 their_root = wire::digest_of(*theirs);
-    if (their_root != root_) {
+    if (*theirs != *ring_) {
         RingState joined_state = *ring_;
         const auto changed = join(joined_state, *theirs);
         if (!changed) {
@@ -229,7 +275,7 @@ void Membership::on(const wire::PeerEnvelope& from, const wire::GossipState& mes
         }
         if (*changed) adopt(std::move(joined_state));
     }
-    if (message.answer && their_root != root_) tell_state(from, false);
+    if (message.answer && *theirs != *ring_) tell_state(from, false);
 }
 
 bool Membership::settle_precedence(const wire::PeerEnvelope& from, RingState& theirs,
@@ -267,8 +313,9 @@ void Membership::on_other_ring(const wire::PeerEnvelope& from) {
     const Duration pause = runtime_.options.gossip_interval / out_of_turn_share;
     std::erase_if(told_,
                   [&](const auto& entry) { return entry.second + pause <= runtime_.now.instant; });
-    if (!told_.emplace(node, runtime_.now.instant).second) return;
-    answer(from, root_message());
+    if (told_.size() >= max_out_of_turn || !told_.emplace(node, runtime_.now.instant).second)
+        return;
+    answer(from, root_message(node));
 }
 
 bool Membership::is_other_cluster(const wire::PeerEnvelope& from) {
@@ -294,8 +341,15 @@ void Membership::tell_state(const wire::PeerEnvelope& from, bool answer_wanted) 
     runtime_.counters.add("gossip.states_sent");
 }
 
-wire::GossipDigest Membership::root_message() const {
-    return {ring_ ? Bytes(view_of(root_)) : Bytes{}, runtime_.now.wall_ms,
+const Sha256& Membership::root() {
+    if (!root_) root_ = wire::digest_of(*ring_);
+    return *root_;
+}
+
+wire::GossipDigest Membership::root_message(const NodeId& to) {
+    Bytes digest;
+    if (ring_) digest = takes_deltas(to) ? summary_.root : view_of(root());
+    return {std::move(digest), runtime_.now.wall_ms,
             static_cast<std::uint32_t>(wire::newest_stored), runtime_.losses.fingerprint()};
 }
 
@@ -303,10 +357,12 @@ wire::GossipDigest Membership::root_message() const {
 
 void Membership::take_up(RingState ring) {
     creates_at_.reset();
+    if (!ring_ || ring_->head() != ring.head()) head_ = wire::digest_of(ring.head());
     ring_ = std::move(ring);
     ++revision_;
-    root_ = wire::digest_of(*ring_);
-    runtime_.follow(*ring_, wire::digest_of(ring_->head()));
+    root_.reset();
+    summary_before_ = std::exchange(summary_, summary_of(*ring_, head_));
+    runtime_.follow(*ring_, head_);
     identity_.on_ring();
     whereabouts_.on_ring();
 }
@@ -398,7 +454,7 @@ Result<void> Membership::check_releases(MemberOp::Kind kind) {
                                 "; start what is down, or remove it from the ring, then try again");
 }
 
-void Membership::greet(const NodeId& node) { runtime_.send(node, root_message()); }
+void Membership::greet(const NodeId& node) { runtime_.send(node, root_message(node)); }
 
 Result<wire::PlanReply> Membership::plan() const {
     auto epoch = planned();
@@ -447,11 +503,13 @@ std::optional<std::uint64_t> Membership::made_of(const std::string& plan) const 
 Result<RingState> Membership::followed_by(BytesView epoch) const {
     auto decoded = wire::decode_epoch(epoch);
     if (!decoded) return std::unexpected(decoded.error());
-    if (decoded->parent != wire::digest_of(ring_->head()))
-        return fail(Code::bad_request, "it was planned on another ring");
+    if (decoded->parent != head_) return fail(Code::bad_request, "it was planned on another ring");
     RingState next = *ring_;
+    if (decoded->number != next.head().number + 1)
+        return fail(Code::bad_request, "it has a wrong number");
     next.epochs.push_back(std::move(*decoded));
-    if (auto valid = validate(next); !valid) return std::unexpected(valid.error());
+    if (auto valid = validate(next, ring_->head().number); !valid)
+        return std::unexpected(valid.error());
     return next;
 }
 
@@ -483,13 +541,21 @@ void Membership::note_released() {
 }
 
 void Membership::tell(const NodeId& peer) {
+    if (takes_deltas(peer)) return greet(peer);
     runtime_.send(peer, wire::GossipState{wire::encode(*ring_), false});
 }
 
 /// Operators wait for these changes, so they are sent at once and not with the next gossip.
 void Membership::tell_all() {
-    for (const Member& member : runtime_.routes.peers())
-        if (member.id != runtime_.self()) tell(member.id);
+    const auto delta = delta_for(*ring_, summary_, summary_before_);
+    const wire::GossipState whole{wire::encode(*ring_), false};
+    for (const Member& member : runtime_.routes.peers()) {
+        if (member.id == runtime_.self()) continue;
+        if (delta && takes_deltas(member.id))
+            runtime_.send(member.id, *delta);
+        else
+            runtime_.send(member.id, whole);
+    }
     next_gossip_ = runtime_.now.instant + runtime_.options.gossip_interval;
 }
 
@@ -498,7 +564,7 @@ Result<Epoch> Membership::planned() const {
     if (staged(*ring_).empty())
         return fail(Code::refused,
                     "nothing is staged; stage a change first: dyn-ring join ADDRESS");
-    return dynamo::plan(*ring_, wire::digest_of(ring_->head()));
+    return dynamo::plan(*ring_, head_);
 }
 
 Result<void> Membership::check_joined() const {

@@ -6,6 +6,7 @@
 //
 // Each gossip interval the node sends the digest of its ring state to one random member or seed. A
 // receiver whose state differs answers with its whole state, and both end with the join of the two.
+// Of large states only the differences are sent (ring_delta.h).
 // The loop persists the state before anything that depends on it is sent.
 //
 // Operators stage changes, plan them, and commit them. A vote (vote.h) decides a commit, so that
@@ -65,6 +66,8 @@ class Membership {
 
     void on(const wire::PeerEnvelope& from, const wire::GossipDigest& message);
     void on(const wire::PeerEnvelope& from, const wire::GossipState& message);
+    void on(const wire::PeerEnvelope& from, const wire::GossipSummary& message);
+    void on(const wire::PeerEnvelope& from, const wire::GossipDelta& message);
     /// An envelope names a ring that differs from ours: gossips with its sender now.
     void on_other_ring(const wire::PeerEnvelope& from);
 
@@ -86,7 +89,7 @@ class Membership {
     void note_complete(const std::set<std::uint16_t>& partitions);
     /// Notes in the ring that this node was removed and has handed over all of its data.
     void note_released();
-    /// Sends a peer our ring state now.
+    /// Sends a peer our ring state now; if that is large, the peer asks for what it lacks.
     void tell(const NodeId& peer);
     /// Answers at the address that the sender names, even if the ring does not know the sender or
     /// names another address.
@@ -110,7 +113,14 @@ class Membership {
     void warn_at_start();
     [[nodiscard]] bool is_other_cluster(const wire::PeerEnvelope& from);
     void tell_state(const wire::PeerEnvelope& from, bool answer_wanted);
-    [[nodiscard]] wire::GossipDigest root_message() const;
+    [[nodiscard]] wire::GossipDigest root_message(const NodeId& to = {});
+    /// Returns the digest of the whole state.
+    [[nodiscard]] const Sha256& root();
+    [[nodiscard]] bool takes_deltas(const NodeId& node) const;
+    /// Returns whether a summary or a delta is looked at; its sender gets the whole state if the
+    /// two may be on different lines of rings.
+    [[nodiscard]] bool admits_part(const wire::PeerEnvelope& from);
+    void tell_summary(const wire::PeerEnvelope& from, bool answer_wanted);
     [[nodiscard]] Result<Epoch> planned() const;
     [[nodiscard]] Result<void> check_joined() const;
     /// Returns an error unless every member is known to read rings with such a change.
@@ -121,6 +131,7 @@ class Membership {
     [[nodiscard]] bool shuts_out_sender(const wire::PeerEnvelope& from) const;
     void look_for_forced();
     [[nodiscard]] Result<RingState> followed_by(BytesView epoch) const;
+    /// Sends all peers what the last adopt() has changed.
     void tell_all();
     void log_once(Severity severity, std::string text);
 
@@ -132,7 +143,10 @@ class Membership {
     std::optional<Instant> creates_at_;
     bool has_other_name_ = false;  ///< at the start, the ring had another name for this node
     std::uint64_t revision_ = 0;
-    Sha256 root_{};  ///< digest of `ring_`, kept because gossip compares it each second
+    std::optional<Sha256> root_;  ///< of `ring_`, once it was needed
+    Sha256 head_{};               ///< digest of its last epoch
+    wire::GossipSummary summary_;
+    wire::GossipSummary summary_before_;   ///< of the state before `ring_`
     std::map<NodeId, Instant> told_;       ///< when each node was last sent our digest out of turn
     std::set<std::string> refusals_told_;  ///< lines that have been logged once
     Instant next_gossip_;

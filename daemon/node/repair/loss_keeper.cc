@@ -12,6 +12,7 @@ namespace {
 /// A rebuild changes the table with every partition, and each store is a sync.
 constexpr Duration store_interval = std::chrono::milliseconds(50);
 constexpr std::uint64_t rises_to_hear_all = 3;
+constexpr std::size_t news_fanout = 12;
 /// It grows, because a member can be down for days.
 constexpr Duration first_heal_interval = std::chrono::milliseconds(20);
 constexpr Duration max_heal_interval = std::chrono::seconds(10);
@@ -20,13 +21,24 @@ constexpr Duration max_heal_interval = std::chrono::seconds(10);
 
 void LossKeeper::on(const NodeId& from, const wire::GossipDigest& gossip) {
     const std::uint64_t own = runtime_.losses.fingerprint();
-    if (own != 0 && own != gossip.losses) runtime_.send(from, runtime_.losses.table());
+    if (own != 0 && own != gossip.losses) runtime_.send_losses(from);
 }
 
 void LossKeeper::on(const NodeId& from, const wire::LossTable& table) {
     if (!runtime_.routes.find(from)) return;
     for (const wire::Loss& loss : table.losses)
         if (loss.partition < runtime_.routes.partitions()) runtime_.losses.merge(loss);
+}
+
+void LossKeeper::on(const NodeId& from, const wire::LossGroups& message) {
+    if (!runtime_.routes.find(from)) return;
+    const std::uint16_t partitions = runtime_.routes.partitions();
+    for (auto [loss, others] : message.groups) {
+        if (loss.partition < partitions) runtime_.losses.merge(loss);
+        if (others.size() != set_bytes(partitions)) continue;
+        for (loss.partition = 0; loss.partition < partitions; ++loss.partition)
+            if (is_in(others, loss.partition)) runtime_.losses.merge(loss);
+    }
 }
 
 void LossKeeper::on_ring(const RingState* ring) {
@@ -67,7 +79,9 @@ void LossKeeper::heal() {
     const std::uint64_t fence = runtime_.fence.number();
     const bool knows_fence = !runtime_.fence.unsure() && !runtime_.fence.out_of_date();
     bool has_advanced = false;
-    for (const auto& [partition, lost_ms] : runtime_.losses.unhealed()) {
+    for (const std::uint16_t partition : runtime_.routes.owned_by(runtime_.self())) {
+        const WallMs lost_ms = runtime_.losses.unhealed_since(partition);
+        if (lost_ms == 0) continue;
         const auto known = before.find(partition);
         const bool goes_on =
             knows_fence && known != before.end() && known->second.lost_ms == lost_ms;
@@ -77,7 +91,7 @@ void LossKeeper::heal() {
             goes_on ? known->second : Healing{knows_fence ? lost_ms : 0, fence};
         if (!knows_fence) continue;
         if (fence < healing.fence + rises_to_hear_all) {
-            tombstones_.hurry();
+            tombstones_.hurry_with_others();
             continue;
         }
         has_advanced = has_advanced || !healing.without_hints;
@@ -112,8 +126,11 @@ void LossKeeper::tick() {
         if (!runtime_.losses.is_lost(partition))
             (void)erase_notes(stores_.of(partition).storage(),
                               partition_note(lost_key_prefix, partition));
-    for (const Member& peer : runtime_.routes.peers())
-        if (peer.id != runtime_.self()) runtime_.send(peer.id, runtime_.losses.table());
+    const auto& peers = runtime_.routes.peers();
+    for (const Member& peer : peers)
+        if (peer.id != runtime_.self() &&
+            (peers.size() <= news_fanout || runtime_.random.below(peers.size()) < news_fanout))
+            runtime_.send_losses(peer.id);
     const auto lost = runtime_.losses.lost();
     if (lost.empty()) return runtime_.log(Severity::info, "all losses of data are accepted");
     runtime_.log(Severity::error,

@@ -1,6 +1,7 @@
 // Stores the table of losses (daemon/node/runtime/losses.h), and spreads it among the members.
 //
-// News goes to all members at once. One that missed it shows that in its next gossip.
+// News goes at once to all members, or to a dozen of them, which pass it on. One that missed it
+// shows that in its next gossip.
 //
 // A partition that has lost a copy or hints is healed when each write that is left is on all
 // owners:
@@ -34,6 +35,7 @@ class LossKeeper {
 
     void on(const NodeId& from, const wire::GossipDigest& gossip);
     void on(const NodeId& from, const wire::LossTable& table);
+    void on(const NodeId& from, const wire::LossGroups& message);
     /// Notes the losses of forced removals. Call it for every ring, after the table was read.
     void on_ring(const RingState* ring);
     void tick();

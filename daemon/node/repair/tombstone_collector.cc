@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <ranges>
 #include <utility>
 
 #include "daemon/node/repair/compare.h"
@@ -23,6 +24,8 @@ constexpr std::size_t max_batch_bytes = 1u << 20;
 /// Most rows that one step reads; the next step continues behind them.
 constexpr std::size_t max_looked = 4096;
 constexpr std::size_t entry_bytes = 64;
+/// About so many members of a cluster begin to ask all others in each interval.
+constexpr std::size_t max_askers = 8;
 
 Digest digest_from(BytesView bytes) {
     Digest digest{};
@@ -65,6 +68,7 @@ void TombstoneCollector::on_ring() {
     asked_.clear();
     heard_.clear();
     reached_.clear();
+    unconfirmed_.clear();
     numbers_.clear();
     said_.clear();
     objections_.clear();
@@ -80,6 +84,7 @@ void TombstoneCollector::on_peers() {
     const auto is_gone = [this](const auto& entry) { return !runtime_.routes.find(entry.first); };
     std::erase_if(asked_, is_gone);
     std::erase_if(reached_, is_gone);
+    std::erase_if(unconfirmed_, is_gone);
     std::erase_if(numbers_, is_gone);
     std::erase_if(said_, is_gone);
     std::erase_if(heard_, [this](const NodeId& node) { return !runtime_.routes.find(node); });
@@ -104,7 +109,7 @@ void TombstoneCollector::on_member(const NodeId& from, std::uint64_t fence, bool
     if (!runtime_.routes.find(runtime_.self())) return;
     if (new_run) {
         // What the earlier run said may no longer hold.
-        reached_.erase(from);
+        if (auto said = reached_.extract(from)) unconfirmed_[from] = said.mapped();
         numbers_.erase(from);
         asked_.erase(from);
         said_.erase(from);
@@ -126,12 +131,13 @@ void TombstoneCollector::on_member(const NodeId& from, std::uint64_t fence, bool
     }
 }
 
-void TombstoneCollector::on_heard_again() {
-    if (runtime_.fence.unsure()) next_step_ = runtime_.now.instant;
+void TombstoneCollector::on_heard_again(const NodeId& from) {
+    if (runtime_.fence.unsure() && runtime_.routes.find(runtime_.self())) ask(from);
 }
 
 void TombstoneCollector::on(const NodeId& from, const wire::FenceAsk& ask) {
-    if (!runtime_.losses.unhealed().empty()) runtime_.send(from, runtime_.losses.table());
+    if (runtime_.losses.unhealed() > 0 && ask.faults != runtime_.losses.faults_fingerprint())
+        runtime_.send_losses(from);
     // Two nodes that return together must not confirm each other's old number.
     const bool is_noted = runtime_.fence.is_noted() && !(has_left_ && runtime_.fence.unsure());
     runtime_.send(from, wire::FenceReply{ask.id, runtime_.fence.number(), settled(), is_noted});
@@ -149,6 +155,9 @@ void TombstoneCollector::on(const NodeId& from, const wire::FenceReply& reply, b
     numbers_[from] = reply.fence;
     // If every member has answered and none has a stored number, this one is the best there is.
     if (reply.noted || numbers_.size() + 1 == runtime_.routes.peers().size()) be_sure(reply.fence);
+    if (const auto said = unconfirmed_.extract(from);
+        said && reply.noted && reply.fence >= said.mapped())
+        reached_[from] = said.mapped();
     if (reply.settled) reached_[from] = reply.fence;
     if (runtime_.fence.out_of_date()) return decide_if_out_of_date();
     const std::size_t others = runtime_.routes.peers().size() - 1;
@@ -218,12 +227,13 @@ Result<void> TombstoneCollector::take_over(std::uint64_t number) {
 }
 
 bool TombstoneCollector::all_answered() const {
-    const std::uint64_t own = runtime_.fence.number();
-    std::size_t there = 0;
-    for (const auto& [node, number] : reached_)
-        there += number >= own && runtime_.routes.find(node) != nullptr;
-    const std::size_t others = runtime_.routes.peers().size() - 1;
-    return settled() && there == others;
+    const auto is_there = [this](std::uint64_t number) {
+        return number >= runtime_.fence.number();
+    };
+    // Members answer in about the order in which they were asked, so this ends at once.
+    const auto numbers = reached_ | std::views::values | std::views::reverse;
+    return settled() && reached_.size() + 1 == runtime_.routes.peers().size() &&
+           std::ranges::all_of(numbers, is_there);
 }
 
 Result<bool> TombstoneCollector::may_raise() {
@@ -285,7 +295,10 @@ bool TombstoneCollector::is_flushed_for(std::uint64_t number) {
 
 Duration TombstoneCollector::interval() const {
     const Duration most = runtime_.options.purge_interval;
-    if (runtime_.fence.unsure()) return std::min(most, runtime_.options.replica_timeout / 4);
+    const auto crowd = static_cast<Duration::rep>(
+        std::clamp<std::size_t>(runtime_.routes.peers().size() / max_askers, 1, 10));
+    if (runtime_.fence.unsure())
+        return std::min(most, crowd * runtime_.options.replica_timeout / 4);
     return settled() ? most : std::min(most, runtime_.options.gossip_interval);
 }
 
@@ -301,11 +314,22 @@ void TombstoneCollector::tick() {
     if (batch_ || resumes_) return;
     const auto work = has_work();
     if (!work || (settled() && !*work)) return;
-    if (is_alone()) return advance();
+    if (all_answered()) return advance();
     ask_members();
+    if (settled() && runtime_.now.instant >= next_round_ + runtime_.options.purge_interval)
+        advance();
 }
 
-void TombstoneCollector::hurry() { next_step_ = next_round_ = runtime_.now.instant; }
+void TombstoneCollector::hurry() {
+    next_step_ = next_round_ = runtime_.now.instant;
+    asks_at_ = runtime_.fence.number();
+}
+
+void TombstoneCollector::hurry_with_others() {
+    if (runtime_.routes.peers().size() <= max_askers) return hurry();
+    next_step_ = std::min(next_step_, runtime_.now.instant + runtime_.options.gossip_interval);
+    next_round_ = std::min(next_round_, next_step_);
+}
 
 Instant TombstoneCollector::wake_at() const {
     if (!runtime_.routes.find(runtime_.self())) return Instant::max();
@@ -317,23 +341,38 @@ Result<bool> TombstoneCollector::has_work() const {
     const auto first = stores_.next_reducible(0);
     if (!first) return std::unexpected(first.error());
     // Lost copies are healed when the fence has risen (loss_keeper.h).
-    return first->has_value() || !runtime_.losses.unhealed().empty();
+    return first->has_value() || runtime_.losses.unhealed() > 0;
 }
 
-/// Asks all members each time: an answer counts for the number at which it was given.
+bool TombstoneCollector::takes_turn_to_ask() {
+    const std::size_t members = runtime_.routes.peers().size();
+    if (members <= max_askers || runtime_.random.below(members) < max_askers)
+        asks_at_ = runtime_.fence.number();
+    return asks_at_ == runtime_.fence.number();
+}
+
 void TombstoneCollector::ask_members() {
+    if (settled() && !takes_turn_to_ask()) return;
+    const auto has_answered = [this](const NodeId& member) {
+        if (runtime_.fence.unsure() || runtime_.fence.out_of_date()) return false;
+        if (!settled_) return heard_.contains(member);
+        const auto reached = reached_.find(member);
+        return reached != reached_.end() && reached->second >= runtime_.fence.number();
+    };
     numbers_.clear();
-    for (const Member& member : runtime_.routes.peers()) {
-        if (member.id == runtime_.self()) continue;
-        // An unsure node asks again sooner than a busy or distant member answers.
-        if (!runtime_.fence.unsure() || !asked_.contains(member.id))
-            asked_[member.id] = runtime_.next_id();
-        if (Said& said = said_[member.id]; !said.unanswered) said.unanswered = runtime_.now.instant;
-        runtime_.send(member.id, wire::FenceAsk{asked_[member.id]});
-    }
+    for (const Member& member : runtime_.routes.peers())
+        if (member.id != runtime_.self() && !has_answered(member.id)) ask(member.id);
+    // The member that had not answered may have left since.
+    settled_ = settled_ || heard_.size() + 1 == runtime_.routes.peers().size();
 }
 
-/// Every member has reached this node's number.
+void TombstoneCollector::ask(const NodeId& member) {
+    // An unsure node asks again sooner than a busy or distant member answers.
+    if (!runtime_.fence.unsure() || !asked_.contains(member)) asked_[member] = runtime_.next_id();
+    if (Said& said = said_[member]; !said.unanswered) said.unanswered = runtime_.now.instant;
+    runtime_.send(member, wire::FenceAsk{asked_[member], runtime_.losses.faults_fingerprint()});
+}
+
 void TombstoneCollector::advance() {
     if (batch_ || resumes_ || runtime_.now.instant < next_round_) return;
     next_round_ = runtime_.now.instant + runtime_.options.purge_interval;
@@ -395,9 +434,11 @@ std::optional<TombstoneCollector::Batch> TombstoneCollector::next_batch() {
 Result<void> TombstoneCollector::collect(Batch& batch) {
     std::vector<Bytes> rows;
     batch.ended_by = runtime_.time();
+    const std::uint64_t own = runtime_.fence.number();
+    batch.reached = all_answered() || own == 0 ? own : own - 1;
     const auto visit = [&](BytesView row, const Reducible::Entry& entry) {
         next_row_ = Bytes(row) + '\0';
-        if (entry.due <= batch.ended_by && needed(entry.since) <= runtime_.fence.number())
+        if (entry.due <= batch.ended_by && needed(entry.since) <= batch.reached)
             rows.emplace_back(row);
         return ++looked_ < max_looked && rows.size() < max_rows_sent;
     };
@@ -428,8 +469,8 @@ void TombstoneCollector::offer(Batch batch) {
     for (const NodeId& owner : runtime_.routes.owners(batch.partition)) {
         if (owner == runtime_.self()) continue;
         batch.waiting.insert(owner);
-        runtime_.send(owner, wire::PurgeOffer{batch.id, batch.partition, runtime_.fence.number(),
-                                              batch.items, batch.ended_by});
+        runtime_.send(owner, wire::PurgeOffer{batch.id, batch.partition, batch.reached, batch.items,
+                                              batch.ended_by});
     }
     batch_ = std::move(batch);
     if (batch_->waiting.empty()) finish_batch();
@@ -485,7 +526,7 @@ void TombstoneCollector::finish_batch() {
     batch_.reset();
     const auto owners = runtime_.routes.owners(batch.partition);
     const std::size_t others = owners.size() - 1;
-    wire::PurgeOrder order{batch.partition, runtime_.fence.number(), {}, batch.ended_by};
+    wire::PurgeOrder order{batch.partition, batch.reached, {}, batch.ended_by};
     for (std::size_t i = 0; i < batch.items.size(); ++i)
         if (batch.agreed[i] >= others) order.items.push_back(std::move(batch.items[i]));
     if (!order.items.empty()) {

@@ -11,6 +11,11 @@
 // member raises its number only while it keeps no hints and no records but its own. A member that
 // is down stops this, and nothing else.
 //
+// *Large clusters.* A member that has answered for a number is not asked for it again. Of many
+// members only a few ask in each interval, chosen by chance, so that neither the messages of a node
+// nor the rises grow with the cluster. The others know that all have reached the number before
+// their own, and reduce at that one. So does a node that waits for a member that is down.
+//
 // *Reduce.* The first owner of a partition offers the others its records that can be reduced and
 // have not changed since e-4. If all owners hold a record in the same form, unchanged for as long,
 // each of them reduces it, unless it has changed when the order arrives. No older form of the
@@ -33,7 +38,8 @@
 //
 // *Start.* What a node said in an earlier run may no longer hold, because it could have been
 // restored from a backup. So its answers count only when every member has heard of its new run.
-// When a member hears of a new run, it discards what the old run said.
+// When a member hears of a new run, it discards what the old run said, unless the new run confirms
+// it. Without that exception the number would never rise while nodes are down in turn.
 //
 // *Out of date.* A node that hears of a number two or more above its own was restored from a
 // backup. It stores and answers nothing until at least half of the other members have confirmed
@@ -68,7 +74,7 @@ class TombstoneCollector {
     /// A member was heard: its fence number, and whether its run is a new one.
     void on_member(const NodeId& from, std::uint64_t fence, bool new_run);
     /// A member that was suspected, or not heard in this run, answers.
-    void on_heard_again();
+    void on_heard_again(const NodeId& from);
     void on(const NodeId& from, const wire::FenceAsk& ask);
     /// `same_ring`: the sender has the same ring as this node.
     void on(const NodeId& from, const wire::FenceReply& reply, bool same_ring);
@@ -79,6 +85,8 @@ class TombstoneCollector {
     [[nodiscard]] Instant wake_at() const;
     /// Makes the next step due now.
     void hurry();
+    /// The same for when all members do it: in a large cluster the step is due within a second.
+    void hurry_with_others();
 
     // Only operators use the rest of this section (repair/gc.h); no decision here depends on it.
     /// What a member last answered, and the circumstances.
@@ -118,7 +126,8 @@ class TombstoneCollector {
     struct Batch {
         std::uint64_t id = 0;
         std::uint16_t partition = 0;
-        WallMs ended_by = 0;  ///< versions that end up to then are removed
+        std::uint64_t reached = 0;  ///< by all members
+        WallMs ended_by = 0;        ///< versions that end up to then are removed
         std::vector<wire::ExchangeItem> items;
         std::vector<std::size_t> agreed;  ///< number of owners that agreed, by item
         std::set<NodeId> waiting;
@@ -130,7 +139,9 @@ class TombstoneCollector {
     [[nodiscard]] Duration interval() const;
     [[nodiscard]] bool all_answered() const;
     [[nodiscard]] Result<bool> has_work() const;
+    [[nodiscard]] bool takes_turn_to_ask();
     void ask_members();
+    void ask(const NodeId& member);
     void decide_if_out_of_date();
     void advance();
     /// Returns the next records that may be reduced; none if there are none left.
@@ -158,11 +169,13 @@ class TombstoneCollector {
     std::map<NodeId, std::uint64_t>
         asked_;               ///< members whose answer is missing, with its request id
     std::set<NodeId> heard_;  ///< members that answered since this run began
-    std::map<NodeId, std::uint64_t> reached_;  ///< fence numbers of settled members
-    std::map<NodeId, std::uint64_t> numbers_;  ///< fence numbers of all members that answered
-    std::map<NodeId, Said> said_;              ///< by the other members
-    std::map<NodeId, Objection> objections_;   ///< of the last round
-    std::uint64_t unreadable_ = 0;             ///< in the last round
+    std::map<NodeId, std::uint64_t> reached_;      ///< fence numbers of settled members
+    std::map<NodeId, std::uint64_t> unconfirmed_;  ///< from `reached_`, of members with a new run
+    std::map<NodeId, std::uint64_t> numbers_;      ///< fence numbers of all members that answered
+    std::map<NodeId, Said> said_;                  ///< by the other members
+    std::map<NodeId, Objection> objections_;       ///< of the last round
+    std::uint64_t unreadable_ = 0;                 ///< in the last round
+    std::optional<std::uint64_t> asks_at_;  ///< the number for which this node asks the members
     bool settled_ = false;
     bool given_up_ = false;
     bool has_left_ = false;  ///< it was out of the ring, and has not heard all members since

@@ -1,9 +1,12 @@
 #include "daemon/node/runtime/losses.h"
 
 #include <algorithm>
+#include <array>
+#include <map>
 #include <utility>
 
 #include "libdynamo/base/hash.h"
+#include "libdynamo/ring/partition_set.h"
 #include "libdynamo/wire/struct_codec.h"
 
 namespace dynamo {
@@ -13,12 +16,22 @@ constexpr std::string_view losses_row = "losses";
 /// The remainder of `hints_ms` by this number names the fallback, so that one fallback that reports
 /// twice is not taken for two.
 constexpr WallMs fallback_tags = 256;
+/// A set of partitions is shorter than their entries if it has one in so many.
+constexpr std::size_t min_group_share = 256;
+
+bool has_history(const wire::Loss& loss) { return loss != wire::Loss{loss.partition}; }
+
+std::uint64_t checksum_of_faults(const wire::Loss& loss) {
+    std::uint64_t sum = 0;
+    for (const WallMs time : {loss.lost_ms, loss.accepted_ms, loss.copy_ms, loss.hints_ms})
+        sum = checksum({}, sum + static_cast<std::uint64_t>(time) + loss.partition);
+    return has_history(loss) ? sum : 0;
+}
 
 }  // namespace
 
 wire::Loss Losses::find(std::uint16_t partition) const {
-    const auto at = partitions_.find(partition);
-    return at == partitions_.end() ? wire::Loss{partition} : at->second;
+    return partition < partitions_.size() ? partitions_[partition] : wire::Loss{partition};
 }
 
 WallMs Losses::since(std::uint16_t partition) const {
@@ -32,8 +45,8 @@ bool Losses::is_lost(std::uint16_t partition, WallMs heard_ms) const {
 
 std::vector<wire::LostPartition> Losses::lost() const {
     std::vector<wire::LostPartition> lost;
-    for (const auto& [partition, loss] : partitions_)
-        if (loss.lost_ms > loss.accepted_ms) lost.push_back({partition, loss.lost_ms});
+    for (const wire::Loss& loss : partitions_)
+        if (loss.lost_ms > loss.accepted_ms) lost.push_back({loss.partition, loss.lost_ms});
     return lost;
 }
 
@@ -58,12 +71,10 @@ void Losses::lose_copy(std::uint16_t partition, WallMs now) {
            .copy_ms = std::max({now, known.copy_ms + 1, known.hints_ms + 1})});
 }
 
-std::map<std::uint16_t, WallMs> Losses::unhealed() const {
-    std::map<std::uint16_t, WallMs> times;
-    for (const auto& [partition, loss] : partitions_)
-        if (const WallMs last = std::max(loss.copy_ms, loss.hints_ms); last > loss.healed_ms)
-            times[partition] = last;
-    return times;
+WallMs Losses::unhealed_since(std::uint16_t partition) const {
+    const wire::Loss loss = find(partition);
+    const WallMs last = std::max(loss.copy_ms, loss.hints_ms);
+    return last > loss.healed_ms ? last : 0;
 }
 
 void Losses::accept(const wire::LostPartition& loss, WallMs now) {
@@ -73,6 +84,7 @@ void Losses::accept(const wire::LostPartition& loss, WallMs now) {
 
 void Losses::merge(const wire::Loss& other) {
     const wire::Loss before = find(other.partition);
+    if (other == before) return;
     const auto later = [&](WallMs wire::Loss::* field) {
         constexpr auto max_ms = static_cast<WallMs>(wire::max_client_number);
         return std::max(before.*field, std::min(other.*field, max_ms));
@@ -95,40 +107,74 @@ void Losses::merge(const wire::Loss& other) {
     if (after == before) return;
     if ((after.lost_ms > after.accepted_ms) != is_lost(other.partition))
         news_.push_back(other.partition);
+    while (partitions_.size() <= other.partition)
+        partitions_.push_back({static_cast<std::uint16_t>(partitions_.size())});
+    unhealed_ -= unhealed_since(other.partition) == 0 ? 0 : 1;
     partitions_[other.partition] = after;
+    unhealed_ += unhealed_since(other.partition) == 0 ? 0 : 1;
+    size_ += has_history(before) ? 0 : 1;
+    faults_ += checksum_of_faults(after) - checksum_of_faults(before);
+    fingerprint_.reset();
     is_changed_ = true;
 }
 
 wire::LossTable Losses::table() const {
     wire::LossTable table;
-    for (const auto& [partition, loss] : partitions_) table.losses.push_back(loss);
+    table.losses.reserve(size_);
+    std::ranges::copy_if(partitions_, std::back_inserter(table.losses), has_history);
     return table;
 }
 
-std::uint64_t Losses::fingerprint() const {
-    return partitions_.empty() ? 0 : checksum(wire::encode_message(table(), wire::Style::array));
+wire::LossGroups Losses::groups(std::uint16_t partitions) const {
+    std::map<std::array<WallMs, 5>, std::vector<std::uint16_t>> alike;
+    for (const wire::Loss& loss : partitions_)
+        if (has_history(loss) && loss.partition < partitions)
+            alike[{loss.lost_ms, loss.accepted_ms, loss.copy_ms, loss.hints_ms, loss.healed_ms}]
+                .push_back(loss.partition);
+    wire::LossGroups message;
+    for (const auto& [times, members] : alike) {
+        if (members.size() * min_group_share < partitions) {
+            for (const std::uint16_t partition : members)
+                message.groups.push_back({find(partition)});
+            continue;
+        }
+        message.groups.push_back({find(members.front()), Bytes(set_bytes(partitions), '\0')});
+        for (const std::uint16_t partition : members)
+            put_in(message.groups.back().others, partition);
+    }
+    return message;
+}
+
+std::uint64_t Losses::fingerprint() {
+    if (!fingerprint_)
+        fingerprint_ = size_ == 0 ? 0 : checksum(wire::encode_message(table(), wire::Style::array));
+    return *fingerprint_;
 }
 
 Result<void> Losses::read(Storage& storage) {
     const auto stored = storage.get(Table::notes(), losses_row);
     if (!stored) return std::unexpected(stored.error());
+    is_read_ = !*stored;
     if (!*stored) return {};
     const auto table = wire::decode_message<wire::LossTable>(**stored, wire::Style::array);
     if (!table) return fail(Code::corrupt, "the stored table of lost partitions is damaged");
     const bool knew_more = !partitions_.empty();
     for (const wire::Loss& loss : table->losses) merge(loss);
     is_changed_ = knew_more;
+    is_read_ = true;
     return {};
 }
 
 Result<void> Losses::store(Storage& storage, std::uint64_t commit) {
     // It may have been unreadable at the start.
-    if (auto merged = read(storage); !merged) return merged;
+    if (!is_read_)
+        if (auto merged = read(storage); !merged) return merged;
     if (!lost().empty())
         if (auto locked = storage.lock_out_older_releases(format_with_losses); !locked)
             return locked;
-    auto put =
-        storage.put(Table::notes(), losses_row, wire::encode_message(table(), wire::Style::array));
+    const Bytes encoded = wire::encode_message(table(), wire::Style::array);
+    if (size_ > 0) fingerprint_ = checksum(encoded);
+    auto put = storage.put(Table::notes(), losses_row, encoded);
     is_changed_ = !put;
     durable_from_ = commit + 1;
     return put;

@@ -15,7 +15,7 @@
 // Errors:  those of storage; call rolled_back() after a failed commit
 #pragma once
 
-#include <map>
+#include <optional>
 #include <vector>
 
 #include "daemon/storage/storage.h"
@@ -39,15 +39,22 @@ class Losses {
     void lose_hints(std::uint16_t partition, WallMs now, std::size_t member);
     /// An owner has lost records.
     void lose_copy(std::uint16_t partition, WallMs now);
-    /// Returns when the partitions that are not healed last lost a copy or hints.
-    [[nodiscard]] std::map<std::uint16_t, WallMs> unhealed() const;
+    /// Returns when the partition last lost a copy or hints; 0 if it is healed.
+    [[nodiscard]] WallMs unhealed_since(std::uint16_t partition) const;
+    /// Returns how many partitions are not healed.
+    [[nodiscard]] std::size_t unhealed() const { return unhealed_; }
     /// Accepts the loss, and none that is found later.
     void accept(const wire::LostPartition& loss, WallMs now);
     void merge(const wire::Loss& other);
 
     [[nodiscard]] wire::LossTable table() const;
     /// Is equal on members that know the same; 0 for an empty table.
-    [[nodiscard]] std::uint64_t fingerprint() const;
+    [[nodiscard]] std::uint64_t fingerprint();
+    /// The same, whatever was healed.
+    [[nodiscard]] std::uint64_t faults_fingerprint() const { return faults_; }
+    /// Returns the same as table(), for a ring of so many partitions.
+    [[nodiscard]] wire::LossGroups groups(std::uint16_t partitions) const;
+    [[nodiscard]] std::size_t size() const { return size_; }
 
     /// Merges the stored table.
     [[nodiscard]] Result<void> read(Storage& storage);
@@ -67,7 +74,12 @@ class Losses {
   private:
     [[nodiscard]] wire::Loss find(std::uint16_t partition) const;
 
-    std::map<std::uint16_t, wire::Loss> partitions_;
+    std::vector<wire::Loss> partitions_;  ///< by number, up to the last one with a history
+    std::size_t size_ = 0;                ///< of those with a history
+    std::size_t unhealed_ = 0;
+    std::uint64_t faults_ = 0;
+    std::optional<std::uint64_t> fingerprint_;
+    bool is_read_ = false;
     std::vector<std::uint16_t> news_;
     bool is_changed_ = false;
     std::uint64_t durable_from_ = 0;

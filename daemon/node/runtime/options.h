@@ -36,6 +36,9 @@ struct NodeOptions {
     /// Old rings that are remembered although nothing needs them. Must be equal on all nodes, or
     /// their ring states never agree.
     std::size_t kept_rings = 8;
+    /// Up to about this size, ring states and tables of losses are sent as they are stored. That
+    /// saves a round trip, and older releases read them.
+    std::size_t max_whole_gossip_bytes = 16u << 10;
     Duration probe_interval = std::chrono::milliseconds(500);      ///< of suspected peers
     Duration handback_interval = std::chrono::milliseconds(500);   ///< between looks at held hints
     Duration exchange_interval = std::chrono::milliseconds(1000);  ///< between anti-entropy turns

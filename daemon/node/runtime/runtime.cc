@@ -50,12 +50,19 @@ void NodeRuntime::follow(const RingState& ring, const Sha256& head) {
     common_->settings = ring.settings;
     common_->rules = ring.head().rules;
     common_->is_shut_out = dynamo::is_shut_out(ring, self());
-    const Routes before = std::exchange(common_->routes, Routes(ring, head));
+    if (routes.is_of(head)) {
+        const std::size_t peers = routes.peers().size();
+        common_->routes.follow_notes(ring);
+        if (routes.peers().size() == peers) return;
+    }
+    std::map<NodeId, std::string> named;
+    for (const auto& [node, found] : moved)
+        if (const Member* const was = routes.find(node)) named[node] = was->peer_address;
+    if (!routes.is_of(head)) common_->routes = Routes(ring, head);
     // A new address in the ring replaces the address that was observed.
     std::erase_if(common_->moved, [&](const auto& entry) {
-        const Member* const was = before.find(entry.first);
         const Member* const is = routes.find(entry.first);
-        return !was || !is || was->peer_address != is->peer_address;
+        return !is || named[entry.first] != is->peer_address;
     });
     const auto is_member = [this](const NodeId& node) { return routes.find(node) != nullptr; };
     common_->cluster_time.keep(is_member);
@@ -99,6 +106,14 @@ void NodeRuntime::note_lost_hints(std::uint16_t partition) {
     const auto& peers = routes.peers();
     const auto place = std::ranges::find(peers, self(), &Member::id) - peers.begin();
     losses.lose_hints(partition, time(), static_cast<std::size_t>(place));
+}
+
+void NodeRuntime::send_losses(const NodeId& node) {
+    if (losses.size() * sizeof(wire::Loss) > options.max_whole_gossip_bytes &&
+        knows(node, wire::Stores::deltas))
+        send(node, losses.groups(routes.partitions()));
+    else
+        send(node, losses.table());
 }
 
 Result<void> NodeRuntime::store_losses() {

@@ -166,6 +166,7 @@ class NodeRuntime {
     void note_lost_hints(std::uint16_t partition);
     /// Returns Outbox::commits of the first shard, which holds the notes about the whole node.
     [[nodiscard]] std::uint64_t node_commits() const { return common_->first_outbox->commits; }
+    void send_losses(const NodeId& node);
     /// Writes `losses` in the present transaction, if they have changed.
     [[nodiscard]] Result<void> store_losses();
     [[nodiscard]] unsigned shard_of(std::uint32_t partition) const {

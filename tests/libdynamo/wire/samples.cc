@@ -216,7 +216,23 @@ std::vector<PeerMessage> peer_messages() {
                           {17, 3, 76}},
         LossTable{{{17, 1'700'000'000'000, 1'600'000'000'000, 3, 4, 2}}},
         ConditionalWrite{{8, {}, "cart:7", encode(sample_object()), 5}, 77},
-        ConditionalReply{8, ConditionalReply::Verdict::declined});
+        ConditionalReply{8, ConditionalReply::Verdict::declined},
+        GossipSummary{Bytes(16, '\x45'),
+                      2,
+                      9,
+                      Bytes(32, '\x46'),
+                      {{Bytes(16, '\x47'), 12}},
+                      {{9, 77}},
+                      78,
+                      true},
+        GossipDelta{2,
+                    9,
+                    Bytes(32, '\x46'),
+                    encode(sample_ring().history),
+                    {encode(sample_ring().head())},
+                    {{9, Bytes(16, '\x47'), {3, 300}}},
+                    {{Bytes(16, '\x48'), 7}}},
+        LossGroups{{{{17, 5, 4, 3, 2, 1}, Bytes(4, '\x40')}}});
 }
 constexpr std::string_view peer_names[] = {"read_request",
                                            "read_reply",
@@ -247,7 +263,10 @@ constexpr std::string_view peer_names[] = {"read_request",
                                            "register_rows_reply",
                                            "loss_table",
                                            "conditional_write",
-                                           "conditional_reply"};
+                                           "conditional_reply",
+                                           "gossip_summary",
+                                           "gossip_delta",
+                                           "loss_groups"};
 static_assert(std::size(peer_names) == std::variant_size_v<PeerMessage>);
 
 // ------------------------------------------------------------------------------------ there and

@@ -72,12 +72,29 @@ TEST(losses, hints_count_once_for_each_fallback) {
     EXPECT_TRUE(losses.is_lost(1));
 }
 
+TEST(losses, of_one_disk_are_a_few_groups_and_healing_is_no_fault) {
+    Losses losses;
+    for (std::uint16_t partition = 0; partition < 1024; ++partition)
+        losses.lose_hints(partition, today, 0);
+    const std::uint64_t without_copy = losses.faults_fingerprint();
+    losses.lose_copy(7, today);
+    const std::uint64_t faults = losses.faults_fingerprint();
+    EXPECT_NE(faults, without_copy);
+    const std::uint64_t unhealed = losses.fingerprint();
+    for (std::uint16_t partition = 512; partition < 1024; ++partition)
+        losses.merge({.partition = partition, .healed_ms = losses.unhealed_since(partition)});
+    EXPECT_EQ(losses.unhealed(), 512u);
+    EXPECT_EQ(losses.groups(1024).groups.size(), 3u);
+    EXPECT_EQ(losses.faults_fingerprint(), faults);
+    EXPECT_NE(losses.fingerprint(), unhealed);
+}
+
 TEST(losses, hints_and_a_copy_are_a_loss_unless_the_partition_was_healed_in_between) {
     Losses losses;
     losses.lose_hints(1, today, 0);
     losses.lose_hints(2, today, 0);
-    losses.merge({.partition = 2, .healed_ms = losses.unhealed().at(2)});
-    EXPECT_EQ(losses.unhealed().size(), 1u);
+    losses.merge({.partition = 2, .healed_ms = losses.unhealed_since(2)});
+    EXPECT_EQ(losses.unhealed(), 1u);
     losses.lose_copy(1, today + 2 * day_ms);
     losses.lose_copy(2, today - day_ms);
     EXPECT_TRUE(losses.is_lost(1));
