@@ -26,7 +26,10 @@ constexpr auto longest_client_silence = std::chrono::seconds(20);
 
 /// To look at a connection takes three system calls, and all requests wait meanwhile. So each check
 /// takes only some of the quiet ones, or all if the process has grown by this part of the budget.
-constexpr int quiet_per_check = 64;
+/// Every member of a cluster keeps a quiet connection, so this is most of the work of an idle node.
+constexpr int min_quiet_per_check = 4;
+constexpr int max_quiet_per_check = 64;
+constexpr int checks_per_quiet_look = 16;
 constexpr std::uint64_t growth_share = 16;
 
 /// The part of the budget that closed connections may leave with the allocator, and the time after
@@ -78,7 +81,8 @@ std::vector<int> Listener::to_look_at(std::uint64_t resident) {
     if (has_grown || resident < least_resident_) least_resident_ = resident;
     std::vector<int> descriptors;
     const int first = std::exchange(next_quiet_, 0);
-    int turns = quiet_per_check;
+    int turns = std::clamp(static_cast<int>(connections_.size()) / checks_per_quiet_look,
+                           min_quiet_per_check, max_quiet_per_check);
     for (const auto& [descriptor, connection] : connections_) {
         const bool has_turn = descriptor >= first && turns > 0;
         if (has_turn && --turns == 0) next_quiet_ = descriptor + 1;

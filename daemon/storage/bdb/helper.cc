@@ -7,6 +7,7 @@
 #include <chrono>
 #include <filesystem>
 #include <string_view>
+#include <utility>
 
 #include "daemon/fs/descriptors.h"
 #include "daemon/fs/files.h"
@@ -20,6 +21,9 @@ namespace {
 
 // Even under the heaviest writes, a second adds less log than a third of the default volume.
 constexpr auto look_interval = std::chrono::seconds(1);
+// To measure takes a system call for each table. Without new log the sizes rarely change.
+constexpr std::uint64_t looks_to_settle = 3;
+constexpr std::uint64_t quiet_looks_per_measure = 10;
 // A recovery makes the tables grow by about as much as it replays, and fails if the disk is full by
 // then. So the log to replay stays below half of the free space, except for this little.
 constexpr std::uint64_t little_log_bytes = 1u << 20;
@@ -72,13 +76,17 @@ void BdbHelper::hurry() {
 
 void BdbHelper::run() {
     bool failing = false;
+    std::uint64_t logged = 0;
+    std::uint64_t quiet_looks = 0;
     std::unique_lock guard(lock_);
     for (;;) {
         wake_.wait_for(guard, look_interval, [this] { return stopping_ || is_woken_; });
         if (stopping_) return;
         is_woken_ = false;
         guard.unlock();
-        measure();
+        const std::uint64_t before = std::exchange(logged, environment_.log_bytes());
+        quiet_looks = logged == before ? quiet_looks + 1 : 0;
+        if (quiet_looks < looks_to_settle || quiet_looks % quiet_looks_per_measure == 0) measure();
         keep_descriptors_aside();
         environment_.lay_ballast();  // deleted at a start, perhaps, and now there is room again
         if (is_checkpoint_due()) {

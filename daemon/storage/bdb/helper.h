@@ -47,7 +47,7 @@ class BdbHelper {
     void save_vital_notes();
     /// Returns where a recovery would begin.
     [[nodiscard]] Lsn horizon() const { return horizon_; }
-    /// Size of the files when last measured, at most a second ago.
+    /// Size of the files when last measured, at most a second ago while there are writes.
     [[nodiscard]] std::uint64_t stored_bytes() const { return stored_bytes_.load(); }
     /// How many have begun.
     [[nodiscard]] std::uint64_t checkpoints() const { return checkpoints_.load(); }
