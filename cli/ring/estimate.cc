@@ -277,6 +277,7 @@ Estimate not_asked(const Plan& plan) {
     Estimate costs;
     costs.nodes.resize(plan.rows.size());
     costs.asked = false;
+    costs.notes = size_notes(plan.after);
     return costs;
 }
 

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <bit>
 #include <map>
 #include <set>
 
@@ -136,9 +137,34 @@ void note_voters(const ClusterHealth& before, const Plan& plan, Notes& notes) {
 
 }  // namespace
 
+std::vector<std::string> size_notes(const RingView& ring) {
+    // With fewer for each node, one partition more or less is over a tenth of its load.
+    constexpr std::size_t min_per_node = 10;
+    const std::size_t nodes = ring.nodes.size();
+    if (std::size_t{ring.partitions} * ring.copies >= min_per_node * nodes) {
+        return {};
+    }
+    std::vector<std::size_t> owned(nodes);
+    for (const std::vector<unsigned>& owners : ring.owners) {
+        for (const unsigned owner : owners) {
+            ++owned[owner];
+        }
+    }
+    const auto [least, most] = std::ranges::minmax(owned);
+    if (least == most) {
+        return {};
+    }
+    const std::size_t better =
+        std::clamp<std::size_t>(std::bit_ceil(min_per_node * nodes), 256, 16384);
+    return {
+        fmt::format("{} partitions are too few to balance {} nodes: a node holds from {} to {}; a "
+                    "new cluster can have --partitions {}, see SIZING in dynamo-operations(7)",
+                    ring.partitions, nodes, least, most, better)};
+}
+
 std::vector<std::string> plan_notes(const ClusterHealth& before, const Plan& plan) {
-    Notes notes;
     const RingView& after = plan.after;
+    Notes notes = size_notes(after);
     if (after.quorums() != before.ring.quorums()) {
         notes.push_back(
             fmt::format("{} becomes {}; requests meet both until all owners have caught up",

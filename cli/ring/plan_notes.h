@@ -14,6 +14,9 @@ namespace dynamo::cli {
 /// Returns one sentence each.
 [[nodiscard]] std::vector<std::string> plan_notes(const ClusterHealth& before, const Plan& plan);
 
+/// Returns the notes that need no cluster: whether it has too few partitions for its nodes.
+[[nodiscard]] std::vector<std::string> size_notes(const RingView& ring);
+
 /// Returns the members that are staged as lost, and live again.
 [[nodiscard]] std::vector<std::string> returned_nodes(const ClusterHealth& before);
 

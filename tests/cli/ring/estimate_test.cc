@@ -33,6 +33,18 @@ NodeStatus with_disk(const std::string& name, std::uint64_t stored, std::uint64_
     return status;
 }
 
+TEST(plan, says_when_partitions_are_too_few_for_the_nodes) {
+    Plan plan = two_more();
+    EXPECT_THAT(not_asked(plan).notes, testing::IsEmpty());
+    plan.after.nodes.push_back(node("n4"));
+    plan.after.owners[0] = {0, 1, 3};
+    EXPECT_THAT(plan_text(plan, not_asked(plan)),
+                HasSubstr("NOTE 4 partitions are too few to balance 4 nodes: a node holds from 1 "
+                          "to 4; a new cluster can have --partitions 256"));
+    plan.after.partitions = 16;
+    EXPECT_THAT(not_asked(plan).notes, testing::IsEmpty());
+}
+
 TEST(plan, has_the_fields_that_scripts_lean_on) {
     const Plan plan = two_more();
     const Estimate costs = estimate(
