@@ -121,7 +121,7 @@ NodeOptions node_options(const Config& config, const NodeId& id, const Transport
     options.slow = config.slow;
     options.strict_contexts = config.strict_contexts;
     options.version = DYNAMO_VERSION;
-    options.durability = config.durability == Durability::sync ? "sync" : "os";
+    options.durability = name_of(config.durability);
     options.kept_free = config.min_free_bytes;
     options.max_index_bytes = config.cache_bytes / 2;
     return options;

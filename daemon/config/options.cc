@@ -124,16 +124,15 @@ Result<void> set_seeds(PartialConfig& draft, const std::string& text) {
 
 Result<void> set_durability(PartialConfig& draft, const std::string& text) {
     const auto choice = choice_of(text);
-    if (choice == "sync")
-        draft.config.durability = Durability::sync;
-    else if (choice == "os")
-        draft.config.durability = Durability::os;
-    else
-        return fail(Code::bad_request,
-                    fmt::format("'{}' is not a durability: write sync (safe from power loss) or os "
-                                "(safe from kill -9 only)",
-                                text));
-    return {};
+    for (const Durability durability : {Durability::sync, Durability::os, Durability::one}) {
+        if (choice != name_of(durability)) continue;
+        draft.config.durability = durability;
+        return {};
+    }
+    return fail(Code::bad_request,
+                fmt::format("'{}' is not a durability: write sync (safe from power loss), os (safe "
+                            "from kill -9 only) or one (as os, but a sync follows at once)",
+                            text));
 }
 
 Result<void> set_conflicts(PartialConfig& draft, const std::string& text) {
@@ -272,12 +271,10 @@ std::vector<Option> make_options() {
          "Storage engine: bdb (Berkeley DB) or memory (lost at exit); default bdb", set_engine,
          show_text<&Config::engine>},
         {"", "durability", "MODE",
-         "What an acknowledged write survives: sync (power loss) or os (kill -9 only); default "
-         "sync",
+         "What an acknowledged write survives: sync (power loss), os (kill -9 only) or one (as os, "
+         "but a sync on one replica follows at once); default sync",
          set_durability,
-         [](const Config& config) {
-             return toml_string(config.durability == Durability::sync ? "sync" : "os");
-         }},
+         [](const Config& config) { return toml_string(std::string(name_of(config.durability))); }},
         {"", "loops", "NUMBER",
          "Threads that serve requests, each with a part of the data; another number moves the "
          "data at the start; up to 64, default 1",

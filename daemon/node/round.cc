@@ -10,7 +10,8 @@ namespace dynamo {
 namespace {
 
 Durability durability_of(const Outbox& outbox, Durability configured) {
-    return outbox.sync ? Durability::sync : configured;
+    if (outbox.sync) return Durability::sync;
+    return configured == Durability::one && !outbox.has_own_write ? Durability::os : configured;
 }
 
 Result<void> commit_round(Outbox& outbox, RoundIo& io, Durability configured) {

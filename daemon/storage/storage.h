@@ -21,6 +21,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <string_view>
 
 #include "dynamo/error.h"
 #include "libdynamo/base/bytes.h"
@@ -28,8 +29,12 @@
 namespace dynamo {
 
 /// What a commit waits for. `sync`: the disk has it. `os`: the operating system has it (survives
-/// kill -9, not power loss).
-enum class Durability : std::uint8_t { sync, os };
+/// kill -9, not power loss). `one`: as `os`, and a sync begins at once; a node with this setting
+/// asks for that only as the coordinator of a write (paper section 6.1).
+enum class Durability : std::uint8_t { sync, os, one };
+[[nodiscard]] constexpr std::string_view name_of(Durability durability) {
+    return durability == Durability::sync ? "sync" : durability == Durability::os ? "os" : "one";
+}
 
 /// A table of the store. Objects have one table per partition, so that one can be dropped as a
 /// whole.

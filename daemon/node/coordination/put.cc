@@ -338,6 +338,7 @@ void Put::stored_by(const NodeId& node) {
     ActivePreferenceList::Place* place = preference_list_.place_of(node);
     if (!place) return;
     place->settled = true;
+    if (node == services_.runtime.self()) services_.runtime.outbox.has_own_write = true;
     quorum_.count(place->owner, node);
 }
 

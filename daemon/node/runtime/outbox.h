@@ -52,6 +52,7 @@ struct Outbox {
     /// Before anything is sent, what was written must be synced to disk, whatever the durability
     /// setting: a power failure must not undo it.
     bool sync = false;
+    bool has_own_write = false;   ///< a write was stored that this node coordinates
     bool has_node_notes = false;  ///< notes about the whole node were changed
     std::vector<LogLine> log;
     /// Gets, puts and deletes that are answered in this outbox.

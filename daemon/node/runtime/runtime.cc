@@ -168,7 +168,7 @@ void Outbox::clear() {
     peers.clear();
     ring.reset();
     vote.reset();
-    sync = has_node_notes = false;
+    sync = has_own_write = has_node_notes = false;
     log.clear();
     answered.clear();
     ++commits;
@@ -183,6 +183,7 @@ void Outbox::take(Outbox& other) {
     append(log, other.log);
     append(answered, other.answered);
     sync = sync || other.sync;
+    has_own_write = has_own_write || other.has_own_write;
     other.clear();
 }
 

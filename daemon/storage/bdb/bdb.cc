@@ -274,7 +274,7 @@ Result<void> BdbStorage::commit(Durability durability) {
     const u_int32_t flags =
         durability == Durability::sync ? u_int32_t{DB_TXN_SYNC} : u_int32_t{DB_TXN_WRITE_NOSYNC};
     std::optional<PutOffLogSync> writing;
-    if (durability == Durability::os) writing.emplace();
+    if (durability != Durability::sync) writing.emplace();
     // The transaction object is invalid after this call; if the call fails, the transaction is
     // undone.
     if (const int code = std::exchange(transaction_, nullptr)->commit(flags)) {

@@ -19,7 +19,8 @@ BdbLogSyncer::BdbLogSyncer(BdbEnvironment& environment)
 void BdbLogSyncer::committed(Durability durability) {
     const std::uint64_t written = environment_.log_bytes();
     if (durability == Durability::sync) covered_ = written;
-    if (written - covered_ < sync_step_bytes && !has_late_logs()) return;
+    if (durability != Durability::one && written - covered_ < sync_step_bytes && !has_late_logs())
+        return;
     covered_ = written;
     {
         const std::lock_guard hold(lock_);

@@ -236,7 +236,7 @@ INSTANTIATE_TEST_SUITE_P(
         BadCase{"zero_duration", {"--gossip-interval", "0s"}, {"outside 1ms to 24h"}},
         BadCase{"timeouts", {"--replica-timeout", "3s"}, {"--replica-timeout", "longer"}},
         BadCase{"name", {"--name", "a b"}, {"--name: 'a b' is not a name"}},
-        BadCase{"durability", {"--durability", "full"}, {"'full'", "sync", "os"}},
+        BadCase{"durability", {"--durability", "full"}, {"'full'", "sync", "os", "one"}},
         BadCase{"engine", {"--engine", "rocks"}, {"'rocks'", "bdb", "memory"}},
         BadCase{"level", {"--log-level", "loud"}, {"'loud'", "warning"}},
         BadCase{"partitions", {"--partitions", "100"}, {"100 is not a power of two"}},

@@ -151,6 +151,20 @@ class DaemonTest(unittest.TestCase):
     def single(self, *options):
         return self.daemon("n1", "--copies", "1", *options).start()
 
+    def join(self, nodes):
+        client = self.client(nodes[0])
+        for node in nodes[1:]:
+            hello = self.client(node).ask("hello", client="test")
+            self.assertEqual(hello["state"], "waiting")
+            client.ask("stage", kind=1, node_id=hello["node_id"], name=hello["node"],
+                       zone="", weight=100, client_address=hello["client_address"],
+                       peer_address=hello["peer_address"], note="")
+        client.ask("commit", plan=client.ask("plan")["plan"])
+        for node in nodes:
+            other = self.client(node)
+            wait_until(lambda: other.ask("hello", client="test")["ring"] == 2, "the ring")
+        return nodes
+
     def refusal(self, daemon, code):
         """Starts what must not start; what it says."""
         done = subprocess.run(daemon.command(), capture_output=True, timeout=PATIENCE,
@@ -162,7 +176,7 @@ class DaemonTest(unittest.TestCase):
 
 class Life(DaemonTest):
     def test_what_was_acknowledged_survives_kill_9(self):
-        for durability in ("sync", "os"):
+        for durability in ("sync", "os", "one"):
             with self.subTest(durability=durability):
                 node = self.daemon("k" + durability, "--copies", "1", "--durability", durability)
                 node.start()
@@ -452,20 +466,6 @@ class Cluster(DaemonTest):
         seed = f"127.0.0.1:{first.peer_port}"
         return self.join([first] + [self.daemon(f"n{i}", "--seeds", seed, *options).start()
                                     for i in (2, 3)])
-
-    def join(self, nodes):
-        client = self.client(nodes[0])
-        for node in nodes[1:]:
-            hello = self.client(node).ask("hello", client="test")
-            self.assertEqual(hello["state"], "waiting")
-            client.ask("stage", kind=1, node_id=hello["node_id"], name=hello["node"],
-                       zone="", weight=100, client_address=hello["client_address"],
-                       peer_address=hello["peer_address"], note="")
-        client.ask("commit", plan=client.ask("plan")["plan"])
-        for node in nodes:
-            other = self.client(node)
-            wait_until(lambda: other.ask("hello", client="test")["ring"] == 2, "the ring")
-        return nodes
 
     def test_three_nodes_hold_what_one_was_told(self):
         nodes = self.form("--gossip-interval", "100ms")

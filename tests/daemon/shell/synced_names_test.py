@@ -22,7 +22,7 @@ ENVIRONMENT = {"LSAN_OPTIONS": "detect_leaks=0"}
 def strace(output):
     # With -D the traced program stays the child of this process.
     return ["strace", "-D", "-f", "-y", "-o", output, "-e",
-            "trace=/^(openat|mkdir|mkdirat|rename|renameat2?|fsync)$"]
+            "trace=/^(openat|mkdir|mkdirat|rename|renameat2?|fsync|fdatasync)$"]
 
 
 def is_synced(trace, event, directory):
