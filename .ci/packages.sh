@@ -13,7 +13,7 @@ test_packages=(
     libgtest-dev libgmock-dev librapidcheck-dev libfaketime
     clang-19 clang-tidy-19 clang-format-19 libclang-rt-19-dev
     python3 python3-zmq python3-msgpack python3-hypothesis valgrind mandoc bash-completion zsh fish jq procps
-    strace systemd curl abigail-tools python3-pip
+    strace systemd curl abigail-tools python3-pip gnuplot-nox
 )
 lint_packages=(clang-tidy-19 shellcheck pyflakes3 mypy)
 # Debian's Node leaves npm to a package of its own; where another Node brings npm along, the two

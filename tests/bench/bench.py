@@ -26,15 +26,15 @@ class Local(LocalCluster):
     """Daemons n1, n2 and so on, in a directory that goes when this process does. `daemon` is a
     program that runs dynamod, if it is not run directly."""
 
-    def __init__(self, binaries, nodes, *options, daemon=None):
-        super().__init__(binaries, cleanup.scratch_directory(), nodes, timeout=PATIENCE,
+    def __init__(self, binaries, nodes, *options, daemon=None, start_options=(), spare=0):
+        super().__init__(binaries, cleanup.scratch_directory(), nodes, spare, timeout=PATIENCE,
                          DYN_TIMEOUT="60s")
         self.names = [f"n{number + 1}" for number in range(nodes)]
         self.address_of = dict(zip(self.names, self.addresses))
         if daemon:
             self.environment["DYNAMOD"] = daemon
         cleanup.later(self.clean)
-        self.start(*options)
+        self.start(*options, start_options=start_options)
 
     # ------------------------------------------------------------------------------------ tools
 
@@ -208,7 +208,7 @@ def options(about, table):
     for name, kind, value, metavar, text in table:
         parser.add_argument("--" + name, type=kind, default=value, metavar=metavar,
                             help=f"{text}; {value} when not given")
-    parser.add_argument("--durability", default="os", choices=("os", "sync"),
+    parser.add_argument("--durability", default="os", choices=("os", "one", "sync"),
                         help="of the daemons; os when not given")
     add_options(parser)
     return parser
