@@ -50,7 +50,7 @@ std::optional<RingState> applied(const RingState& state, const wire::GossipDelta
 
 TEST(ring_delta, gives_what_a_join_of_whole_states_gives) {
     std::vector<RingState> states = {formed()};
-    const auto next = [&]() -> RingState& { return states.emplace_back(RingState(states.back())); };
+    const auto next = [&]() -> RingState& { return states.emplace_back(states.back()); };
     stage_join(next(), 21);
     commit(next());
     const std::uint16_t moving = Routes(states.back(), {}).moving().front();
@@ -58,7 +58,7 @@ TEST(ring_delta, gives_what_a_join_of_whole_states_gives) {
     settle(next());
     next().released[numbered(30).id] = 2;
     forget_rings(next(), 1);
-    RingState& aside = states.emplace_back(RingState(states[2]));
+    RingState& aside = states.emplace_back(states[2]);
     stage(aside, numbered(2).id, MemberOp::Kind::remove, numbered(3), "", 5000);
     for (const RingState& sender : states)
         for (const RingState& receiver : states) {
