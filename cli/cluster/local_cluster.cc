@@ -12,6 +12,7 @@
 
 #include "cli/cluster/movement.h"
 #include "cli/common/args/tool_profile.h"
+#include "cli/common/cluster/cluster_health.h"
 #include "cli/common/io/output.h"
 
 namespace dynamo::cli {
@@ -261,8 +262,8 @@ bool LocalCluster::is_healthy(Admin& admin) const {
         }
     }
     // The first ring change also has to end, although no data moves.
-    const auto view = admin.ring();
-    return ring != 0 && view && view->number == ring && view->moving.empty();
+    const auto seen = survey(admin);
+    return ring != 0 && seen && seen->ring.number == ring && seen->moving == 0;
 }
 
 Result<void> LocalCluster::wait_until_healthy() {

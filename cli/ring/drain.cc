@@ -224,7 +224,7 @@ Absence absence_of(const ClusterHealth& survey, const std::set<unsigned>& member
             fmt::format("without {}, {} partitions have too few reachable copies for R={} W={}{}{}",
                         listed(names), few, ring.read_quorum, ring.write_quorum,
                         faults.empty() ? "" : ": ", fmt::join(faults, ", "));
-    } else if (!ring.moving.empty()) {
+    } else if (survey.moving > 0) {
         absence.felt =
             fmt::format("a change of the ring is under way and may need {}", listed(names));
     }

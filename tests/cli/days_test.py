@@ -180,13 +180,20 @@ class Replication(Day):
         self.assertEqual(self.values("key:"), KEYS)
         self.assertEqual([self.ok("dyn-get", key) for key in ("seat:1", "visits")], [b"anna", b"42"])
 
+    def no_member_needs_old_owners(self):
+        for node in self.nodes_listed().values():
+            moves = json.loads(self.ok("dyn-ring", "transfers", "--seed", node["address"], "--format", "json"))
+            self.assertEqual(moves["partitions"], [], node["name"])
+
     def test_1_one_copy_becomes_three(self):
+        self.no_member_needs_old_owners()
         self.ok("dyn-ring", "prefix", "seat:", "--consistent")
         self.fill()
         self.ok("dyn-put", "seat:1", "anna")
         self.ok("dyn-incr", "visits", "42")
         with self.checked_writer():
             self.assertIn("moves 32/48 replicas (minimum 32)", self.types("The cluster was created with one copy"))
+            self.no_member_needs_old_owners()
         self.assertEqual(self.ok("dyn-ring", "replication"), b"N=3 R=2 W=2\n")
         self.ok("dyn-cluster", "kill", "n1")
         self.holds_everything()

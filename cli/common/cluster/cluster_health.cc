@@ -82,7 +82,8 @@ Work work_of(const Admin::Stats& stats) {
         .comparisons = number_in(stats, "exchange.passes") + number_in(stats, "exchange.abandoned"),
         .hints = number_in(stats, "hints.held"),
         .held_at = number_in(stats, "background.fixed"),
-        .lost = static_cast<unsigned>(number_in(stats, "partitions.lost"))};
+        .lost = static_cast<unsigned>(number_in(stats, "partitions.lost")),
+        .moving = static_cast<unsigned>(number_in(stats, "partitions.moving"))};
 }
 
 /// Members, and where they are asked.
@@ -256,6 +257,7 @@ ClusterHealth assess_health(RingView ring, std::vector<Result<NodeStatus>> repor
     ClusterHealth survey;
     survey.ring = std::move(ring);
     survey.newest_ring = survey.ring.number;
+    survey.moving = survey.ring.moving.size();
     const auto report_of = [&](const NodeInfo& node, std::size_t at) {
         return MemberReport{.node = node,
                             .status = std::move(reports[at]),
@@ -268,6 +270,9 @@ ClusterHealth assess_health(RingView ring, std::vector<Result<NodeStatus>> repor
         if (member.status && !member.is_stranger()) {
             survey.newest_ring = std::max(survey.newest_ring, member.status->ring);
             survey.lost = std::max(survey.lost, member.work.lost);
+            if (member.status->ring >= survey.ring.number) {
+                survey.moving = std::max<std::size_t>(survey.moving, member.work.moving);
+            }
         }
     }
     for (std::size_t at = 0; at < survey.ring.leaving.size(); ++at) {

@@ -32,6 +32,7 @@ struct Work {
     std::uint64_t hints = 0;        ///< copies that it keeps for others
     std::uint64_t held_at = 0;      ///< bytes a second that an operator has set; 0: none
     unsigned lost = 0;              ///< partitions of the whole cluster
+    unsigned moving = 0;            ///< partitions of the whole cluster, as far as it has heard
     bool operator==(const Work&) const = default;
 };
 
@@ -74,7 +75,10 @@ struct ClusterHealth {
     std::uint64_t newest_ring = 0;      ///< that any member knows
     std::uint64_t open_vote = 0;        ///< on the ring of that number; 0: there is none
     unsigned lost = 0;                  ///< partitions with a loss that is not accepted
-    std::vector<std::string> reasons;   ///< why it is degraded; none: healthy
+    /// Partitions that move, for the member that has heard the least: it still needs their old
+    /// owners. `ring` is what one member knows.
+    std::size_t moving = 0;
+    std::vector<std::string> reasons;  ///< why it is degraded; none: healthy
     /// For each reason, what to do about it. A command in it begins with dyn- and ends before a
     /// comma or a semicolon.
     std::vector<std::string> next;

@@ -263,7 +263,7 @@ nlohmann::ordered_json status_json(const ClusterHealth& survey) {
         leaving.push_back(std::move(one));
     }
     object["leaving"] = std::move(leaving);
-    object["moving"] = ring.moving.size();
+    object["moving"] = survey.moving;
     auto staged = nlohmann::ordered_json::array();
     for (const StagedChange& change : ring.staged) {
         staged.push_back(change_json(change));

@@ -466,10 +466,10 @@ void add_reasons(ClusterHealth& survey) {
         survey.add_reason(fmt::format("the vote on ring {} is open", survey.open_vote),
                           "it ends when most members answer: dyn-ring wait", Cause::planned);
     }
-    if (!survey.ring.moving.empty()) {
-        survey.add_reason(survey.ring.moving.size() == 1
+    if (survey.moving > 0) {
+        survey.add_reason(survey.moving == 1
                               ? "1 partition is moving"
-                              : fmt::format("{} partitions are moving", survey.ring.moving.size()),
+                              : fmt::format("{} partitions are moving", survey.moving),
                           "dyn-ring wait", Cause::planned);
     }
     for (const MemberReport& former : survey.leaving) {

@@ -71,7 +71,7 @@ bool Headway::is_made_in(const ClusterHealth& survey) {
 
 bool is_at_rest(const ClusterHealth& survey, std::uint64_t ring) {
     const std::uint64_t newest = std::max(ring, survey.newest_ring);
-    return survey.ring.number >= newest && survey.open_vote == 0 && survey.ring.moving.empty() &&
+    return survey.ring.number >= newest && survey.open_vote == 0 && survey.moving == 0 &&
            std::ranges::none_of(survey.members,
                                 [&](const MemberReport& one) { return is_behind(one, newest); }) &&
            std::ranges::none_of(survey.leaving, [](const MemberReport& former) {
@@ -89,6 +89,8 @@ std::vector<std::string> obstacles_of(const ClusterHealth& survey, std::vector<T
         if (is_behind(member, newest)) {
             sentences.push_back(fmt::format("{} knows ring {}, not {}", member.node.name,
                                             member.status->ring, newest));
+        } else if (survey.ring.moving.empty() && member.answers() && member.work.moving > 0) {
+            sentences.push_back(member.node.name + " has not heard that all data has moved");
         }
     }
     if (survey.open_vote > 0) {

@@ -73,6 +73,7 @@ Result<wire::StatsReply> answer(const NodeView& node, const wire::StatsRequest&)
     add("partitions.unhealed", node.runtime.losses.unhealed());
     if (const auto age = node.scrubber.age_ms())
         add("scrub.age_ms", static_cast<std::uint64_t>(*age));
+    add("partitions.moving", routes.moving().size());
     add("partitions.gaining", node.transfer.gaining());
     add("partitions.leaving", node.transfer.leaving());
     add("tombstones.pending", node.tombstone_count.look(node.stores, node.runtime.time()));

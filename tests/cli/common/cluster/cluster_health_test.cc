@@ -391,6 +391,21 @@ TEST(waiting, ends_when_all_who_answer_know_the_ring_and_nothing_moves) {
     EXPECT_FALSE(is_at_rest(assess_health(ring, reports), 2)) << "another may be made any moment";
 }
 
+TEST(waiting, goes_on_until_every_member_has_heard_that_the_data_has_moved) {
+    auto reports = all_well();
+    const auto seen = [&] {
+        return assess_health(three_nodes(), reports, {{}, {}, {.moving = 2}});
+    };
+    EXPECT_FALSE(is_at_rest(seen(), 2));
+    EXPECT_THAT(obstacles_of(seen(), {}, 2),
+                ElementsAre("n3 has not heard that all data has moved"));
+    EXPECT_EQ(seen().word(), "changing");
+    EXPECT_EQ(status_json(seen())["moving"], 2);
+    EXPECT_THAT(absence_of(seen(), {0}).felt, HasSubstr("may need n1"));
+    reports[2] = fail(Code::unreachable, "nobody there");
+    EXPECT_TRUE(is_at_rest(seen(), 2));
+}
+
 TEST(waiting, goes_on_while_who_leaves_delivers_hints) {
     RingView ring = three_nodes();
     ring.leaving = {node("n4")};
