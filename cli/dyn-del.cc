@@ -29,6 +29,8 @@ class DelTool {
     void build(App& app);
     int run();
     int run_batch();
+    void list_key(Client& client, const std::string& key, const Batch::Finish& finish) const;
+    [[nodiscard]] std::string listed(const std::string& key) const;
     int delete_keys(const std::vector<std::string>& keys);
     int say(const std::string& key, const Result<Stored>& stored) const;
     int delete_prefix();
@@ -97,10 +99,11 @@ void DelTool::build(App& app) {
             .value = "P"},
            prefix_)
         .excludes = {"--batch", "--context", "--print-context", "--if-present", "--trace"};
-    app.flag({.letter = "",
-              .name = "--dry-run",
-              .help = "with --prefix: print the keys and delete nothing"},
-             dry_run_);
+    app.flag(
+        {.letter = "",
+         .name = "--dry-run",
+         .help = "with --prefix or --batch: print the keys that have a value, and delete nothing"},
+        dry_run_);
     app.flag({.letter = "", .name = "--yes", .help = "with --prefix: confirm the deletion"}, yes_)
         .excludes = {"--dry-run"};
     common_.declare(app, {.formats = {"human", "json", "ndjson", "csv"},
@@ -124,7 +127,8 @@ Result<void> DelTool::check_options() const {
                                  : fail(Code::bad_request, "--prefix and KEY exclude each other");
     }
     if (dry_run_ || yes_) {
-        return fail(Code::bad_request, "--dry-run and --yes go with --prefix");
+        return fail(Code::bad_request,
+                    "--dry-run goes with --prefix or --batch, and --yes with --prefix");
     }
     if (operands_.empty()) {
         return fail(Code::bad_request, "KEY is missing");
@@ -197,11 +201,15 @@ int DelTool::say(const std::string& key, const Result<Stored>& stored) const {
 }
 
 int DelTool::run_batch() {
-    Batch batch(common_, write_.batch_settings("deleted"));
+    Batch batch(common_, write_.batch_settings(dry_run_ ? "would be deleted" : "deleted"));
     return batch.run([&](Client& client, const Line& line, const Batch::Finish& finish) {
         const auto key = key_of(common_, line);
         if (!key) {
             finish(failed_item(line, "", key.error()));
+            return;
+        }
+        if (dry_run_) {
+            list_key(client, *key, finish);
             return;
         }
         // One after the other for each key, so that a key listed twice is deleted once and absent
@@ -214,6 +222,28 @@ int DelTool::run_batch() {
                              });
         });
     });
+}
+
+void DelTool::list_key(Client& client, const std::string& key, const Batch::Finish& finish) const {
+    client.get_async(key, {}, [this, key, finish](const Result<Got>& got) {
+        if (!got) {
+            finish(failed_item({}, key, got.error()));
+        } else if (got->values().empty()) {
+            finish({.absent = true});
+        } else {
+            finish({.line = listed(key), .is_whole = true});
+        }
+    });
+}
+
+/// Returns what --dry-run prints for a key, with its separator.
+std::string DelTool::listed(const std::string& key) const {
+    if (!common_.json()) {
+        return key_line(common_, key);
+    }
+    nlohmann::ordered_json object;
+    put_bytes(object, "key", key);
+    return dumped(object) + "\n";
 }
 
 int DelTool::delete_prefix() {
@@ -280,15 +310,8 @@ int DelTool::summarise_prefix() const {
 bool DelTool::list_page(const KeyPage& page) const {
     std::string out;
     for (const KeyInfo& info : page.keys) {
-        if (info.values == 0) {
-            continue;
-        }
-        if (common_.json()) {
-            nlohmann::ordered_json object;
-            put_bytes(object, "key", info.key);
-            out += dumped(object) + "\n";
-        } else {
-            out += key_line(common_, info.key);
+        if (info.values > 0) {
+            out += listed(info.key);
         }
     }
     return out.empty() || write_data(out);

@@ -120,6 +120,17 @@ class Keys(Tools):
         piped = self.shell("dyn-keys -0 --prefix nul | dyn-get -0 --batch -")
         self.assertEqual(json.loads(piped.stdout)["key"], "nul\n1")
 
+    def test_a_dry_run_of_a_batch_deletes_nothing(self):
+        for key in ("dry:1", "dry:2"):
+            self.ok("dyn-put", key, "v")
+        words = ("dyn-del", "--batch", "-", "--dry-run")
+        done = self.tool(*words, stdin="dry:1\ndry:absent\ndry:2\n")
+        self.assertEqual((done.returncode, done.stdout), (0, b"dry:1\ndry:2\n"), done.stderr)
+        self.assertIn(b"2 would be deleted, 1 absent", done.stderr)
+        self.assertEqual(self.ok(*words, "-0", stdin="dry:1\0"), b"dry:1\0")
+        self.assertEqual(self.ok(*words, "--format", "ndjson", stdin="dry:1"), b'{"key":"dry:1"}\n')
+        self.assertEqual(sorted(self.listed("--prefix", "dry:")), ["dry:1", "dry:2"])
+
     def test_a_prefix_is_deleted_when_it_is_meant(self):
         self.fill("gone:", 1200)
         self.fill("kept:", 5)
