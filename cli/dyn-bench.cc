@@ -114,7 +114,7 @@ void BenchTool::build(App& app) {
     canary.action([this] { return this->canary(); });
     options_.declare_keys(app);
     options_.declare_requests(app);
-    common_.declare(app, {.formats = {"human", "json"}});
+    common_.declare(app, {.formats = {"human", "json"}, .writes = true});
 }
 
 Result<void> BenchTool::check_limits(const Settings& settings) {

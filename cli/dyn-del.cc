@@ -109,7 +109,8 @@ void DelTool::build(App& app) {
     common_.declare(app, {.formats = {"human", "json", "ndjson", "csv"},
                           .format_help = "how to print; csv is for the list of --batch",
                           .keys = true,
-                          .lists = true});
+                          .lists = true,
+                          .writes = true});
     app.action([this] { return run(); });
 }
 
@@ -176,7 +177,7 @@ DelOptions DelTool::del_options() const {
 }
 
 int DelTool::delete_keys(const std::vector<std::string>& keys) {
-    auto client = write_.open_client(common_);
+    auto client = common_.open_client();
     if (!client) {
         return common_.reporter().error(client.error());
     }
@@ -263,7 +264,7 @@ int DelTool::delete_prefix() {
                   "this deletes every key with this prefix; nothing was deleted yet"},
             *prefix_, "check with --dry-run, then add --yes");
     }
-    auto client = write_.open_client(common_);
+    auto client = common_.open_client();
     if (!client) {
         return reporter.error(client.error());
     }

@@ -93,7 +93,7 @@ void HttpTool::build(App& app) {
                         "answer; default: 30s",
                 .value = "TIME"},
                limits_.caller_time);
-    common_.declare(app, {});
+    common_.declare(app, {.writes = true});
     app.action([this] { return run(); });
 }
 

@@ -127,8 +127,10 @@ void IncrTool::build(App& app) {
            batch_)
         .excludes = {"--trace"};
     declare_in_flight(app, in_flight_);
-    common_.declare(app,
-                    {.formats = {"human", "json", "ndjson", "tsv"}, .keys = true, .lists = true});
+    common_.declare(app, {.formats = {"human", "json", "ndjson", "tsv"},
+                          .keys = true,
+                          .lists = true,
+                          .writes = true});
     app.action([this] { return run(); });
 }
 

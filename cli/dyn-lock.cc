@@ -100,7 +100,7 @@ void LockTool::build(App& app) {
                       "ended at the next renewal"},
              break_)
         .excludes = {"--wait", "--nonblock", "--ttl", "--conflict-exit-code"};
-    common_.declare(app, {.formats = {"human", "json", "ndjson"}});
+    common_.declare(app, {.formats = {"human", "json", "ndjson"}, .writes = true});
     app.action([this] { return run(); });
 }
 

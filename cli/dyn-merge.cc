@@ -90,7 +90,8 @@ void MergeTool::build(App& app) {
                         "that fails is printed as a JSON line",
                 .value = "-|@FILE"},
                batch_);
-    common_.declare(app, {.formats = {"human", "json", "ndjson"}, .keys = true, .lists = true});
+    common_.declare(
+        app, {.formats = {"human", "json", "ndjson"}, .keys = true, .lists = true, .writes = true});
     app.action([this] { return run(); });
 }
 

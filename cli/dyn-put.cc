@@ -196,7 +196,8 @@ void PutTool::build(App& app) {
     common_.declare(app, {.formats = {"human", "json", "ndjson", "tsv", "csv"},
                           .format_help = "how to print, and the input format of --batch",
                           .keys = true,
-                          .lists = true});
+                          .lists = true,
+                          .writes = true});
     app.action([this] { return run(); });
 }
 
@@ -263,7 +264,7 @@ int PutTool::run() {
         options.mode = PutMode::context;
         options.context = write_.context();
     }
-    auto client = write_.open_client(common_);
+    auto client = common_.open_client();
     if (!client) {
         return reporter.error(client.error());
     }

@@ -111,7 +111,7 @@ void UpdateTool::build(App& app) {
                .value = "N"},
               settings_.r);
     declare_w(app, settings_.w);
-    common_.declare(app, {.formats = {"human", "json", "ndjson"}, .keys = true});
+    common_.declare(app, {.formats = {"human", "json", "ndjson"}, .keys = true, .writes = true});
     app.action([this] { return run(); });
 }
 

@@ -65,14 +65,15 @@ typedef enum dynamo_effect {
 } dynamo_effect;
 
 typedef enum dynamo_flag {
-    DYNAMO_BLIND = 1,       ///< put: an existing value becomes a sibling
-    DYNAMO_OVERWRITE = 2,   ///< put: replace siblings too
-    DYNAMO_IF_ABSENT = 4,   ///< put: fail with DYNAMO_EXISTS if there is a value
-    DYNAMO_SET = 8,         ///< add: the number replaces all that the key has
-    DYNAMO_PERSIST = 16,    ///< update: remove the TTL
-    DYNAMO_NO_WAIT = 32,    ///< lock: fail with DYNAMO_CONFLICT if it is held
-    DYNAMO_KEYS_ONLY = 64,  ///< scan: read no values
-    DYNAMO_CURRENT = 128,   ///< watch: begin with the state of every key
+    DYNAMO_BLIND = 1,        ///< put: an existing value becomes a sibling
+    DYNAMO_OVERWRITE = 2,    ///< put: replace siblings too
+    DYNAMO_IF_ABSENT = 4,    ///< put: fail with DYNAMO_EXISTS if there is a value
+    DYNAMO_SET = 8,          ///< add: the number replaces all that the key has
+    DYNAMO_PERSIST = 16,     ///< update: remove the TTL
+    DYNAMO_NO_WAIT = 32,     ///< lock: fail with DYNAMO_CONFLICT if it is held
+    DYNAMO_KEYS_ONLY = 64,   ///< scan: read no values
+    DYNAMO_CURRENT = 128,    ///< watch: begin with the state of every key
+    DYNAMO_NO_RESEND = 256,  ///< open: never resend a write whose outcome is unknown
 } dynamo_flag;
 
 /// All zero, or NULL in its place: the defaults. A call ignores what it has no use for.

@@ -259,7 +259,7 @@ class Batches(Tools):
 
     def test_a_list_goes_on_while_a_node_dies(self):
         lines = "".join(f'{{"key":"die:{n}","value":"{n}"}}\n' for n in range(4000)).encode()
-        put = subprocess.Popen(["dyn-put", "--batch", "-", "--resend-unknown", "--in-flight", "64",
+        put = subprocess.Popen(["dyn-put", "--batch", "-", "--in-flight", "64",
                                 "--timeout", "10s"], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
                                stderr=subprocess.PIPE, env=self.environment)
         half = lines.index(b'"die:2000"') - 7

@@ -103,9 +103,7 @@ int Batch::run(const Start& start) {
     if (!reader) {
         return common_.reporter().error(reader.error(), "--batch");
     }
-    ClientOptions options = common_.client_options();
-    options.resend_unknown = settings_.resend_unknown;
-    auto client = Client::open(options);
+    auto client = common_.open_client();
     if (!client) {
         return common_.reporter().error(client.error());
     }

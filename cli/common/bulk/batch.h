@@ -45,7 +45,6 @@ class Batch {
         std::string source;  ///< "-" or "@FILE"
         unsigned in_flight = default_in_flight;
         std::string verb;  ///< for the summary: "stored"
-        bool resend_unknown = false;
         ListKind list = ListKind::keys;
     };
     using Finish = Requests<Outcome>::Finish;

@@ -38,11 +38,6 @@ void WriteOptions::declare_batch(App& app, const std::string& help,
     batch.excludes = excludes;
     batch.excludes.emplace_back("--trace");
     declare_in_flight(app, in_flight_);
-    app.flag({.letter = "",
-              .name = "--resend-unknown",
-              .help = "send a write again if its outcome is unknown, for example after a node has "
-                      "failed. It may then be stored twice; equal siblings are read as one value"},
-             resend_unknown_);
 }
 
 Result<void> WriteOptions::load_context() {
@@ -95,17 +90,8 @@ Result<void> WriteOptions::check_lists(const CommonOptions& common) const {
     return common.check_lists(is_batch());
 }
 
-Result<Client> WriteOptions::open_client(const CommonOptions& common) const {
-    ClientOptions options = common.client_options();
-    options.resend_unknown = resend_unknown_;
-    return Client::open(options);
-}
-
 Batch::Settings WriteOptions::batch_settings(const std::string& verb) const {
-    return {.source = *batch_,
-            .in_flight = in_flight_,
-            .verb = verb,
-            .resend_unknown = resend_unknown_};
+    return {.source = *batch_, .in_flight = in_flight_, .verb = verb};
 }
 
 }  // namespace dynamo::cli

@@ -39,8 +39,6 @@ class WriteOptions {
     [[nodiscard]] unsigned in_flight() const { return in_flight_; }
     /// Returns bad_request if -0 was given without a list.
     [[nodiscard]] Result<void> check_lists(const CommonOptions& common) const;
-    /// Opens a client that respects --resend-unknown.
-    [[nodiscard]] Result<Client> open_client(const CommonOptions& common) const;
 
     [[nodiscard]] bool is_batch() const { return batch_.has_value(); }
     [[nodiscard]] Batch::Settings batch_settings(const std::string& verb) const;
@@ -53,7 +51,6 @@ class WriteOptions {
     bool trace_ = false;
     std::optional<std::string> batch_;
     unsigned in_flight_ = default_in_flight;
-    bool resend_unknown_ = false;
 };
 
 }  // namespace dynamo::cli

@@ -57,7 +57,27 @@ void CommonOptions::declare_network(App& app) {
         timeout_);
 }
 
+void CommonOptions::declare_resend(App& app) {
+    const bool shared = !app.verbs().empty();
+    app.flag({.letter = "",
+              .name = "--no-resend",
+              .help = "do not resend a write whose outcome is unknown, for example after a node "
+                      "has failed; report it as maybe applied",
+              .shared = shared},
+             no_resend_);
+    app.option({.letter = "",
+                .name = "--resend-unknown",
+                .help = "resend such a write until --timeout ends; this is the default. An "
+                        "addition to an ordinary counter is never resent",
+                .shared = shared},
+               [](const std::string&) -> Result<void> { return {}; })
+        .excludes = {"--no-resend"};
+}
+
 void CommonOptions::declare(App& app, const Wants& wants) {
+    if (wants.writes) {
+        declare_resend(app);
+    }
     if (wants.network) {
         declare_network(app);
     }
@@ -179,6 +199,7 @@ ClientOptions CommonOptions::client_options() const {
     options.seeds = seeds();
     options.cluster = cluster_;
     options.timeout = timeout_;
+    options.resend_unknown = !no_resend_;
     options.program = program_;
     options.zone = tool_profile().setting("DYN_ZONE");
     options.window = 0;  // each tool has a limit of its own, which its user sets

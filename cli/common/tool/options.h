@@ -30,6 +30,7 @@ struct Wants {
     bool keys = false;    ///< --key-encoding
     bool lists = false;   ///< -0
     bool network = true;  ///< --seed, --cluster, --timeout
+    bool writes = false;  ///< --no-resend, --resend-unknown
 };
 
 class CommonOptions {
@@ -94,6 +95,7 @@ class CommonOptions {
   private:
     [[nodiscard]] static CommonOptions for_completion();
     void declare_network(App& app);
+    void declare_resend(App& app);
 
     std::string program_;
     std::string seeds_;
@@ -103,6 +105,7 @@ class CommonOptions {
     bool format_given_ = false;
     KeyEncoding encoding_ = KeyEncoding::raw;
     bool nul_ = false;
+    bool no_resend_ = false;
 };
 
 }  // namespace dynamo::cli

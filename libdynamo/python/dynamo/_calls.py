@@ -45,16 +45,18 @@ class Lock:
 
 
 class Base:
-    """Without seeds, the settings are those of the tools: $DYN_SEEDS, else the profile."""
+    """Without seeds, the settings are those of the tools: $DYN_SEEDS, else the profile.
+    With `resend=False` a write whose outcome is unknown is not resent."""
 
     def __init__(self, seeds: str | Iterable[str] | None = None, *, profile: str | None = None,
-                 timeout: float | None = None) -> None:
+                 timeout: float | None = None, resend: bool = True) -> None:
         if seeds is not None and not isinstance(seeds, str):
             seeds = ",".join(seeds)
         pointer = ctypes.c_void_p()
         opened = lib.dynamo_open(None if seeds is None else seeds.encode(),
                                  None if profile is None else profile.encode(),
-                                 options(timeout=timeout), pointer)
+                                 options(0 if resend else native.NO_RESEND, timeout=timeout),
+                                 pointer)
         Call(opened, nothing).result()
         self._handle: Handle | None = Handle(pointer.value, lib.dynamo_close)
 

@@ -10,6 +10,7 @@ T = TypeVar("T")
 Applied = Literal["no", "maybe", "yes"]
 APPLIED: tuple[Applied, ...] = ("no", "maybe", "yes")
 BLIND, OVERWRITE, IF_ABSENT, SET, PERSIST, NO_WAIT, KEYS_ONLY, CURRENT = (1 << n for n in range(8))
+NO_RESEND = 1 << 8
 
 
 class Error(Exception):
