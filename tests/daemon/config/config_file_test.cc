@@ -133,6 +133,16 @@ TEST(config_file, a_bare_name_is_taken_as_written) {
     EXPECT_THAT(meaning("listen = [::1]:7300"), HasSubstr("\nlisten = \"[::1]:7300\"\n"));
 }
 
+TEST(config_file, letters_beyond_ascii_stay_with_and_without_quotes) {
+    for (const std::string letter : {"\u00E9", "\u025E", "\u3001", "\uFB56"}) {
+        const auto expected = HasSubstr("data-dir = \"/" + letter + "\"\n");
+        EXPECT_THAT(meaning("data-dir = \"/" + letter + "\""), expected);
+        EXPECT_THAT(meaning("data-dir = /" + letter), expected);
+        EXPECT_THAT(meaning("data-dir = \"\"\"/\\\n" + letter + "\"\"\""), expected);
+        EXPECT_THAT(meaning("data-dir = \"/\" " + letter), HasSubstr(letter));
+    }
+}
+
 class DoubtfulFiles : public testing::TestWithParam<std::pair<const char*, const char*>> {};
 
 TEST_P(DoubtfulFiles, are_refused_with_the_line_and_what_to_write) {
