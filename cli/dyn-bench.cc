@@ -272,7 +272,10 @@ int BenchTool::conclude(const BenchReport& report) {
         const auto errors = tally.errors();
         const auto most =
             std::ranges::max_element(errors, {}, [](const auto& error) { return error.second; });
-        exit = reporter().error(Error{most->first, "no operation succeeded"});
+        exit = reporter().error(Error{most->first,
+                                      "no operation succeeded",
+                                      {},
+                                      tally.puts.unknown > 0 ? Applied::maybe : Applied::no});
     }
     const int verified = judge_verification(report);
     return verified != exits::done ? verified : exit;

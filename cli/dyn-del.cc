@@ -48,8 +48,8 @@ class DelTool {
     std::optional<std::string> prefix_;
     bool dry_run_ = false;
     bool yes_ = false;
-    std::uint64_t deleted_ = 0;  ///< keys of --prefix
-    std::uint64_t failed_ = 0;   ///< keys of --prefix
+    std::uint64_t deleted_ = 0;
+    std::uint64_t failed_ = 0;  ///< keys of --prefix
 };
 
 Spec DelTool::spec() {
@@ -182,12 +182,21 @@ int DelTool::delete_keys(const std::vector<std::string>& keys) {
         return common_.reporter().error(client.error());
     }
     int worst = exits::done;
+    bool is_in_doubt = false;
     for_each_key(*client, keys, write_.in_flight(), [&](const std::string& key, KeyDone done) {
         client->del_async(key, del_options(), [&, done = std::move(done)](Result<Stored> stored) {
-            done({[&, stored = std::move(stored)] { worst = std::max(worst, say(key, stored)); }});
+            done({[&, stored = std::move(stored)] {
+                worst = std::max(worst, say(key, stored));
+                deleted_ += stored && stored->existed ? 1 : 0;
+                is_in_doubt = is_in_doubt || (!stored && stored.error().applied != Applied::no);
+            }});
         });
     });
-    return worst;
+    if (worst <= exits::no || worst == exits::maybe_applied || worst == exits::server) {
+        return worst;
+    }
+    // The other codes say that nothing was deleted.
+    return is_in_doubt ? exits::maybe_applied : deleted_ > 0 ? exits::partial : worst;
 }
 
 int DelTool::say(const std::string& key, const Result<Stored>& stored) const {
@@ -284,7 +293,7 @@ int DelTool::delete_pages(Client& client, const std::string& prefix) {
             reporter.error(
                 page.error(), *prefix_,
                 fmt::format("{} keys were deleted; run the command again for the rest", deleted_));
-            return deleted_ > 0 ? exits::partial : exit_code_of(page.error().code);
+            return deleted_ + failed_ > 0 ? exits::partial : exit_code_of(page.error().code);
         }
         if (!(dry_run_ ? list_page(*page) : delete_page(client, *page))) {
             return exits::server;

@@ -189,7 +189,8 @@ int IncrTool::print(const std::string& key, const Added& added) const {
     } else if (common_.format() == Format::tsv) {
         const auto line = pair_line(common_, key, std::to_string(added.total));
         if (!line) {
-            return common_.reporter().error(line.error(), key, "the addition itself succeeded");
+            return common_.reporter().error_after_write(line.error(), key,
+                                                        "the addition itself succeeded");
         }
         out = *line;
     }

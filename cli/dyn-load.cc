@@ -98,6 +98,7 @@ class LoadTool {
     std::deque<std::string> roots_;  ///< root hash after each record that is not finished
     std::optional<Error> stopped_;   ///< the error that ended the load
     std::string stopped_key_;
+    bool may_have_changed_ = false;  ///< also by records after the one that ended the load
 };
 
 Spec LoadTool::spec() {
@@ -344,8 +345,12 @@ Result<void> LoadTool::end(const Result<Loaded>& answer, const std::string& key,
 /// the cluster.
 Result<void> LoadTool::take_answers(ResumeNote& note) {
     while (const auto slot = window_.take()) {
-        if (const auto ended =
-                stopped_ ? Result<void>() : end(*slot->answer, slot->key, slot->number);
+        const Result<Loaded>& answer = *slot->answer;
+        if (answer ? *answer == Loaded::changed && !dry_run_
+                   : answer.error().applied != Applied::no) {
+            may_have_changed_ = true;
+        }
+        if (const auto ended = stopped_ ? Result<void>() : end(answer, slot->key, slot->number);
             !ended) {
             stopped_ = ended.error();
             stopped_key_ = slot->key;
@@ -459,7 +464,7 @@ std::string LoadTool::how_far() const {
         return "";
     }
     if (done_ == 0) {
-        return "nothing was loaded";
+        return may_have_changed_ ? "some records may be loaded" : "nothing was loaded";
     }
     return fmt::format("{} records are loaded{}", passed_ + merged_ + failed_,
                        resume_.empty() ? "" : "; run the command again to continue");
@@ -574,6 +579,9 @@ int LoadTool::run_dump(ChainInput& input, ResumeNote& note) {
         return reporter.error(loaded.error(), {}, further);
     }
     if (stopped_) {
+        if (may_have_changed_) {
+            stopped_->applied = Applied::maybe;
+        }
         return reporter.error(*stopped_, common_.key_text(stopped_key_), further);
     }
     if (interrupted()) {

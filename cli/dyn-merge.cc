@@ -169,9 +169,8 @@ int MergeTool::finish(Client& client, const std::string& key, std::size_t siblin
     const Reporter reporter = common_.reporter();
     const auto after = client.get(key, {.r = r_});
     if (!after) {
-        Error error = after.error();
-        error.applied = Applied::yes;
-        return reporter.error(error, key, "the merge itself succeeded; read the key again");
+        return reporter.error_after_write(after.error(), key,
+                                          "the merge itself succeeded; read the key again");
     }
     const std::size_t left = after->values().size();
     if (left > 1) {

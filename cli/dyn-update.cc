@@ -174,10 +174,11 @@ int UpdateTool::run() {
     const UpdateFunction function = [this](const auto& value) { return filtered(value); };
     auto updated = client->update(*key, command_.empty() ? nullptr : function, settings_);
     if (!updated) {
-        if (updated.error().code == Code::conflict && updated.error().applied == Applied::no) {
+        const bool is_unchanged = updated.error().applied == Applied::no;
+        if (is_unchanged && updated.error().code == Code::conflict) {
             updated.error().message += ", or use --resolve";
         }
-        const bool failed = updated.error().code == Code::bad_request;
+        const bool failed = is_unchanged && updated.error().code == Code::bad_request;
         return reporter.error(updated.error(), *key, failed ? "nothing was written" : "");
     }
     if (updated->absent) {

@@ -101,7 +101,12 @@ Response json_response(int status, const nlohmann::ordered_json& object) {
 }
 
 Response error_response(const Error& error, int status) {
-    return json_response(status == 0 ? status_of(error.code) : status, error_fields(error));
+    status = status == 0 ? status_of(error.code) : status;
+    // All other statuses tell the caller that nothing has changed.
+    if (error.applied != Applied::no && status != 500) {
+        status = 504;
+    }
+    return json_response(status, error_fields(error));
 }
 
 }  // namespace dynamo::cli::http

@@ -57,6 +57,7 @@ class Load {
     std::uint64_t failed_ = 0;
     std::uint64_t left_out_ = 0;
     std::optional<int> stopped_;  ///< the exit code of an error that ends the load
+    bool may_have_changed_ = false;
 };
 
 void Load::report_left_out() {
@@ -139,6 +140,9 @@ void Load::store(Client& client, const std::string& key, std::function<void(Resu
 }
 
 void Load::take(const std::string& key, const Result<Fate>& fate) {
+    if (fate ? *fate != Fate::same && !wanted_.dry_run : fate.error().applied != Applied::no) {
+        may_have_changed_ = true;
+    }
     if (!fate && !stopped_) {
         ++failed_;
         progress_.clear();
@@ -176,7 +180,8 @@ int Load::summarise() const {
     if (stopped_ || interrupted()) {
         const int partial =
             common_.reporter().partial(text + "; run the command again to continue");
-        return stopped_.value_or(partial);
+        return stopped_ == exits::not_applied && may_have_changed_ ? exits::maybe_applied
+                                                                   : stopped_.value_or(partial);
     }
     common_.reporter().remark(text);
     return failed_ > 0 ? exits::partial : wanted_.dry_run && changed_ > 0 ? exits::no : exits::done;

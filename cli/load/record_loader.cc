@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstdlib>
 #include <memory>
+#include <optional>
 #include <utility>
 
 #include "cli/common/io/output.h"
@@ -95,16 +96,25 @@ void RecordLoader::restore(const std::string& key, const Got& dumped, const Done
 void RecordLoader::write(const std::string& key, const Got& dumped, const Got& present,
                          const Done& done) {
     const Values values = dumped.values();
-    const auto state =
-        std::make_shared<std::pair<std::size_t, Result<Loaded>>>(values.size(), Loaded::changed);
-    const auto count = [state, done](const auto& answer) {
-        auto& [left, outcome] = *state;
+    struct Puts {
+        std::size_t left = 0;
+        std::optional<Error> error = {};
+        bool may_have_changed = false;
+    };
+    const auto puts = std::make_shared<Puts>(Puts{.left = values.size()});
+    const auto count = [puts, done](const auto& answer) {
+        auto& [left, error, may_have_changed] = *puts;
+        may_have_changed = may_have_changed || answer || answer.error().applied != Applied::no;
         if (!answer) {
-            outcome = std::unexpected(answer.error());
+            error = answer.error();
         }
-        if (--left == 0) {
-            done(outcome);
+        if (--left > 0) {
+            return;
         }
+        if (error && may_have_changed) {
+            error->applied = Applied::maybe;
+        }
+        done(error ? std::unexpected(*error) : Result<Loaded>(Loaded::changed));
     };
     for (const Version* const version : values) {
         if (dumped.is_counter) {

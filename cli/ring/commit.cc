@@ -386,11 +386,13 @@ int RingCommit::make(Admin& admin, const std::string& id, const DownReceivers* d
             return told(at_rest.error());
         }
         if (*at_rest != *number) {
-            return reporter.error(
-                Error{Code::stale_plan, fmt::format("ring {} was committed, but ring {} replaced "
+            return reporter.error(Error{Code::stale_plan,
+                                        fmt::format("ring {} was committed, but ring {} replaced "
                                                     "it during the wait; see dyn-ring history",
-                                                    *number, *at_rest)},
-                id);
+                                                    *number, *at_rest),
+                                        {},
+                                        Applied::yes},
+                                  id);
         }
     }
     nlohmann::ordered_json object = {

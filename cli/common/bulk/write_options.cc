@@ -56,9 +56,8 @@ int WriteOptions::finish(const CommonOptions& common, const std::string& key,
                          const Stored& stored) const {
     if (source_ && source_->from_file) {
         if (const auto written = write_context(*context_, stored.context); !written) {
-            Error error = written.error();
-            error.applied = Applied::yes;
-            return common.reporter().error(error, key, "the write itself succeeded");
+            return common.reporter().error_after_write(written.error(), key,
+                                                       "the write itself succeeded");
         }
     }
     std::string out;
@@ -74,7 +73,8 @@ int WriteOptions::finish(const CommonOptions& common, const std::string& key,
     } else if (common.format() == Format::tsv) {
         const auto line = pair_line(common, key, to_text(stored.context));
         if (!line) {
-            return common.reporter().error(line.error(), key, "the write itself succeeded");
+            return common.reporter().error_after_write(line.error(), key,
+                                                       "the write itself succeeded");
         }
         out = *line;
     } else if (print_context_) {

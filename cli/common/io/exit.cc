@@ -10,7 +10,25 @@
 
 namespace dynamo::cli {
 
+int exit_status_of(const Error& error) {
+    const int exit = exit_code_of(error.code);
+    if (error.applied == Applied::no || exit == exits::server) {
+        return exit;
+    }
+    if (error.applied == Applied::maybe) {
+        return exits::maybe_applied;
+    }
+    // The write has succeeded, and a later step has failed.
+    if (exit == exits::conflict || exit == exits::refused) {
+        return exit;
+    }
+    return exit == exits::usage ? exits::server : exits::maybe_applied;
+}
+
 std::string advice_for(const Error& error) {
+    if (error.applied != Applied::no && exit_status_of(error) == exits::maybe_applied) {
+        return "it may have been applied: read the key before writing it again";
+    }
     switch (error.code) {
         case Code::unreachable:
             return "name another node with --seed or $DYN_SEEDS, or start one with dynamod or "
@@ -24,9 +42,7 @@ std::string advice_for(const Error& error) {
             return "nothing was written; try again";
         case Code::quorum_not_met:
         case Code::timed_out:
-            return error.applied == Applied::no
-                       ? "try again, or see dyn-ring status"
-                       : "it may have been applied: read the key before writing it again";
+            return "try again, or see dyn-ring status";
         case Code::conflict:
             return "list them with dyn-get --all, then merge them with dyn-merge or replace them "
                    "with dyn-put --overwrite";
@@ -50,7 +66,7 @@ std::string advice_for(const Error& error) {
 }
 
 int Reporter::error(const Error& error, const std::string& about, const std::string& advice) const {
-    const int exit = exit_code_of(error.code);
+    const int exit = exit_status_of(error);
     if (error.message.empty() && lost_output() != 0) {
         return exit;  // run_tool() prints the reason
     }
@@ -78,6 +94,12 @@ int Reporter::error(const Error& error, const std::string& about, const std::str
     line += next.empty() ? "" : "; " + next;
     write_error(line + "\n");
     return exit;
+}
+
+int Reporter::error_after_write(Error error, const std::string& about,
+                                const std::string& advice) const {
+    error.applied = Applied::yes;
+    return this->error(error, about, advice);
 }
 
 int Reporter::usage(const Error& error, const std::string& advice) const {

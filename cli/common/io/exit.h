@@ -26,6 +26,10 @@ constexpr int not_runnable = 126;  ///< of a command, as in a shell
 constexpr int not_found = 127;
 }  // namespace exits
 
+/// Returns the exit code of the error's code, unless that would deny a write that may have
+/// happened.
+[[nodiscard]] int exit_status_of(const Error& error);
+
 /// Returns what to do next about an error; empty if its message says everything.
 [[nodiscard]] std::string advice_for(const Error& error);
 
@@ -38,6 +42,8 @@ class Reporter {
     /// the key or file concerned.
     int error(const Error& error, const std::string& about = {},
               const std::string& advice = {}) const;
+    /// Like error(), for a step that has failed after a successful write.
+    int error_after_write(Error error, const std::string& about, const std::string& advice) const;
     /// Prints a usage error and returns the exit code.
     int usage(const Error& error, const std::string& advice = {}) const;
     /// Prints a message for people; nothing with --quiet, and nothing with JSON, where only data

@@ -167,7 +167,7 @@ void put_bytes(nlohmann::ordered_json& object, const std::string& name, std::str
 
 nlohmann::ordered_json error_fields(const Error& error) {
     nlohmann::ordered_json fields = {{"code", name_of(error.code)},
-                                     {"exit", exit_code_of(error.code)},
+                                     {"exit", exit_status_of(error)},
                                      {"retryable", is_retryable(error.code)},
                                      {"applied", name_of(error.applied)},
                                      {"message", as_utf8(error.message)}};

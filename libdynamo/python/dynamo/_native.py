@@ -115,10 +115,14 @@ class Call(Generic[T]):
 
     def result(self) -> T:
         if code := lib.dynamo_code(self.future):
-            if self.raised:
+            applied = APPLIED[lib.dynamo_applied(self.future)]
+            # The function's own exception would hide that an earlier run may have been stored.
+            if self.raised and applied == "no":
                 raise self.raised.pop()
             name = lib.dynamo_code_name(code).decode()
-            raise (Conflict if name in ("conflict", "exists") else Error)(
-                lib.dynamo_message(self.future).decode(errors="replace"), name,
-                APPLIED[lib.dynamo_applied(self.future)])
+            error = (Conflict if name in ("conflict", "exists") else Error)(
+                lib.dynamo_message(self.future).decode(errors="replace"), name, applied)
+            if self.raised:
+                raise error from self.raised.pop()
+            raise error
         return self.read(self)

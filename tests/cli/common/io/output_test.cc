@@ -12,6 +12,21 @@ namespace {
 
 using namespace std::string_literals;
 
+TEST(exit_status, never_denies_a_write_that_may_have_happened) {
+    for (const Code code : {Code::bad_request, Code::conflict, Code::exists, Code::unreachable,
+                            Code::too_few_nodes, Code::busy, Code::refused, Code::not_permitted}) {
+        EXPECT_EQ(exit_status_of({code, "", "", Applied::no}), exit_code_of(code));
+        const Error doubt{code, "", "", Applied::maybe};
+        EXPECT_EQ(exit_status_of(doubt), exits::maybe_applied);
+        EXPECT_EQ(error_fields(doubt)["exit"], exits::maybe_applied);
+        EXPECT_TRUE(advice_for(doubt).starts_with("it may have been applied"));
+    }
+    EXPECT_EQ(exit_status_of({Code::storage, "", "", Applied::maybe}), exits::server);
+    EXPECT_EQ(exit_status_of({Code::unreachable, "", "", Applied::yes}), exits::maybe_applied);
+    EXPECT_EQ(exit_status_of({Code::bad_request, "", "", Applied::yes}), exits::server);
+    EXPECT_EQ(exit_status_of({Code::conflict, "", "", Applied::yes}), exits::conflict);
+}
+
 TEST(utf8, accepts_what_is_and_nothing_else) {
     for (const std::string& good :
          {""s, "abc"s, "ä€😀"s, "\0x"s, "\xEF\xBF\xBD"s, "\xF4\x8F\xBF\xBF"s}) {
