@@ -2,6 +2,7 @@
 # modules; another one that comes first on the PATH may not.
 set(here ${CMAKE_CURRENT_SOURCE_DIR})
 add_test(NAME cluster_ledger COMMAND /usr/bin/python3 -B ${here}/ledger_test.py)
+add_test(NAME cluster_history COMMAND /usr/bin/python3 -B ${here}/history_test.py)
 add_test(NAME cluster_harness COMMAND /usr/bin/python3 -B ${here}/harness_test.py)
 
 # One test for faults of a kind, so that they run side by side. Those that lack what they need
@@ -17,6 +18,10 @@ dynamo_soak_test(stores --only damage,wipe --minutes 0.7)
 dynamo_soak_test(disks --only full-disk --minutes 0.4)
 dynamo_soak_test(changes --only ring --minutes 0.7)
 dynamo_soak_test(surroundings --only partition,clock --minutes 0.7)
+# Python cannot load a library that needs a sanitizer's runtime.
+if(NOT DYNAMO_SANITIZE)
+    dynamo_soak_test(delays --only stall,one-way,late --minutes 0.5)
+endif()
 
 # The seeds cover each size of cluster, kind of stop and scope of damage.
 add_test(NAME cluster_campaign

@@ -27,6 +27,7 @@ class Node(Daemon):
         # A network namespace of its own has all ports free.
         port = free_base_port(1) if host == "127.0.0.1" else 7100
         self.client_address, self.peer_address = f"{host}:{port}", f"{host}:{port + 1}"
+        self.advertised, self.advertised_peer = self.client_address, self.peer_address
         self.prefix = prefix
         self.daemon = cluster.daemon
         self.options = []
@@ -116,7 +117,7 @@ class Cluster:
         if len(nodes) == 1:
             return self
         for node in nodes[1:]:
-            node.options = ["--seeds", nodes[0].peer_address]
+            node.options = ["--seeds", nodes[0].advertised_peer]
             node.start()
         for node in nodes[members:] if members else ():
             node.must_start()

@@ -17,9 +17,9 @@ class Skip(Exception):
 
 
 class Run:
-    def __init__(self, daemon, seed, keep_going=False):
+    def __init__(self, daemon, seed, keep_going=False, library=None):
         self.keep_going = keep_going
-        self.daemon, self.seed = daemon, seed
+        self.daemon, self.library, self.seed = daemon, library, seed
         self.chance = random.Random(seed)
         self.scratch = cleanup.scratch_directory()
         self.began = time.monotonic()

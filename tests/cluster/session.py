@@ -50,13 +50,16 @@ class Session:
         try:
             self.cluster.form([self.make_node(self.cluster, number + 1)
                                for number in range(self.size)], self.founding)
+            self.load = self.make_load().start()
         except Exception:
             self.cluster.stop()
             raise
-        self.load = Load(self.cluster, self.ledger, f"{self.run.seed}/{self.number}",
-                         self.load_kinds, self.workers).start()
         self.progress(30)
         return self
+
+    def make_load(self):
+        return Load(self.cluster, self.ledger, f"{self.run.seed}/{self.number}", self.load_kinds,
+                    self.workers)
 
     def __exit__(self, kind, error, trace):
         """The verdict: everything healed, everything read back."""
