@@ -41,6 +41,10 @@ class Session:
         if not holds:
             self.missed.append(claim)
 
+    def require_if_timed(self, holds, claim):
+        """For what depends on timeouts: the quick run may share its machine with other tests."""
+        (self.shape if self.given.quick else self.require)(holds, claim)
+
     def plot(self, name, title, axes, curves, *settings):
         """Draws NAME.svg. `curves` maps a label to points (x, y); the paper's have no line."""
         path = self.given.out / f"{name}.svg"
