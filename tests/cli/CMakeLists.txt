@@ -75,6 +75,7 @@ dynamo_cluster_tests(lost_test.py LostOnOneNode LostOnTwoOfThree)
 dynamo_cluster_tests(outputs_test.py Outputs)
 dynamo_cluster_tests(readme_test.py Readme)
 dynamo_cluster_tests(repair_test.py Repair)
+dynamo_cluster_tests(resend_test.py Resends)
 dynamo_cluster_tests(ring_test.py Rings)
 dynamo_cluster_tests(report_test.py Pages)
 # A browser takes longer to install than most tests to run.
