@@ -248,7 +248,9 @@ void Node::Parts::hear(const wire::PeerEnvelope& envelope, const Heard& heard) {
     }
     failure_detector.set_drained(heard.from, heard.drained);
     tombstones.on_member(heard.from, heard.fence, run != 0 && run != heard.run);
-    const bool was_suspected = failure_detector.heard(heard.from);
+    // What was known of an earlier run says nothing about this one.
+    const bool was_suspected =
+        failure_detector.heard(heard.from, heard.is_answer || run != heard.run);
     if (was_suspected || run != heard.run) tombstones.on_heard_again(heard.from);
     if (!was_suspected) return;
     membership.whereabouts().heard_again(envelope);
@@ -266,7 +268,8 @@ std::optional<unsigned> Node::shard_for(const wire::PeerEnvelope& envelope,
                                 envelope.ring == runtime.routes.number() &&
                                 envelope.fingerprint == runtime.routes.fingerprint() &&
                                 envelope.fence <= runtime.fence.number() + 1;
-    if (!is_as_expected || !parts_->failure_detector.heard_as_before(envelope, now))
+    if (!is_as_expected || !parts_->failure_detector.heard_as_before(
+                               envelope, wire::traits_of(message).is_answer, now))
         return std::nullopt;
     return parts_->holder_of(message);
 }
@@ -285,7 +288,8 @@ void Node::on_peer(const wire::PeerEnvelope& envelope, wire::PeerMessage&& messa
                                               parts.announcer.answer(from, *ping));
             return;
         }
-        parts.hear(envelope, {from, envelope.run, envelope.fence, envelope.drained, now.instant});
+        parts.hear(envelope, {from, envelope.run, envelope.fence, envelope.drained,
+                              wire::traits_of(message).is_answer, now.instant});
         if (!is_gossip(message) && (envelope.ring != parts.runtime.routes.number() ||
                                     envelope.fingerprint != parts.runtime.routes.fingerprint()))
             parts.membership.on_other_ring(envelope);

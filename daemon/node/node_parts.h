@@ -121,6 +121,9 @@ struct Node::Parts {
         shard.register_copies.tick();
         for (Bytes& key : shard.register_copies.take_keys())
             shard.coordinator.carry(std::move(key));
+        for (Bytes& key : shard.registers.unpublished().take_due())
+            shard.coordinator.publish(std::move(key));
+        shard.removals.tick();
         for (const auto& [partition, version] : shard.register_copies.take_carried())
             transfer.on_registers(partition, version);
     }
@@ -168,6 +171,7 @@ struct Node::Parts {
         std::uint64_t run = 0;
         std::uint64_t fence = 0;
         bool drained = false;
+        bool is_answer = false;
         Instant at;
         bool operator==(const Heard&) const = default;
     };

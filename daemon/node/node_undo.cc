@@ -34,7 +34,10 @@ void Node::commit_failed(const Error& error) {
             *read = {read->id, wire::PeerStatusCode::storage, {}, 0};
         } else if (auto* forward = std::get_if<wire::ForwardReply>(&to.message)) {
             const wire::ErrorReply reply = wire::to_reply(told);
-            if (forward->code == 0)
+            // A refusal too may rest on a vote of this step.
+            const auto refusal = wire::decode_reply_body({}, forward->code, forward->body);
+            const auto* const said = refusal ? std::get_if<wire::ErrorReply>(&*refusal) : nullptr;
+            if (forward->code == 0 || (said != nullptr && said->applied == wire::applied_never))
                 *forward = {
                     forward->id, reply.code, {}, wire::encode_body(wire::ClientReply(reply))};
         } else {

@@ -129,7 +129,19 @@ Result<void> Loop::run(int signals) {
 }
 
 bool Loop::wait(Duration at_most, int signals) {
-    return transport_.wait(at_most, signals, bell_.descriptor()) && read_signals(signals, log_);
+    (void)read_clock();
+    const bool is_signalled = transport_.wait(at_most, signals, bell_.descriptor());
+    now_ = now_of_system();
+    stalls_.look(now_.instant, at_most);
+    return is_signalled && read_signals(signals, log_);
+}
+
+/// The process may be stopped at any point. With an earlier time, a write would seem to be within
+/// its deadline although it reads what has arrived after that.
+const Now& Loop::read_clock() {
+    now_ = now_of_system();
+    stalls_.look(now_.instant);
+    return now_;
 }
 
 Duration Loop::patience(Instant now) const {
@@ -173,8 +185,9 @@ void Loop::step(Now now) {
     const auto noticed = transport_.take_noticed();
     follow(noticed, now);
     forget(noticed.gone);
-    receive(now);
-    do_what_is_due(now);
+    now_ = now;
+    receive();
+    do_what_is_due(now_);
 }
 
 void Loop::follow(const Transport::Noticed& noticed, Now now) {
@@ -191,24 +204,24 @@ void Loop::forget(const std::vector<ClientHandle>& gone) {
     }
 }
 
-void Loop::receive(Now now) {
+void Loop::receive() {
     took_ = took_much_ = false;
     // Peers come first, because clients mostly wait for a peer's answer.
-    const bool peers_done = receive_peers(now, !shard_loops_.empty());
+    const bool peers_done = receive_peers(!shard_loops_.empty());
     const bool clients_done = drain([&] {
         const bool done = transport_.receive_clients(
             few_messages, drain_bytes,
             [&](Received received) { take_client_frame(std::move(received)); });
-        if (shard_loops_.empty()) serve_arrived(now);
+        if (shard_loops_.empty() && !arrived_.empty()) serve_arrived(now_);
         return done;
     });
     more_ = !peers_done || !clients_done;
 }
 
-bool Loop::receive_peers(Now now, bool passes_on) {
+bool Loop::receive_peers(bool passes_on) {
     return drain([&] {
         return transport_.receive_peers(few_messages, drain_bytes, [&](const Received& received) {
-            take_peer_frame(received, now, passes_on);
+            take_peer_frame(received, passes_on);
         });
     });
 }
@@ -237,7 +250,7 @@ bool Loop::drain(const std::function<bool()>& receive) {
     return false;
 }
 
-void Loop::take_peer_frame(const Received& received, Now now, bool passes_on) {
+void Loop::take_peer_frame(const Received& received, bool passes_on) {
     took_ = true;
     taken_bytes_ += received.body.size();
     if (received.fault != nullptr || received.role < Role::peer) return;
@@ -250,6 +263,7 @@ void Loop::take_peer_frame(const Received& received, Now now, bool passes_on) {
         return;
     }
     stats_.peer_messages += frame->messages.size();
+    const Now now = read_clock();
     if (passes_on)
         pass_on(std::move(*frame), now.instant);
     else
@@ -301,6 +315,10 @@ void Loop::take_client_frame(Received received) {
                     to_string(transport_.peer_address())));
         return reject(client, {0, requests.error()});
     }
+    const Duration waited = stalls_.waited(read_clock().instant);
+    for (auto& request : *requests)
+        if (auto* const understood = std::get_if<wire::Request>(&request))
+            understood->waited = waited;
     if (batched) batching_.insert(client);
     arrived_.push_back({std::move(received), std::move(*requests)});
     if (!shard_loops_.empty()) pass_on_last_arrived();
@@ -567,14 +585,14 @@ Result<void> Loop::start_shards() {
 Result<void> Loop::route(bool is_last) {
     take_reports();
     const Now began = now_of_system();
-    receive(began);
+    receive();
     for (const auto& loop : shard_loops_) wait_for([&] { return loop->hand_over(); });
     const bool is_quiet = noticed_.empty() && from_peers_.empty() && arrived_.empty() &&
                           rejections_.empty() && taken_bytes_ < bytes_between_looks();
     if (is_quiet && !is_last && now_of_system().instant < next_due()) return {};
 
     if (auto halted = halt_shards(); !halted) return halted;
-    const Now now = now_of_system();
+    const Now now = read_clock();
     const auto noticed = std::exchange(noticed_, {});
     follow(noticed, now);
     for (wire::PeerFrame& frame : from_peers_) serve(frame, now);
@@ -584,9 +602,9 @@ Result<void> Loop::route(bool is_last) {
     // The peers have answered meanwhile. If a timer came first, they would seem to be down.
     if (now.instant - began.instant >= long_wait) {
         (void)transport_.wait(Duration(0), bell_.descriptor());
-        more_ = !receive_peers(now, false) || more_;
+        more_ = !receive_peers(false) || more_;
     }
-    do_what_is_due(now);
+    do_what_is_due(now_);
     if (auto finished = finish(now.instant); !finished) return finished;
     ++stats_.halts;
     resume_shards();

@@ -30,6 +30,7 @@
 
 #include "daemon/node/local/shard_set.h"
 #include "daemon/node/round.h"
+#include "daemon/node/runtime/stalls.h"
 #include "daemon/shell/data_dir/data_directory.h"
 #include "daemon/shell/process/log.h"
 #include "daemon/shell/request_sampler.h"
@@ -78,15 +79,17 @@ class Loop final : private NodeRoundIo {
     [[nodiscard]] Result<void> turn(int signals, bool& signalled);
     [[nodiscard]] Result<void> finish(Instant began);
     void step(Now now);
+    /// Call it after a message was received, and before it is handled.
+    const Now& read_clock();
     void follow(const Transport::Noticed& noticed, Now now);
     /// Comes after all else about these clients.
     void forget(const std::vector<ClientHandle>& gone);
-    void receive(Now now);
+    void receive();
     void do_what_is_due(Now now);
     bool drain(const std::function<bool()>& receive);
     /// Returns whether that was all. `passes_on`: the loops of the shards handle what is theirs.
-    [[nodiscard]] bool receive_peers(Now now, bool passes_on);
-    void take_peer_frame(const Received& received, Now now, bool passes_on);
+    [[nodiscard]] bool receive_peers(bool passes_on);
+    void take_peer_frame(const Received& received, bool passes_on);
     void take_client_frame(Received received);
     /// Handles what take_client_frame() has decoded.
     void serve_arrived(Now now);
@@ -150,6 +153,8 @@ class Loop final : private NodeRoundIo {
     LoopOptions options_;
     LoopStats stats_;
     RequestSampler sampler_;
+    Stalls stalls_;
+    Now now_;  // no earlier than the arrival of any message that was handled
     std::set<ClientHandle> batching_;  // clients that send batches, and so understand them
     std::vector<Outbox::ToClient> rejections_;
     std::vector<Arrived> arrived_;  // frames of clients that are not handled yet

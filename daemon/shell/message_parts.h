@@ -34,7 +34,7 @@ std::size_t weight_of(const T& message) {
     });
 }
 template <typename... Alternatives>
-std::size_t weight_of(const std::variant<Alternatives...>& message) {
+std::size_t weight_of(const wire::OneOf<Alternatives...>& message) {
     return std::visit([](const auto& alternative) { return weight_of(alternative); }, message);
 }
 
@@ -45,6 +45,10 @@ BytesView key_in(const T& message) {
     return {};
 }
 BytesView key_in(const wire::Request& request);
+template <typename... Messages>
+BytesView key_in(const wire::OneOf<Messages...>& message) {
+    return std::visit([](const auto& alternative) { return key_in(alternative); }, message);
+}
 template <typename... Alternatives>
 BytesView key_in(const std::variant<Alternatives...>& message) {
     return std::visit([](const auto& alternative) { return key_in(alternative); }, message);

@@ -76,6 +76,8 @@ inline constexpr unsigned format_with_shards = 5;
 inline constexpr unsigned format_with_losses = 6;
 /// The ring may have changed N, R or W, or have forced a removal.
 inline constexpr unsigned format_with_replication = 7;
+/// Registers may list the calls that have changed them.
+inline constexpr unsigned format_with_calls = 8;
 
 /// An engine that meets damage in a table keeps the rows that verify. A record of which only the
 /// key is left becomes a row that fails its checksum. In the same transaction it leaves a note,

@@ -148,6 +148,7 @@ void Client::Parts::cancel(RequestId first, RequestId last) {
 void Client::Parts::notice_fork() {
     if (std::exchange(generation, fork_generation()) == generation) return;
     loop.reset();
+    session.on_fork(entropy_bits());
     give_up(backlog.take_if([](const Backlog::Request&) { return true; }),
             {Code::cancelled,
              "the request belongs to the process from which this one was forked",

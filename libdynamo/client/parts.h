@@ -16,6 +16,7 @@
 #include "libdynamo/client/channel/channel.h"
 #include "libdynamo/client/session/session.h"
 #include "libdynamo/client/sole_user.h"
+#include "libdynamo/os/entropy.h"
 #include "libdynamo/os/poll_set.h"
 #include "libdynamo/os/threads.h"
 
@@ -30,7 +31,7 @@ struct Client::Parts : std::enable_shared_from_this<Parts> {
 
     /// `options` have been checked, and their seeds are canonical.
     explicit Parts(const ClientOptions& given)
-        : options(given), session(given), channel(given.keys) {}
+        : options(given), session(given, entropy_bits()), channel(given.keys) {}
 
     /// Takes a request of the program, which waits for room in the window; or its error.
     void enqueue(Result<wire::ClientRequest> request, std::chrono::milliseconds timeout, Done done);

@@ -187,6 +187,7 @@ struct Watch::State {
                 follower.give_back(std::move(reading.look), steady_now());
                 continue;
             }
+            if (reading.reply->versions.empty() && follower.settle_early(reading.look)) continue;
             if (!follower.settle(reading.look, state_hash(reading.reply->versions))) continue;
             return Change{reading.look.key,
                           to_got(std::move(*reading.reply), reading.address, newest_routes()),

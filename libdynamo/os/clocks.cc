@@ -2,6 +2,7 @@
 
 #include <array>
 #include <ctime>
+#include <thread>
 
 namespace dynamo {
 
@@ -11,6 +12,8 @@ Moment moment_now() {
     return std::chrono::duration_cast<Moment>(std::chrono::seconds(now.tv_sec) +
                                               std::chrono::nanoseconds(now.tv_nsec));
 }
+
+void sleep_for(Moment time) { std::this_thread::sleep_for(time); }
 
 std::int64_t wall_now_ms() {
     const auto now = std::chrono::system_clock::now().time_since_epoch();

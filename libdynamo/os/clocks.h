@@ -12,6 +12,7 @@ namespace dynamo {
 /// A time since the machine has started, including the time it was suspended.
 using Moment = std::chrono::milliseconds;
 [[nodiscard]] Moment moment_now();
+void sleep_for(Moment time);
 
 /// Returns the milliseconds since 1970.
 [[nodiscard]] std::int64_t wall_now_ms();

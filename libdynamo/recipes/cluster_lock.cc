@@ -1,14 +1,14 @@
 #include "libdynamo/recipes/cluster_lock.h"
 
 #include <algorithm>
-#include <thread>
 #include <utility>
+
+#include "libdynamo/recipes/doubt.h"
 
 namespace dynamo::recipes {
 namespace {
 
 using std::chrono::milliseconds;
-using std::chrono::steady_clock;
 
 /// Time between two reads of a client that waits.
 constexpr milliseconds pace{200};
@@ -44,18 +44,15 @@ bool ClusterLock::is_own(const State& state) const {
 }
 
 milliseconds ClusterLock::State::overdue() const {
-    const auto now = std::chrono::duration_cast<milliseconds>(
-        std::chrono::system_clock::now().time_since_epoch());
-    return now - milliseconds(renewed_ms) - (holder ? holder->ttl : milliseconds(0));
+    return milliseconds(wall_now_ms() - renewed_ms) - (holder ? holder->ttl : milliseconds(0));
 }
 
 Result<std::optional<Holder>> ClusterLock::take(const Holder& self, const Waiting& waiting) {
-    const auto end =
-        waiting.limit ? steady_clock::now() + *waiting.limit : steady_clock::time_point::max();
+    const auto end = waiting.limit ? moment_now() + *waiting.limit : Moment::max();
     bool has_told = !waiting.on_error;
     std::optional<std::string> watched;  // the value when the time was over
     for (;;) {
-        const auto next = steady_clock::now() + pace;
+        const auto next = moment_now() + pace;
         auto other = try_to_take(self);
         if (other && !*other) {
             const auto prepared = prepare_renewals();
@@ -64,7 +61,7 @@ Result<std::optional<Holder>> ClusterLock::take(const Holder& self, const Waitin
             }
             other = std::unexpected(prepared.error());
         }
-        bool goes_on = steady_clock::now() < end && (other || is_retryable(other.error().code));
+        bool goes_on = moment_now() < end && (other || is_retryable(other.error().code));
         if (goes_on && !other && !std::exchange(has_told, true)) {
             waiting.on_error(other.error());
         }
@@ -73,12 +70,13 @@ Result<std::optional<Holder>> ClusterLock::take(const Holder& self, const Waitin
             goes_on = watched == last_seen_->value;
         }
         if (!goes_on || (waiting.is_cancelled && waiting.is_cancelled())) {
-            if (sent_) {
-                static_cast<void>(release());
+            // The lock may stay taken until its TTL ends, so the error must not deny that.
+            if (sent_ && !release() && !other) {
+                other.error() = after_doubt(std::move(other.error()), true);
             }
             return other;
         }
-        std::this_thread::sleep_until(watched ? next : std::min(next, end));
+        sleep_for((watched ? next : std::min(next, end)) - moment_now());
         if (waiting.is_cancelled && waiting.is_cancelled() && !sent_) {
             return other;
         }
@@ -174,6 +172,7 @@ Result<void> ClusterLock::renew() {
 }
 
 Result<void> ClusterLock::release() {
+    bool is_in_doubt = false;
     for (int tries = 1;; ++tries) {
         const auto now = read();
         if (now && !is_own(*now)) {
@@ -187,9 +186,10 @@ Result<void> ClusterLock::release() {
             return {};
         }
         if (tries == most_tries) {
-            return std::unexpected(deleted.error());
+            return std::unexpected(after_doubt(deleted.error(), is_in_doubt));
         }
-        std::this_thread::sleep_for(pace);
+        is_in_doubt = is_in_doubt || deleted.error().applied != Applied::no;
+        sleep_for(pace);
     }
 }
 

@@ -7,9 +7,9 @@
 #include <array>
 #include <cmath>
 #include <nlohmann/json.hpp>
-#include <random>
 
 #include "libdynamo/os/clocks.h"
+#include "libdynamo/os/entropy.h"
 #include "libdynamo/text/encodings.h"
 #include "libdynamo/text/utf8.h"
 
@@ -52,9 +52,9 @@ std::string name_of_user() {
 }
 
 std::string new_id() {
-    std::random_device random;
-    const std::array words = {random(), random(), random()};
-    return to_hex({reinterpret_cast<const char*>(words.data()), sizeof words});
+    constexpr std::size_t id_bytes = 12;
+    const std::array words = {entropy_bits(), entropy_bits()};
+    return to_hex({reinterpret_cast<const char*>(words.data()), id_bytes});
 }
 
 }  // namespace

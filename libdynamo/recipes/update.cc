@@ -1,9 +1,10 @@
 #include "libdynamo/recipes/update.h"
 
 #include <algorithm>
-#include <random>
-#include <thread>
 #include <utility>
+
+#include "libdynamo/os/entropy.h"
+#include "libdynamo/recipes/doubt.h"
 
 namespace dynamo::recipes {
 
@@ -22,9 +23,8 @@ auto live_dots(const Got& got) {
 
 /// The time is random, so that clients do not all try again at the same moment.
 void wait_a_moment(unsigned round) {
-    thread_local std::minstd_rand random(std::random_device{}());
     const unsigned longest = 10 * std::min(round, 10u);
-    std::this_thread::sleep_for(std::chrono::milliseconds(5 + random() % longest));
+    sleep_for(std::chrono::milliseconds(5 + entropy_bits() % longest));
 }
 
 }  // namespace
@@ -35,9 +35,9 @@ Result<Updated> Update::run(const std::string& key) {
 
     // A very busy machine may need longer than one timeout to accept a connection. If no process
     // listens, the error comes at once.
-    const auto begun = std::chrono::steady_clock::now();
+    const auto begun = moment_now();
     auto ring = client_.cached_ring();
-    while (!ring && std::chrono::steady_clock::now() - begun >= client_.options().timeout / 2 &&
+    while (!ring && moment_now() - begun >= client_.options().timeout / 2 &&
            may_retry(ring.error())) {
         ring = client_.cached_ring();
     }
@@ -49,7 +49,10 @@ Result<Updated> Update::run(const std::string& key) {
     auto updated = in_turn();
     unlock();
     turn.end();
-    return updated && !updated->absent ? confirmed(updated->context) : updated;
+    if (!updated) {
+        return std::unexpected(after_doubt(updated.error(), doubted_.has_value()));
+    }
+    return updated->absent ? updated : confirmed(updated->context);
 }
 
 /// Goes on without the lock if it cannot be had: an ordinary key is always writeable.
@@ -86,7 +89,7 @@ void Update::unlock() {
 void Update::pause() const {
     constexpr std::chrono::milliseconds step{20};
     constexpr std::chrono::milliseconds longest{500};
-    std::this_thread::sleep_for(std::min(step * (1u << std::min(retried_, 5u)), longest));
+    sleep_for(std::min(step * (1u << std::min(retried_, 5u)), longest));
 }
 
 /// Waits before a retry, if the request was certainly not applied and retries are left.
@@ -219,26 +222,26 @@ Result<std::optional<ContextToken>> Update::put(const Got& got) {
     if (may_retry(error)) {
         return std::nullopt;
     }
+    if (error.applied != Applied::no) {
+        doubted_ = got;
+    }
     if (error.code != Code::timed_out || retried_ >= settings_.retries) {
         return std::unexpected(error);
     }
-    // The answer was lost: read the key to see whether the put was applied.
     ++retried_;
-    const auto after = read();
-    if (!after) {
-        return std::unexpected(error);
-    }
-    if (live_dots(*after) == live_dots(got)) {
+    return std::nullopt;
+}
+
+/// The function must not run again: it may get its own result, or a value that was made of it.
+Result<std::optional<Updated>> Update::settle_doubt(const Got& now) const {
+    if (live_dots(now) == live_dots(*doubted_)) {
         return std::nullopt;
     }
-    const bool is_own = std::ranges::all_of(after->versions, [&](const Version& version) {
-        return version.tombstone ||
-               (version.value == result_ && !ring_->covers(key_, got.context, version));
-    });
-    if (!is_own) {
-        return std::unexpected(error);
+    const Values values = now.values();
+    if (values.size() != 1 || values.front()->value != result_) {
+        return fail(Code::conflict, "another client has changed the key");
     }
-    return after->context;
+    return Updated{false, result_, now.context, runs_};
 }
 
 Result<Updated> Update::in_turn() {
@@ -249,7 +252,18 @@ Result<Updated> Update::in_turn() {
             return fail(Code::cancelled, "the update was cancelled");
         }
         const auto got = read_settled();
-        const auto base = got ? base_of(*got) : std::unexpected(got.error());
+        if (got && doubted_) {
+            const auto settled = settle_doubt(*got);
+            if (!settled) {
+                return std::unexpected(settled.error());
+            }
+            if (*settled) {
+                return **settled;
+            }
+        }
+        const auto base = !got       ? std::unexpected(got.error())
+                          : doubted_ ? *computed_
+                                     : base_of(*got);
         if (!base) {
             return std::unexpected(base.error());
         }

@@ -60,6 +60,8 @@ class Update {
     [[nodiscard]] PutOptions options_for(const Got& got) const;
     [[nodiscard]] Result<Updated> expire_counter(const Got& got);
     [[nodiscard]] Result<std::optional<ContextToken>> put(const Got& got);
+    /// Returns nothing if the key is unchanged, so that the same value can be put again.
+    [[nodiscard]] Result<std::optional<Updated>> settle_doubt(const Got& now) const;
     [[nodiscard]] Result<Updated> in_turn();
     [[nodiscard]] Result<Updated> confirmed(const ContextToken& context);
     [[nodiscard]] bool may_retry(const Error& error);
@@ -76,6 +78,7 @@ class Update {
     std::optional<ClusterLock> lock_;  ///< may be held
     std::optional<Base> computed_;     ///< the input from which `result_` was made
     std::string result_;
+    std::optional<Got> doubted_;  ///< the read before a put that may be applied
     unsigned runs_ = 0;
     unsigned retried_ = 0;
 };

@@ -14,6 +14,9 @@ constexpr Duration gather = std::chrono::milliseconds(15);
 constexpr Duration retry_pause = std::chrono::milliseconds(500);
 /// With so many changed keys in memory no node is asked for more; the nodes keep them.
 constexpr std::size_t most_queued = 10'000;
+/// A write and its age are of different clocks, and a node may have stored it some time before.
+constexpr Duration written_within = std::chrono::seconds(10);
+constexpr std::size_t max_unfollowed = 64;
 
 std::uint32_t short_id(const NodeId& node) {
     return static_cast<std::uint32_t>(big_endian(node.bytes().substr(0, 4)));
@@ -52,6 +55,8 @@ void Follower::begin(const RingState& ring, Instant now) {
             follow(Routes(then, {}), epoch.number <= since_place_.ring ? settled : now);
     }
     continues_ = false;
+    began_ = begins_anew_ && !current_ ? now : Instant::min();
+    if (!begins_anew_) note_unfollowed({}, Instant::min(), now);
     for (auto& [node, feed] : feeds_) {
         feed.known_to = feed.ask_at = now;
         if (std::ranges::find(since_place_.lossy, short_id(node)) != since_place_.lossy.end())
@@ -92,6 +97,7 @@ void Follower::follow(const Routes& routes, Instant now) {
 }
 
 void Follower::doubt_all(Instant now) {
+    note_unfollowed({}, Instant::min(), now);
     std::vector<LostFeeds::Doubt> all;
     for (std::uint32_t at = 0; at < routes_.partitions(); ++at)
         all.push_back({static_cast<std::uint16_t>(at), {}});
@@ -125,7 +131,7 @@ std::vector<Follower::Question> Follower::questions(Instant now) {
         questions.push_back({node,
                              feed.address,
                              {feed.id, feed.number, watched_.prefix, watched_.keys,
-                              static_cast<std::uint32_t>(in_milliseconds(wait))}});
+                              static_cast<std::uint32_t>(in_milliseconds(wait)), true}});
     }
     return questions;
 }
@@ -147,6 +153,9 @@ void Follower::on_reply(const NodeId& node, const wire::WatchReply& reply, Insta
     feed.known_to = feed.asked_at;
     feed.ask_at = now;
     for (const wire::ChangedKey& changed : reply.changes) {
+        // A wrong clock may make any age.
+        const std::chrono::milliseconds age(std::min(changed.age_ms, std::uint64_t{1} << 40));
+        if (changed.age_ms != 0 && !may_have_missed(node, now - age)) continue;
         feed.open.insert(changed.number);
         queue({changed.key, now + gather, false, {{node, reply.feed, changed.number}}});
     }
@@ -173,7 +182,29 @@ bool Follower::has_begun() const {
 
 // ---------------------------------------------------------------------------------- lost changes
 
+void Follower::note_unfollowed(const NodeId& node, Instant from, Instant to) {
+    unfollowed_.push_back({node, from, to});
+    if (unfollowed_.size() <= max_unfollowed) return;
+    const LostFeeds::Gap first = unfollowed_.front();
+    unfollowed_.pop_front();
+    unfollowed_.front().node = {};
+    unfollowed_.front().from = std::min(unfollowed_.front().from, first.from);
+}
+
+bool Follower::may_have_missed(const NodeId& node, Instant written) const {
+    if (written < began_) return false;
+    const auto is_within = [&](const LostFeeds::Gap& gap) {
+        return gap.node != node && gap.from <= written + written_within &&
+               written - written_within <= gap.to;
+    };
+    return std::ranges::any_of(unfollowed_, is_within) ||
+           std::ranges::any_of(feeds_, [&](const auto& other) {
+               return is_within({other.first, other.second.known_to, Instant::max()});
+           });
+}
+
 void Follower::lost(const NodeId& node, const Feed& feed, Instant now) {
+    note_unfollowed(node, feed.known_to, now);
     std::vector<NodeId> away;
     for (const auto& [other, its_feed] : feeds_)
         if (its_feed.away && other != node) away.push_back(other);
@@ -279,13 +310,29 @@ std::string Follower::best_for(const Look& look) const {
 }
 
 bool Follower::settle(const Look& look, std::uint64_t state) {
+    close(look);
+    return reported_.is_news(look.key, state);
+}
+
+bool Follower::settle_early(const Look& look) {
+    const std::uint16_t partition = routes_.partition_of(position_of(look.key));
+    const auto is_of_fallback = [&](const Reason& reason) {
+        return reason.feed != 0 && routes_.is_member(reason.node) &&
+               !routes_.serves(reason.node, partition);
+    };
+    if (!std::ranges::all_of(look.reasons, is_of_fallback) || reported_.knows(look.key))
+        return false;
+    close(look);
+    return true;
+}
+
+void Follower::close(const Look& look) {
     for (const Reason& reason : look.reasons)
         if (const auto feed = feeds_.find(reason.node);
             feed != feeds_.end() && feed->second.id == reason.feed)
             feed->second.open.erase(reason.number);
     doubted_ -= look.doubted ? 1 : 0;
     caught_up();
-    return reported_.is_news(look.key, state);
 }
 
 void Follower::give_back(Look look, Instant now) {

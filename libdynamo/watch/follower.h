@@ -11,12 +11,16 @@
 // change. If another node tells later, the key is read again. So quick changes of one key may be
 // reported as one, but its last state is always reported.
 //
+// A node also tells of what it only catches up with. That counts if the version was written while
+// another node was not followed: it may have been stored only there.
+//
 // place() is the earliest change of each node that is not settled. From there a later follower
 // continues, and reports again what was reported out of order, except for the last few states.
 //
 // Threads: one owner at a time
 #pragma once
 
+#include <deque>
 #include <list>
 #include <map>
 #include <optional>
@@ -81,6 +85,9 @@ class Follower {
     [[nodiscard]] std::string best_for(const Look& look) const;
     /// The key was read and has this state (state_hash()). Returns whether to report it.
     [[nodiscard]] bool settle(const Look& look, std::uint64_t state);
+    /// No version of the key was found. Returns whether only fallbacks have told of it, and nothing
+    /// was reported: then the write has not reached the owners yet, and they will tell again.
+    [[nodiscard]] bool settle_early(const Look& look);
     /// The key could not be read: looks() returns it again later.
     void give_back(Look look, Instant now);
 
@@ -124,6 +131,10 @@ class Follower {
     void forget_gone(Instant now);
     void doubt_all(Instant now);
     void add_doubts(const std::vector<LostFeeds::Doubt>& doubts, Instant now);
+    void note_unfollowed(const NodeId& node, Instant from, Instant to);
+    /// Returns whether nobody else may have told of a version that this node has caught up with.
+    [[nodiscard]] bool may_have_missed(const NodeId& node, Instant written) const;
+    void close(const Look& look);
     void queue(Look look);
     void forget_gaps();
     /// Called when a part of the catching up is done.
@@ -139,7 +150,9 @@ class Follower {
     std::size_t write_quorum_ = max_copies;  ///< the lowest of all rings so far
     std::map<NodeId, Feed> feeds_;
     LostFeeds gaps_;
-    bool all_lost_ = false;  ///< the gaps put every partition in doubt
+    std::deque<LostFeeds::Gap> unfollowed_;  ///< kept for longer than gaps_
+    Instant began_;                          ///< earlier writes do not matter
+    bool all_lost_ = false;                  ///< the gaps put every partition in doubt
     std::set<LostFeeds::Doubt> doubts_;
     std::size_t doubted_ = 0;  ///< looks because of a doubt that are not settled
     std::list<Look> queue_;

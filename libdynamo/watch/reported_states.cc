@@ -39,6 +39,8 @@ std::optional<std::uint64_t> ReportedStates::last_of(std::uint64_t key) const {
     return std::nullopt;
 }
 
+bool ReportedStates::knows(BytesView key) const { return last_of(checksum(key)).has_value(); }
+
 bool ReportedStates::is_news(BytesView key, std::uint64_t state) {
     const std::uint64_t id = checksum(key);
     const std::uint64_t now = joined(id, state);

@@ -29,6 +29,7 @@ class ReportedStates {
 
     /// Notes that the key has this state. Returns false if that was reported before.
     bool is_news(BytesView key, std::uint64_t state);
+    [[nodiscard]] bool knows(BytesView key) const;
     [[nodiscard]] std::vector<std::uint64_t> latest() const {
         return {latest_.begin(), latest_.end()};
     }

@@ -17,6 +17,7 @@
 #include "libdynamo/wire/codec.h"
 #include "libdynamo/wire/job_messages.h"
 #include "libdynamo/wire/loss_messages.h"
+#include "libdynamo/wire/one_of.h"
 #include "libdynamo/wire/traits.h"
 #include "libdynamo/wire/upkeep_messages.h"
 #include "libdynamo/wire/watch_messages.h"
@@ -52,8 +53,10 @@ struct HelloReply {
     std::uint32_t weight = 0;
     std::string client_address;
     std::string peer_address;
-    std::string state;       ///< "member", "waiting" (has not joined yet) or "removed"
-    std::uint64_t ring = 0;  ///< current ring version; 0 when the daemon has not joined
+    std::string state;            ///< "member", "waiting" (has not joined yet) or "removed"
+    std::uint64_t ring = 0;       ///< current ring version; 0 when the daemon has not joined
+    std::uint64_t steady_us = 0;  ///< its steady clock, for Attempt::deadline_us
+    std::int64_t time_ms = 0;     ///< cluster time, for Attempt::began_ms
     static constexpr auto fields(auto&& use) {
         return use(field("proto_min", &HelloReply::proto_min),
                    field("proto_max", &HelloReply::proto_max), str("server", &HelloReply::server),
@@ -65,7 +68,8 @@ struct HelloReply {
                    str("zone", &HelloReply::zone), field("weight", &HelloReply::weight),
                    str("client_address", &HelloReply::client_address),
                    str("peer_address", &HelloReply::peer_address), str("state", &HelloReply::state),
-                   field("ring", &HelloReply::ring));
+                   field("ring", &HelloReply::ring), field("steady_us", &HelloReply::steady_us),
+                   field("time_ms", &HelloReply::time_ms));
     }
 };
 
@@ -183,8 +187,7 @@ struct AddRequest {
     /// Unless the counter has an end already: it ends after this time; 0: never.
     std::uint64_t ttl_ms = 0;
     bool trace = false;
-    static constexpr Traits traits{
-        .changes = Traits::Changes::records, .repeatable = false, .adds_up = true};
+    static constexpr Traits traits{.changes = Traits::Changes::records, .repeatable = false};
     static constexpr std::string_view op = "add";
     static constexpr auto fields(auto&& use) {
         return use(bin("key", &AddRequest::key), field("by", &AddRequest::by),
@@ -454,7 +457,7 @@ struct ErrorReply {
     std::string name;
     std::string message;
     bool retryable = false;
-    std::string applied;  ///< "no" or "maybe"
+    std::string applied;  ///< "no", "maybe" or applied_never
     std::string node;
     static constexpr auto fields(auto&& use) {
         return use(field("code", &ErrorReply::code), str("name", &ErrorReply::name),
@@ -464,19 +467,17 @@ struct ErrorReply {
 };
 
 using ClientRequest =
-    std::variant<HelloRequest, GetRequest, PutRequest, DelRequest, RingRequest, StatsRequest,
-                 StatusRequest, StageRequest, PlanRequest, CommitRequest, PeekRequest, KeysRequest,
-                 TreeRequest, RootsRequest, StateRequest, MergeRequest, RepairRequest,
-                 ThrottleRequest, FlushRequest, ScrubRequest, CheckRequest, GcRequest, JobRequest,
-                 JobsRequest, DrainRequest, KeyJobRequest, TimedPutRequest, AddRequest,
-                 WatchRequest, StoredKeysRequest, LostRequest, AcceptLossRequest, SetCounterRequest,
-                 RangeRequest>;
+    OneOf<HelloRequest, GetRequest, PutRequest, DelRequest, RingRequest, StatsRequest,
+          StatusRequest, StageRequest, PlanRequest, CommitRequest, PeekRequest, KeysRequest,
+          TreeRequest, RootsRequest, StateRequest, MergeRequest, RepairRequest, ThrottleRequest,
+          FlushRequest, ScrubRequest, CheckRequest, GcRequest, JobRequest, JobsRequest,
+          DrainRequest, KeyJobRequest, TimedPutRequest, AddRequest, WatchRequest, StoredKeysRequest,
+          LostRequest, AcceptLossRequest, SetCounterRequest, RangeRequest>;
 using ClientReply =
-    std::variant<ErrorReply, HelloReply, GetReply, PutReply, DelReply, RingReply, StatsReply,
-                 StatusReply, StageReply, PlanReply, CommitReply, PeekReply, KeysReply,
-                 TreeNodesReply, RootsReply, StateReply, MergeReply, RepairReply, ThrottleReply,
-                 FlushReply, ScrubReply, CheckReply, GcReply, JobReply, JobsReply, DrainReply,
-                 KeyJobReply, TimedPutReply, AddReply, WatchReply, StoredKeysReply, LostReply,
-                 AcceptLossReply, SetCounterReply, RangeReply>;
+    OneOf<ErrorReply, HelloReply, GetReply, PutReply, DelReply, RingReply, StatsReply, StatusReply,
+          StageReply, PlanReply, CommitReply, PeekReply, KeysReply, TreeNodesReply, RootsReply,
+          StateReply, MergeReply, RepairReply, ThrottleReply, FlushReply, ScrubReply, CheckReply,
+          GcReply, JobReply, JobsReply, DrainReply, KeyJobReply, TimedPutReply, AddReply,
+          WatchReply, StoredKeysReply, LostReply, AcceptLossReply, SetCounterReply, RangeReply>;
 
 }  // namespace dynamo::wire

@@ -91,6 +91,7 @@ struct Header {
     std::uint16_t code = 0;  ///< of a reply
     Duration timeout{0};
     BytesView cluster;
+    Attempt attempt;
     std::uint64_t ring = 0;
     bool drained = false;
     std::optional<Error> problem;
@@ -105,6 +106,8 @@ void decode_meta(Reader& reader, Header& header) {
             header.timeout = std::chrono::milliseconds(reader.number(longest_timeout_ms));
         else if (name == "cluster")
             header.cluster = reader.bin();
+        else if (name == "attempt")
+            decode_struct(reader, header.attempt, Style::array);
         else if (name == "ring")
             header.ring = reader.number();
         else if (name == "drained")
@@ -157,7 +160,8 @@ void encode_header(Writer& writer, const Request& request) {
     writer.number(request.id);
     writer.str(op_of(request.body));
     const bool timed = request.timeout.count() > 0;
-    writer.map((timed ? 1U : 0U) + (request.cluster.empty() ? 0U : 1U));
+    const bool has_deadline = request.attempt.deadline_us != 0;
+    writer.map((timed ? 1U : 0U) + (request.cluster.empty() ? 0U : 1U) + (has_deadline ? 1U : 0U));
     if (timed) {
         writer.str("timeout_ms");
         // Rounded up, because 0 would mean no timeout.
@@ -167,6 +171,10 @@ void encode_header(Writer& writer, const Request& request) {
     if (!request.cluster.empty()) {
         writer.str("cluster");
         writer.bin(request.cluster);
+    }
+    if (has_deadline) {
+        writer.str("attempt");
+        encode_struct(writer, request.attempt, Style::array);
     }
 }
 
@@ -240,7 +248,7 @@ void append_large(Bytes& out, const Body& body) {
 
 template <typename Item>
 Frames encode_batch(const std::vector<Item>& items, std::uint64_t kind) {
-    constexpr std::size_t room_for_headers = 96;
+    constexpr std::size_t room_for_headers = 128;
     constexpr std::size_t large_batch = 64u << 10;
     Frames frames;
     Writer header(frames.header);
@@ -347,6 +355,7 @@ void decode_request(std::vector<Understood>& out, Reader& reader, const Header& 
     request.id = header.id;
     request.timeout = header.timeout;
     request.cluster = header.cluster;
+    request.attempt = header.attempt;
     Result<void> checked;
     if (header.problem)
         checked = std::unexpected(*header.problem);

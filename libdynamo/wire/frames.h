@@ -6,9 +6,9 @@
 // kind is 0 for a request, 1 for a reply (op is then the code, 0 for success). An empty frame
 // before "DYN1" (a REQ socket's delimiter) is handled by the transport and not seen here.
 //
-// Header:  a request's meta may have "timeout_ms" (from 0 to a day) and "cluster" (bin, 16 bytes),
-//          a reply's "ring" and "drained". Other keys, and elements after the fourth, are ignored.
-//          Ids are chosen by the client, at most 2^53.
+// Header:  a request's meta may have "timeout_ms" (from 0 to a day), "cluster" (bin, 16 bytes)
+//          and "attempt" (an array), a reply's "ring" and "drained". Other keys, and elements after
+//          the fourth, are ignored. Ids are chosen by the client, at most 2^53.
 // Batch:   each h and b is a bin with exactly the bytes of the two frames that the request would
 //          have by itself. So an error in one request does not affect the others.
 //
@@ -22,6 +22,7 @@
 #include <vector>
 
 #include "libdynamo/base/time.h"
+#include "libdynamo/wire/attempt.h"
 #include "libdynamo/wire/client_messages.h"
 
 namespace dynamo::wire {
@@ -44,6 +45,8 @@ struct Request {
     Duration timeout{0};  ///< meta "timeout_ms"; 0: the daemon's default
     Bytes cluster;  ///< meta "cluster": refuse if the daemon belongs to another one; may be empty
     ClientRequest body;
+    Attempt attempt = {};  ///< meta "attempt"
+    Duration waited{0};    ///< not sent: for how long the daemon may have overlooked it
 };
 struct Reply {
     std::uint64_t id = 0;

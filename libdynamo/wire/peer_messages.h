@@ -11,9 +11,11 @@
 #include <variant>
 #include <vector>
 
+#include "libdynamo/wire/attempt.h"
 #include "libdynamo/wire/codec.h"
 #include "libdynamo/wire/delta_messages.h"
 #include "libdynamo/wire/loss_messages.h"
+#include "libdynamo/wire/one_of.h"
 #include "libdynamo/wire/peer_status.h"
 #include "libdynamo/wire/register_messages.h"
 #include "libdynamo/wire/traits.h"
@@ -45,6 +47,7 @@ struct ReadReply {
         0;  ///< the sender's fence number when it was read (daemon/node/runtime/fence.h)
     bool same = false;         ///< the state is the one that the request knows
     std::int64_t lost_ms = 0;  ///< Loss::lost_ms of the partition, unless it was accepted
+    static constexpr Traits traits{.is_answer = true};
     static constexpr auto fields(auto&& use) {
         return use(field("id", &ReadReply::id), field("status", &ReadReply::status),
                    bin("object", &ReadReply::object), field("fence", &ReadReply::fence),
@@ -71,6 +74,7 @@ struct WriteRequest {
 struct WriteReply {
     std::uint64_t id = 0;
     PeerStatusCode status = PeerStatusCode::ok;
+    static constexpr Traits traits{.is_answer = true};
     static constexpr auto fields(auto&& use) {
         return use(field("id", &WriteReply::id), field("status", &WriteReply::status));
     }
@@ -94,7 +98,7 @@ struct ConditionalReply {
     };
     std::uint64_t id = 0;
     Verdict verdict = Verdict::unknown;
-    static constexpr Traits traits{.leaves_early = true};
+    static constexpr Traits traits{.leaves_early = true, .is_answer = true};
     static constexpr auto fields(auto&& use) {
         return use(field("id", &ConditionalReply::id),
                    field("verdict", &ConditionalReply::verdict));
@@ -114,23 +118,27 @@ struct ForwardRequest {
     std::uint64_t id = 0;
     std::uint64_t run = 0;  ///< run of the receiver, from its envelopes; another run answers `busy`
     std::uint64_t timeout_us = 0;
-    std::string op;  ///< "put", "del" or "merge"
-    Bytes body;      ///< the client's body, as a map
+    std::string op;        ///< "put", "del" or "merge"
+    Bytes body;            ///< the client's body, as a map
+    Attempt attempt = {};  ///< the client's, with the deadline in the time of the receiver
     static constexpr Traits traits{.leaves_early = true};
     static constexpr auto fields(auto&& use) {
         return use(field("id", &ForwardRequest::id), field("run", &ForwardRequest::run),
                    field("timeout_us", &ForwardRequest::timeout_us), str("op", &ForwardRequest::op),
-                   bin("body", &ForwardRequest::body));
+                   bin("body", &ForwardRequest::body), field("attempt", &ForwardRequest::attempt));
     }
 };
 struct ForwardReply {
     std::uint64_t id = 0;
     std::uint16_t code = 0;
     std::string op;
-    Bytes body;  ///< for the client, as a map; an ErrorReply when code is not 0
+    Bytes body;                   ///< for the client, as a map; an ErrorReply when code is not 0
+    std::uint64_t steady_us = 0;  ///< the sender's clock, for the deadlines of later forwards
+    static constexpr Traits traits{.is_answer = true};
     static constexpr auto fields(auto&& use) {
         return use(field("id", &ForwardReply::id), field("code", &ForwardReply::code),
-                   str("op", &ForwardReply::op), bin("body", &ForwardReply::body));
+                   str("op", &ForwardReply::op), bin("body", &ForwardReply::body),
+                   field("steady_us", &ForwardReply::steady_us));
     }
 };
 
@@ -145,7 +153,7 @@ struct Pong {
     /// How many of the changes that were staged at the receiver the sender knows. Older releases do
     /// not say, and nobody waits for them to.
     std::uint64_t last_change = UINT64_MAX;
-    static constexpr Traits traits{.for_any_node = true};
+    static constexpr Traits traits{.for_any_node = true, .is_answer = true};
     static constexpr auto fields(auto&& use) {
         return use(field("id", &Pong::id), field("last_change", &Pong::last_change));
     }
@@ -224,7 +232,7 @@ struct ExchangeReply {
     std::uint64_t rest_us = 0;
     std::int64_t lost_ms = 0;    ///< Loss::lost_ms of the partition, unless it was accepted
     std::uint64_t checksum = 0;  ///< of `states`; 0: none
-    static constexpr Traits traits{.shows_records = true};
+    static constexpr Traits traits{.shows_records = true, .is_answer = true};
     static constexpr auto fields(auto&& use) {
         return use(field("id", &ExchangeReply::id), field("status", &ExchangeReply::status),
                    bin("want", &ExchangeReply::want), bin("resume", &ExchangeReply::resume),
@@ -256,7 +264,7 @@ struct TreeReply {
     std::uint8_t depth = 0;                      ///< of the sender's tree
     std::vector<std::uint32_t> nodes;            ///< nodes of the offer that differ
     std::int64_t lost_ms = 0;  ///< Loss::lost_ms of the partition, unless it was accepted
-    static constexpr Traits traits{.shows_records = true};
+    static constexpr Traits traits{.shows_records = true, .is_answer = true};
     static constexpr auto fields(auto&& use) {
         return use(field("id", &TreeReply::id), field("status", &TreeReply::status),
                    field("depth", &TreeReply::depth), field("nodes", &TreeReply::nodes),
@@ -279,7 +287,7 @@ struct FenceReply {
     /// All members know the sender's run, and its fence number is not behind.
     bool settled = false;
     bool noted = false;  ///< the fence number was stored; if not, the sender has lost its storage
-    static constexpr Traits traits{.shows_records = true};
+    static constexpr Traits traits{.shows_records = true, .is_answer = true};
     static constexpr auto fields(auto&& use) {
         return use(field("id", &FenceReply::id), field("fence", &FenceReply::fence),
                    field("settled", &FenceReply::settled), field("noted", &FenceReply::noted));
@@ -304,7 +312,7 @@ struct PurgeReply {
     std::uint64_t id = 0;
     PeerStatusCode status = PeerStatusCode::ok;
     std::vector<std::uint32_t> agreed;  ///< indexes of the offer's items, ascending
-    static constexpr Traits traits{.shows_records = true};
+    static constexpr Traits traits{.shows_records = true, .is_answer = true};
     static constexpr auto fields(auto&& use) {
         return use(field("id", &PurgeReply::id), field("status", &PurgeReply::status),
                    field("agreed", &PurgeReply::agreed));
@@ -343,6 +351,7 @@ struct VoteReply {
     std::uint64_t accepted_round = 0;
     Bytes accepted_by;  ///< the node whose ballot that was
     Bytes value;  ///< the value accepted then; empty: none, or this answers a request to accept
+    static constexpr Traits traits{.is_answer = true};
     static constexpr auto fields(auto&& use) {
         return use(field("id", &VoteReply::id), field("granted", &VoteReply::granted),
                    field("promised_round", &VoteReply::promised_round),
@@ -392,12 +401,11 @@ struct Places {
 };
 
 using PeerMessage =
-    std::variant<ReadRequest, ReadReply, WriteRequest, WriteReply, ForwardRequest, ForwardReply,
-                 Ping, Pong, GossipDigest, GossipState, ExchangeOffer, ExchangeReply, TreeOffer,
-                 TreeReply, FenceAsk, FenceReply, PurgeOffer, PurgeReply, PurgeOrder, VoteAsk,
-                 VoteReply, IdentityNotice, Places, RegisterAsk, RegisterReply, RegisterRowsAsk,
-                 RegisterRowsReply, LossTable, ConditionalWrite, ConditionalReply, GossipSummary,
-                 GossipDelta, LossGroups>;
+    OneOf<ReadRequest, ReadReply, WriteRequest, WriteReply, ForwardRequest, ForwardReply, Ping,
+          Pong, GossipDigest, GossipState, ExchangeOffer, ExchangeReply, TreeOffer, TreeReply,
+          FenceAsk, FenceReply, PurgeOffer, PurgeReply, PurgeOrder, VoteAsk, VoteReply,
+          IdentityNotice, Places, RegisterAsk, RegisterReply, RegisterRowsAsk, RegisterRowsReply,
+          LossTable, ConditionalWrite, ConditionalReply, GossipSummary, GossipDelta, LossGroups>;
 
 /// The sender, the receiver and the sender's ring, once per peer frame. A frame for another cluster
 /// or another node is dropped unread.

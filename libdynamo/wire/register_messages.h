@@ -33,12 +33,17 @@ struct RegisterValue {
     /// coordinator whether its value was among them.
     std::vector<RegisterBallot> before;
     Bytes object;  ///< encode(Object) with one version, which may be a tombstone
+    /// Who has changed it lately, and up to when that is unknown
+    /// (daemon/node/registers/recent_calls.h).
+    Bytes calls = {};
+    std::int64_t forgotten_ms = 0;
     bool operator==(const RegisterValue&) const = default;
     static constexpr std::size_t most_remembered = 8;
     [[nodiscard]] bool is_none() const { return made.is_none(); }
     static constexpr auto fields(auto&& use) {
         return use(field("made", &RegisterValue::made), field("before", &RegisterValue::before),
-                   bin("object", &RegisterValue::object));
+                   bin("object", &RegisterValue::object), bin("calls", &RegisterValue::calls),
+                   field("forgotten_ms", &RegisterValue::forgotten_ms));
     }
 };
 
@@ -84,8 +89,11 @@ struct RegisterReply {
     RegisterBallot accepted;  ///< under which it accepted `value`
     RegisterValue value;      ///< what it holds; none in the answer to `accept`
     RegisterBallot floor;  ///< the latest ballot of a register of the partition that is forgotten
-    std::int64_t lost_ms = 0;  ///< Loss::lost_ms of the partition, unless it was accepted
-    static constexpr Traits traits{.shows_records = true};
+    std::int64_t lost_ms = 0;       ///< Loss::lost_ms of the partition, unless it was accepted
+    std::int64_t forgotten_ms = 0;  ///< as in RegisterValue, of all registers below `floor`
+    /// Without a value: the round of the key's last delete, by its ordinary record.
+    std::uint64_t deleted_round = 0;
+    static constexpr Traits traits{.shows_records = true, .is_answer = true};
     static constexpr auto fields(auto&& use) {
         return use(field("id", &RegisterReply::id), field("status", &RegisterReply::status),
                    field("kind", &RegisterReply::kind), field("ballot", &RegisterReply::ballot),
@@ -93,7 +101,9 @@ struct RegisterReply {
                    field("promised", &RegisterReply::promised),
                    field("accepted", &RegisterReply::accepted),
                    field("value", &RegisterReply::value), field("floor", &RegisterReply::floor),
-                   field("lost_ms", &RegisterReply::lost_ms));
+                   field("lost_ms", &RegisterReply::lost_ms),
+                   field("forgotten_ms", &RegisterReply::forgotten_ms),
+                   field("deleted_round", &RegisterReply::deleted_round));
     }
 };
 
@@ -102,11 +112,15 @@ struct RegisterRowsAsk {
     std::uint64_t id = 0;
     std::uint16_t partition = 0;
     Bytes first;  ///< the row to start at; empty: the first
+    /// The receiver raises its own to these (RegisterReply).
+    RegisterBallot floor = {};
+    std::int64_t forgotten_ms = 0;
     static constexpr Traits traits{.leaves_early = true};
     static constexpr auto fields(auto&& use) {
         return use(field("id", &RegisterRowsAsk::id),
                    field("partition", &RegisterRowsAsk::partition),
-                   bin("first", &RegisterRowsAsk::first));
+                   bin("first", &RegisterRowsAsk::first), field("floor", &RegisterRowsAsk::floor),
+                   field("forgotten_ms", &RegisterRowsAsk::forgotten_ms));
     }
 };
 struct RegisterRow {
@@ -125,13 +139,15 @@ struct RegisterRowsReply {
     std::vector<RegisterRow> rows;
     Bytes next;  ///< start of the next page; empty: this is the last
     RegisterBallot floor;
-    std::int64_t lost_ms = 0;  ///< Loss::lost_ms of the partition, unless it was accepted
-    static constexpr Traits traits{.shows_records = true};
+    std::int64_t lost_ms = 0;       ///< Loss::lost_ms of the partition, unless it was accepted
+    std::int64_t forgotten_ms = 0;  ///< as in RegisterReply
+    static constexpr Traits traits{.shows_records = true, .is_answer = true};
     static constexpr auto fields(auto&& use) {
         return use(field("id", &RegisterRowsReply::id), field("status", &RegisterRowsReply::status),
                    field("rows", &RegisterRowsReply::rows), bin("next", &RegisterRowsReply::next),
                    field("floor", &RegisterRowsReply::floor),
-                   field("lost_ms", &RegisterRowsReply::lost_ms));
+                   field("lost_ms", &RegisterRowsReply::lost_ms),
+                   field("forgotten_ms", &RegisterRowsReply::forgotten_ms));
     }
 };
 

@@ -47,8 +47,9 @@ enum class Stores : std::uint32_t {
     replication = 4,  ///< rings with another N, R or W, and with forced removals
     conditional = 5,  ///< writes on a condition (ConditionalWrite)
     deltas = 6,       ///< GossipSummary, GossipDelta and LossGroups
+    attempts = 7,     ///< deadlines and resends (attempt.h); registers that list recent calls
 };
-inline constexpr Stores newest_stored = Stores::deltas;
+inline constexpr Stores newest_stored = Stores::attempts;
 [[nodiscard]] Bytes encode(const Object& object);
 /// Returns whether releases that know only format 1 cannot read the object.
 [[nodiscard]] bool needs_longer_format(const Object& object);

@@ -15,7 +15,6 @@ struct Traits {
     enum class Changes : std::uint8_t { nothing, records, ring };
     Changes changes = Changes::nothing;
     bool repeatable = true;     ///< sending it twice has the effect of sending it once
-    bool adds_up = false;       ///< never sent twice, even if the client wants that
     bool leaves_early = false;  ///< contains no promise, so it is sent before the commit
     bool by_admins = false;     ///< refused to clients whose key has only the role `client`
     /// A request without a key whose reply names none either, so that clients which are limited to
@@ -23,6 +22,8 @@ struct Traits {
     bool names_no_keys = false;
     /// Contains records as the present step has them: void if its commit fails.
     bool shows_records = false;
+    /// Of a peer: it shows that messages arrive in both directions.
+    bool is_answer = false;
 };
 
 /// Returns whether only administrators may send it.

@@ -19,18 +19,23 @@ struct WatchRequest {
     Bytes prefix;               ///< only keys with this prefix
     std::vector<Bytes> keys;    ///< only these; none: all keys with the prefix
     std::uint32_t wait_ms = 0;  ///< how long to wait if there is no change
+    bool repairs = false;       ///< also keys that this node has only caught up with
     static constexpr std::string_view op = "watch";
     static constexpr auto fields(auto&& use) {
         return use(field("feed", &WatchRequest::feed), field("after", &WatchRequest::after),
                    bin("prefix", &WatchRequest::prefix), bin("keys", &WatchRequest::keys),
-                   field("wait_ms", &WatchRequest::wait_ms));
+                   field("wait_ms", &WatchRequest::wait_ms),
+                   field("repairs", &WatchRequest::repairs));
     }
 };
 struct ChangedKey {
     std::uint64_t number = 0;  ///< of its last change at this node
     Bytes key;
+    /// Not 0: this node has only caught up with a version that was written so long ago.
+    std::uint64_t age_ms = 0;
     static constexpr auto fields(auto&& use) {
-        return use(field("number", &ChangedKey::number), bin("key", &ChangedKey::key));
+        return use(field("number", &ChangedKey::number), bin("key", &ChangedKey::key),
+                   field("age_ms", &ChangedKey::age_ms));
     }
 };
 struct WatchReply {

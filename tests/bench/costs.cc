@@ -9,6 +9,7 @@
 #include "daemon/node/node.h"
 #include "daemon/storage/memory.h"
 #include "libdynamo/base/check.h"
+#include "libdynamo/base/remote_clock.h"
 #include "libdynamo/ring/route.h"
 #include "libdynamo/version/siblings.h"
 #include "libdynamo/wire/frames.h"
@@ -38,7 +39,12 @@ class Alone {
         for (std::size_t i = 0; i < keys; ++i) ask(wire::PutRequest{key(i), Bytes(100, 'v')});
     }
     void ask(wire::ClientRequest body) {
-        const auto asked = wire::encode_requests({{++id_, {}, {}, std::move(body)}});
+        // As the library sends it.
+        const bool writes = !wire::traits_of(body).repeatable;
+        const wire::Attempt attempt{microseconds_of(now_.instant) + 200'000,
+                                    wire::max_client_number - id_, now_.wall_ms};
+        const auto asked = wire::encode_requests(
+            {{++id_, {}, {}, std::move(body), writes ? attempt : wire::Attempt{}}});
         bool batched = false;
         auto requests = wire::decode_requests(asked.header, asked.body, wire::Limits{}, batched);
         node_.on_client(1, std::move(std::get<wire::Request>(requests->at(0))), now_);

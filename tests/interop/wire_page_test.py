@@ -147,7 +147,7 @@ class ThePage(unittest.TestCase):
         self.assertEqual(self.page.limits, self.code.limits)
 
     def test_has_all_that_a_header_holds(self):
-        names = {bool: "bool", bytes: "bin", int: "uint"}
+        names = {bool: "bool", bytes: "bin", int: "uint", list: "array"}
         for side in ("request", "reply"):
             _, _, _, meta = msgpack.unpackb(self.code.frames[f"full-{side}-header"])
             listed = {name: kind for name, _, kind, _ in self.page.lists["meta", side]}

@@ -156,7 +156,6 @@ class Format5(unittest.TestCase):
         eventually(lambda: self.nodes.run("dyn-get", "strong:1").returncode == 0, "a quorum")
         self.assertEqual({key: self.nodes.ok("dyn-get", key) for key in self.VALUES}, self.VALUES)
         self.nodes.ok("dyn-get", "deleted", code=1)
-        self.nodes.ok("dyn-lock", "job", "--", "true")
         eventually(lambda: self.nodes.run("dyn-ring", "check").returncode == 0, "healthy")
 
     def test_directories_open_as_they_are(self):
@@ -164,6 +163,16 @@ class Format5(unittest.TestCase):
         self.holds_everything()
         self.assertIn("0 damaged", self.nodes.run("dyn-repair", "scrub").stderr.decode())
         self.assertEqual({path: path.read_bytes() for path in formats}, formats)
+
+    def test_a_change_of_a_consistent_key_makes_format_8(self):
+        self.holds_everything()
+        self.nodes.ok("dyn-lock", "job", "--", "true")
+        self.nodes.ok("dyn-put", "strong:1", "second")
+        for number in (1, 2):
+            self.nodes.end(number)
+            formats = self.nodes.scratch.glob(f"n{number}/shard-00?/format")
+            self.assertIn("8", [word for path in formats for word in path.read_text().split()])
+        self.holds_everything()
 
     def test_another_quorum_makes_format_7(self):
         self.holds_everything()

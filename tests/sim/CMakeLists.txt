@@ -3,7 +3,7 @@ find_package(Python3 REQUIRED COMPONENTS Interpreter)
 
 # The core with the planted bugs: copies of the sources that they change, and all others.
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS bugs.txt)
-file(STRINGS bugs.txt changed REGEX "^daemon/node/.*\\.cc$")
+file(STRINGS bugs.txt changed REGEX "^(daemon|libdynamo)/.*\\.cc$")
 list(TRANSFORM changed PREPEND ${CMAKE_CURRENT_BINARY_DIR}/ OUTPUT_VARIABLE copies)
 list(TRANSFORM changed PREPEND ${PROJECT_SOURCE_DIR}/ OUTPUT_VARIABLE originals)
 add_custom_command(OUTPUT ${copies} bug_list.inc
@@ -11,20 +11,43 @@ add_custom_command(OUTPUT ${copies} bug_list.inc
                            ${CMAKE_CURRENT_SOURCE_DIR}/bugs.txt ${PROJECT_SOURCE_DIR}
                            ${CMAKE_CURRENT_BINARY_DIR}
                    DEPENDS inject.py bugs.txt ${originals})
+add_custom_target(dynamo_sim_bugs DEPENDS bug_list.inc)
+
+# dynamo_with_bugs(NAME originals... LINKS targets... [COLD]): a layer of these sources, or their
+# copies. The others are compiled as the product's are, so that ccache has them already.
+function(dynamo_with_bugs name)
+    set(arguments)
+    foreach(argument ${ARGN})
+        list(FIND originals ${argument} at)
+        if(at GREATER_EQUAL 0)
+            list(GET copies ${at} argument)
+        endif()
+        list(APPEND arguments ${argument})
+    endforeach()
+    dynamo_layer(${name} ${arguments})
+    add_dependencies(${name} dynamo_sim_bugs)
+endfunction()
+
 get_target_property(node_files dynamo_node SOURCES)
 list(TRANSFORM node_files PREPEND ${PROJECT_SOURCE_DIR}/daemon/node/)
-list(REMOVE_ITEM node_files ${originals})
-dynamo_layer(dynamo_node_planted ${copies} bug_list.inc ${node_files}
-             LINKS dynamo_wire dynamo_storage_memory)
-target_include_directories(dynamo_node_planted PUBLIC ${CMAKE_BINARY_DIR})
-# What is put in stands in the line of what it is put before.
-target_compile_options(dynamo_node_planted PRIVATE -Wno-misleading-indentation)
+dynamo_with_bugs(dynamo_node_planted ${node_files} LINKS dynamo_wire dynamo_storage_memory)
 target_precompile_headers(dynamo_node_planted REUSE_FROM dynamo_node)
 
-file(GLOB sim_sources RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} CONFIGURE_DEPENDS *.cc)
+# The client library without sockets, clocks and threads: client/system.cc takes their place.
+set(library ${PROJECT_SOURCE_DIR}/libdynamo)
+file(GLOB library_files CONFIGURE_DEPENDS ${library}/client/session/*.cc ${library}/watch/*.cc)
+foreach(name client/backlog client/client client/listing client/parts client/types client/watch
+             admin/cached_ring admin/ring_view os/poll_set os/threads recipes/client_base
+             recipes/cluster_lock recipes/holder recipes/lease recipes/scan recipes/update)
+    list(APPEND library_files ${library}/${name}.cc)
+endforeach()
+dynamo_with_bugs(dynamo_client_planted ${library_files} LINKS dynamo_wire COLD)
+
+file(GLOB sim_sources RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} CONFIGURE_DEPENDS *.cc client/*.cc)
 list(FILTER sim_sources EXCLUDE REGEX "^main.cc$|_test.cc$")
 dynamo_layer(dynamo_sim ${sim_sources}
-    LINKS dynamo_node_planted dynamo_watch Threads::Threads)
+    LINKS dynamo_node_planted dynamo_client_planted Threads::Threads)
+target_include_directories(dynamo_sim PUBLIC ${CMAKE_BINARY_DIR})
 target_precompile_headers(dynamo_sim REUSE_FROM dynamo_node)
 
 add_executable(dyn-sim main.cc)

@@ -9,12 +9,17 @@
 #include <optional>
 #include <string_view>
 
+// A copy with bugs names the list itself, so that it needs no flag that the product lacks.
+#ifndef DYNAMO_BUG_LIST
+#define DYNAMO_BUG_LIST "tests/sim/bug_list.inc"
+#endif
+
 namespace dynamo::sim {
 
 enum class Bug : std::uint8_t {
     none,
 #define PLANTED(name, breaks) name,
-#include "tests/sim/bug_list.inc"
+#include DYNAMO_BUG_LIST
 #undef PLANTED
 };
 
@@ -25,7 +30,7 @@ struct PlantedBug {
 };
 inline constexpr std::array planted_bugs = {
 #define PLANTED(name, breaks) PlantedBug{Bug::name, #name, breaks},
-#include "tests/sim/bug_list.inc"
+#include DYNAMO_BUG_LIST
 #undef PLANTED
 };
 

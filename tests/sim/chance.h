@@ -33,6 +33,7 @@ enum class Stream : std::uint64_t {
     contest = 17,
     wreck = 18,
     split = 19,
+    callers = 20,
 };
 
 class Chance {

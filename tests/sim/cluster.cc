@@ -35,7 +35,7 @@ RowName row_name(const Table& table, BytesView key) {
 
 bool is_in_ledger(const Bytes& key) {
     return key != forged_key && key != counter_key && !key.starts_with(lock_prefix) &&
-           !key.starts_with(split_prefix);
+           !key.starts_with(split_prefix) && !key.starts_with(unledgered_prefix);
 }
 
 Cluster::Cluster(World& world)
@@ -193,7 +193,13 @@ void Cluster::send_peer(unsigned from, const std::string& address, wire::Frames 
 }
 
 void Cluster::send_client(unsigned from, ClientHandle client, wire::Frames frames) {
-    network_.send({from, static_cast<unsigned>(client), std::move(frames)}, false);
+    network_.send({from, static_cast<unsigned>(client), std::move(frames),
+                   static_cast<unsigned>(client >> 32)},
+                  false);
+}
+
+void Cluster::stopped(unsigned node) {
+    for (const HostEnd& host : hosts_) host.on_stopped(node);
 }
 
 void Cluster::ask(unsigned client, unsigned node, const wire::Request& request) {
@@ -224,6 +230,11 @@ void Cluster::say_of(const Packet& packet, const char* what) {
 }
 
 void Cluster::deliver(const Packet& packet) {
+    if (packet.connection != 0) {
+        world_.trace.fold(folded::packet, std::uint64_t{packet.from} << 32 | packet.to,
+                          packet.connection);
+        return hosts_[std::max(packet.from, packet.to) - first_host].deliver(packet);
+    }
     world_.trace.fold(folded::packet, std::uint64_t{packet.from} << 32 | packet.to,
                       checksum(packet.frames.header, checksum(packet.frames.body)));
     if (packet.to >= first_session) {
@@ -255,8 +266,9 @@ void Cluster::deliver(const Packet& packet) {
 void Cluster::replied(unsigned node, ClientHandle client, const wire::Reply& reply,
                       bool passed_on) {
     if (world_.trace.wordy())
-        world_.say(node_name(node) + " -> client " + std::to_string(client) + "  " +
-                   describe(reply));
+        world_.say(node_name(node) + " -> client " + std::to_string(static_cast<unsigned>(client)) +
+                   "  " + describe(reply));
+    if (client >= first_host) return;
     for (const Watcher& watcher : watchers_) watcher(node, reply);
     if (client >= first_session && listener_.leaves) listener_.leaves(node, reply, passed_on);
 }

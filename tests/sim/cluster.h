@@ -23,6 +23,8 @@ inline constexpr unsigned first_session = first_client + 1;
 inline constexpr std::string_view forged_key = "forged";
 inline constexpr std::string_view counter_key = "counter";
 inline constexpr std::string_view split_prefix = "split/";
+/// Values that programs make of other values.
+inline constexpr std::string_view unledgered_prefix = "app/";
 [[nodiscard]] bool is_in_ledger(const Bytes& key);
 
 class Cluster final : public Surroundings {
@@ -40,6 +42,15 @@ class Cluster final : public Surroundings {
     using Watcher = std::function<void(unsigned node, const wire::Reply& reply)>;
     void watch(Watcher watcher) { watchers_.push_back(std::move(watcher)); }
     void listen(Listener listener) { listener_ = std::move(listener); }
+
+    /// A machine that runs the real library. They have the ends from first_host on.
+    struct HostEnd {
+        std::function<void(const Packet& packet)> deliver;  ///< in both directions
+        std::function<void(unsigned node)> on_stopped;
+        std::function<void(unsigned node)> reset;
+    };
+    void add_host(HostEnd host) { hosts_.push_back(std::move(host)); }
+    [[nodiscard]] const std::vector<HostEnd>& hosts() const { return hosts_; }
 
     /// Starts all nodes and forms the ring, as an operator does: the first founds, the others wait;
     /// each is asked who it is and staged to join; then plan and commit.
@@ -97,6 +108,7 @@ class Cluster final : public Surroundings {
     void announced(unsigned node, const std::vector<Disk::Change>& changes) override;
     void proposed(unsigned node, const wire::ConditionalWrite& write) override;
     void committed(unsigned node, const std::vector<Disk::Change>& changes) override;
+    void stopped(unsigned node) override;
     void saved_ring(unsigned node, const RingState& ring) override;
     void replied(unsigned node, ClientHandle client, const wire::Reply& reply,
                  bool passed_on) override;
@@ -133,6 +145,7 @@ class Cluster final : public Surroundings {
     std::vector<std::unique_ptr<Process>> processes_;
     Listener listener_;
     std::vector<Watcher> watchers_;
+    std::vector<HostEnd> hosts_;
     Routes routes_;
     std::optional<RingState> known_ring_;
     bool may_fork_ = false;

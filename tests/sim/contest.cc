@@ -15,12 +15,6 @@ constexpr std::uint64_t first_deed = std::uint64_t{1} << 42;
 constexpr std::uint64_t contestants = 3;
 constexpr std::uint64_t contested_keys = 2;
 
-/// What is taken from a disk after it was synced is taken from everybody's promises as well.
-bool breaks_promises(const Setup& setup) {
-    constexpr Fault faults[] = {Fault::roll_back, Fault::short_log, Fault::corner};
-    return std::ranges::any_of(faults, [&](Fault fault) { return setup.has(fault); });
-}
-
 std::string why(const std::optional<wire::ClientReply>& answer) {
     const auto* error = answer ? std::get_if<wire::ErrorReply>(&*answer) : nullptr;
     return error ? error->message : "no answer";
@@ -30,7 +24,7 @@ std::string why(const std::optional<wire::ClientReply>& answer) {
 
 void Contest::schedule() {
     const Setup& setup = world_.setup;
-    if (setup.contests == 0 || breaks_promises(setup)) return;
+    if (setup.contests == 0 || setup.breaks_promises()) return;
     cluster_.watch([this](unsigned, const wire::Reply& reply) { hear(reply); });
     for (std::uint64_t number = 0; number < setup.contests; ++number) {
         Random random = world_.chance.at(Stream::contest, number);

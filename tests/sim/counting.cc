@@ -21,7 +21,7 @@ bool loses_copies(const Setup& setup) {
                                 Fault::short_log,     Fault::corner};
     return std::ranges::any_of(faults, [&](Fault fault) { return setup.has(fault); }) ||
            ((setup.has(Fault::power) || setup.has(Fault::ambush)) &&
-            setup.durability == Durability::os);
+            setup.durability != Durability::sync);
 }
 
 }  // namespace

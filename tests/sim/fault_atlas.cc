@@ -62,7 +62,7 @@ bool FaultAtlas::may_lose(unsigned node) {
         lost += other != node && (dead_.contains(other) || !cluster_.is_whole(other));
     if (lost >= world_.setup.copies) return false;
     // What a majority has promised is gone with its disks.
-    if (world_.setup.contests > 0) {
+    if (world_.setup.contests > 0 || world_.setup.callers > 0) {
         std::size_t forgetful = 1;
         for (unsigned other = 0; other < cluster_.size(); ++other)
             forgetful += other != node && (dead_.contains(other) || !cluster_.is_whole(other) ||

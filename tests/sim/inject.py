@@ -82,7 +82,10 @@ def main() -> None:
         # From the end, so that places stay where they are; of one place the last comes first.
         for at, new in reversed(sorted(made, key=lambda one: one[0])):
             text = text[:at] + new + text[at:]
-        write(output / name, f'#include "tests/sim/bugs.h"\n#line 1 "{sources / name}"\n{text}')
+        # What is put in stands in the line of what it is put before.
+        write(output / name, '#pragma GCC diagnostic ignored "-Wmisleading-indentation"\n'
+              f'#define DYNAMO_BUG_LIST "{output / "bug_list.inc"}"\n'
+              f'#include "tests/sim/bugs.h"\n#line 1 "{sources / name}"\n{text}')
     write(output / "bug_list.inc",
           "".join(f'PLANTED({name}, "{rule}")\n' for name, rule in rules.items()))
 

@@ -71,6 +71,9 @@ enum class Mark : std::uint8_t {
     condition_failed,
     owners_agreed,
     owners_differed,
+    put_resent,
+    call_in_doubt,
+    lock_taken,
     count_,
 };
 
@@ -136,6 +139,9 @@ inline constexpr std::array<std::string_view, static_cast<std::size_t>(Mark::cou
     "a conditional write was not accepted",
     "the owners that a client asked agreed",
     "the owners that a client asked differed",
+    "the library wrote a put twice",
+    "the library did not know an outcome",
+    "the library took a lock",
 };
 
 class Marks {

@@ -61,6 +61,7 @@ std::vector<Strike> plan_strikes(const Setup& setup) {
         strike.detail = random.bits();
         plan.push_back(strike);
     }
+    plan_caller_strikes(setup, plan);
     return plan;
 }
 
@@ -73,7 +74,8 @@ Nemesis::Nemesis(World& world, Cluster& cluster, RingChanges& changes)
     : world_(world),
       cluster_(cluster),
       atlas_(world, cluster),
-      ambush_(world, cluster, atlas_, changes) {}
+      ambush_(world, cluster, atlas_, changes),
+      caller_faults_(world, cluster, changes) {}
 
 void Nemesis::schedule(const Strike& planned) {
     if (planned.fault == Fault::roll_back) {
@@ -134,7 +136,9 @@ void Nemesis::lose_power(Process& process, std::uint64_t detail) {
 void Nemesis::strike(const Strike& strike) {
     world_.trace.fold(folded::strike, strike.number, strike.node);
     if (world_.trace.wordy()) world_.say("strike: " + describe(strike));
-    if (strike.fault == Fault::flap) {
+    if (strike.fault >= Fault::hold) {
+        caller_faults_.strike(strike);
+    } else if (strike.fault == Fault::flap) {
         for (int i = 0; i < 4; ++i)
             world_.timeline.after(strike.lasts / 2 * i, [this, strike] {
                 if (!over_) cut(links_of(strike), strike.lasts / 4);
@@ -379,6 +383,7 @@ void Nemesis::strike_copies(const Strike& strike) {
 void Nemesis::heal() {
     over_ = true;
     ambush_.end();
+    caller_faults_.end();
     cluster_.network().heal();
     for (unsigned i = 0; i < cluster_.size(); ++i) {
         Process& process = cluster_.process(i);

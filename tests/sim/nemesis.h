@@ -11,19 +11,11 @@
 #include <vector>
 
 #include "tests/sim/ambush.h"
+#include "tests/sim/client/caller_faults.h"
 #include "tests/sim/cluster.h"
 #include "tests/sim/fault_atlas.h"
 
 namespace dynamo::sim {
-
-struct Strike {
-    unsigned number = 0;
-    Fault fault = Fault::kill;
-    Duration at{0};  ///< after the clients begin
-    Duration lasts{0};
-    unsigned node = 0;
-    std::uint64_t detail = 0;  ///< decides what else there is to decide
-};
 
 /// The strikes of a run, by its seed.
 [[nodiscard]] std::vector<Strike> plan_strikes(const Setup& setup);
@@ -64,6 +56,7 @@ class Nemesis {
     Cluster& cluster_;
     FaultAtlas atlas_;
     Ambush ambush_;
+    CallerFaults caller_faults_;
     unsigned dead_ = UINT32_MAX;
     std::set<unsigned> wiped_;
     bool over_ = false;

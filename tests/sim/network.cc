@@ -23,10 +23,10 @@ void Network::send(Packet packet, bool repeatable) {
     Link& link = links_[{packet.from, packet.to}];
     const std::uint64_t name = static_cast<std::uint64_t>(packet.from) << 32 | packet.to;
     Random random = chance_.at(Stream::link, name, link.packets++);
-    const bool drop = random.chance(options_.drop);
+    const bool drop = random.chance(options_.drop) && packet.connection == 0;
     const bool duplicate = random.chance(options_.duplicate);
     const bool late = random.chance(options_.late);
-    const bool held = random.chance(options_.held_when_cut);
+    const bool held = random.chance(options_.held_when_cut) || packet.connection != 0;
     if (link.cuts > 0) {
         if (held) {
             ++counts_.held;
@@ -61,7 +61,8 @@ void Network::send(Packet packet, bool repeatable) {
 
 void Network::arrange(Link& link, Packet packet, Random& random) {
     Instant when = std::max(timeline_.now() + delay(random), link.clogged_until);
-    if (!options_.reorder) when = std::max(when, link.last_arrival);
+    if (timeline_.now() < link.slow_until) when += link.slower_by;
+    if (!options_.reorder || packet.connection != 0) when = std::max(when, link.last_arrival);
     link.last_arrival = std::max(link.last_arrival, when);
     timeline_.at(when, [this, packet = std::move(packet)] { deliver_(packet); });
 }
@@ -96,10 +97,16 @@ void Network::clog(unsigned from, unsigned to, Instant until) {
     link.clogged_until = std::max(link.clogged_until, until);
 }
 
+void Network::slow_down(unsigned from, unsigned to, Duration by, Instant until) {
+    Link& link = links_[{from, to}];
+    link.slower_by = by;
+    link.slow_until = until;
+}
+
 void Network::heal() {
     disturbed_ = false;
     for (auto& [ends, link] : links_) {
-        link.clogged_until = Instant{};
+        link.clogged_until = link.slow_until = Instant{};
         while (link.cuts > 0) heal(ends.first, ends.second);
     }
     for (const auto& [number, packet] : late_)

@@ -38,11 +38,15 @@ struct NetworkOptions {
 
 /// Ends below this number are nodes, the others clients.
 inline constexpr unsigned first_client = 100;
+/// From this one on they run the real library (client/host.h).
+inline constexpr unsigned first_host = 200;
 
 struct Packet {
     unsigned from = 0;
     unsigned to = 0;
     wire::Frames frames;
+    /// Not 0: of a host. It is never lost, and overtakes no other.
+    unsigned connection = 0;
 };
 
 class Network {
@@ -64,6 +68,8 @@ class Network {
     [[nodiscard]] bool is_cut(unsigned from, unsigned to) const;
     /// Nothing of this direction arrives before `until`; nothing is lost.
     void clog(unsigned from, unsigned to, Instant until);
+    /// Until then, all of this direction takes longer.
+    void slow_down(unsigned from, unsigned to, Duration by, Instant until);
 
     /// From now on nothing is lost, repeated or slow; cuts and clogs are over, and what was to be
     /// replayed later arrives within a second.
@@ -86,6 +92,8 @@ class Network {
         unsigned cuts = 0;
         Instant last_arrival;
         Instant clogged_until;
+        Duration slower_by{0};
+        Instant slow_until;
         std::vector<Packet> held;
     };
     void arrange(Link& link, Packet packet, Random& random);

@@ -32,8 +32,10 @@ Process::Process(World& world, Surroundings& around, unsigned index, NodeOptions
 Now Process::now() const {
     // Only the clock of the loop gets ahead: whether a value has ended is judged by the timeline.
     const Instant instant = world_.timeline.now();
-    return {instant + ahead_, wall_at(instant) + wall_offset_};
+    return {instant + ahead_ + steady_offset(), wall_at(instant) + wall_offset_};
 }
+
+Duration Process::steady_offset() const { return std::chrono::hours((index_ * 3 + runs_) % 7); }
 
 LoadSample Process::load() const {
     LoadSample sample;
@@ -88,7 +90,9 @@ void Process::start() {
 void Process::stop() {
     if (!node_) return;
     world_.trace.fold(folded::stop, index_, runs_);
+    around_.stopped(index_);
     node_.reset();
+    stalls_ = {};
     inbox_.clear();
     turn_due_ = Instant::max();
     shard_failure_.reset();
@@ -153,7 +157,8 @@ void Process::crash(Boundary at) {
     world_.timeline.after(down, [this] { start(); });
 }
 
-void Process::arm(Boundary boundary, Duration down) {
+void Process::arm(Boundary boundary, Duration down, bool must_store) {
+    crash_must_store_ = must_store;
     // Few steps commit several shards, so a crash has to wait for one.
     const bool waits = loops_ > 1 && boundary == Boundary::before_ring && turns_ % 2 == 0;
     armed_ = waits ? Boundary::between_shards : boundary;
@@ -162,7 +167,8 @@ void Process::arm(Boundary boundary, Duration down) {
 
 void Process::pause(bool on) {
     if (!node_) return;
-    paused_ = on;
+    if (std::exchange(paused_, on) != on)
+        stalls_.look(now().instant, on ? Duration(std::chrono::years(1)) : Duration{0});
     if (!on) wake(world_.timeline.now());
 }
 
@@ -240,8 +246,10 @@ void Process::take_client(const Packet& packet) {
             world_.say(options_.self.name + " <- client " + std::to_string(packet.from) + "  " +
                        describe(std::get<wire::Request>(request)));
         auto& asked = std::get<wire::Request>(request);
+        asked.waited = stalls_.waited(now().instant);
+        const ClientHandle client = ClientHandle{packet.connection} << 32 | packet.from;
         const Part part = loops_ > 1 ? node_->shard_for(asked) : Part{};
-        route(part, [this, part, client = packet.from, asked = std::move(asked)]() mutable {
+        route(part, [this, part, client, asked = std::move(asked)]() mutable {
             if (part)
                 node_->shard(*part).on_client(client, std::move(asked), now());
             else
@@ -290,7 +298,8 @@ void Process::serve(Part part, const wire::PeerEnvelope& envelope, wire::PeerMes
         node_->on_peer(envelope, std::move(message), now());
     if (passes_on)
         for (std::size_t i = answers_before; i < outbox_of(part).clients.size(); ++i)
-            passed_on_.insert(outbox_of(part).clients[i].reply.id);
+            if (outbox_of(part).clients[i].client < first_host)
+                passed_on_.insert(outbox_of(part).clients[i].reply.id);
     if (repairs && disk_.changes().size() > changes_before) world_.marks.hit(Mark::read_repair);
 }
 
@@ -464,7 +473,9 @@ void Process::settle(Part part) {
                    : finish_round(*node_, round, world_.setup.durability));
 }
 
-void Process::wake_for_work() { wake(inbox_.empty() ? node_->wake_at() : world_.timeline.now()); }
+void Process::wake_for_work() {
+    wake(inbox_.empty() ? node_->wake_at() - steady_offset() : world_.timeline.now());
+}
 
 /// Some nodes hear of rings late: what they coordinate and answer by then, they do by an old one.
 bool Process::is_unheard(const Outbox::ToPeer& to) const {
@@ -499,7 +510,7 @@ void Process::send(const Outbox& outbox, const wire::PeerEnvelope& envelope, Bou
     }
     if (crash_at == Boundary::mid_send) return;
     for (const Outbox::ToClient& client : outbox.clients) {
-        const bool passed_on = passed_on_.erase(client.reply.id) > 0;
+        const bool passed_on = client.client < first_host && passed_on_.erase(client.reply.id) > 0;
         around_.replied(index_, client.client, client.reply, passed_on);
         around_.send_client(index_, client.client, wire::encode_replies({client.reply}, false));
     }

@@ -27,6 +27,7 @@
 
 #include "daemon/node/local/shard_set.h"
 #include "daemon/node/node.h"
+#include "daemon/node/runtime/stalls.h"
 #include "tests/sim/disk.h"
 #include "tests/sim/network.h"
 #include "tests/sim/world.h"
@@ -56,6 +57,8 @@ class Surroundings {
     virtual void proposed(unsigned node, const wire::ConditionalWrite& write) = 0;
     /// A transaction of the node is committed.
     virtual void committed(unsigned node, const std::vector<Disk::Change>& changes) = 0;
+    /// Its process has ended.
+    virtual void stopped(unsigned node) = 0;
     /// The node has saved this ring.
     virtual void saved_ring(unsigned node, const RingState& ring) = 0;
     /// A reply leaves for a client. `passed_on`: the node has it from another, which coordinated.
@@ -77,8 +80,8 @@ class Process {
     [[nodiscard]] bool refuses() const { return !up() && refuses_; }
 
     /// The next turn that has something to store or to say dies there; it is up again after
-    /// `down`.
-    void arm(Boundary boundary, Duration down);
+    /// `down`. With `must_store`, only a turn that has something to store.
+    void arm(Boundary boundary, Duration down, bool must_store = false);
     /// It is never started again.
     void retire() { retired_ = true; }
     /// The data directory is gone, identity and ring with it: a new daemon starts in its place.
@@ -88,6 +91,7 @@ class Process {
     /// Another member's data directory was copied here.
     void start_as_copy_of(const Process& other);
     void pause(bool on);
+    [[nodiscard]] bool is_paused() const { return paused_; }
     /// Its commits take up to two seconds until then.
     void slow_until(Instant until) { slow_until_ = until; }
     /// Of its log the last transactions are gone; recovery will not notice, the mark will.
@@ -135,6 +139,8 @@ class Process {
     class Round;
 
     [[nodiscard]] Now now() const;
+    /// The steady clocks of two machines, or of two boots, have nothing in common.
+    [[nodiscard]] Duration steady_offset() const;
     void wake(Instant when);
     void wake_for_work();
     void turn();
@@ -182,6 +188,7 @@ class Process {
     wire::Ballots vote_;
     std::unique_ptr<Node> node_;
     std::deque<Input> inbox_;
+    Stalls stalls_;
     std::uint64_t runs_ = 0;
     std::uint64_t turns_ = 0;
     Instant turn_due_ = Instant::max();
@@ -192,6 +199,7 @@ class Process {
     bool refuse_writes_ = false;
     Boundary armed_ = Boundary::none;
     Duration armed_down_{0};
+    bool crash_must_store_ = false;
     std::int64_t wall_offset_ = 0;
     Duration ahead_{0};  ///< of the timeline: the time of the latest step is never taken back
     Instant slow_until_;

@@ -27,7 +27,7 @@ std::string word_of(Number value)
 std::string word_of(bool value) { return value ? "yes" : "no"; }
 std::string word_of(const Bytes& value) { return value; }
 std::string word_of(Duration value) { return word_of(value.count()) + "us"; }
-std::string word_of(Durability value) { return value == Durability::os ? "os" : "sync"; }
+std::string word_of(Durability value) { return std::string(durability_name(value)); }
 std::string word_of(Bug value) { return std::string(name_of(value)); }
 std::string word_of(Fault value) { return std::string(name_of(value)); }
 std::string word_of(Operation::Kind value) {
@@ -60,8 +60,8 @@ bool read(std::string_view word, Duration& value) {
     return true;
 }
 bool read(std::string_view word, Durability& value) {
-    value = word == "os" ? Durability::os : Durability::sync;
-    return word == "os" || word == "sync";
+    value = word == "os" ? Durability::os : word == "one" ? Durability::one : Durability::sync;
+    return word == durability_name(value);
 }
 bool read(std::string_view word, Bug& value) {
     const auto named = bug_named(word);
@@ -123,6 +123,9 @@ void fields(Setup& setup, const Visit& visit) {
     visit("slowest", network.slowest), visit("late", network.late);
     visit("latest", network.latest), visit("reorder", network.reorder);
     visit("held_when_cut", network.held_when_cut);
+    visit("callers", setup.callers), visit("calls", setup.calls),
+        visit("caller_keys", setup.caller_keys);
+    visit("old_caller", setup.old_caller), visit("one_fault", setup.one_fault);
 }
 
 template <typename Visit>

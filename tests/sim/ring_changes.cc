@@ -47,6 +47,7 @@ std::optional<wire::CommitRequest> commit_at(const Process& process) {
 }
 
 void RingChanges::schedule() {
+    if (world_.setup.has(Fault::new_machines)) return;
     for (unsigned number = 0; number < world_.setup.ring_changes; ++number) {
         Random random = world_.chance.at(Stream::ring, number);
         const auto within = static_cast<std::uint64_t>(world_.setup.chaos.count());

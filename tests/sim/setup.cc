@@ -6,12 +6,13 @@ namespace dynamo::sim {
 namespace {
 
 constexpr std::array<std::string_view, fault_count> fault_names = {
-    "kill",      "power",      "boundary",  "pause",       "clock",       "partition",
-    "one-way",   "bridge",     "flap",      "isolate",     "clog",        "bad-reads",
-    "disk-full", "lose-shard", "roll-back", "restart-all", "owners-down", "dead-for-good",
-    "stranger",  "ring",       "damage",    "bad-page",    "short-log",   "failed-sync",
-    "slow-disk", "corner",     "ambush",    "drain",       "move",        "wreck",
-    "accept"};
+    "kill",      "power",      "boundary",    "pause",       "clock",       "partition",
+    "one-way",   "bridge",     "flap",        "isolate",     "clog",        "bad-reads",
+    "disk-full", "lose-shard", "roll-back",   "restart-all", "owners-down", "dead-for-good",
+    "stranger",  "ring",       "damage",      "bad-page",    "short-log",   "failed-sync",
+    "slow-disk", "corner",     "ambush",      "drain",       "move",        "wreck",
+    "accept",    "hold",       "mute",        "slow-link",   "reset",       "crash",
+    "freeze",    "skew",       "new-machines"};
 
 struct Quorums {
     unsigned r;
@@ -106,6 +107,10 @@ void narrow_down_votes(Setup& setup, Random& random) {
 }  // namespace
 
 std::string_view name_of(Fault fault) { return fault_names[static_cast<std::size_t>(fault)]; }
+
+std::string_view durability_name(Durability durability) {
+    return durability == Durability::os ? "os" : durability == Durability::one ? "one" : "sync";
+}
 
 namespace {
 
@@ -255,6 +260,54 @@ void draw_size(Setup& setup, Random random) {
     setup.hurried = false;
 }
 
+/// A plain cluster, in which only the library's calls and one class of fault happen.
+Setup focus_on_callers(const Setup& drawn, Random& random) {
+    Setup setup;
+    setup.seed = drawn.seed;
+    setup.nodes = 3 + static_cast<unsigned>(random.below(3));
+    setup.partitions = 4;
+    setup.loops = drawn.loops;
+    setup.network.reorder = false;
+    setup.operations = 0;
+    setup.callers = 4;
+    setup.calls = 60;
+    setup.caller_keys = random.chance(0.5) ? 1 : 24;
+    constexpr Fault classes[] = {Fault::crash,     Fault::crash,  Fault::reset,
+                                 Fault::mute,      Fault::freeze, Fault::hold,
+                                 Fault::slow_link, Fault::skew,   Fault::new_machines};
+    const Fault fault = classes[random.below(std::size(classes))];
+    setup.faults[static_cast<std::size_t>(fault)] = true;
+    setup.one_fault = fault == Fault::crash || fault == Fault::reset || fault == Fault::mute;
+    setup.old_caller = fault == Fault::freeze && random.chance(0.5);
+    setup.caller_strikes = fault == Fault::mute || fault == Fault::skew ? 1
+                           : fault == Fault::slow_link                  ? 24
+                                                                        : 4;
+    if (fault == Fault::hold && random.chance(0.5)) setup.nodes = 5;
+    if (fault == Fault::skew) setup.nodes = 3;
+    if (fault != Fault::new_machines) return setup;
+    setup.nodes = 6;
+    setup.first_members = 3;
+    setup.ring_changes = setup.caller_strikes = 1;
+    setup.callers = 1;
+    setup.calls = 3;
+    setup.chaos = std::chrono::seconds(30);
+    return setup;
+}
+
+void draw_callers(Setup& setup, Random random) {
+    const std::uint64_t drawn = random.below(100);
+    if (drawn < 12) setup = focus_on_callers(setup, random);
+    // The wrecker needs to know of an acknowledgement at the moment at which it is given.
+    if (drawn < 12 || drawn >= 36 || setup.has(Fault::wreck) || setup.nodes > 7) return;
+    setup.callers = 3;
+    setup.caller_keys = 1 + static_cast<unsigned>(random.below(4));
+    setup.caller_strikes = 1 + static_cast<unsigned>(random.below(5));
+    for (const Fault fault :
+         {Fault::hold, Fault::mute, Fault::slow_link, Fault::reset, Fault::crash, Fault::freeze})
+        setup.faults[static_cast<std::size_t>(fault)] = random.chance(0.4);
+    if (!setup.sends_exactly_w && random.chance(0.25)) setup.durability = Durability::one;
+}
+
 }  // namespace
 
 Setup draw_setup(std::uint64_t seed) {
@@ -288,6 +341,7 @@ Setup draw_setup(std::uint64_t seed) {
     if (setup.replicates) setup.vary_quorums = false;
     setup.deltas = Chance(seed).at(Stream::setup, 16).chance(0.5);
     draw_size(setup, Chance(seed).at(Stream::setup, 17));
+    draw_callers(setup, Chance(seed).at(Stream::setup, 18));
     return setup;
 }
 
@@ -295,9 +349,10 @@ std::string describe(const Setup& setup) {
     std::string out =
         "nodes=" + std::to_string(setup.nodes) + " N=" + std::to_string(setup.copies) +
         " R=" + std::to_string(setup.r) + " W=" + std::to_string(setup.w) +
-        (setup.vary_quorums ? "(varied)" : "") + " Q=" + std::to_string(setup.partitions) +
-        (setup.durability == Durability::os ? " os" : " sync") + (setup.zones ? " zones" : "") +
-        (setup.last_write_wins ? " last-write-wins" : "") +
+        (setup.vary_quorums ? "(varied)" : "") + " Q=" + std::to_string(setup.partitions) + " " +
+        std::string(durability_name(setup.durability)) +
+        (setup.callers > 0 ? " callers=" + std::to_string(setup.callers) : "") +
+        (setup.zones ? " zones" : "") + (setup.last_write_wins ? " last-write-wins" : "") +
         (setup.loops > 1 ? " loops=" + std::to_string(setup.loops) : "") +
         (setup.one_compares ? " one-compares" : "") +
         (setup.sends_exactly_w ? " sends-exactly-w" : "") + (setup.hurried ? " hurried" : "") +

@@ -49,10 +49,29 @@ enum class Fault : std::uint8_t {
     move,           ///< a node starts again at an address that the ring does not name
     wreck,          ///< any damage to any number of copies at once, whatever the atlas says
     accept,         ///< an operator accepts the losses that a node has listed a while ago
+    // These strike only where the real library runs.
+    hold,       ///< two sides with their clients; afterwards every link delivers all that it holds
+    mute,       ///< one node hears its peers and serves clients, and cannot send to peers
+    slow_link,  ///< one direction between two nodes, or of a client, takes much longer
+    reset,      ///< clients lose their connections to a node, and what they have sent arrives late
+    crash,      ///< a node dies with writes in flight
+    freeze,     ///< SIGSTOP for longer than a timeout
+    skew,       ///< one node starts with a wrong clock while another is down
+    new_machines,  ///< all clocks were fast for a while, and then all members are replaced
     count_,
 };
 inline constexpr std::size_t fault_count = static_cast<std::size_t>(Fault::count_);
 [[nodiscard]] std::string_view name_of(Fault fault);
+[[nodiscard]] std::string_view durability_name(Durability durability);
+
+struct Strike {
+    unsigned number = 0;
+    Fault fault = Fault::kill;
+    Duration at{0};  ///< after the clients begin
+    Duration lasts{0};
+    unsigned node = 0;
+    std::uint64_t detail = 0;  ///< decides what else there is to decide
+};
 
 /// How the sessions divide their time.
 struct Mix {
@@ -111,6 +130,12 @@ struct Setup {
     bool counter_resets = false;  ///< it is deleted once
     bool counter_loads = false;   ///< its old states are merged into it again
     unsigned contests = 0;        ///< requests for keys with one winner
+    unsigned callers = 0;         ///< programs with the real library
+    unsigned calls = 30;          ///< of each, about
+    unsigned caller_keys = 2;
+    bool old_caller = false;  ///< the first one sends no deadlines
+    bool one_fault = false;   ///< one node has a fault at a time, so their calls must succeed
+    unsigned caller_strikes = 0;
     Duration chaos{std::chrono::seconds(15)};
     Duration commit_most{3000};  ///< how long a commit takes at most
     Mix mix;
@@ -118,6 +143,12 @@ struct Setup {
     std::array<bool, fault_count> faults{};
     unsigned strikes = 0;
     [[nodiscard]] bool has(Fault fault) const { return faults[static_cast<std::size_t>(fault)]; }
+    /// What is taken from a disk after it was synced is taken from everybody's promises as well.
+    [[nodiscard]] bool breaks_promises() const {
+        return has(Fault::roll_back) || has(Fault::short_log) || has(Fault::corner);
+    }
+    /// A watch knows a repair by the age of its version, which is wrong if a clock is.
+    [[nodiscard]] bool hides_repairs() const { return has(Fault::clock) || has(Fault::skew); }
 };
 
 [[nodiscard]] Setup draw_setup(std::uint64_t seed);

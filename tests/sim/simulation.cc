@@ -4,6 +4,7 @@
 
 #include "tests/sim/change_watch.h"
 #include "tests/sim/checkers.h"
+#include "tests/sim/client/callers.h"
 #include "tests/sim/contest.h"
 #include "tests/sim/counting.h"
 #include "tests/sim/forger.h"
@@ -29,7 +30,8 @@ class Run {
           counting_(world_, cluster_),
           contest_(world_, cluster_),
           changes_(world_, cluster_),
-          watch_(world_, cluster_) {}
+          watch_(world_, cluster_),
+          callers_(world_, cluster_) {}
 
     Outcome play() {
         cluster_.form();
@@ -51,6 +53,7 @@ class Run {
         counting_.schedule();
         contest_.schedule();
         changes_.schedule();
+        callers_.begin();
         world_.run_for(world_.setup.chaos);
     }
 
@@ -78,6 +81,7 @@ class Run {
         if (!world_.verdict.failed()) accept_all_losses(scene);
         // The next puts would tell the watcher of everything that it has missed.
         if (!world_.verdict.failed()) watch_.finish(scene);
+        if (!world_.verdict.failed()) callers_.finish(scene);
         for (const Bytes& key : scene.probed_keys())
             if (!world_.verdict.failed()) check_available(scene, workload, key);
         settle(scene, workload);
@@ -136,6 +140,7 @@ class Run {
     Contest contest_;
     RingChanges changes_;
     ChangeWatch watch_;
+    Callers callers_;
     Duration convergence_{0};
 };
 

@@ -54,6 +54,9 @@ inline constexpr const char* intact = "19 one intact copy is enough";
 inline constexpr const char* unknown = "20 unknown is never absent";
 inline constexpr const char* alarm = "21 damage to one node is no loss, and an accepted loss ends";
 inline constexpr const char* forced = "22 after a removal without a majority one side serves";
+inline constexpr const char* over = "23 a call that has returned is over";
+inline constexpr const char* told = "24 what the caller is told is true";
+inline constexpr const char* served = "25 the fault of one node fails no call";
 inline constexpr const char* answered = "every request to a living node is answered";
 inline constexpr const char* forms = "the ring forms";
 }  // namespace rule

@@ -339,7 +339,7 @@ void Workload::check_session(const LogEntry& entry, const wire::GetReply& reply)
         return;
     if (setup.ring_changes > 0) return check_across_change(entry);
     if (setup.has(Fault::roll_back) ||
-        (setup.has(Fault::power) && setup.durability == Durability::os))
+        (setup.has(Fault::power) && setup.durability != Durability::sync))
         return;
     const Bytes& key = entry.operation.key;
     const std::vector<unsigned> owners = cluster_.owners(key);

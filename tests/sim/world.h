@@ -4,6 +4,8 @@
 #pragma once
 
 #include <set>
+#include <utility>
+#include <vector>
 
 #include "tests/sim/chance.h"
 #include "tests/sim/ledger.h"
@@ -25,6 +27,8 @@ struct World {
     bool rings_spread_slowly = false;       ///< to some nodes, while the faults last
     std::set<std::uint16_t> ever_lost;      ///< partitions that a node has reported as lost
     std::set<std::uint16_t> ever_accepted;  ///< those whose loss the operator has accepted
+    /// From when to when a call may fail although only one node has a fault.
+    std::vector<std::pair<Instant, Instant>> may_fail;
     Chance chance;
     Timeline timeline;
     Verdict verdict;

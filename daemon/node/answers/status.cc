@@ -1,6 +1,8 @@
 #include "daemon/node/answers/status.h"
 
 #include <algorithm>
+#include <cstdlib>
+#include <optional>
 
 #include "daemon/node/local/local_stores.h"
 #include "daemon/node/membership/announcer.h"
@@ -15,6 +17,26 @@
 #include "libdynamo/wire/state_codec.h"
 
 namespace dynamo {
+namespace {
+
+std::optional<wire::Warning> clock_warning(const NodeRuntime& runtime) {
+    const auto seconds = [](std::int64_t ms) {
+        return std::to_string((std::abs(ms) + 500) / 1000) + " s";
+    };
+    const std::string clock = "the clock of " + runtime.options.self.name;
+    if (const std::int64_t apart = runtime.cluster_time.dispute_ms(runtime.now); apart != 0)
+        return wire::Warning{
+            clock + " and those of the members that it hears are " + seconds(apart) +
+                " apart, and no majority says which is right, so values expire late",
+            "compare the clocks of the hosts, and set the wrong one"};
+    const std::int64_t error = runtime.cluster_time.error_ms(runtime.now);
+    if (error == 0) return std::nullopt;
+    return wire::Warning{clock + " is " + seconds(error) + (error > 0 ? " ahead of" : " behind") +
+                             " the other members",
+                         "set the clock of its host, for example with NTP"};
+}
+
+}  // namespace
 
 Result<wire::HelloReply> answer(const NodeView& node, const wire::HelloRequest&) {
     const NodeOptions& options = node.runtime.options;
@@ -24,6 +46,11 @@ Result<wire::HelloReply> answer(const NodeView& node, const wire::HelloRequest&)
     reply.features = {"batch",       "forward", "jobs",  "keys",   "lost",        "merge",
                       "observe",     "peek",    "range", "repair", "replication", "rules",
                       "set_counter", "trace",   "tree",  "watch"};
+    if (!node.runtime.who_lacks(wire::Stores::attempts))
+        reply.features.emplace_back(wire::resend_feature);
+    std::ranges::sort(reply.features);
+    reply.steady_us = microseconds_of(node.runtime.now.instant);
+    reply.time_ms = node.runtime.time();
     reply.max_key = options.limits.key_bytes;
     reply.max_value = options.limits.value_bytes;
     reply.max_context = options.limits.context_bytes;
@@ -113,6 +140,7 @@ Result<wire::StatusReply> answer(const NodeView& node, const wire::StatusRequest
     reply.vote_open = node.vote.open();
     reply.announcing = node.announcer.is_announcing();
     reply.warnings = node.membership.warnings();
+    if (auto warning = clock_warning(node.runtime)) reply.warnings.push_back(std::move(*warning));
     // It may have been down while the others were upgraded and took such writes.
     for (const Member& member : node.runtime.routes.peers())
         if (node.runtime.lacks(member.id, wire::Stores::ends) &&

@@ -183,10 +183,15 @@ void Coordinator::on(const Origin& origin, wire::MergeRequest request, Duration 
 }
 
 template <typename WriteRequest>
-void Coordinator::write(const Origin& origin, WriteRequest&& request, Duration timeout) {
+void Coordinator::write(Origin origin, WriteRequest&& request, Duration timeout) {
     if (!admits(origin)) return;
     if (const auto sound = check_fields(request); !sound)
         return services_.answer(origin, sound.error());
+    if (origin.attempt.deadline_us == 0)
+        origin.attempt.deadline_us =
+            microseconds_of(std::max(deadline(timeout) - origin.waited, Instant{}));
+    if (origin.is_late(services_.runtime.now.instant))
+        return services_.answer(origin, services_.too_late());
     NodeRuntime& runtime = services_.runtime;
     const Position position = runtime.keys.position_of(request.key);
     if (runtime.is_consistent(request.key))
@@ -223,7 +228,7 @@ void Coordinator::write(const Origin& origin, WriteRequest&& request, Duration t
                               unsure ? "the coordinator has just started; try again"
                                      : "the node that forwarded it has another ring; try again"});
         if (owner != owners.end())
-            return run(id, std::make_unique<Forward>(services_, id, origin,
+            return run(id, std::make_unique<Forward>(services_, clocks_, id, origin,
                                                      std::forward<WriteRequest>(request), *owner,
                                                      deadline(timeout)));
         if (unsure)
@@ -260,7 +265,7 @@ void Coordinator::write_register(const Origin& origin, WriteRequest&& request,
                           !runtime.leaves_writes() && !is_contended;
     if (!may_lead && origin.forwarder.is_none() && first != owners.end() &&
         *first != runtime.self())
-        return run(id, std::make_unique<Forward>(services_, id, origin,
+        return run(id, std::make_unique<Forward>(services_, clocks_, id, origin,
                                                  std::forward<WriteRequest>(request), *first,
                                                  deadline(timeout)));
     run(id, std::make_unique<RegisterOperation>(
@@ -273,6 +278,13 @@ void Coordinator::carry(Bytes key) {
     const std::uint64_t id = services_.runtime.next_id();
     run(id, std::make_unique<RegisterOperation>(services_, id, Origin{},
                                                 RegisterRequest::carry(std::move(key)),
+                                                deadline(Duration{0})));
+}
+
+void Coordinator::publish(Bytes key) {
+    const std::uint64_t id = services_.runtime.next_id();
+    run(id, std::make_unique<RegisterOperation>(services_, id, Origin{},
+                                                RegisterRequest::publish(std::move(key)),
                                                 deadline(Duration{0})));
 }
 
@@ -293,7 +305,7 @@ void Coordinator::on(const NodeId& from, const wire::ConditionalReply& reply) {
 
 void Coordinator::on(const NodeId& from, std::uint64_t its_run,
                      const wire::ForwardRequest& request) {
-    const Origin origin{0, request.id, from};
+    const Origin origin{0, request.id, from, request.attempt};
     if (request.run == 0)
         return services_.answer(
             origin, Error{Code::busy, "the forward does not name the coordinator's run"});

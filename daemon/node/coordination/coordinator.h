@@ -48,6 +48,8 @@ class Coordinator {
     void on(const NodeId& from, const wire::ConditionalReply& reply);
     /// Writes a register anew under the present ring.
     void carry(Bytes key);
+    /// Writes a register anew, and its value to the ordinary records.
+    void publish(Bytes key);
 
     /// The client has disconnected: its reads that have not begun are dropped.
     void on_gone(ClientHandle client);
@@ -75,7 +77,7 @@ class Coordinator {
     template <typename ReadRequest>
     void read(const Origin& origin, ReadRequest request, Duration timeout);
     template <typename WriteRequest>
-    void write(const Origin& origin, WriteRequest&& request, Duration timeout);
+    void write(Origin origin, WriteRequest&& request, Duration timeout);
     template <typename WriteRequest>
     void write_register(const Origin& origin, WriteRequest&& request, const Position& position,
                         Duration timeout);
@@ -102,6 +104,7 @@ class Coordinator {
     Instant last_came_;
     bool follows_turns_ = false;
     SeenForwards seen_;
+    OwnerClocks clocks_;
     std::unordered_map<std::uint64_t, Running> operations_;  ///< never iterated unsorted
     Timers timers_;
 };

@@ -1,5 +1,7 @@
 #include "daemon/node/coordination/forwards.h"
 
+#include <algorithm>
+
 namespace dynamo {
 namespace {
 
@@ -7,9 +9,10 @@ constexpr std::size_t remembered = 4096;  // forwards in flight from one shard, 
 
 }  // namespace
 
-Forward::Forward(OperationServices& service, std::uint64_t id, Origin origin,
+Forward::Forward(OperationServices& service, OwnerClocks& clocks, std::uint64_t id, Origin origin,
                  wire::ClientRequest request, NodeId owner, Instant deadline)
     : services_(service),
+      clocks_(clocks),
       id_(id),
       origin_(origin),
       request_(std::move(request)),
@@ -24,23 +27,39 @@ void Forward::start() {
 void Forward::send() {
     NodeRuntime& runtime = services_.runtime;
     named_run_ = services_.failure_detector.run_of(owner_);
-    const auto left = deadline_ - runtime.now.instant;
-    runtime.send(owner_, wire::ForwardRequest{
-                             id_, named_run_, static_cast<std::uint64_t>(left.count()),
-                             std::string(wire::op_of(request_)), wire::encode_body(request_)});
+    OwnerClock& owner = clocks_[owner_];
+    if (std::exchange(owner.run, named_run_) != named_run_) owner.clock = {};
+    sent_at_ = probed_at_ = runtime.now.instant;
+    const auto left = deadline_ - sent_at_;
+    wire::Attempt attempt = origin_.attempt;
+    const std::uint64_t until = std::min(attempt.deadline_us, microseconds_of(deadline_));
+    attempt.deadline_us = owner.clock.at(Instant(Duration(until)));
+    sent_deadline_us_ = attempt.deadline_us;
+    runtime.send(owner_,
+                 wire::ForwardRequest{id_, named_run_, static_cast<std::uint64_t>(left.count()),
+                                      std::string(wire::op_of(request_)),
+                                      wire::encode_body(request_), attempt});
+}
+
+void Forward::begin_again(std::uint64_t id) {
+    id_ = id;
+    was_refused_ = false;
+    send();
 }
 
 void Forward::on_reply(const NodeId& from, const wire::ForwardReply& reply) {
     if (finished_ || from != owner_) return;
-    if (reply.code == static_cast<std::uint16_t>(Code::busy)) {
-        // The forward named no run, so it was certainly not applied, and by now the run is known. A
-        // second copy of that refusal says nothing about the second attempt.
-        if (sent_again_) return;
-        if (named_run_ == 0) {
-            sent_again_ = true;
-            return send();
-        }
-    }
+    const Instant now = services_.runtime.now.instant;
+    // The reply may be of another run than the forward names, and then of another clock.
+    OwnerClock& owner = clocks_[owner_];
+    const std::uint64_t run = services_.failure_detector.run_of(owner_);
+    if (std::exchange(owner.run, run) != run) owner.clock = {};
+    if (reply.steady_us != 0) owner.clock.add(reply.steady_us, sent_at_, now);
+    // The owner has done nothing, for lack of what this reply has told.
+    const bool was_uninformed = named_run_ == 0 || reply.steady_us >= sent_deadline_us_;
+    was_refused_ = reply.code == static_cast<std::uint16_t>(Code::busy) && was_uninformed &&
+                   !origin_.is_late(now) && now < deadline_ && !std::exchange(sent_again_, true);
+    if (was_refused_) return;
     auto body = wire::decode_reply_body(wire::op_of(request_), reply.code, reply.body);
     if (!body) {
         services_.runtime.counters.add("peers.malformed");
@@ -56,9 +75,20 @@ void Forward::on_unreachable(const NodeId& node) {
 }
 
 void Forward::on_timer() {
-    if (services_.runtime.now.instant < deadline_) return;
-    (void)services_.failure_detector.silent_since(owner_, deadline_);
-    give_up("did not answer in time");
+    NodeRuntime& runtime = services_.runtime;
+    const Instant now = runtime.now.instant;
+    if (now < wake_at()) return;
+    // An owner may take long for a write, but not for a probe. The client's next attempt then
+    // goes to another one.
+    if (probed_at_ != sent_at_) (void)services_.failure_detector.silent_since(owner_, probed_at_);
+    if (now >= deadline_) return give_up("did not answer in time");
+    runtime.send(owner_, wire::Ping{runtime.next_id()});
+    probed_at_ = now;
+}
+
+Instant Forward::wake_at() const {
+    const Duration timeout = services_.runtime.options.replica_timeout;
+    return std::min(deadline_, probed_at_ + (probed_at_ == sent_at_ ? timeout / 4 : timeout));
 }
 
 void Forward::give_up(const std::string& why) {

@@ -10,6 +10,9 @@
 // that run may have executed it, so the refusal says "may be applied". If it names no run, it was
 // not executed.
 //
+// A forward has the client's deadline in the steady time of the owner, which each reply shows. The
+// first forward to a run has a deadline that has passed, and is sent again after the refusal.
+//
 // Threads: event loop only
 #pragma once
 
@@ -22,17 +25,26 @@
 
 namespace dynamo {
 
+/// The steady clocks of the owners that have answered a forward.
+struct OwnerClock {
+    std::uint64_t run = 0;
+    RemoteClock clock;
+};
+using OwnerClocks = std::map<NodeId, OwnerClock>;
+
 /// The forwarding side: a write that an owner coordinates for a client of this node.
 class Forward final : public Operation {
   public:
-    Forward(OperationServices& service, std::uint64_t id, Origin origin,
+    Forward(OperationServices& service, OwnerClocks& clocks, std::uint64_t id, Origin origin,
             wire::ClientRequest request, NodeId owner, Instant deadline);
 
     void start() override;
     void on_reply(const NodeId& from, const wire::ForwardReply& reply);
     void on_unreachable(const NodeId& node) override;
     void on_timer() override;
-    [[nodiscard]] Instant wake_at() const override { return deadline_; }
+    [[nodiscard]] bool outdated() const override { return was_refused_; }
+    void begin_again(std::uint64_t id) override;
+    [[nodiscard]] Instant wake_at() const override;
     [[nodiscard]] bool finished() const override { return finished_; }
 
   private:
@@ -40,12 +52,17 @@ class Forward final : public Operation {
     void give_up(const std::string& why);
 
     OperationServices& services_;
+    OwnerClocks& clocks_;
     std::uint64_t id_;
     Origin origin_;
     wire::ClientRequest request_;
     NodeId owner_;
     Instant deadline_;
     std::uint64_t named_run_ = 0;
+    std::uint64_t sent_deadline_us_ = 0;
+    Instant sent_at_;
+    Instant probed_at_;         ///< or sent, before the first probe
+    bool was_refused_ = false;  ///< and is sent again under a new id
     bool sent_again_ = false;
     bool finished_ = false;
 };

@@ -14,6 +14,7 @@
 
 #include "dynamo/error.h"
 #include "libdynamo/base/hash.h"
+#include "libdynamo/wire/attempt.h"
 #include "libdynamo/wire/client_messages.h"
 
 namespace dynamo {
@@ -49,6 +50,10 @@ struct WriteIntent {
     }
     /// Returns whether it is an addition that starts from 0.
     [[nodiscard]] bool sets_counter() const { return kind == Kind::add && overwrite; }
+    /// Returns the TTL that makes all attempts of a call expire together.
+    [[nodiscard]] std::uint64_t ttl_left(const wire::Attempt& attempt) const {
+        return ttl_ms > attempt.age_ms ? ttl_ms - attempt.age_ms : 1;
+    }
     /// Returns whether other copies are read before the write.
     [[nodiscard]] bool looks_first() const { return mode == PutMode::observe || if_absent; }
 };

@@ -22,9 +22,10 @@ void OperationServices::answer(const Origin& origin, wire::ClientReply&& reply, 
     if (!origin.forwarder.is_none()) {
         const auto* error = std::get_if<wire::ErrorReply>(&reply);
         const std::uint16_t code = error ? error->code : 0;
-        runtime.send(origin.forwarder,
-                     wire::ForwardReply{origin.id, code, std::string(op_of(reply)),
-                                        wire::encode_body(reply)});
+        runtime.send(
+            origin.forwarder,
+            wire::ForwardReply{origin.id, code, std::string(op_of(reply)), wire::encode_body(reply),
+                               microseconds_of(runtime.now.instant)});
         return;
     }
     runtime.outbox.clients.emplace_back(
@@ -33,16 +34,34 @@ void OperationServices::answer(const Origin& origin, wire::ClientReply&& reply, 
         after_write);
 }
 
-void OperationServices::answer(const Origin& origin, Error error) {
+wire::ErrorReply OperationServices::counted(Error error) {
     if (error.node.empty()) error.node = runtime.options.self.name;
     runtime.counters.add("errors." + std::string(name_of(error.code)));
-    answer(origin, wire::to_reply(error));
+    return wire::to_reply(error);
+}
+
+void OperationServices::answer(const Origin& origin, Error error) {
+    answer(origin, counted(std::move(error)));
+}
+
+void OperationServices::answer_never_applied(const Origin& origin, Error error) {
+    wire::ErrorReply reply = counted(std::move(error));
+    reply.applied = wire::applied_never;
+    // The vote of this node is a part of that promise.
+    answer(origin, std::move(reply), true);
 }
 
 Error OperationServices::put_back() {
     return {Code::busy,
             "this node's data may be outdated, and it is asking the other members about that; ask "
             "another node"};
+}
+
+Error OperationServices::too_late() {
+    runtime.counters.add("put.late");
+    return {Code::busy,
+            "the deadline of the write had passed when this node could make it; nothing was "
+            "written; try again, or give it more time"};
 }
 
 Bytes OperationServices::token_of(Context context) const {

@@ -5,11 +5,13 @@
 
 #include "daemon/node/coordination/quorum.h"
 #include "daemon/node/coordination/read_turns.h"
+#include "daemon/node/coordination/removals.h"
 #include "daemon/node/local/local_store.h"
 #include "daemon/node/registers/turns.h"
 #include "daemon/node/registers/voter.h"
 #include "daemon/node/runtime/failure_detector.h"
 #include "daemon/node/runtime/runtime.h"
+#include "libdynamo/base/remote_clock.h"
 #include "libdynamo/version/context.h"
 
 namespace dynamo {
@@ -23,6 +25,13 @@ struct Origin {
     ClientHandle client = 0;
     std::uint64_t id = 0;
     NodeId forwarder;  ///< none: a client of this node
+    wire::Attempt attempt = {};
+    Duration waited{0};  ///< as in wire::Request
+
+    /// Returns whether the caller may have stopped waiting, and written again. Only for writes.
+    [[nodiscard]] bool is_late(Instant now) const {
+        return microseconds_of(now) >= attempt.deadline_us;
+    }
 };
 
 struct OperationServices {
@@ -32,12 +41,17 @@ struct OperationServices {
     RegisterVoter& registers;
     RegisterTurns& turns;
     ReadTurns& read_turns;
+    Removals& removals;
 
     /// `after_write`: the answer promises durability.
     void answer(const Origin& origin, wire::ClientReply&& reply, bool after_write = false);
     void answer(const Origin& origin, Error error);
+    /// The error also holds for the earlier attempts of the call.
+    void answer_never_applied(const Origin& origin, Error error);
     /// Returns the error for requests that arrive while this node's data may be outdated.
     [[nodiscard]] static Error put_back();
+    /// Counts a write that is late, and returns its error.
+    [[nodiscard]] Error too_late();
 
     /// Returns the token that a client receives, with the tags of this node.
     [[nodiscard]] Bytes token_of(Context context) const;
@@ -49,6 +63,9 @@ struct OperationServices {
     /// request's value; 0: the cluster's default. bad_request if it is more than N.
     [[nodiscard]] Result<Quorum> quorum(std::uint32_t asked, Quorum::Kind standard,
                                         std::uint16_t partition, std::string_view name) const;
+
+  private:
+    [[nodiscard]] wire::ErrorReply counted(Error error);
 };
 
 /// A request between its first step and its last reply: a small state machine.

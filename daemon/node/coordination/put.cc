@@ -27,6 +27,9 @@ void Put::start() {
     const NodeRuntime& runtime = services_.runtime;
     phase_ = Phase::observing;
     looks_from_ = runtime.now.instant;
+    // It would land in another subtotal than the first attempt.
+    if (intent_.kind == WriteIntent::Kind::add && origin_.attempt.is_resend())
+        return give_up({Code::refused, "an addition to an ordinary counter is not resent"});
     auto w = services_.quorum(intent_.w, &Replication::write_quorum, partition_, "W");
     if (!w) return give_up(w.error());
     quorum_ = std::move(*w);
@@ -171,7 +174,10 @@ void Put::decide(const Object& seen, bool enough) {
     const bool is_unknown =
         round_ ? round_->is_unknown() : !existed_ && services_.runtime.losses.is_lost(partition_);
     if (is_unknown && intent_.depends_on_absence()) return give_up(lost_key_error(partition_));
-    if (intent_.if_absent && existed_)
+    const auto is_own = [&](const Sibling& version) { return may_be_own(version); };
+    const bool finds_own =
+        origin_.attempt.is_resend() && values <= 1 && std::ranges::any_of(seen.siblings, is_own);
+    if (intent_.if_absent && existed_ && !finds_own)
         return give_up({Code::exists, "the key already has a value; nothing was written"});
     if (intent_.kind == WriteIntent::Kind::add && !intent_.sets_counter() &&
         round_->has_all_owners())
@@ -182,6 +188,8 @@ void Put::decide(const Object& seen, bool enough) {
                         "the key has " + std::to_string(values) +
                             " differing values; nothing was written; merge them (dyn-merge), put "
                             "with a context, or overwrite them all"});
+    // The tombstone of an earlier attempt may be on fewer than W nodes, so it is written again.
+    if (finds_own) existed_ = !intent_.if_absent;
     if (intent_.kind == WriteIntent::Kind::remove && !existed_) {
         // Other nodes may hold a value, so it is not certain that there is none.
         if (!enough) return give_up(too_few_read());
@@ -202,6 +210,7 @@ void Put::decide(const Object& seen, bool enough) {
 
 void Put::write(const Clock& context) {
     NodeRuntime& runtime = services_.runtime;
+    if (origin_.is_late(runtime.now.instant)) return give_up(services_.too_late());
     // A new ring may have moved the key since the put began. A copy stored here would never be
     // read; a retry reaches the new owners.
     if (stands_for_.is_none() && !runtime.routes.serves(runtime.self(), partition_))
@@ -274,13 +283,33 @@ Sibling Put::new_version() {
                     intent_.kind == WriteIntent::Kind::remove,
                     runtime.now.wall_ms,
                     std::move(intent_.value)};
-    if (intent_.ttl_ms > 0) sibling.ends_ms = runtime.expiry_after(intent_.ttl_ms);
+    if (intent_.ttl_ms > 0)
+        sibling.ends_ms = runtime.expiry_after(intent_.ttl_left(origin_.attempt));
     sibling.subtotal = intent_.kind == WriteIntent::Kind::add;
     return sibling;
 }
 
-Result<void> Put::mint(const RecordLocation& slot, const Clock& context) {
+bool Put::may_be_own(const Sibling& version) const {
+    const bool removes = intent_.kind == WriteIntent::Kind::remove;
+    if (version.tombstone != removes || version.subtotal || version.value != intent_.value)
+        return false;
+    const bool has_ended = version.ends_ms != 0 && version.ends_ms <= services_.runtime.time();
+    return !has_ended && version.wall_ms + ClusterTime::tolerance_ms >= origin_.attempt.began_ms;
+}
+
+/// Otherwise the caller's next put, with the context of this one, would leave them as siblings.
+Clock Put::with_own_copies(Clock context) {
+    if (const auto held = services_.objects.read(slot()); held)
+        for (const Sibling& version : (*held)->object.siblings)
+            if (!version.tombstone && may_be_own(version)) context.add(version.dot);
+    return context;
+}
+
+Result<void> Put::mint(const RecordLocation& slot, const Clock& given) {
     const NodeRuntime& runtime = services_.runtime;
+    const bool is_resend = origin_.attempt.is_resend();
+    const Clock widened = is_resend ? with_own_copies(given) : Clock{};
+    const Clock& context = is_resend ? widened : given;
     Sibling sibling = new_version();
     const Sibling* seen_last =
         runtime.last_write_wins(intent_.key) && round_ ? newest(round_->merged()) : nullptr;

@@ -18,6 +18,9 @@
 // those within reach. A write is refused only if its own W cannot be reached (section 2, "always
 // writeable"), or an R that the client has set.
 //
+// No version is made after the deadline of the attempt (libdynamo/wire/attempt.h). One that was
+// made in time may arrive at any time: it covers only older writes.
+//
 // Mostly the other owners hold nothing that this node has not seen. So it first tries to read and
 // write in one round trip (conditional_round.h, put_conditional.cc).
 //
@@ -76,6 +79,10 @@ class Put final : public Operation {
     /// Makes the error one that says "may be applied", and releases the dot.
     void abandon_conditional(Error& error);
     [[nodiscard]] Sibling new_version();
+    /// Returns whether an earlier attempt of this call may have written the version.
+    [[nodiscard]] bool may_be_own(const Sibling& version) const;
+    /// Adds the values that earlier attempts have left at this node.
+    [[nodiscard]] Clock with_own_copies(Clock context);
 
     [[nodiscard]] Result<Clock> given_clock();
     void claim();
@@ -90,7 +97,7 @@ class Put final : public Operation {
     [[nodiscard]] Error too_few_read() const;
     void decide(const Object& seen, bool enough);
     void write(const Clock& context);
-    [[nodiscard]] Result<void> mint(const RecordLocation& slot, const Clock& context);
+    [[nodiscard]] Result<void> mint(const RecordLocation& slot, const Clock& given);
     [[nodiscard]] Result<void> merge(const RecordLocation& slot);
     void ask(ActivePreferenceList::Place& place);
     /// Asks the node that fills the place; if it is empty, keeps a hint here.

@@ -18,6 +18,7 @@ bool Put::write_conditionally() {
     if ((intent_.kind != WriteIntent::Kind::put && !removes) || intent_.mode != PutMode::observe ||
         intent_.if_absent || intent_.observe_r != 0 || quorum_.needed() < 2 ||
         intent_.value.size() > runtime.options.max_object_bytes || !stands_for_.is_none() ||
+        origin_.is_late(runtime.now.instant) ||
         !ConditionalRound::is_possible(services_, partition_))
         return false;
     const RecordLocation own = slot();

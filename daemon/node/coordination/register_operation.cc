@@ -40,7 +40,8 @@ RegisterOperation::RegisterOperation(OperationServices& service, std::uint64_t i
       trace_(service.runtime, request_.trace()) {}
 
 void RegisterOperation::start() {
-    if (const auto allowed = request_.prepare(services_); !allowed) return give_up(allowed.error());
+    if (const auto allowed = request_.prepare(services_, origin_.attempt); !allowed)
+        return give_up(allowed.error());
     RegisterTurns& turns = services_.turns;
     const bool must_wait =
         request_.writes() || request_.carries() || !turns.is_free(request_.key());
@@ -63,8 +64,11 @@ void RegisterOperation::begin() {
     refused_.clear();
     if (!can_be_met() && !sent_ && !request_.carries()) return give_up(too_few());
     if (!request_.writes() && !request_.carries() && attempts_ == 0) return look();
-    auto promised = request_.writes() && !sent_ ? services_.turns.take(request_.key(), partition_)
-                                                : std::nullopt;
+    const bool is_first = request_.writes() && !sent_ && !is_in_doubt_ && !is_recalled_;
+    if (is_first && origin_.is_late(began_)) return give_up(services_.too_late());
+    auto promised = is_first && !origin_.attempt.is_resend()
+                        ? services_.turns.take(request_.key(), partition_)
+                        : std::nullopt;
     if (!promised || is_overtaken(promised->ballot)) return prepare();
     // The voters have promised this ballot when they accepted the last value.
     ++attempts_;
@@ -226,18 +230,63 @@ void RegisterOperation::propose() {
     RegisterBallot floor;
     for (const auto& [node, reply] : answers_) floor = std::max(floor, reply.floor);
     const RegisterValue found = latest->second.value;
+    const std::uint64_t last_round =
+        std::max({found.made.round, floor.round, found_of(found, floor).recorded_round()});
     // Under an earlier ring version a clock that was ahead may have made a later round. Rounds must
     // grow with each change, because clients use them as fencing tokens.
-    if (std::max(found.made.round, floor.round) >= ballot_.round) {
-        services_.turns.heard(std::max(found.made.round, floor.round));
+    if (last_round >= ballot_.round) {
+        services_.turns.heard(last_round);
         return prepare();
     }
-    if (sent_ && !settle_last_attempt(found, floor)) return;
+    if (!settle_call(found, floor)) return;
     if (is_unknown(found)) return give_up(lost_key_error(partition_));
     // Nothing that was accepted under an earlier version of the ring counts as carried over.
     const bool is_new = latest->second.accepted.version == version_ || found.is_none();
     const RegisterReply* const same = agreed();
-    decide(found, floor, is_new && same && same->accepted == latest->second.accepted);
+    // A value of this call may be at a minority, under a later ballot than the agreed one.
+    const bool must_write = is_in_doubt_ || origin_.attempt.is_resend() || request_.publishes();
+    decide(found, floor,
+           !must_write && is_new && same && same->accepted == latest->second.accepted);
+}
+
+bool RegisterOperation::lists_calls() const {
+    return !services_.runtime.who_lacks(wire::Stores::attempts);
+}
+
+WallMs RegisterOperation::forgotten_ms(const RegisterValue& found) const {
+    WallMs forgotten = found.forgotten_ms;
+    if (found.is_none())
+        for (const auto& [node, reply] : answers_)
+            forgotten = std::max(forgotten, reply.forgotten_ms);
+    return forgotten;
+}
+
+bool RegisterOperation::settle_call(const RegisterValue& found, const RegisterBallot& floor) {
+    const wire::Attempt& attempt = origin_.attempt;
+    if (!sent_ && !is_in_doubt_ && !is_recalled_ && !attempt.is_resend()) return true;
+    const bool is_listed = attempt.call != 0 && lists_calls();
+    if (const auto result = is_listed ? find_call(found, attempt) : std::nullopt) {
+        request_.recall(*result);
+        is_recalled_ = is_in_doubt_ = true;
+        sent_.reset();
+        refusal_.reset();
+        services_.runtime.counters.add("registers.recalled");
+        // It was chosen if the value that was found is: that may have to be completed.
+        accept(found);
+        return false;
+    }
+    if (is_listed && attempt.began_ms > forgotten_ms(found)) {
+        is_in_doubt_ = is_in_doubt_ || sent_;
+        sent_.reset();
+        is_recalled_ = false;
+        return true;
+    }
+    if (!attempt.is_resend() && !is_recalled_) return !sent_ || settle_last_attempt(found, floor);
+    give_up({Code::refused,
+             "too many changes of the key have passed to tell whether this one was among them",
+             {},
+             Applied::maybe});
+    return false;
 }
 
 bool RegisterOperation::settle_last_attempt(const RegisterValue& found,
@@ -254,6 +303,12 @@ bool RegisterOperation::settle_last_attempt(const RegisterValue& found,
     // A register that was removed has forgotten the value before, too.
     const bool nothing_removed = !replaced.is_none() || floor < sent_->made;
     if (nothing_removed && found.made == replaced) {
+        // A resend may have been told since that it is never applied.
+        if (origin_.attempt.call != 0 && origin_.is_late(services_.runtime.now.instant)) {
+            sent_.reset();
+            is_in_doubt_ = true;
+            return true;
+        }
         // A majority has promised to accept nothing earlier: it was not chosen, and is sent again.
         accept(*sent_);
         return false;
@@ -283,7 +338,10 @@ RegisterRequest::Found RegisterOperation::found_of(const RegisterValue& value,
     RegisterRequest::Found none{{}, floor.round};
     if (record && live_values((*record)->object).empty()) none.recorded_delete = (*record)->object;
     // An owner that has joined lately knows no floor.
-    for (const auto& [node, reply] : answers_) none.round = std::max(none.round, reply.floor.round);
+    for (const auto& [node, reply] : answers_) {
+        none.round = std::max(none.round, reply.floor.round);
+        none.deleted_round = std::max(none.deleted_round, reply.deleted_round);
+    }
     return none;
 }
 
@@ -291,19 +349,32 @@ void RegisterOperation::decide(const RegisterValue& found, const RegisterBallot&
                                bool agreed) {
     refusal_.reset();
     auto next = request_.next(found_of(found, floor), ballot_.round, services_.runtime);
+    if (next && *next && origin_.is_late(services_.runtime.now.instant))
+        next = std::unexpected(services_.too_late());
     if (next && *next) {
-        sent_ = RegisterValue{ballot_, {}, wire::encode(**next)};
-        if (!found.is_none()) {
-            sent_->before = found.before;
-            sent_->before.insert(sent_->before.begin(), found.made);
-            sent_->before.resize(std::min(sent_->before.size(), RegisterValue::most_remembered));
-        }
+        sent_ = successor_of(found, **next);
         return accept(*sent_);
     }
     if (!next) refusal_ = next.error();
     // What a majority holds already, or that there is nothing, need not be written back.
     if (agreed) return respond(found, floor);
     accept(found);
+}
+
+RegisterValue RegisterOperation::successor_of(const RegisterValue& found,
+                                              const Object& object) const {
+    RegisterValue value{ballot_, {}, wire::encode(object)};
+    if (!found.is_none()) {
+        value.before = found.before;
+        value.before.insert(value.before.begin(), found.made);
+        value.before.resize(std::min(value.before.size(), RegisterValue::most_remembered));
+    }
+    if (!lists_calls()) return value;
+    value.calls = found.calls;
+    value.forgotten_ms = forgotten_ms(found);
+    trim_calls(value, services_.runtime.time());
+    if (origin_.attempt.call != 0) add_call(value, origin_.attempt, request_.result(ballot_.round));
+    return value;
 }
 
 void RegisterOperation::accept(RegisterValue value) {
@@ -342,6 +413,7 @@ void RegisterOperation::publish() {
         const auto slot = RecordLocation::of(runtime.routes, request_.position(), request_.key());
         const auto merged = services_.objects.merge_in(slot, *object, value_.object, fence);
         if (merged && *merged) services_.objects.note_change(request_.key());
+        if (merged) services_.registers.unpublished().stored(request_.key(), *object);
     }
 }
 
@@ -349,11 +421,11 @@ void RegisterOperation::publish() {
 
 void RegisterOperation::respond(const RegisterValue& now, const RegisterBallot& floor) {
     is_in_doubt_ = false;
-    if (refusal_) return give_up(std::move(*refusal_));
+    if (refusal_) return give_up(std::move(*refusal_), true);
     NodeRuntime& runtime = services_.runtime;
     replied_ = true;
     if (request_.carries()) {
-        services_.turns.note_carried(request_.key(), true);
+        if (!request_.publishes()) services_.turns.note_carried(request_.key(), true);
         return end();
     }
     trace_.end(request_.op(), request_.key());
@@ -376,7 +448,9 @@ void RegisterOperation::forget() {
     if (!std::ranges::all_of(runtime.routes.owners(partition_),
                              [&](const NodeId& node) { return accepted_.contains(node); }))
         return;
-    ask_all(RegisterAsk::Kind::remove);
+    services_.removals.add(
+        {id_, RegisterAsk::Kind::remove, request_.key(), ballot_, 0, {}, {}, base_},
+        !value_.calls.empty());
     end();
 }
 
@@ -385,7 +459,7 @@ void RegisterOperation::end() {
     phase_ = Phase::finished;
 }
 
-void RegisterOperation::give_up(Error error) {
+void RegisterOperation::give_up(Error error, bool is_settled) {
     if (error.applied == Applied::no && (is_in_doubt_ || (sent_ && !refusal_)))
         error = {Code::timed_out,
                  "no majority of the nodes that hold the key has confirmed the outcome; the change "
@@ -393,10 +467,13 @@ void RegisterOperation::give_up(Error error) {
                  {},
                  Applied::maybe};
     if (request_.carries()) {
-        services_.turns.note_carried(request_.key(), false);
+        if (!request_.publishes()) services_.turns.note_carried(request_.key(), false);
     } else {
         trace_.end(request_.op(), request_.key(), &error);
-        services_.answer(origin_, std::move(error));
+        if (is_settled && origin_.attempt.is_resend())
+            services_.answer_never_applied(origin_, std::move(error));
+        else
+            services_.answer(origin_, std::move(error));
     }
     replied_ = true;
     end();

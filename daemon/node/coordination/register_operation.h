@@ -15,6 +15,10 @@
 // for its value first: if it is there, the request has succeeded; if another value took the place
 // of the one that it had replaced, it has not; otherwise its outcome is unknown and is reported so.
 //
+// A client's resend comes after the deadline of its earlier attempts, so these make no more values.
+// It looks for its call in the register (registers/recent_calls.h). If the call is not there, the
+// resend writes under its own, later ballot in any case: then no earlier attempt can be chosen.
+//
 // Threads: event loop only
 // Errors:  too_few_nodes, exists, conflict, refused…: nothing was written; timed_out: it may be
 #pragma once
@@ -59,6 +63,14 @@ class RegisterOperation final : public Operation {
     void look();
     void prepare();
     void propose();
+    /// Returns false if the request has been applied, or answered.
+    [[nodiscard]] bool settle_call(const wire::RegisterValue& found,
+                                   const wire::RegisterBallot& floor);
+    /// Returns up to when calls may have changed the register that it does not list.
+    [[nodiscard]] WallMs forgotten_ms(const wire::RegisterValue& found) const;
+    [[nodiscard]] bool lists_calls() const;
+    [[nodiscard]] wire::RegisterValue successor_of(const wire::RegisterValue& found,
+                                                   const Object& object) const;
     /// Returns false if the request has been answered.
     [[nodiscard]] bool settle_last_attempt(const wire::RegisterValue& found,
                                            const wire::RegisterBallot& floor);
@@ -84,7 +96,8 @@ class RegisterOperation final : public Operation {
     [[nodiscard]] bool is_unknown(const wire::RegisterValue& found) const;
     [[nodiscard]] bool can_be_met() const;
     [[nodiscard]] Error too_few() const;
-    void give_up(Error error);
+    /// `is_settled`: a majority has stored a value that no attempt of the call has changed.
+    void give_up(Error error, bool is_settled = false);
     void end();
 
     OperationServices& services_;
@@ -115,6 +128,7 @@ class RegisterOperation final : public Operation {
     std::optional<Error> refusal_;             ///< told to the client once value_ is chosen
     /// A value of this request may still be chosen: what took its place is not chosen yet.
     bool is_in_doubt_ = false;
+    bool is_recalled_ = false;  ///< the register lists the call
     bool replied_ = false;
 };
 

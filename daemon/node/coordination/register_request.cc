@@ -57,9 +57,16 @@ RegisterRequest RegisterRequest::carry(Bytes key) {
     return {carry_op, std::move(key), position};
 }
 
-Result<void> RegisterRequest::prepare(const OperationServices& services) {
+RegisterRequest RegisterRequest::publish(Bytes key) {
+    const Position position = position_of(key);
+    return {publish_op, std::move(key), position};
+}
+
+Result<void> RegisterRequest::prepare(const OperationServices& services,
+                                      const wire::Attempt& attempt) {
     const NodeRuntime& runtime = services.runtime;
     if (!intent_) return {};
+    if (intent_->ttl_ms > 0) intent_->ttl_ms = intent_->ttl_left(attempt);
     if (const NodeId* const behind = runtime.who_lacks(wire::Stores::registers))
         return fail(Code::refused, runtime.name_of(*behind) +
                                        " runs an older release, which cannot store keys with one "
@@ -93,12 +100,15 @@ Result<std::optional<Object>> RegisterRequest::next(const Found& found, std::uin
     const Sibling* const live = live_in(found.object, runtime);
     existed_ = live != nullptr;
     changed_ = false;
+    recalled_round_.reset();
     if (!intent_) return std::nullopt;
     // If there is nothing, the client must have seen that: what it saw may be forgotten since. The
     // round of a forgotten register is shared by the partition, so it rises with other keys too.
     const bool is_still_none =
-        seen_ == found.round || (saw_none_ && seen_ >= found.recorded_round());
-    const bool is_latest = found.object.empty() ? is_still_none : seen_ >= found.round;
+        (saw_none_ || seen_ == found.round) && seen_ >= found.recorded_round();
+    // Older releases gave a key without a value the round of the whole partition.
+    const bool is_same = live ? !saw_none_ && seen_ == found.round : seen_ >= found.round;
+    const bool is_latest = found.object.empty() ? is_still_none : is_same;
     if (intent_->mode == PutMode::context && !is_latest) return changed_since();
     if (intent_->if_absent && live)
         return fail(Code::exists, "the key already has a value; nothing was written");
@@ -182,6 +192,16 @@ Result<void> RegisterRequest::add_to(const Sibling* live, Sibling& sibling) {
 
 // --------------------------------------------------------------------------------------- its reply
 
+CallResult RegisterRequest::result(std::uint64_t round) const {
+    return {round, intent_->kind == WriteIntent::Kind::add ? total_ : std::int64_t{existed_}};
+}
+
+void RegisterRequest::recall(const CallResult& result) {
+    recalled_round_ = result.round;
+    total_ = result.number;
+    existed_ = result.number != 0;
+}
+
 wire::ClientReply RegisterRequest::reply(const OperationServices& services, const Found& now,
                                          std::vector<wire::TraceStep> trace) const {
     const NodeRuntime& runtime = services.runtime;
@@ -190,8 +210,11 @@ wire::ClientReply RegisterRequest::reply(const OperationServices& services, cons
         return wire::StateReply{state.empty() ? Bytes{} : wire::encode(state),
                                 runtime.fence.number() + 1};
     }
-    Clock seen = up_to(std::max(now.round, now.recorded_round()));
-    if (!live_in(now.object, runtime)) seen.add(no_value_mark);
+    const std::uint64_t round = now.object.empty() ? now.recorded_round() : now.round;
+    Clock seen = up_to(recalled_round_.value_or(round));
+    if (recalled_round_ ? intent_->kind == WriteIntent::Kind::remove
+                        : !live_in(now.object, runtime))
+        seen.add(no_value_mark);
     const Bytes context =
         services.token_of({runtime.cluster, position_, std::move(seen), runtime.self()});
     if (!intent_) {

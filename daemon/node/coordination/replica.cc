@@ -167,6 +167,7 @@ PeerStatusCode Replica::store(const wire::WriteRequest& request, std::uint64_t r
     const auto merged = services_.objects.merge_in(slot, *object, request.object, request.fence);
     // Also if it had come by a repair already, which was not noted: this node counts towards W.
     if (merged && !request.late) services_.objects.note_change(request.key);
+    if (merged) services_.registers.unpublished().stored(request.key, *object);
     if (merged) return PeerStatusCode::ok;
     if (merged.error().code == Code::busy)
         return runtime.fence.unsure() ? PeerStatusCode::not_ready : PeerStatusCode::too_old;

@@ -39,7 +39,7 @@ void Watches::on(const std::vector<KeyChange>& changes) {
         if (change.expires_ms != 0)
             expiries_.add(change.key, change.expires_ms);
         else if (change.catches_up)
-            feed_.note_again(change.key);
+            feed_.note_again(change.key, services_.runtime.now.instant, change.written_ms);
         else
             feed_.note(change.key, services_.runtime.now.instant);
     }
@@ -48,7 +48,7 @@ void Watches::on(const std::vector<KeyChange>& changes) {
 }
 
 bool Watches::answered(Waiting& waiting) {
-    wire::WatchReply reply = feed_.page(waiting.request);
+    wire::WatchReply reply = feed_.page(waiting.request, services_.runtime.time());
     const bool begins = waiting.request.feed != reply.feed;
     const bool is_whole = reply.last == feed_.last();
     if (!begins && !reply.lost && is_whole && reply.changes.empty() &&

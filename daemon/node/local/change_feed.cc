@@ -7,7 +7,7 @@ namespace dynamo {
 namespace {
 
 /// What an entry needs besides its key: the nodes of both maps.
-constexpr std::size_t entry_bytes = 160;
+constexpr std::size_t entry_bytes = 168;
 /// One request holds the loop no longer than this takes.
 constexpr std::size_t changes_examined = 10'000;
 constexpr std::size_t changes_returned = 1'000;
@@ -22,21 +22,32 @@ void ChangeFeed::asked(Instant now, std::uint64_t new_id) {
 
 void ChangeFeed::end() { *this = {}; }
 
-bool ChangeFeed::moved(BytesView key) {
+ChangeFeed::Change* ChangeFeed::moved(BytesView key) {
     const auto known = number_.find(key);
-    if (known == number_.end()) return false;
+    if (known == number_.end()) return nullptr;
     // The entry is not made again, so its bytes stay where number_ looks at them.
     auto entry = changes_.extract(known->second);
     entry.key() = known->second = ++last_;
-    changes_.insert(changes_.end(), std::move(entry));
-    return true;
+    return &changes_.insert(changes_.end(), std::move(entry))->second;
 }
 
-void ChangeFeed::add(BytesView key, Instant now) {
+void ChangeFeed::note_again(BytesView key, Instant now, WallMs written_ms) {
+    if (id_ == 0) return;
+    Change* const known = moved(key);
+    if (known == nullptr && written_ms != 0) add(key, now, written_ms);
+    if (known != nullptr && known->written_ms != 0)
+        known->written_ms = std::max(known->written_ms, written_ms);
+}
+
+void ChangeFeed::add(BytesView key, Instant now, WallMs written_ms) {
     if (now >= ends_) return end();
-    if (moved(key)) return;
-    const auto entry = changes_.emplace_hint(changes_.end(), ++last_, key);
-    number_.emplace(entry->second, last_);
+    if (Change* const known = moved(key)) {
+        known->written_ms = written_ms;
+        return;
+    }
+    const auto entry =
+        changes_.emplace_hint(changes_.end(), ++last_, Change{Bytes(key), written_ms});
+    number_.emplace(entry->second.key, last_);
     bytes_ += entry_bytes + key.size();
     while (bytes_ > most_bytes) drop_oldest();
 }
@@ -44,38 +55,49 @@ void ChangeFeed::add(BytesView key, Instant now) {
 void ChangeFeed::drop_oldest() {
     const auto oldest = changes_.begin();
     dropped_ = oldest->first;
-    bytes_ -= entry_bytes + oldest->second.size();
-    number_.erase(oldest->second);
+    bytes_ -= entry_bytes + oldest->second.key.size();
+    number_.erase(oldest->second.key);
     changes_.erase(oldest);
 }
 
-wire::WatchReply ChangeFeed::page(const wire::WatchRequest& request) const {
+wire::WatchReply ChangeFeed::page(const wire::WatchRequest& request, WallMs now) const {
     wire::WatchReply reply{.feed = id_, .last = last_};
     const bool follows = request.feed == id_ && request.after <= last_;
     reply.lost = request.feed != 0 && (!follows || request.after < dropped_);
     if (reply.lost || !follows) return reply;
     if (request.keys.empty())
-        find_prefix(request, reply);
+        find_prefix(request, now, reply);
     else
-        find_keys(request, reply);
+        find_keys(request, now, reply);
     return reply;
 }
 
-void ChangeFeed::find_keys(const wire::WatchRequest& request, wire::WatchReply& reply) const {
+void ChangeFeed::tell(const wire::WatchRequest& request, const Changes::value_type& change,
+                      WallMs now, wire::WatchReply& reply) {
+    const auto& [key, written_ms] = change.second;
+    if (written_ms == 0)
+        reply.changes.push_back({change.first, key});
+    else if (request.repairs)
+        reply.changes.push_back(
+            {change.first, key, static_cast<std::uint64_t>(now - std::min(written_ms, now - 1))});
+}
+
+void ChangeFeed::find_keys(const wire::WatchRequest& request, WallMs now,
+                           wire::WatchReply& reply) const {
     for (const Bytes& key : request.keys)
         if (const auto known = number_.find(key);
             known != number_.end() && known->second > request.after)
-            reply.changes.push_back({known->second, key});
+            tell(request, *changes_.find(known->second), now, reply);
     std::ranges::sort(reply.changes, {}, &wire::ChangedKey::number);
 }
 
-void ChangeFeed::find_prefix(const wire::WatchRequest& request, wire::WatchReply& reply) const {
+void ChangeFeed::find_prefix(const wire::WatchRequest& request, WallMs now,
+                             wire::WatchReply& reply) const {
     std::size_t examined = 0;
     for (auto at = changes_.upper_bound(request.after); at != changes_.end(); ++at) {
         if (examined++ == changes_examined || reply.changes.size() == changes_returned) return;
         reply.last = at->first;
-        if (at->second.starts_with(request.prefix))
-            reply.changes.push_back({at->first, at->second});
+        if (at->second.key.starts_with(request.prefix)) tell(request, *at, now, reply);
     }
     reply.last = last_;
 }

@@ -325,8 +325,20 @@ Result<bool> LocalStore::merge_into(const RecordLocation& slot, Changing& changi
     if (!is_newer) encoded = joined = wire::encode(record.object);
     const auto put = store(slot, changing, encoded);
     if (!put) return std::unexpected(put.error());
-    if (runtime_.is_watched) changes_.push_back({Bytes(slot.key()), true});
+    if (runtime_.is_watched) note_catching_up(slot, record.object);
     return true;
+}
+
+/// A copy that is filled as a whole learns nothing that the other owners have not told.
+void LocalStore::note_catching_up(const RecordLocation& slot, const Object& object) {
+    const Sibling* const last = newest(object);
+    const bool is_repair = last != nullptr && slot.hint_for.is_none() &&
+                           !rebuilding(slot.partition) &&
+                           (runtime_.routes.stable(slot.partition) ||
+                            runtime_.routes.is_synced(runtime_.self(), slot.partition) ||
+                            !runtime_.routes.is_owner(runtime_.self(), slot.partition));
+    changes_.push_back(
+        {Bytes(slot.key()), true, 0, is_repair ? std::max<WallMs>(last->wall_ms, 1) : 0});
 }
 
 Result<bool> LocalStore::merge_given(const RecordLocation& slot, const Object& object,
@@ -570,6 +582,8 @@ Result<bool> LocalStore::erase_hint(const RecordLocation& slot, const Digest& ex
         return std::unexpected(erased.error());
     const auto held = hints_.find(slot.hint_for);
     if (held != hints_.end() && --held->second == 0) hints_.erase(held);
+    // Those who were told of the write here may have read the owners before it had arrived.
+    if (runtime_.is_watched) changes_.push_back({Bytes(slot.key()), true});
     return true;
 }
 

@@ -208,6 +208,7 @@ class LocalStore {
     [[nodiscard]] bool is_invented(const RecordLocation& slot, const Record& record,
                                    const Clock& claimed);
 
+    void note_catching_up(const RecordLocation& slot, const Object& object);
     [[nodiscard]] Result<bool> merge_into(const RecordLocation& slot, Changing& changing,
                                           const Object& object, BytesView encoded);
     /// Gives the record's next write a new actor, which no client can have named.

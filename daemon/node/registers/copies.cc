@@ -152,7 +152,7 @@ void RegisterCopies::work_on(std::uint16_t partition, Job& job) {
     }
     for (const NodeId& node : runtime_.routes.serving(partition)) {
         Source& source = job.sources[node];
-        if (!job.lost && source.done && !source.whole) source = {};
+        if (!job.lost && source.done && (!source.whole || lacks_floor(node, job))) source = {};
         if (source.done || (job.lost && node == runtime_.self())) continue;
         ask(partition, node, source);
     }
@@ -161,10 +161,14 @@ void RegisterCopies::work_on(std::uint16_t partition, Job& job) {
 
 void RegisterCopies::ask(std::uint16_t partition, const NodeId& node, Source& source) {
     if (source.asked == 0) source.asked = runtime_.next_id();
-    const wire::RegisterRowsAsk question{source.asked, partition, source.next};
-    if (node != runtime_.self()) return runtime_.send(node, question);
+    const Floor floor = jobs_.at(partition).floor;
+    const auto question = [&] {
+        return wire::RegisterRowsAsk{source.asked, partition, source.next, floor.ballot,
+                                     floor.forgotten_ms};
+    };
+    if (node != runtime_.self()) return runtime_.send(node, question());
     while (!source.done) {
-        auto reply = voter_.rows({source.asked, partition, source.next});
+        auto reply = voter_.rows(question());
         if (reply.status == wire::PeerStatusCode::storage) return;
         take(partition, jobs_.at(partition), node, reply);
     }
@@ -194,12 +198,26 @@ void RegisterCopies::take(std::uint16_t partition, Job& job, const NodeId& from,
         else if (!voter_.learn(partition, row))
             return;  // asked again later
     }
-    if (job.lost && !voter_.raise_floor(partition, reply.floor)) return;
+    source.floor = {reply.floor, reply.forgotten_ms};
+    if (job.lost && !voter_.raise_floor(partition, source.floor)) return;
+    if (!job.lost && job.floor.joined(source.floor) != job.floor) {
+        job.floor = job.floor.joined(source.floor);
+        job.asks_again = runtime_.now.instant;
+    }
+    // It was asked before the floor was known.
+    if (!job.lost && lacks_floor(from, job))
+        job.asks_again = std::min(job.asks_again, runtime_.now.instant + settle_interval);
     job.lost_ms = std::max(job.lost_ms, reply.lost_ms);
     source.asked = 0;
     source.next = reply.next;
     source.done = reply.next.empty();
     source.whole = source.whole && reply.status == wire::PeerStatusCode::ok;
+}
+
+/// An older release does not raise its floor when it is asked.
+bool RegisterCopies::lacks_floor(const NodeId& node, const Job& job) const {
+    const Floor& floor = job.sources.at(node).floor;
+    return floor.joined(job.floor) != floor && !runtime_.lacks(node, wire::Stores::attempts);
 }
 
 bool RegisterCopies::is_enough(std::uint16_t partition, const Job& job) const {
@@ -211,7 +229,7 @@ bool RegisterCopies::is_enough(std::uint16_t partition, const Job& job) const {
     // An owner that has lost its registers restores them, or reports the loss. If the partition
     // moved on before that, nobody would.
     const auto is_whole = [&](const NodeId& node) {
-        return is_done(node) && job.sources.at(node).whole;
+        return is_done(node) && job.sources.at(node).whole && !lacks_floor(node, job);
     };
     if (!job.lost)
         return is_majority(routes, partition, is_whole) ||

@@ -3,6 +3,7 @@
 //     the ring has changed     a new owner asks a majority of each list in force which registers
 //                              there are, and has each of them written anew by all lists. Whoever
 //                              answers knows the new ring, and refuses coordinators that do not.
+//                              It also brings the highest floor to a majority of each list.
 //                              Only then may its copy of the partition count as complete.
 //     this node has lost its   it copies what so many other owners hold that one of them has seen
 //     registers                each value that was chosen. Until then it does not vote.
@@ -50,6 +51,7 @@ class RegisterCopies {
         Bytes next;
         bool done = false;
         bool whole = true;  ///< it had lost none itself at any of its answers
+        Floor floor;
     };
     struct Job {
         bool lost = false;  ///< this node's registers; otherwise the ring has changed
@@ -62,6 +64,7 @@ class RegisterCopies {
         Instant asks_again;
         WallMs lost_ms = 0;  ///< as other owners report it
         bool is_settled = false;
+        Floor floor;  ///< the highest of all sources
     };
     [[nodiscard]] std::map<std::uint16_t, Job> wanted() const;
     /// Goes on with the jobs that are still wanted by the same lists.
@@ -70,6 +73,7 @@ class RegisterCopies {
     void ask(std::uint16_t partition, const NodeId& node, Source& source);
     void take(std::uint16_t partition, Job& job, const NodeId& from,
               const wire::RegisterRowsReply& reply);
+    [[nodiscard]] bool lacks_floor(const NodeId& node, const Job& job) const;
     [[nodiscard]] bool is_enough(std::uint16_t partition, const Job& job) const;
     /// `or_all_asked`: it is also enough that no owner is left to ask.
     [[nodiscard]] bool has_each_value(std::uint16_t partition, const Job& job,

@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "daemon/node/local/record.h"
 #include "daemon/node/local/shown.h"
+#include "daemon/node/registers/recent_calls.h"
 #include "libdynamo/base/hash.h"
 #include "libdynamo/base/numbers.h"
 
@@ -18,6 +20,10 @@ namespace {
 constexpr std::size_t ballot_bytes = 24;
 constexpr std::size_t head_bytes = 3 * ballot_bytes + 8;
 constexpr std::size_t checksum_bytes = 8;
+/// A register is three ballots, a count, so many ballots, and its object. From format 8 on, this
+/// bit of the count says that `forgotten_ms`, the size of `calls` and `calls` come before the
+/// object.
+constexpr std::uint64_t has_calls_bit = std::uint64_t{1} << 63;
 /// Most bytes of registers in one answer.
 constexpr std::size_t page_bytes = 256u << 10;
 
@@ -82,9 +88,15 @@ Result<Register> RegisterVoter::decode(std::uint16_t partition, BytesView row, B
                   ballot_at(*body, ballot_bytes),
                   {ballot_at(*body, 2 * ballot_bytes), {}, {}}};
     std::size_t at = head_bytes;
-    for (std::uint64_t left = number_at(*body, 3 * ballot_bytes); left > 0; --left) {
+    const std::uint64_t count = number_at(*body, 3 * ballot_bytes);
+    for (std::uint64_t left = count & ~has_calls_bit; left > 0; --left) {
         held.value.before.push_back(ballot_at(*body, at));
         at += ballot_bytes;
+    }
+    if ((count & has_calls_bit) != 0) {
+        held.value.forgotten_ms = static_cast<WallMs>(number_at(*body, at));
+        held.value.calls = Bytes(body->substr(at + 16, number_at(*body, at + 8)));
+        at += 16 + held.value.calls.size();
     }
     held.value.object = Bytes(body->substr(at));
     const std::uint64_t first = first_version(partition);
@@ -110,37 +122,48 @@ Result<Register> RegisterVoter::read(std::uint16_t partition, BytesView row) {
     return *stored ? decode(partition, row, **stored) : Register{};
 }
 
-Result<RegisterBallot> RegisterVoter::floor(std::uint16_t partition) {
+Result<Floor> RegisterVoter::floor(std::uint16_t partition) {
     const Bytes key = register_key(partition);
     const auto stored = runtime_.storage.get(Table::notes(), key);
     if (!stored) return std::unexpected(stored.error());
-    if (!*stored) return RegisterBallot{};
+    if (!*stored) return Floor{};
     const auto body = checked(key, **stored, ballot_bytes);
     if (!body) return std::unexpected(body.error());
-    return ballot_at(*body, 0);
+    const bool has_calls = body->size() >= ballot_bytes + 8;
+    return Floor{ballot_at(*body, 0),
+                 has_calls ? static_cast<WallMs>(number_at(*body, ballot_bytes)) : 0};
 }
 
-Result<void> RegisterVoter::raise_floor(std::uint16_t partition, const RegisterBallot& floor) {
+Result<void> RegisterVoter::raise_floor(std::uint16_t partition, const Floor& floor) {
     const auto present = this->floor(partition);
     if (!present) return std::unexpected(present.error());
-    if (floor <= *present) return {};
+    const Floor raised = present->joined(floor);
+    if (raised == *present) return {};
     Bytes body;
-    append(body, floor);
+    append(body, raised.ballot);
+    append_number(body, static_cast<std::uint64_t>(raised.forgotten_ms));
+    runtime_.outbox.sync = true;
     const Bytes key = register_key(partition);
     return runtime_.storage.put(Table::notes(), key, with_checksum(key, std::move(body)));
 }
 
 Result<void> RegisterVoter::store(std::uint16_t partition, BytesView row, const Register& changed) {
-    if (auto locked = runtime_.storage.lock_out_older_releases(format_with_registers); !locked)
-        return locked;
+    const bool has_calls = !changed.value.calls.empty() || changed.value.forgotten_ms != 0;
+    const unsigned format = has_calls ? format_with_calls : format_with_registers;
+    if (auto locked = runtime_.storage.lock_out_older_releases(format); !locked) return locked;
     Bytes body;
     const auto& before = changed.value.before;
-    body.reserve(head_bytes + before.size() * ballot_bytes + changed.value.object.size() +
-                 checksum_bytes);
+    body.reserve(head_bytes + before.size() * ballot_bytes + 16 + changed.value.calls.size() +
+                 changed.value.object.size() + checksum_bytes);
     for (const RegisterBallot* ballot : {&changed.promised, &changed.accepted, &changed.value.made})
         append(body, *ballot);
-    append_number(body, before.size());
+    append_number(body, before.size() | (has_calls ? has_calls_bit : 0));
     for (const RegisterBallot& ballot : before) append(body, ballot);
+    if (has_calls) {
+        append_number(body, static_cast<std::uint64_t>(changed.value.forgotten_ms));
+        append_number(body, changed.value.calls.size());
+        body += changed.value.calls;
+    }
     body += changed.value.object;
     const Bytes key = register_key(partition, row);
     if (!changed.value.is_none())
@@ -162,6 +185,27 @@ Register RegisterVoter::adopted(const RecordLocation& slot) {
     Bytes encoded = wire::encode(object);
     const RegisterBallot made{runtime_.routes.base(slot.partition), 1, checksum(encoded)};
     return {{}, made, {made, {}, std::move(encoded)}};
+}
+
+std::uint64_t RegisterVoter::deleted_round(const RecordLocation& slot) {
+    const auto record = objects_.read(slot);
+    return record && live_values((*record)->object).empty()
+               ? (*record)->object.clock.top(register_actor)
+               : 0;
+}
+
+bool RegisterVoter::is_published(const Bytes& key) {
+    const RecordLocation slot = RecordLocation::of(runtime_.routes, key);
+    if (!runtime_.routes.serves(runtime_.self(), slot.partition)) return true;
+    const auto held = read(slot.partition, slot.row);
+    if (!held || held->value.is_none()) return held.has_value();
+    const auto record = objects_.read(slot);
+    auto object = wire::decode_object(held->value.object);
+    if (!record || !object) return false;
+    // Tombstone GC may have removed the record of a register that is deleted or has expired.
+    end_versions(*object, runtime_.time());
+    return (*record)->object.clock.top(register_actor) >= held->value.made.round ||
+           (live_values(*object).empty() && (*record)->object.empty());
 }
 
 // ----------------------------------------------------------------------------------------- voting
@@ -193,7 +237,8 @@ wire::RegisterReply RegisterVoter::answer(const RegisterAsk& ask) {
     if (!may_vote(slot.partition)) return reply;
     reply.lost_ms = runtime_.losses.since(slot.partition);
     if (held->promised.is_none() && held->value.is_none()) *held = adopted(slot);
-    held->promised = std::max(held->promised, *floor);
+    if (held->value.is_none()) reply.deleted_round = deleted_round(slot);
+    held->promised = std::max(held->promised, floor->ballot);
     const auto granted = decide(ask, slot, *held);
     if (!granted) {
         reply.status = granted.error().code == Code::storage_full ? PeerStatusCode::full
@@ -204,7 +249,8 @@ wire::RegisterReply RegisterVoter::answer(const RegisterAsk& ask) {
     reply.granted = *granted;
     reply.promised = held->promised;
     reply.accepted = held->accepted;
-    reply.floor = *floor;
+    reply.floor = floor->ballot;
+    reply.forgotten_ms = floor->forgotten_ms;
     if (ask.kind != RegisterAsk::Kind::accept) reply.value = std::move(held->value);
     return reply;
 }
@@ -229,6 +275,7 @@ Result<bool> RegisterVoter::decide(const RegisterAsk& ask, const RecordLocation&
             }
             if (ask.run != runtime_.run || ask.ballot < held.promised) return false;
             held = {std::max(ask.ballot, ask.next), ask.ballot, ask.value};
+            unpublished_.accepted(ask.key, ask.value.made.round);
             done = store(slot.partition, slot.row, held);
             break;
         case RegisterAsk::Kind::remove:
@@ -249,7 +296,9 @@ Result<void> RegisterVoter::remove(const RecordLocation& slot, const Register& h
     const auto merged =
         objects_.merge_in(slot, *object, held.value.object, runtime_.fence.number());
     if (!merged) return std::unexpected(merged.error());
-    if (auto raised = raise_floor(slot.partition, held.accepted); !raised) return raised;
+    if (auto raised = raise_floor(slot.partition, {held.accepted, last_call_ms(held.value)});
+        !raised)
+        return raised;
     runtime_.outbox.sync = true;
     return runtime_.storage.erase(Table::notes(), register_key(slot.partition, slot.row));
 }
@@ -268,17 +317,23 @@ wire::RegisterRowsReply RegisterVoter::rows(const wire::RegisterRowsAsk& ask) {
         auto held = decode(ask.partition, row, stored);
         damaged = damaged || !held;
         if (held && !held->value.is_none()) {
-            size += row.size() + held->value.object.size() + head_bytes;
+            size += row.size() + held->value.object.size() + held->value.calls.size() + head_bytes;
             reply.rows.push_back({Bytes(row), held->accepted, std::move(held->value)});
         }
         return true;
     });
-    const auto floor = this->floor(ask.partition);
-    if (floor) reply.floor = *floor;
+    // The answer shows whether that has worked.
+    if (!ask.floor.is_none()) (void)raise_floor(ask.partition, {ask.floor, ask.forgotten_ms});
+    if (const auto floor = this->floor(ask.partition); floor) {
+        reply.floor = floor->ballot;
+        reply.forgotten_ms = floor->forgotten_ms;
+    } else {
+        damaged = true;
+    }
     // A doubt ends soon, and must not be taken for a loss.
     if (!scanned || runtime_.fence.unsure() || !objects_.lost_registers().is_known())
         reply.status = PeerStatusCode::storage;
-    else if (damaged || !floor || !may_vote(ask.partition))
+    else if (damaged || !may_vote(ask.partition))
         reply.status = PeerStatusCode::not_ready;
     reply.lost_ms = runtime_.losses.since(ask.partition);
     return reply;
@@ -296,8 +351,13 @@ Result<RegisterVoter::Restored> RegisterVoter::restore(std::uint16_t partition) 
         if (chosen == record->object.siblings.end()) return true;
         restored.has_values = restored.has_values || !chosen->tombstone;
         const RegisterBallot made{first_version(partition), chosen->dot.counter, 0};
+        // A record does not say which calls have changed it.
+        const WallMs forgotten_ms =
+            runtime_.who_lacks(wire::Stores::attempts) ? 0 : runtime_.time();
         rows.push_back(
-            {Bytes(row), made, {made, {}, wire::encode(Object{record->object.clock, {*chosen}})}});
+            {Bytes(row),
+             made,
+             {made, {}, wire::encode(Object{record->object.clock, {*chosen}}), {}, forgotten_ms}});
         return true;
     });
     if (!scanned) return std::unexpected(scanned.error());
@@ -310,6 +370,7 @@ Result<void> RegisterVoter::learn(std::uint16_t partition, const wire::RegisterR
     const auto held = read(partition, row.row);
     if (!held) return std::unexpected(held.error());
     if (row.accepted <= held->accepted) return {};
+    unpublished_.accepted(row.row.substr(position_bytes), row.value.made.round);
     return store(partition, row.row, {row.accepted, row.accepted, row.value});
 }
 

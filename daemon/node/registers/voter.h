@@ -9,7 +9,7 @@
 //     accept(ballot, value) ──► stored ◄── a majority: chosen
 //
 //     notes "register/" partition row   promised, accepted, value      row: position, key
-//     notes "register/" partition       the floor: the latest ballot of a register that was removed
+//     notes "register/" partition       the floor: the latest ballot and call of removed registers
 //
 // *Ring change.* While a partition moves, each step needs a majority of each list in force. The new
 // list counts alone when one of its owners has written every register anew under the new ring
@@ -27,10 +27,12 @@
 // Errors:  told by status: storage, full, not_ready
 #pragma once
 
+#include <algorithm>
 #include <functional>
 #include <optional>
 
 #include "daemon/node/local/local_store.h"
+#include "daemon/node/registers/unpublished.h"
 #include "daemon/node/runtime/runtime.h"
 
 namespace dynamo {
@@ -42,6 +44,19 @@ struct Register {
     wire::RegisterValue value;
 };
 
+/// What is left of a partition's removed registers. Fencing tokens rise because it does.
+struct Floor {
+    wire::RegisterBallot ballot;
+    WallMs forgotten_ms = 0;  ///< as in wire::RegisterValue
+    bool operator==(const Floor&) const = default;
+    /// Rounds count by themselves: a ballot of a later ring version may have a lower one.
+    [[nodiscard]] Floor joined(const Floor& other) const {
+        const wire::RegisterBallot& later = ballot < other.ballot ? other.ballot : ballot;
+        return {{later.version, std::max(ballot.round, other.ballot.round), later.run},
+                std::max(forgotten_ms, other.forgotten_ms)};
+    }
+};
+
 /// Returns whether the nodes for which `counts` is true are a majority of each list of owners in
 /// force. If a list has lost its majority for good, all owners that are left must count.
 [[nodiscard]] bool is_majority(const Routes& routes, std::uint16_t partition,
@@ -50,7 +65,7 @@ struct Register {
 class RegisterVoter {
   public:
     RegisterVoter(NodeRuntime& runtime, LocalStore& objects)
-        : runtime_(runtime), objects_(objects) {}
+        : runtime_(runtime), objects_(objects), unpublished_(runtime, *this) {}
 
     /// Decides as a voter. The caller has checked that it serves the partition, by the same ring.
     [[nodiscard]] wire::RegisterReply answer(const wire::RegisterAsk& ask);
@@ -65,8 +80,11 @@ class RegisterVoter {
     /// Too few owners have kept the registers of a partition: takes the last values that were
     /// written to the ordinary records.
     [[nodiscard]] Result<Restored> restore(std::uint16_t partition);
-    [[nodiscard]] Result<void> raise_floor(std::uint16_t partition,
-                                           const wire::RegisterBallot& floor);
+    [[nodiscard]] Result<void> raise_floor(std::uint16_t partition, const Floor& floor);
+
+    [[nodiscard]] UnpublishedRegisters& unpublished() { return unpublished_; }
+    /// Returns false if the ordinary record here shows something else than the register does.
+    [[nodiscard]] bool is_published(const Bytes& key);
 
   private:
     [[nodiscard]] bool may_vote(std::uint16_t partition) const;
@@ -75,7 +93,7 @@ class RegisterVoter {
     /// Returns the version of the ring from which on what is stored here counts.
     [[nodiscard]] std::uint64_t first_version(std::uint16_t partition) const;
     [[nodiscard]] Result<Register> decode(std::uint16_t partition, BytesView row, BytesView stored);
-    [[nodiscard]] Result<wire::RegisterBallot> floor(std::uint16_t partition);
+    [[nodiscard]] Result<Floor> floor(std::uint16_t partition);
     [[nodiscard]] Result<void> store(std::uint16_t partition, BytesView row,
                                      const Register& changed);
     [[nodiscard]] Result<bool> decide(const wire::RegisterAsk& ask, const RecordLocation& slot,
@@ -89,9 +107,11 @@ class RegisterVoter {
     /// Returns what a register begins with: the value of an ordinary key that was written before
     /// keys with its prefix had one winner. All owners with the same record return the same.
     [[nodiscard]] Register adopted(const RecordLocation& slot);
+    [[nodiscard]] std::uint64_t deleted_round(const RecordLocation& slot);
 
     NodeRuntime& runtime_;
     LocalStore& objects_;
+    UnpublishedRegisters unpublished_;
 };
 
 }  // namespace dynamo

@@ -23,6 +23,8 @@ void ClusterTime::heard(const NodeId& from, WallMs theirs, const Now& now) {
     sorted_.insert(offset(theirs, now.instant));
     offsets_[from] = {offset(theirs, now.instant), offset(now.wall_ms, now.instant),
                       now.instant + max_age};
+    if (std::abs(theirs - now.wall_ms) < tolerance_ms && error_ms(now) == 0)
+        confirmed_ = offset(now.wall_ms, now.instant);
 }
 
 void ClusterTime::keep(const std::function<bool(const NodeId&)>& is_member) {
@@ -34,7 +36,7 @@ void ClusterTime::keep(const std::function<bool(const NodeId&)>& is_member) {
 }
 
 WallMs ClusterTime::latest(const Now& now) const {
-    const WallMs time = at(now);
+    const WallMs time = now.wall_ms - errors(now).by_latest;
     if (time >= now.wall_ms) return time;
     const std::int64_t own = offset(now.wall_ms, now.instant);
     // One member that still has the old time after the jump shows that not all have slept.
@@ -45,21 +47,32 @@ WallMs ClusterTime::latest(const Now& now) const {
     return is_refuted ? time : now.wall_ms;
 }
 
-std::int64_t ClusterTime::error_ms(const Now& now) const {
+std::int64_t ClusterTime::dispute_ms(const Now& now) const {
+    const Errors found = errors(now);
+    return found.by_earliest - found.by_latest;
+}
+
+ClusterTime::Errors ClusterTime::errors(const Now& now) const {
     const std::int64_t own = offset(now.wall_ms, now.instant);
     // While all clocks agree, the cost of a request does not grow with the members.
     if (sorted_.empty() || std::max(own - *sorted_.begin(), *sorted_.rbegin() - own) < tolerance_ms)
-        return 0;
+        return {};
     std::vector<std::int64_t> all = {own};
     for (const auto& [node, theirs] : offsets_)
         if (now.instant < theirs.until) all.push_back(theirs.offset);
     std::ranges::sort(all);
-    // Of two in the middle, the one that is closer to this node's counts.
+    const auto error_by = [own](std::int64_t right) {
+        return std::abs(own - right) < tolerance_ms ? 0 : own - right;
+    };
     const std::int64_t low = all[(all.size() - 1) / 2];
     const std::int64_t high = all[all.size() / 2];
-    const std::int64_t median = own - low < high - own ? low : high;
-    const std::int64_t error = own - median;
-    return std::abs(error) < tolerance_ms ? 0 : error;
+    const bool is_split = high - low >= tolerance_ms;
+    const std::int64_t trusted = is_split ? confirmed_.value_or(own) : own;
+    // Of two in the middle, the closer one counts.
+    const std::int64_t median = trusted - low < high - trusted ? low : high;
+    if (is_split && (!confirmed_ || std::abs(median - trusted) >= tolerance_ms))
+        return {error_by(low), error_by(high)};
+    return {error_by(median), error_by(median)};
 }
 
 }  // namespace dynamo

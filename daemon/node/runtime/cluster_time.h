@@ -10,12 +10,17 @@
 // They count for ten minutes. A wall clock also jumps when the whole machine has slept. Until the
 // members are heard again, it is unknown which time is right: an expiry counts from the later one.
 //
+// With an even number of clocks, half may stand against half, as when one of three nodes is down.
+// Then the half counts that agreed with this node before. If there is none, the time is disputed:
+// versions end by the earlier time, and an expiry counts from the later one.
+//
 // Threads: event loop only
 #pragma once
 
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <set>
 
 #include "libdynamo/base/id.h"
@@ -37,16 +42,26 @@ class ClusterTime {
     /// Returns the latest time that may be the right one.
     [[nodiscard]] WallMs latest(const Now& now) const;
     /// Returns by how much this node's clock is ahead of most members; 0 within the tolerance.
-    [[nodiscard]] std::int64_t error_ms(const Now& now) const;
+    [[nodiscard]] std::int64_t error_ms(const Now& now) const { return errors(now).by_earliest; }
+    /// Returns how far apart the two halves are; 0 unless the time is disputed.
+    [[nodiscard]] std::int64_t dispute_ms(const Now& now) const;
 
   private:
+    /// By how much this node's clock is ahead of the times that may be right.
+    struct Errors {
+        std::int64_t by_earliest = 0;
+        std::int64_t by_latest = 0;
+    };
+    [[nodiscard]] Errors errors(const Now& now) const;
+
     struct Heard {
         std::int64_t offset = 0;
         std::int64_t own_offset = 0;  ///< at that time
         Instant until;
     };
     std::map<NodeId, Heard> offsets_;
-    std::multiset<std::int64_t> sorted_;  ///< their offsets
+    std::multiset<std::int64_t> sorted_;     ///< their offsets
+    std::optional<std::int64_t> confirmed_;  ///< the own offset when a member last agreed with it
 };
 
 }  // namespace dynamo

@@ -8,32 +8,40 @@ bool FailureDetector::healthy(const NodeId& node) const {
     return !suspects_.contains(node) && !runtime_.routes.is_lost(node);
 }
 
-bool FailureDetector::heard(const NodeId& node) {
+bool FailureDetector::heard(const NodeId& node, bool is_answer) {
     Peer* const known = peer(node);
     if (!known) return false;
     known->ever_heard = true;
     known->last_heard = runtime_.now.instant;
+    if (!is_answer) {
+        // It is up, so the next probe need not wait for its whole interval.
+        if (const auto suspect = suspects_.find(node); suspect != suspects_.end())
+            suspect->second =
+                std::min(suspect->second, known->last_probe + runtime_.options.probe_interval / 10);
+        return false;
+    }
+    known->last_answer = runtime_.now.instant;
     if (suspects_.erase(node) == 0) return false;
     runtime_.log(Severity::info, runtime_.name_of(node) + " answers again");
     return true;
 }
 
-bool FailureDetector::heard_as_before(const wire::PeerEnvelope& from, Instant now) {
+bool FailureDetector::heard_as_before(const wire::PeerEnvelope& from, bool is_answer, Instant now) {
     const NodeId node = NodeId::from(from.from);
     const auto at = peers_.find(node);
     if (at == peers_.end() || !at->second.ever_heard || at->second.run != from.run ||
         at->second.drained != from.drained || suspects_.contains(node))
         return false;
     at->second.last_heard = now;
+    if (is_answer) at->second.last_answer = now;
     return true;
 }
 
 bool FailureDetector::silent_since(const NodeId& node, Instant asked) {
     Peer* const known = peer(node);
     if (!known) return false;
-    // The node spoke after it was asked, so it is up; the request or its reply was lost, or is
-    // slow.
-    if (known->ever_heard && known->last_heard > asked) return !healthy(node);
+    // The node has answered another request since, so this one or its reply was lost, or is slow.
+    if (known->last_answer > asked) return !healthy(node);
     suspect(node, "does not answer");
     return true;
 }
@@ -81,6 +89,7 @@ void FailureDetector::tick() {
     for (auto& [node, next_probe] : suspects_) {
         if (next_probe > runtime_.now.instant) continue;
         next_probe = runtime_.now.instant + runtime_.options.probe_interval;
+        peers_[node].last_probe = runtime_.now.instant;
         runtime_.send(node, wire::Ping{runtime_.next_id()});
         runtime_.counters.add("liveness.probes");
     }
@@ -103,7 +112,7 @@ void FailureDetector::suspect(const NodeId& node, const char* why) {
     if (!suspects_.emplace(node, runtime_.now.instant).second) return;
     runtime_.counters.add("liveness.suspicions");
     runtime_.log(Severity::warning, runtime_.name_of(node) + " " + why +
-                                        "; fallbacks replace it until it is heard again");
+                                        "; fallbacks replace it until it answers again");
 }
 
 }  // namespace dynamo

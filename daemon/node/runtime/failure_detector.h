@@ -1,9 +1,11 @@
 // The failure detector tracks which peers answer this node; no other node shares this view (paper
 // section 4.8.3).
 //
-//     healthy ──(no answer and nothing else heard since, or connection refused)──► suspected
-//        ▲                                                                             │
-//        └──────────────(anything heard: an answer to a probe, a request)──────────────┘
+//     healthy ──(no answer to this or any later request, or connection refused)──► suspected
+//        ▲                                                                            │
+//        └───────────────────────(an answer, or a new process run)────────────────────┘
+//
+// A peer's own requests prove nothing: it may not hear this node.
 //
 // Only suspected peers are probed; without traffic no node needs to know whether a peer is up.
 // Suspicions are not gossiped and do not change the ring.
@@ -24,13 +26,13 @@ class FailureDetector {
     explicit FailureDetector(NodeRuntime& runtime) : runtime_(runtime) {}
 
     [[nodiscard]] bool healthy(const NodeId& node) const;
-    /// Something arrived from the node. Returns true if it was suspected until now.
-    bool heard(const NodeId& node);
+    /// Something arrived from the node. Returns true if that ends a suspicion.
+    bool heard(const NodeId& node, bool is_answer = true);
     /// The same for a healthy node whose run and state are as they were; otherwise it returns false
     /// and changes nothing. Shards may take steps meanwhile.
-    [[nodiscard]] bool heard_as_before(const wire::PeerEnvelope& from, Instant now);
-    /// A request sent at `asked` is unanswered: the node is suspected, unless it was heard since.
-    /// Returns whether it is suspected after the call.
+    [[nodiscard]] bool heard_as_before(const wire::PeerEnvelope& from, bool is_answer, Instant now);
+    /// A request sent at `asked` is unanswered: the node is suspected, unless it has answered
+    /// since. Returns whether it is suspected after the call.
     bool silent_since(const NodeId& node, Instant asked);
     /// The node's address refuses connections.
     void unreachable(const NodeId& node);
@@ -55,6 +57,8 @@ class FailureDetector {
     struct Peer {
         bool ever_heard = false;
         Instant last_heard;
+        Instant last_answer;
+        Instant last_probe;
         std::uint64_t run = 0;
         bool drained = false;
     };

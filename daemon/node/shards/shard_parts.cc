@@ -24,8 +24,9 @@ ShardParts::ShardParts(NodeRuntime& its_runtime, FailureDetector& failure_detect
       registers(runtime, store),
       register_turns(runtime),
       read_turns(shards),
+      removals(runtime, registers),
       register_copies(runtime, store.lost_registers(), registers, register_turns),
-      services{runtime, store, failure_detector, registers, register_turns, read_turns},
+      services{runtime, store, failure_detector, registers, register_turns, read_turns, removals},
       coordinator(services),
       replica(services) {}
 
@@ -39,7 +40,8 @@ void ShardParts::on_client(ClientHandle client, wire::Request&& request, Now now
     std::visit(
         [&]<typename Request>(Request& body) {
             if constexpr (Coordinated<Request>)
-                coordinator.on(Origin{client, request.id, {}}, std::move(body), request.timeout);
+                coordinator.on(Origin{client, request.id, {}, request.attempt, request.waited},
+                               std::move(body), request.timeout);
         },
         request.body);
 }
@@ -78,7 +80,7 @@ void ShardParts::on_sent(const Outbox& outbox, Instant now) {
 Instant ShardParts::wake_at() const {
     return std::min({coordinator.wake_at(), handoff.wake_at(), record_repair.wake_at(),
                      store.trees().wake_at(), store.index().wake_at(), register_copies.wake_at(),
-                     has_news() ? news_taken + between_news : Instant::max()});
+                     removals.wake_at(), has_news() ? news_taken + between_news : Instant::max()});
 }
 
 }  // namespace dynamo

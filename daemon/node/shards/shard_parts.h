@@ -58,6 +58,7 @@ struct ShardParts {
     RegisterVoter registers;
     RegisterTurns register_turns;
     ReadTurns read_turns;
+    Removals removals;
     RegisterCopies register_copies;
     OperationServices services;
     Coordinator coordinator;

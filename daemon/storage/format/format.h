@@ -25,7 +25,7 @@ enum class BdbFormat { ready, to_be_made };
 /// Version of a directory whose log has no journal: what releases before journals in the log read.
 inline constexpr unsigned format_without_journals = 1;
 inline constexpr unsigned format_with_journals = 2;
-inline constexpr unsigned newest_format = format_with_replication;
+inline constexpr unsigned newest_format = format_with_calls;
 /// Returns the directory's version; 0 if it has none, or the file is damaged.
 [[nodiscard]] unsigned format_of(const std::filesystem::path& directory);
 /// Replaces the version; returns when that is on the disk.

@@ -237,6 +237,10 @@ bool Channel::send(EndpointIndex endpoint, const wire::Frames& frames) {
 bool Channel::has(EndpointIndex endpoint) const { return parts_->connections.contains(endpoint); }
 
 void Channel::close(EndpointIndex endpoint) {
+    parts_->notice_fork();
+    if (const auto found = parts_->connections.find(endpoint);
+        found != parts_->connections.end() && found->second.connected)
+        found->second.dealer->reset_on_close();
     parts_->connections.erase(endpoint);
     std::erase_if(parts_->early, [&](const Event& event) { return event.endpoint == endpoint; });
 }

@@ -63,7 +63,7 @@ class Channel {
     [[nodiscard]] bool send(EndpointIndex endpoint, const wire::Frames& frames);
     /// Returns whether it is connected, connecting, or about to be reported as `closed`.
     [[nodiscard]] bool has(EndpointIndex endpoint) const;
-    /// Closes the connection; no more events come from it until it is connected again. Ignores
+    /// Resets the connection; no more events come from it until it is connected again. Ignores
     /// unknown endpoints.
     void close(EndpointIndex endpoint);
 

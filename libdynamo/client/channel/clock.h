@@ -8,9 +8,6 @@
 namespace dynamo {
 
 /// Returns the present time; it never goes back.
-[[nodiscard]] inline Instant steady_now() {
-    const auto since = std::chrono::steady_clock::now().time_since_epoch();
-    return Instant{std::chrono::duration_cast<Duration>(since)};
-}
+[[nodiscard]] Instant steady_now();
 
 }  // namespace dynamo

@@ -223,6 +223,13 @@ void Dealer::read_monitor() {
     }
 }
 
+void Dealer::reset_on_close() {
+    look();
+    if (fate_ != Fate::unchanged || tcp_ < 0 || !context_->is_own()) return;
+    const linger at_once{.l_onoff = 1, .l_linger = 0};
+    (void)::setsockopt(tcp_, SOL_SOCKET, SO_LINGER, &at_once, sizeof at_once);
+}
+
 bool Dealer::send(const wire::Frames& frames) {
     if (!dealer_ || !send_part(dealer_.get(), wire::magic, ZMQ_SNDMORE)) return false;
     // From here on the message may have been sent, so the result must not deny it.

@@ -74,6 +74,8 @@ class Dealer {
     /// Returns the descriptors to wait for until there may be news, or nothing when there is news
     /// already.
     [[nodiscard]] std::vector<pollfd> awaited();
+    /// Makes the kernel drop what it has not delivered when the connection is closed.
+    void reset_on_close();
     /// The peer has hung up, and libzmq is about to notice it: call look() again soon.
     void hang_up() { hung_up_ = true; }
     [[nodiscard]] bool hung_up() const { return hung_up_ && fate_ == Fate::unchanged; }

@@ -36,14 +36,20 @@ void Endpoints::avoid(EndpointIndex index, Instant now) {
 void Endpoints::suspect(EndpointIndex index, Instant now) {
     if (!all_[index].silent) ++silent_;
     all_[index].silent = true;
+    all_[index].silent_since = std::min(all_[index].silent_since, now);
     // Many requests notice the same failure; it counts once.
     if (all_[index].avoid_until <= now) avoid(index, now);
+}
+
+void Endpoints::shun(EndpointIndex index, Instant now) {
+    all_[index].shunned_until = now + avoided_for;
 }
 
 void Endpoints::hear(EndpointIndex index, Instant now) {
     Endpoint& endpoint = all_[index];
     if (endpoint.silent) --silent_;
     endpoint.silent = false;
+    endpoint.silent_since = Instant::max();
     endpoint.failures = 0;
     endpoint.avoid_until = Instant{};
     endpoint.heard = now;

@@ -13,14 +13,28 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "libdynamo/base/address.h"
+#include "libdynamo/base/remote_clock.h"
 #include "libdynamo/base/time.h"
 #include "libdynamo/client/session/distance.h"
 
 namespace dynamo {
+
+/// What a daemon has said in answer to `hello`, on the present connection.
+struct Greeting {
+    Instant at;
+    RemoteClock clock;     ///< unknown for a release that knows no deadlines
+    WallMs time_ms = 0;    ///< cluster time
+    bool resends = false;  ///< its cluster can recognize a write that is sent again
+
+    [[nodiscard]] WallMs cluster_time(Instant now) const {
+        return time_ms + static_cast<WallMs>(in_milliseconds(now - at));
+    }
+};
 
 struct Endpoint {
     enum class State : std::uint8_t { idle, connecting, connected };
@@ -31,15 +45,21 @@ struct Endpoint {
     Instant heard;          ///< when it last answered
     Instant used;           ///< when something was last sent to it
     Instant avoid_until;    ///< it failed: until then other endpoints come first
+    Instant shunned_until;  ///< the same, although it answers: it cannot reach its peers
+    Instant silent_since = Instant::max();
     unsigned failures = 0;  ///< in a row
     bool silent = false;    ///< it took a request and has not answered since, or announced its stop
     bool probing = false;   ///< a probe was sent and not answered yet
     bool locked = false;    ///< it refused the last connection because of a key
     bool is_remote = false;  ///< in another zone than the client
     Distance distance;
-    std::vector<std::uint64_t> waiting;  ///< requests held until it is connected
+    std::optional<Greeting> greeting;
+    std::vector<std::uint64_t>
+        waiting;  ///< requests held until it is connected, writes until it is greeted
 
-    [[nodiscard]] bool is_healthy(Instant now) const { return !silent && avoid_until <= now; }
+    [[nodiscard]] bool is_healthy(Instant now) const {
+        return !silent && avoid_until <= now && shunned_until <= now;
+    }
 };
 
 class Endpoints {
@@ -55,6 +75,8 @@ class Endpoints {
     void avoid(EndpointIndex index, Instant now);
     /// Called when it took a request and did not answer.
     void suspect(EndpointIndex index, Instant now);
+    /// Called when it could not serve a request that another endpoint has served.
+    void shun(EndpointIndex index, Instant now);
     /// Called when it answered.
     void hear(EndpointIndex index, Instant now);
     /// Called when it announced its stop: it gets no more requests until it answers a probe

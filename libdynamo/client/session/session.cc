@@ -46,11 +46,10 @@ bool is_elsewhere(const Error& error) {
     return error.code == Code::wrong_cluster || error.code == Code::unreachable;
 }
 
-/// Returns whether the daemon reports that it did nothing and another one may succeed.
-bool did_nothing(const Error& error) {
-    return error.applied == Applied::no &&
-           (error.code == Code::busy || error.code == Code::not_joined || is_elsewhere(error) ||
-            error.code == Code::too_few_nodes);
+/// Returns whether the daemon could not reach enough nodes. That may be its own fault.
+bool is_cut_off(const Error& error) {
+    return error.code == Code::too_few_nodes || error.code == Code::quorum_not_met ||
+           error.code == Code::timed_out;
 }
 
 // A connection in the same region takes less. After a longer one the next endpoint is tried as
@@ -88,9 +87,10 @@ std::size_t bytes_of(const wire::ClientRequest& request) {
         request);
 }
 
-Session::Session(ClientOptions options)
+Session::Session(ClientOptions options, std::uint64_t seed)
     : options_(std::move(options)),
       timeout_(std::max(options_.timeout, std::chrono::milliseconds(1))),
+      random_(seed),
       router_(options_.routing, options_.seeds, options_.zone),
       endpoints_(router_.endpoints()) {
     DYN_CHECK(!options_.seeds.empty());
@@ -112,8 +112,13 @@ Session::Ticket Session::submit_to(const std::string& address, wire::ClientReque
 }
 
 void Session::cancel(Ticket ticket, Instant now) {
-    if (requests_.contains(ticket))
-        complete(ticket, fail(Code::cancelled, "the request was cancelled"), {}, now);
+    const auto found = requests_.find(ticket);
+    if (found == requests_.end()) return;
+    Request& request = found->second;
+    // Who cancels does not want to wait, not even for the end of a window.
+    if (request.write) request.write->close(request.write->last());
+    if (request.outcome) return dispatch(ticket, now);
+    complete(ticket, fail(Code::cancelled, "the request was cancelled"), {}, now);
 }
 
 Session::Ticket Session::start(Purpose purpose, wire::ClientRequest&& body,
@@ -125,6 +130,10 @@ Session::Ticket Session::start(Purpose purpose, wire::ClientRequest&& body,
     request.pinned = pinned;
     request.timeout = timeout > Duration{0} ? timeout : timeout_;
     request.deadline = now + request.timeout;
+    if (const wire::Traits traits = wire::traits_of(request.body);
+        traits.changes == Changes::records && !traits.repeatable)
+        request.write.emplace(options_.resend_unknown ? 1 + random_.below(wire::max_client_number)
+                                                      : 0);
     const bool is_hello = std::holds_alternative<wire::HelloRequest>(request.body);
     if (options_.cluster.empty() || !cluster_.empty() || is_hello) {
         if (!ask_owners(ticket, request, now)) dispatch(ticket, now);
@@ -151,10 +160,12 @@ std::optional<EndpointIndex> Session::next_for(const Request& request, Instant n
 
 void Session::dispatch(Ticket ticket, Instant now) {
     Request& request = requests_.at(ticket);
+    request.paused = false;
+    if (request.write && holds_back(ticket, request, now)) return;
     const auto index = next_for(request, now);
     if (!index) return on_exhausted(ticket, request, now);
     request.tried.push_back(*index);
-    if (endpoints_[*index].state == Endpoint::State::connected)
+    if (is_ready(*index, request, now))
         send(ticket, *index, now);
     else
         wait_for(ticket, *index, now);
@@ -183,6 +194,7 @@ bool Session::ask_owners(Ticket ticket, Request& request, Instant now) {
 
 void Session::send(Ticket ticket, EndpointIndex index, Instant now) {
     Request& request = requests_.at(ticket);
+    if (request.write) return send_write(ticket, request, index, now);
     attempt(ticket, request, index, now);
     set_wake(ticket, request, silent_from(request));
 }
@@ -235,6 +247,7 @@ void Session::on_closed(EndpointIndex index, const std::string& reason,
         attempts_.erase(found);
         Request& request = requests_.at(ticket);
         std::erase(request.sent, id);
+        if (request.write) request.write->close(id);
         request.waiting_on = index;
         // The daemon may be running again meanwhile.
         request.again = true;
@@ -252,20 +265,28 @@ void Session::on_closed(EndpointIndex index, const std::string& reason,
 void Session::on_lost(std::uint64_t id, const std::string& reason, Instant now) {
     const auto found = attempts_.find(id);
     if (found == attempts_.end()) return;
-    const auto [ticket, index, sent_at, op] = found->second;
+    const Ticket ticket = found->second.ticket;
+    const EndpointIndex index = found->second.endpoint;
     attempts_.erase(found);
     Request& request = requests_.at(ticket);
     std::erase(request.sent, id);
     request.unknown = true;
     note(request, index, reason + " before it answered");
+    if (request.write) return go_on(ticket, request, now);
     if (!request.sent.empty() || request.waiting_on) return;
-    if (!may_repeat(request))
+    if (!may_repeat(request) || request.purpose == Purpose::probe)
         return complete(ticket, std::unexpected(unanswered(request, false)), {}, now);
     request.again = true;
     dispatch(ticket, now);
 }
 
 void Session::on_reply(EndpointIndex index, wire::Reply reply, Instant now) {
+    take_reply(index, std::move(reply), now);
+    if (!endpoints_[index].waiting.empty()) send_waiting(index, now);
+}
+
+// NOLINTNEXTLINE(*-rvalue-reference-param-not-moved): its body is moved
+void Session::take_reply(EndpointIndex index, wire::Reply&& reply, Instant now) {
     endpoints_.hear(index, now);
     if (reply.drained) endpoints_.leave_alone(index, now);
     if (reply.ring > newest_seen_) {
@@ -280,6 +301,7 @@ void Session::on_reply(EndpointIndex index, wire::Reply reply, Instant now) {
     Request& request = requests_.at(ticket);
     std::erase(request.sent, reply.id);
     endpoints_[index].distance.add(now - attempt.sent_at, now);
+    if (attempt.op == wire::HelloRequest::op) on_greeting(attempt, reply.body, now);
     if (auto* got = std::get_if<wire::GetReply>(&reply.body);
         got && request.reads && OwnerReads::is_copy(*got)) {
         on_copy(ticket, request, attempt, std::move(*got), now);
@@ -289,8 +311,15 @@ void Session::on_reply(EndpointIndex index, wire::Reply reply, Instant now) {
 
     const auto* failure = std::get_if<wire::ErrorReply>(&reply.body);
     const auto* hello = std::get_if<wire::HelloReply>(&reply.body);
-    if (failure)
-        on_error(ticket, request, index, wire::to_error(*failure), now);
+    if (request.write && (!failure || wire::to_error(*failure).applied == Applied::no))
+        request.write->close(reply.id);
+    if (!failure)
+        for (const EndpointIndex unable : request.unable)
+            if (unable != index) endpoints_.shun(unable, now);
+    if (failure && request.write)
+        on_write_error(request, attempt, *failure, now);
+    else if (failure)
+        on_error(ticket, request, index, error_of(*failure, index), now);
     else if (hello && hello->cluster.empty() && request.purpose == Purpose::hello)
         on_error(ticket, request, index,
                  {Code::not_joined, hello->node + " at " + endpoints_[index].address +
@@ -325,13 +354,31 @@ void Session::time_reply(const Request& request, Instant sent_at, const wire::Cl
             response_time_.wasted(version.value.size() * request.sent.size());
 }
 
+Error Session::error_of(const wire::ErrorReply& reply, EndpointIndex index) const {
+    Error error = wire::to_error(reply);
+    if (error.node.empty()) error.node = endpoints_[index].address;
+    return error;
+}
+
+bool Session::did_nothing(const Error& error) {
+    return error.applied == Applied::no &&
+           (error.code == Code::busy || error.code == Code::not_joined || is_elsewhere(error) ||
+            error.code == Code::too_few_nodes);
+}
+
+void Session::note_refusal(Request& request, EndpointIndex index, const Error& error, Instant now) {
+    if (error.code == Code::busy) request.again = true;
+    if (error.code == Code::not_joined || is_elsewhere(error)) endpoints_.avoid(index, now);
+    if (is_cut_off(error)) request.unable.push_back(index);
+}
+
 void Session::on_error(Ticket ticket, Request& request, EndpointIndex index, Error error,
                        Instant now) {
     if (error.node.empty()) error.node = endpoints_[index].address;
-    if (!did_nothing(error) || request.purpose == Purpose::probe)
+    const bool goes_on = did_nothing(error) || (is_quick(request.body) && is_cut_off(error));
+    if (!goes_on || request.purpose == Purpose::probe)
         return complete(ticket, std::unexpected(std::move(error)), endpoints_[index].address, now);
-    if (error.code == Code::busy) request.again = true;
-    if (error.code == Code::not_joined || is_elsewhere(error)) endpoints_.avoid(index, now);
+    note_refusal(request, index, error, now);
     request.answer = std::move(error);
     // Another attempt of a read may still be answered.
     if (request.sent.empty() && !request.waiting_on) dispatch(ticket, now);
@@ -355,11 +402,9 @@ void Session::tick(Instant now) {
 }
 
 void Session::on_woken(Ticket ticket, Request& request, Instant now) {
+    if (request.outcome) return dispatch(ticket, now);
     if (now >= request.deadline) return on_deadline(ticket, request, now);
-    if (request.paused) {
-        request.paused = false;
-        return dispatch(ticket, now);
-    }
+    if (request.paused) return dispatch(ticket, now);
     if (request.waiting_on) return on_slow_connect(ticket, request, now);
     on_silence(ticket, request, now);
 }
@@ -377,14 +422,17 @@ void Session::on_silence(Ticket ticket, Request& request, Instant now) {
     if (early && !wire::traits_of(request.body).repeatable)
         return set_wake(ticket, request, request.patient_until);
     // The attempts stay open: the first answer ends the request.
-    if (!may_repeat(request) || !next_for(request, now))
+    if (!may_repeat(request) || (!request.again && !next_for(request, now)))
         return set_wake(ticket, request, request.deadline);
     response_time_.repeated();
     dispatch(ticket, now);
 }
 
 void Session::on_exhausted(Ticket ticket, Request& request, Instant now) {
-    if (!request.sent.empty()) return set_wake(ticket, request, request.deadline);
+    // A node that was killed may be back within the timeout.
+    if (request.write && request.unknown) request.again = true;
+    if (!request.sent.empty() && !(request.write && request.again))
+        return set_wake(ticket, request, request.deadline);
     if (request.purpose == Purpose::caller && request.answer &&
         request.answer->code == Code::not_joined && may_learn_ring(now)) {
         // A daemon that does not serve clients may know the members that do.
@@ -399,17 +447,25 @@ void Session::on_exhausted(Ticket ticket, Request& request, Instant now) {
         request.tried.clear();
         return set_wake(ticket, request, now + pause);
     }
+    if (!request.sent.empty()) return set_wake(ticket, request, request.deadline);
     complete(ticket, std::unexpected(unanswered(request, false)), {}, now);
 }
 
 void Session::on_deadline(Ticket ticket, Request& request, Instant now) {
+    std::vector<EndpointIndex> to_reset;
     for (const auto id : request.sent) {
         const Attempt attempt = attempts_.at(id);
-        if (endpoints_[attempt.endpoint].heard < attempt.sent_at)
-            endpoints_.suspect(attempt.endpoint, now);
+        const Endpoint& endpoint = endpoints_[attempt.endpoint];
         note(request, attempt.endpoint, "did not answer");
+        if (endpoint.heard >= attempt.sent_at) continue;
+        endpoints_.suspect(attempt.endpoint, now);
+        // A release that knows no deadlines would make the write whenever the kernel delivers it.
+        if (request.write && endpoint.greeting && !endpoint.greeting->clock.is_known())
+            to_reset.push_back(attempt.endpoint);
     }
-    if (request.waiting_on) {
+    if (request.waiting_on && endpoints_[*request.waiting_on].state == Endpoint::State::connected) {
+        note(request, *request.waiting_on, "did not answer");
+    } else if (request.waiting_on) {
         // A connection that takes this long is closed; otherwise later requests would wait for it
         // too.
         const EndpointIndex index = *request.waiting_on;
@@ -423,16 +479,26 @@ void Session::on_deadline(Ticket ticket, Request& request, Instant now) {
         }
     }
     complete(ticket, std::unexpected(unanswered(request, true)), {}, now);
+    for (const EndpointIndex index : to_reset) {
+        outbox_.closes.push_back(index);
+        on_closed(index, "was given up", {}, now);
+    }
 }
 
 // ----------------------------------------------------------------------------------- the end
 
 void Session::complete(Ticket ticket, Result<wire::ClientReply>&& result, std::string address,
                        Instant now) {
-    const auto taken = requests_.extract(ticket);
+    const auto found = requests_.find(ticket);
+    if (Request& open = found->second; open.write && now < open.write->open_until()) {
+        open.outcome = {ticket, std::move(result), std::move(address)};
+        open.waiting_on.reset();
+        return set_wake(ticket, open, open.write->open_until());
+    }
+    const auto taken = requests_.extract(found);
     const Request& request = taken.mapped();
-    // With resend_unknown an earlier attempt may have been applied although the last one was not.
-    const bool maybe = request.unknown || !request.sent.empty();
+    // An earlier attempt may have been applied although the last one was not.
+    const bool maybe = request.is_in_doubt();
     if (!result && !changes_something(request.body))
         result.error().applied = Applied::no;
     else if (!result && maybe)
@@ -451,6 +517,7 @@ void Session::complete(Ticket ticket, Result<wire::ClientReply>&& result, std::s
             return on_ring(result, now);
         case Purpose::probe:
             endpoints_[*request.pinned].probing = false;
+            if (!result) send_waiting(*request.pinned, now);
             return;
     }
 }
@@ -494,13 +561,12 @@ void Session::note(Request& request, EndpointIndex index, std::string what) {
 }
 
 bool Session::may_repeat(const Request& request) const {
-    const wire::Traits traits = wire::traits_of(request.body);
-    return traits.repeatable || (options_.resend_unknown && !traits.adds_up);
+    return request.write ? request.write->may_resend() : wire::traits_of(request.body).repeatable;
 }
 
 Error Session::unanswered(const Request& request, bool deadline) const {
-    const bool maybe =
-        changes_something(request.body) && (request.unknown || !request.sent.empty());
+    const bool maybe = changes_something(request.body) && request.is_in_doubt();
+    if (request.doubt) return *request.doubt;
     if (request.answer && !maybe) return *request.answer;
 
     std::string who;
@@ -513,7 +579,10 @@ Error Session::unanswered(const Request& request, bool deadline) const {
         if (end != std::string::npos) advice = failure.what.substr(end);
     }
     if (request.held) who = "no seed has returned the name of its cluster";
-    if (request.answer) who += (who.empty() ? "" : "; ") + request.answer->message;
+    // What it says after that is only about its own attempt.
+    if (request.answer)
+        who += (who.empty() ? "" : "; ") +
+               request.answer->message.substr(0, request.answer->message.find("; "));
     if (deadline) who += " within " + text_of(request.timeout);
     if (maybe)
         return {Code::timed_out, who + "; " + unknown_outcome(request.body), node, Applied::maybe};
@@ -543,9 +612,13 @@ const std::string& Session::address_of(EndpointIndex index) const {
 
 // How requests wait for a connection, and go elsewhere when it does not come.
 
-void Session::connect(EndpointIndex index, Instant now) {
-    endpoints_[index].state = Endpoint::State::connecting;
-    endpoints_[index].connecting_since = now;
+void Session::prepare(EndpointIndex index, Instant now) {
+    Endpoint& endpoint = endpoints_[index];
+    if (endpoint.state == Endpoint::State::connected) return greet(index, now);
+    if (endpoint.state == Endpoint::State::connecting) return;
+    endpoint.state = Endpoint::State::connecting;
+    endpoint.connecting_since = now;
+    endpoint.greeting.reset();
     outbox_.connects.push_back(index);
 }
 
@@ -554,7 +627,7 @@ void Session::wait_for(Ticket ticket, EndpointIndex index, Instant now) {
     Endpoint& endpoint = endpoints_[index];
     request.waiting_on = index;
     endpoint.waiting.push_back(ticket);
-    if (endpoint.state == Endpoint::State::idle) connect(index, now);
+    prepare(index, now);
     request.patient_until = now + (request.deadline - now) / 4;
     set_wake(ticket, request, std::min(request.patient_until, now + usual_connect));
 }
@@ -563,10 +636,22 @@ void Session::on_connected(EndpointIndex index, Instant now) {
     Endpoint& endpoint = endpoints_[index];
     endpoint.state = Endpoint::State::connected;
     endpoint.locked = false;
-    for (const Ticket ticket : std::exchange(endpoint.waiting, {}))
-        if (const auto found = requests_.find(ticket);
-            found != requests_.end() && found->second.waiting_on == index)
+    send_waiting(index, now);
+}
+
+void Session::send_waiting(EndpointIndex index, Instant now) {
+    if (endpoints_[index].state != Endpoint::State::connected) return;
+    for (const Ticket ticket : std::exchange(endpoints_[index].waiting, {})) {
+        const auto found = requests_.find(ticket);
+        if (found == requests_.end() || found->second.waiting_on != index) continue;
+        // Its timer is about to end it.
+        if (found->second.write && now >= found->second.deadline) continue;
+        if (is_ready(index, found->second, now))
             send(ticket, index, now);
+        else
+            endpoints_[index].waiting.push_back(ticket);
+    }
+    if (!endpoints_[index].waiting.empty()) greet(index, now);
 }
 
 void Session::on_refused(EndpointIndex index, const std::string& reason, Instant now, Code code) {
@@ -591,17 +676,22 @@ void Session::release_waiting(EndpointIndex index, const std::string& reason, In
 void Session::on_slow_connect(Ticket ticket, Request& request, Instant now) {
     const EndpointIndex index = *request.waiting_on;
     const auto other = next_for(request, now);
-    if (!other) return set_wake(ticket, request, request.deadline);
-    if (now < request.patient_until) {
+    // An endpoint that has refused a write may take it by now.
+    const bool has_next_round =
+        request.write && request.tried.size() > 1 && (request.again || request.unknown);
+    if (!other && !has_next_round) return set_wake(ticket, request, request.deadline);
+    const bool is_connected = endpoints_[index].state == Endpoint::State::connected;
+    if (now < request.patient_until || is_connected || !other) {
         // The connection may still come. Another endpoint is connected too, and the request goes to
         // the first that is ready.
-        if (endpoints_[*other].state == Endpoint::State::connected) {
+        if (!other || now >= request.patient_until || is_ready(*other, request, now)) {
+            note(request, index, is_connected ? "did not answer" : "did not take the connection");
             endpoints_.suspect(index, now);
             request.waiting_on.reset();
             request.again = true;
             return dispatch(ticket, now);
         }
-        if (endpoints_[*other].state == Endpoint::State::idle) connect(*other, now);
+        prepare(*other, now);
         return set_wake(ticket, request, std::min(request.patient_until, now + usual_connect / 10));
     }
     const Duration spent = now - endpoints_[index].connecting_since;
@@ -655,14 +745,15 @@ void Session::learn(const RingState& ring, Instant now) {
     refresh_due_ = now + options_.ring_refresh;
 }
 
+void Session::greet(EndpointIndex index, Instant now) {
+    if (!std::exchange(endpoints_[index].probing, true))
+        start(Purpose::probe, wire::HelloRequest{options_.program}, index, now);
+}
+
 void Session::probe(Instant now) {
-    const auto ask = [&](EndpointIndex index) {
-        if (!std::exchange(endpoints_[index].probing, true))
-            start(Purpose::probe, wire::HelloRequest{options_.program}, index, now);
-    };
     if (const EndpointIndex silent = endpoints_.to_probe(now); silent != endpoints_.count())
-        ask(silent);
-    while (const auto index = router_.take_unmeasured()) ask(*index);
+        greet(silent, now);
+    while (const auto index = router_.take_unmeasured()) greet(*index, now);
 }
 
 void Session::close_unused(Instant now) {

@@ -4,17 +4,17 @@
 // outbox. A request lives through
 //
 //     submit -> [held until the cluster's name is checked] -> an endpoint is chosen
-//            -> [waiting: the endpoint is not connected yet; nothing has been sent]
+//            -> [waiting: the endpoint is not connected or greeted yet; nothing has been sent]
 //            -> sent -> reply | closed | timeout -> completed, or another endpoint is chosen
 //
 // Another endpoint is chosen:
 // - always, while the request was only waiting;
 // - when the daemon reports that it did nothing (`busy`, `not_joined`, `too_few_nodes`);
-// - after a closed connection or a timeout, if the request changes nothing or the caller allows it
-//   (`resend_unknown`);
+// - after a closed connection or a timeout; for a write only if the caller allows it
+//   (`resend_unknown`), and after the window of its last attempt (write_call.h);
 // - for a read, soon after its answer is late, if the endpoint has been silent since.
 // A get first goes to R owners at once, if they are connected (owner_reads.h).
-// A write that was sent and whose answer is lost ends as timed_out, Applied::maybe.
+// A write that fails while one of its attempts may be applied ends with Applied::maybe.
 //
 // Threads: one owner at a time
 // Errors:  every ticket completes exactly once, with a reply or an error that names the endpoint
@@ -23,10 +23,12 @@
 #include <optional>
 #include <unordered_map>
 
+#include "libdynamo/base/random.h"
 #include "libdynamo/base/timers.h"
 #include "libdynamo/client/session/owner_reads.h"
 #include "libdynamo/client/session/response_time.h"
 #include "libdynamo/client/session/router.h"
+#include "libdynamo/client/session/write_call.h"
 #include "libdynamo/wire/frames.h"
 
 namespace dynamo {
@@ -65,8 +67,11 @@ class Session {
         }
     };
 
-    /// `options.seeds` are canonical addresses ("host:port"), at least one.
-    explicit Session(ClientOptions options);
+    /// `options.seeds` are canonical addresses ("host:port"), at least one. No other session
+    /// has the same `seed`.
+    Session(ClientOptions options, std::uint64_t seed);
+    /// This is a forked process: the writes in flight are left to the parent.
+    void on_fork(std::uint64_t seed);
 
     /// `timeout`: 0 is that of the options.
     Ticket submit(wire::ClientRequest request, Instant now, Duration timeout = {});
@@ -131,13 +136,20 @@ class Session {
         std::vector<Failure> failures;  ///< the latest one of each endpoint
         std::optional<Error> answer;    ///< the latest error that a daemon returned
         std::optional<OwnerReads> reads;
-        EndpointIndex reader = 0;  ///< the owner that was asked for the versions
+        EndpointIndex reader = 0;           ///< the owner that was asked for the versions
+        std::vector<EndpointIndex> unable;  ///< they could not reach enough nodes
+        std::optional<WriteCall> write;
+        std::optional<Error> doubt;         ///< the first error that said "may be applied"
+        std::optional<Completion> outcome;  ///< waits for the window of the last attempt
+
+        [[nodiscard]] bool is_in_doubt() const { return unknown || !sent.empty(); }
     };
     struct Attempt {
         Ticket ticket = 0;
         EndpointIndex endpoint = 0;
         Instant sent_at;
         std::string_view op;
+        bool is_resend = false;
     };
 
     Ticket start(Purpose purpose, wire::ClientRequest&& body, std::optional<EndpointIndex> pinned,
@@ -150,11 +162,26 @@ class Session {
     void attempt(Ticket ticket, Request& request, EndpointIndex index, Instant now);
     void on_copy(Ticket ticket, Request& request, const Attempt& attempt, wire::GetReply copy,
                  Instant now);
-    void connect(EndpointIndex index, Instant now);
+    /// Connects or greets the endpoint.
+    void prepare(EndpointIndex index, Instant now);
+    void greet(EndpointIndex index, Instant now);
+    void send_waiting(EndpointIndex index, Instant now);
     void wait_for(Ticket ticket, EndpointIndex index, Instant now);
     void set_wake(Ticket ticket, Request& request, Instant at);
     [[nodiscard]] Instant silent_from(const Request& request) const;
 
+    // Writes (session_writes.cc).
+    [[nodiscard]] bool is_ready(EndpointIndex index, const Request& request, Instant now) const;
+    void on_greeting(const Attempt& attempt, const wire::ClientReply& reply, Instant now);
+    void send_write(Ticket ticket, Request& request, EndpointIndex index, Instant now);
+    /// Returns false if the next attempt may be sent. Otherwise the request waits, or has ended.
+    [[nodiscard]] bool holds_back(Ticket ticket, Request& request, Instant now);
+    void on_write_error(Request& request, const Attempt& attempt, const wire::ErrorReply& reply,
+                        Instant now);
+    /// An attempt has ended without success.
+    void go_on(Ticket ticket, Request& request, Instant now);
+
+    void take_reply(EndpointIndex index, wire::Reply&& reply, Instant now);
     void on_woken(Ticket ticket, Request& request, Instant now);
     void on_slow_connect(Ticket ticket, Request& request, Instant now);
     void on_silence(Ticket ticket, Request& request, Instant now);
@@ -165,6 +192,10 @@ class Session {
     void time_reply(const Request& request, Instant sent_at, const wire::ClientReply& reply,
                     Instant now);
     void on_error(Ticket ticket, Request& request, EndpointIndex index, Error error, Instant now);
+    [[nodiscard]] Error error_of(const wire::ErrorReply& reply, EndpointIndex index) const;
+    void note_refusal(Request& request, EndpointIndex index, const Error& error, Instant now);
+    /// Returns whether the daemon reports that it did nothing and another one may succeed.
+    [[nodiscard]] static bool did_nothing(const Error& error);
 
     void complete(Ticket ticket, Result<wire::ClientReply>&& result, std::string address,
                   Instant now);
@@ -184,6 +215,7 @@ class Session {
 
     ClientOptions options_;
     Duration timeout_;
+    Random random_;
     ResponseTime response_time_;  ///< of requests about one key
     Router router_;
     Endpoints& endpoints_;  ///< the router's

@@ -11,11 +11,12 @@
 // context goes to the node that answered the read first (section 5), others go to each node in
 // turn. With Routing::any it asks any node, which forwards the request.
 //
-// A request is sent again, to another node, only if it was certainly not applied (connection
-// refused, `busy`, `not_joined`, `too_few_nodes`), or if it is a read without an answer. A put with
-// an unknown outcome is reported as Applied::maybe and not sent again, unless
-// ClientOptions::resend_unknown is set. If both writes arrive they are siblings, and equal siblings
-// are read as one value. dynamo-wire(7) explains the rules.
+// A request is sent again within its timeout, to another node, if it was not applied or its answer
+// is lost. Each attempt of a write has a deadline, and the call returns only when none can replace
+// a later write any more. Two copies of a put read as one value; a change of a strongly consistent
+// key is applied exactly once. An addition to an ordinary counter is not resent, nor is any write
+// without ClientOptions::resend_unknown: its error then has Applied::maybe. dynamo-wire(7) explains
+// the rules.
 //
 // All clients of a process share a few threads of libzmq, however many clients there are. A client
 // that was open when the process forked also works in the child, with connections of its own;
@@ -61,7 +62,8 @@ class Client : public ClientBase {
 
     /// Adds to a counter; an absent one counts as 0. Additions from any number of clients are all
     /// counted, and a get returns the total as text. Returns refused if the key has a value that is
-    /// no counter. An addition with an unknown outcome is never repeated.
+    /// no counter. An addition with an unknown outcome is repeated only if the key is strongly
+    /// consistent, and then counts once.
     [[nodiscard]] Result<Added> add(std::string_view key, std::int64_t by = 1,
                                     const AddOptions& options = {}) override;
 
@@ -111,7 +113,8 @@ class Client : public ClientBase {
 
     /// Returns the request that was submitted last.
     [[nodiscard]] RequestId last_request() const;
-    /// Ends the request with cancelled at the next poll, unless it has ended.
+    /// Ends the request with cancelled at the next poll, unless it has ended. A write that was sent
+    /// may still replace later ones until its timeout.
     void cancel(RequestId request);
 
     /// Returns the number of submitted requests whose `done` has not been called.

@@ -24,7 +24,7 @@ struct ClientOptions {
     std::string cluster = {};                             ///< refuse any other name; empty: any
     std::chrono::milliseconds timeout{2000};  ///< of one request, from its start to its answer
     Routing routing = Routing::coordinator;
-    bool resend_unknown = false;        ///< resend puts whose outcome is unknown (see above)
+    bool resend_unknown = true;         ///< resend writes whose outcome is unknown (client.h)
     std::string program = "libdynamo";  ///< name of the client, sent to the daemon
     /// Milliseconds between refreshes of the cached ring.
     std::chrono::milliseconds ring_refresh{10000};

@@ -189,10 +189,11 @@ void TestCluster::flush(std::size_t index) {
     DYN_CHECK(finish_round(*machines_[index]->node, round, Durability::sync).has_value());
 }
 
-std::size_t TestCluster::ask(std::size_t node, wire::ClientRequest request, ClientHandle client) {
+std::size_t TestCluster::ask(std::size_t node, wire::ClientRequest request, ClientHandle client,
+                             const wire::Attempt& attempt) {
     const std::size_t id = answers_.size();
     answers_.emplace_back();
-    machines_[node]->node->on_client(client, {id, Duration(0), {}, std::move(request)},
+    machines_[node]->node->on_client(client, {id, Duration(0), {}, std::move(request), attempt},
                                      now_of(node));
     flush(node);
     return id;

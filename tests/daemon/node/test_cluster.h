@@ -45,7 +45,8 @@ class TestCluster {
 
     // --- asking
     /// Sends a request to a node and returns its number in the order of requests.
-    std::size_t ask(std::size_t node, wire::ClientRequest request, ClientHandle client = 1);
+    std::size_t ask(std::size_t node, wire::ClientRequest request, ClientHandle client = 1,
+                    const wire::Attempt& attempt = {});
     /// The answer, once there is one.
     [[nodiscard]] const wire::ClientReply* answer(std::size_t request) const;
     /// Asks and delivers everything until the answer is there; fails the test when none comes.

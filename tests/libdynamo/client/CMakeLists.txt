@@ -3,7 +3,8 @@ target_link_libraries(dynamo_client_fixture PUBLIC dynamo_client GTest::gtest)
 target_compile_options(dynamo_client_fixture PRIVATE ${DYNAMO_TEST_SPEED})
 
 dynamo_test(session_test session/session_test.cc session/session_connect_test.cc session/session_ring_test.cc
-    session/session_hedging_test.cc session/session_owners_test.cc LINKS dynamo_client_fixture)
+    session/session_hedging_test.cc session/session_owners_test.cc session/session_writes_test.cc
+    LINKS dynamo_client_fixture)
 dynamo_test(router_test session/router_test.cc LINKS dynamo_client_fixture)
 foreach(name client resources)
     dynamo_test(${name}_test ${name}_test.cc LINKS dynamo_client_fixture)

@@ -404,6 +404,7 @@ TEST(client, refuses_another_cluster_than_it_was_told) {
         hello.state = "member";
         return hello;
     }));
+    daemon.pass_on_hellos();
     ClientOptions options;
     options.seeds = {daemon.address()};
     options.cluster = "shop";

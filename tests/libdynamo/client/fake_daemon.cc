@@ -59,6 +59,17 @@ void FakeDaemon::run() {
         for (const auto& one : *decoded)
             if (const auto* request = std::get_if<wire::Request>(&one))
                 requests.push_back(*request);
+        std::erase_if(requests, [&](const wire::Request& request) {
+            if (passes_hellos_ || !std::holds_alternative<wire::HelloRequest>(request.body))
+                return false;
+            const auto hello = wire::encode_reply({request.id, 1, wire::HelloReply{}});
+            router.send(zmq::buffer(parts[0].to_string_view()), zmq::send_flags::sndmore);
+            router.send(zmq::buffer(wire::magic), zmq::send_flags::sndmore);
+            router.send(zmq::buffer(hello.header), zmq::send_flags::sndmore);
+            router.send(zmq::buffer(hello.body), zmq::send_flags::none);
+            return true;
+        });
+        if (requests.empty()) continue;
         ++messages_;
         requests_ += static_cast<unsigned>(requests.size());
 

@@ -32,6 +32,8 @@ class FakeDaemon {
     [[nodiscard]] unsigned requests() const { return requests_; }
     /// Frames that they came in.
     [[nodiscard]] unsigned messages() const { return messages_; }
+    /// Otherwise it answers a hello by itself, as an old release, and does not count it.
+    void pass_on_hellos() { passes_hellos_ = true; }
     /// Returns when its port is closed. What it has answered may not have been sent.
     void stop();
     /// As stop(), after all that it has answered has been sent.
@@ -47,6 +49,7 @@ class FakeDaemon {
     std::atomic<unsigned> requests_ = 0;
     std::atomic<unsigned> messages_ = 0;
     std::atomic<bool> stopping_ = false;
+    std::atomic<bool> passes_hellos_ = false;
     struct Socket;
     std::shared_ptr<Socket> socket_;
     std::thread thread_;

@@ -62,8 +62,7 @@ void read_both_ways(Style style) {
 }
 
 RC_GTEST_PROP(messages, it_makes_no_difference_whether_they_are_parsed_first, ()) {
-    const auto each = []<typename... Message>(std::type_identity<std::variant<Message...>>,
-                                              Style style) {
+    const auto each = []<typename... Message>(std::type_identity<OneOf<Message...>>, Style style) {
         (read_both_ways<Message>(style), ...);
     };
     each(std::type_identity<ClientRequest>{}, Style::map);
@@ -88,13 +87,13 @@ void check_fields() {
     }
 }
 TEST(messages, the_fields_of_each_have_names_of_their_own) {
-    [&]<typename... Message>(std::type_identity<std::variant<Message...>>) {
+    [&]<typename... Message>(std::type_identity<OneOf<Message...>>) {
         (check_fields<Message>(), ...);
     }(std::type_identity<ClientRequest>{});
-    [&]<typename... Message>(std::type_identity<std::variant<Message...>>) {
+    [&]<typename... Message>(std::type_identity<OneOf<Message...>>) {
         (check_fields<Message>(), ...);
     }(std::type_identity<ClientReply>{});
-    [&]<typename... Message>(std::type_identity<std::variant<Message...>>) {
+    [&]<typename... Message>(std::type_identity<OneOf<Message...>>) {
         (check_fields<Message>(), ...);
     }(std::type_identity<PeerMessage>{});
 }

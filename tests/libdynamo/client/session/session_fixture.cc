@@ -46,7 +46,11 @@ ClientOptions SessionTest::with_seeds(std::vector<std::string> seeds) {
 }
 
 void SessionTest::open(ClientOptions options) {
-    session_.emplace(std::move(options));
+    // With the name of a cluster, the first hello is part of what is tested.
+    if (!options.cluster.empty()) greeting_.reset();
+    session_.emplace(std::move(options), 1);
+    has_written_ = false;
+    greeted_.clear();
     known_.clear();
     connects_.clear();
     closes_.clear();
@@ -59,10 +63,12 @@ SessionTest::Ticket SessionTest::get(const std::string& key) {
 }
 
 SessionTest::Ticket SessionTest::put(const std::string& key) {
+    has_written_ = true;
     return session_->submit(wire::PutRequest{.key = key, .value = "v", .context = {}}, now_);
 }
 
 SessionTest::Ticket SessionTest::put_to(const std::string& address) {
+    has_written_ = true;
     return session_->submit_to(address, wire::PutRequest{.key = "k", .value = "v", .context = {}},
                                now_);
 }
@@ -76,7 +82,9 @@ EndpointIndex SessionTest::index_of(const std::string& address) {
 }
 
 void SessionTest::connected(const std::string& address) {
+    greeted_.erase(index_of(address));
     session_->on_connected(index_of(address), now_);
+    gather();
 }
 void SessionTest::refuse(const std::string& address) {
     session_->on_refused(index_of(address), "refused the connection", now_);
@@ -101,16 +109,27 @@ void SessionTest::pass(Duration duration) {
     session_->tick(now_);
 }
 
+bool SessionTest::greets(const Session::Send& send) {
+    if (!greeting_ || !has_written_ ||
+        !std::holds_alternative<wire::HelloRequest>(send.request.body) ||
+        !greeted_.insert(send.endpoint).second)
+        return false;
+    reply(send, *greeting_);
+    return true;
+}
+
 void SessionTest::gather() {
-    auto& outbox = session_->outbox();
+    if (session_->outbox().empty()) return;
+    auto outbox = std::exchange(session_->outbox(), {});
     for (const auto index : outbox.connects) {
         connects_.push_back(session_->address_of(index));
         known_[connects_.back()] = index;
     }
     for (const auto index : outbox.closes) closes_.push_back(session_->address_of(index));
-    std::ranges::move(outbox.sends, std::back_inserter(sends_));
+    for (auto& send : outbox.sends)
+        if (!greets(send)) sends_.push_back(std::move(send));
     std::ranges::move(outbox.completions, std::back_inserter(completions_));
-    outbox = {};
+    gather();
 }
 
 std::vector<std::string> SessionTest::connects() {

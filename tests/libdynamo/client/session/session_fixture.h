@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include <optional>
+#include <set>
 
 #include "libdynamo/client/session/session.h"
 
@@ -48,13 +49,20 @@ class SessionTest : public testing::Test {
 
     Instant now_ = Instant{std::chrono::hours(1)};
     std::optional<Session> session_;
+    /// The answer to the hello that a first write waits for; none: the test gets that hello.
+    std::optional<wire::HelloReply> greeting_ = wire::HelloReply{
+        .features = {"resend"}, .steady_us = 7'000'000, .time_ms = 1'700'000'000'000};
 
   private:
     void gather();
+    /// Returns whether it has answered the request.
+    bool greets(const Session::Send& send);
     EndpointIndex index_of(const std::string& address);
 
     std::map<std::string, EndpointIndex> known_;  ///< that a connection was asked for
     std::vector<std::string> connects_;
+    bool has_written_ = false;
+    std::set<EndpointIndex> greeted_;
     std::vector<std::string> closes_;
     std::vector<Session::Send> sends_;
     std::vector<Session::Completion> completions_;

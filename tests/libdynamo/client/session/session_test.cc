@@ -16,6 +16,11 @@ using testing::IsEmpty;
 class session : public SessionTest {
   protected:
     void SetUp() override { open(with_seeds({"s1:7100", "s2:7100"})); }
+    void open_without_resends() {
+        auto options = with_seeds({"s1:7100", "s2:7100"});
+        options.resend_unknown = false;
+        open(options);
+    }
 };
 
 // ------------------------------------------------------------------------------ the plain way
@@ -112,6 +117,7 @@ TEST_P(session_refusals, end_a_put_if_it_may_have_been_applied_all_the_same) {
     const auto ticket = put();
     connected("s1:7100");
     reply_error(sent_to("s1:7100"), GetParam(), Applied::maybe);
+    pass(milliseconds(400));
     const auto error = failure(ticket);
     EXPECT_EQ(error.code, GetParam());
     EXPECT_EQ(error.applied, Applied::maybe);
@@ -195,7 +201,8 @@ INSTANTIATE_TEST_SUITE_P(codes, session_verdicts,
 
 // --------------------------------------------------------------------------- silence and death
 
-TEST_F(session, never_sends_an_unknown_put_twice) {
+TEST_F(session, sends_no_unknown_put_twice_without_resends) {
+    open_without_resends();
     const auto ticket = put();
     connected("s1:7100");
     sent_to("s1:7100");
@@ -214,11 +221,13 @@ TEST_F(session, never_sends_an_unknown_put_twice) {
 }
 
 TEST_F(session, does_not_know_of_a_put_whose_connection_closed) {
+    open_without_resends();
     const auto ticket = put();
     connected("s1:7100");
     sent_to("s1:7100");
     connects();
     close("s1:7100");
+    pass(milliseconds(400));
     const auto error = failure(ticket);
     EXPECT_EQ(error.code, Code::timed_out);
     EXPECT_EQ(error.applied, Applied::maybe);
@@ -237,19 +246,6 @@ TEST_F(session, ignores_the_answer_of_a_put_that_was_given_up) {
     EXPECT_EQ(session_->op_of(send.endpoint, send.request.id), "");
     reply(send, wire::PutReply{});
     EXPECT_FALSE(completion(ticket));
-}
-
-TEST_F(session, resends_an_unknown_put_when_told_to) {
-    auto options = with_seeds({"s1:7100", "s2:7100"});
-    options.resend_unknown = true;
-    open(options);
-    const auto ticket = put();
-    connected("s1:7100");
-    sent_to("s1:7100");
-    close("s1:7100");
-    connected("s2:7100");
-    reply(sent_to("s2:7100"), wire::PutReply{});
-    EXPECT_TRUE(completion(ticket)->result);
 }
 
 TEST_F(session, may_have_applied_a_resent_put_whatever_the_second_node_says) {

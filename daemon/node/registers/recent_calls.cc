@@ -1,0 +1,55 @@
+#include "daemon/node/registers/recent_calls.h"
+
+#include <algorithm>
+
+#include "libdynamo/base/numbers.h"
+
+namespace dynamo {
+namespace {
+
+constexpr std::size_t call_bytes = 32;
+/// Each change writes the whole list.
+constexpr std::size_t max_calls = 256;
+
+WallMs began_at(BytesView calls, std::size_t offset) {
+    return static_cast<WallMs>(big_endian_at(calls, offset + 8));
+}
+
+}  // namespace
+
+std::optional<CallResult> find_call(const wire::RegisterValue& value,
+                                    const wire::Attempt& attempt) {
+    const BytesView calls = value.calls;
+    for (std::size_t at = 0; at + call_bytes <= calls.size(); at += call_bytes)
+        if (big_endian_at(calls, at) == attempt.call && began_at(calls, at) == attempt.began_ms)
+            return CallResult{big_endian_at(calls, at + 16),
+                              static_cast<std::int64_t>(big_endian_at(calls, at + 24))};
+    return std::nullopt;
+}
+
+void add_call(wire::RegisterValue& value, const wire::Attempt& attempt, const CallResult& result) {
+    append_big_endian(value.calls, attempt.call);
+    append_big_endian(value.calls, static_cast<std::uint64_t>(attempt.began_ms));
+    append_big_endian(value.calls, result.round);
+    append_big_endian(value.calls, static_cast<std::uint64_t>(result.number));
+}
+
+void trim_calls(wire::RegisterValue& value, WallMs now) {
+    const BytesView calls = value.calls;
+    std::size_t at = 0;
+    for (; at + call_bytes <= calls.size(); at += call_bytes) {
+        const bool has_space = calls.size() - at < max_calls * call_bytes;
+        if (has_space && began_at(calls, at) >= now - calls_kept_for.count()) break;
+        value.forgotten_ms = std::max(value.forgotten_ms, began_at(calls, at));
+    }
+    value.calls.erase(0, at);
+}
+
+WallMs last_call_ms(const wire::RegisterValue& value) {
+    WallMs last = value.forgotten_ms;
+    for (std::size_t at = 0; at + call_bytes <= value.calls.size(); at += call_bytes)
+        last = std::max(last, began_at(value.calls, at));
+    return last;
+}
+
+}  // namespace dynamo

@@ -1,0 +1,41 @@
+// The calls that have changed a register lately, so that a resent change is applied exactly once.
+//
+//     forgotten_ms            calls
+//     ────────────┤  (id, began, round, result) (id, began, round, result) ...
+//
+// The list is a part of the register's value, so it is chosen with it. A call that is not in the
+// list was not applied, if it began after `forgotten_ms`: the latest beginning of a call that was
+// dropped. Otherwise its outcome is unknown. All attempts of a call name the same beginning, so a
+// wrong clock makes outcomes unknown, but none wrong.
+//
+// Shape:   four big-endian numbers for each call; those of the last `calls_kept_for`, at most 256
+// Threads: thread-safe
+#pragma once
+
+#include <chrono>
+#include <optional>
+
+#include "libdynamo/base/time.h"
+#include "libdynamo/wire/attempt.h"
+#include "libdynamo/wire/register_messages.h"
+
+namespace dynamo {
+
+/// Longer than the default timeout of a call.
+inline constexpr std::chrono::milliseconds calls_kept_for{3000};
+
+/// What the caller of a change is told.
+struct CallResult {
+    std::uint64_t round = 0;  ///< of the value that it made
+    std::int64_t number = 0;  ///< the total after an addition; otherwise 1 if there was a value
+};
+
+[[nodiscard]] std::optional<CallResult> find_call(const wire::RegisterValue& value,
+                                                  const wire::Attempt& attempt);
+void add_call(wire::RegisterValue& value, const wire::Attempt& attempt, const CallResult& result);
+/// Drops the calls that are too old or too many.
+void trim_calls(wire::RegisterValue& value, WallMs now);
+/// Returns what `forgotten_ms` is without any of the calls.
+[[nodiscard]] WallMs last_call_ms(const wire::RegisterValue& value);
+
+}  // namespace dynamo

@@ -1,0 +1,48 @@
+// Finds registers whose value has not reached the ordinary record of their key.
+//
+// A coordinator writes that record after the value is chosen. If it dies in between, a get finds
+// the value, but no listing, dump or watch does. So each voter checks what it has accepted: a while
+// later, and after a start all of its registers. Writing such a register anew publishes its value.
+//
+// Shape:   it wakes no loop; gossip does that often enough
+// Threads: event loop only
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <vector>
+
+#include "daemon/node/runtime/runtime.h"
+
+namespace dynamo {
+
+class RegisterVoter;
+
+class UnpublishedRegisters {
+  public:
+    UnpublishedRegisters(NodeRuntime& runtime, RegisterVoter& voter)
+        : runtime_(runtime), voter_(voter) {}
+
+    /// This node has accepted a value of this round.
+    void accepted(const Bytes& key, std::uint64_t round);
+    /// This node has merged the state into its ordinary record.
+    void stored(const Bytes& key, const Object& state);
+    /// Returns keys whose registers are to be written anew, until they are published.
+    [[nodiscard]] std::vector<Bytes> take_due();
+
+  private:
+    void scan_some();
+
+    struct Pending {
+        std::uint64_t round = 0;
+        Instant due;
+    };
+    NodeRuntime& runtime_;
+    RegisterVoter& voter_;
+    std::map<Bytes, Pending> pending_;
+    Instant next_look_;
+    std::uint32_t partition_ = 0;  ///< how far the scan after the start is
+    Bytes row_;
+};
+
+}  // namespace dynamo

@@ -1,0 +1,37 @@
+#include "libdynamo/client/session/write_call.h"
+
+#include <algorithm>
+
+namespace dynamo {
+namespace {
+
+/// Longer than a sync or a checkpoint usually stalls a node.
+constexpr Duration min_window = std::chrono::milliseconds(200);
+
+}  // namespace
+
+wire::Attempt WriteCall::open(const Endpoint& endpoint, const Sending& sending) {
+    const Greeting& greeting = *endpoint.greeting;
+    const Instant now = sending.now;
+    last_ = sending.request_id;
+    if (!sending.is_resend) {
+        first_sent_ = now;
+        began_ms_ = greeting.cluster_time(now);
+        is_known_ = greeting.resends;
+    }
+    if (!greeting.clock.is_known()) return {};
+    // The rest is left for a resend. A coordinator that lacks answers goes on at half of its time.
+    const Duration longest = (sending.deadline - now) * 3 / 4;
+    const Duration window = std::max(min_window, 2 * sending.usual);
+    open_until_ = std::min(sending.deadline, now + greeting.clock.error(now) +
+                                                 (is_slow_ ? longest : std::min(window, longest)));
+    wire::Attempt attempt{.deadline_us = greeting.clock.at(open_until_)};
+    if (!may_resend()) return attempt;
+    attempt.call = id_;
+    attempt.began_ms = began_ms_;
+    if (sending.is_resend)
+        attempt.age_ms = std::max<std::uint64_t>(in_milliseconds(now - first_sent_), 1);
+    return attempt;
+}
+
+}  // namespace dynamo

@@ -1,0 +1,123 @@
+// Deadlines and resends of writes.
+#include "session_fixture.h"
+
+namespace dynamo {
+namespace {
+
+using std::chrono::milliseconds;
+using testing::HasSubstr;
+using testing::IsEmpty;
+using testing::Not;
+
+class writes : public SessionTest {
+  protected:
+    void SetUp() override { open(with_seeds({"s1:7100", "s2:7100"})); }
+    /// Returns the first attempt of a put, at s1.
+    Session::Send begin() {
+        ticket_ = put();
+        connected("s1:7100");
+        return sent_to("s1:7100");
+    }
+    Session::Send resend() {
+        close("s1:7100");
+        pass(window);
+        connected("s2:7100");
+        return sent_to("s2:7100");
+    }
+
+    static constexpr milliseconds window{400};  ///< before any answer has been timed
+    Ticket ticket_ = 0;
+};
+
+TEST_F(writes, are_not_sent_to_a_node_that_does_not_answer_a_hello) {
+    open(with_seeds({"s1:7100"}));
+    greeting_.reset();
+    const Ticket ticket = put();
+    connected("s1:7100");
+    pass(milliseconds(2000));
+    for (const auto& send : sends()) EXPECT_EQ(wire::op_of(send.request.body), "hello");
+    const Error error = failure(ticket);
+    EXPECT_EQ(error.applied, Applied::no);
+    EXPECT_EQ(error.code, Code::unreachable);
+}
+
+TEST_F(writes, have_a_deadline_in_the_time_of_the_daemon) {
+    const wire::Attempt attempt = begin().request.attempt;
+    EXPECT_LE(attempt.deadline_us, greeting_->steady_us + 400'000);
+    EXPECT_GE(attempt.deadline_us, greeting_->steady_us + 399'000);
+    EXPECT_FALSE(attempt.is_resend());
+}
+
+TEST_F(writes, are_resent_as_the_same_call_after_the_window) {
+    const wire::Attempt first = begin().request.attempt;
+    connects();
+    close("s1:7100");
+    pass(window - milliseconds(1));
+    EXPECT_THAT(connects(), IsEmpty());
+    pass(milliseconds(1));
+    connected("s2:7100");
+    const auto second = sent_to("s2:7100");
+    EXPECT_EQ(second.request.attempt.call, first.call);
+    EXPECT_EQ(second.request.attempt.began_ms, first.began_ms);
+    EXPECT_EQ(second.request.attempt.age_ms, 400U);
+    reply(second, wire::PutReply{});
+    EXPECT_TRUE(completion(ticket_)->result);
+}
+
+TEST_F(writes, return_only_when_no_attempt_can_read_any_more) {
+    const auto slow = begin();
+    pass(milliseconds(500));
+    connected("s2:7100");
+    sent_to("s2:7100");
+    reply(slow, wire::PutReply{});
+    pass(window - milliseconds(1));
+    EXPECT_FALSE(completion(ticket_));
+    pass(milliseconds(1));
+    EXPECT_TRUE(completion(ticket_)->result);
+}
+
+TEST_F(writes, stay_in_doubt_when_only_the_resend_is_refused) {
+    begin();
+    reply(resend(), wire::to_reply({Code::exists, "the key has a value; nothing was written"}));
+    const Error error = failure(ticket_);
+    EXPECT_EQ(error.code, Code::timed_out);
+    EXPECT_EQ(error.applied, Applied::maybe);
+    EXPECT_THAT(error.message, Not(HasSubstr("nothing was written")));
+}
+
+TEST_F(writes, are_not_applied_when_the_daemon_says_so_of_all_attempts) {
+    begin();
+    wire::ErrorReply never = wire::to_reply({Code::conflict, "it has changed"});
+    never.applied = wire::applied_never;
+    reply(resend(), never);
+    const Error error = failure(ticket_);
+    EXPECT_EQ(error.code, Code::conflict);
+    EXPECT_EQ(error.applied, Applied::no);
+}
+
+TEST_F(writes, get_a_long_window_after_they_have_missed_a_short_one) {
+    reply_error(begin(), Code::busy);
+    connected("s2:7100");
+    const wire::Attempt attempt = sent_to("s2:7100").request.attempt;
+    EXPECT_GT(attempt.deadline_us, greeting_->steady_us + 1'400'000);
+    EXPECT_FALSE(attempt.is_resend());
+}
+
+TEST_F(writes, are_not_resent_by_a_forked_process) {
+    begin();
+    session_->on_fork(2);
+    close("s1:7100");
+    EXPECT_EQ(failure(ticket_).applied, Applied::maybe);
+}
+
+TEST_F(writes, reset_their_connection_to_an_old_daemon_when_they_time_out) {
+    greeting_ = wire::HelloReply{};
+    EXPECT_EQ(begin().request.attempt.deadline_us, 0U);
+    pass(milliseconds(2000));
+    EXPECT_EQ(failure(ticket_).applied, Applied::maybe);
+    EXPECT_THAT(closes(), testing::ElementsAre("s1:7100"));
+    EXPECT_THAT(sends(), IsEmpty());
+}
+
+}  // namespace
+}  // namespace dynamo
