@@ -213,9 +213,11 @@ void Get::reply() {
     if (wants_state_) {
         // Backups read everything, so they would distort the latency that clients see.
         runtime.counters.add("state.count");
-        return services_.answer(
-            origin_,
-            wire::StateReply{merged.empty() ? Bytes{} : wire::encode(merged), round_->stamp() + 1});
+        const std::uint64_t offset =
+            runtime.losses.fence_offset(runtime.routes.partition_of(position_));
+        return services_.answer(origin_,
+                                wire::StateReply{merged.empty() ? Bytes{} : wire::encode(merged),
+                                                 round_->stamp() + 1 + offset});
     }
     trace_.end("get", request_.key);
     wire::GetReply answer = to_reply(

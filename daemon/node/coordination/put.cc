@@ -235,7 +235,8 @@ void Put::write(const Clock& context) {
                             " nodes that must store it are healthy; nothing was written; see "
                             "dyn-ring status"});
 
-    stamp_ = intent_.fence == 0 ? runtime.fence.number() : intent_.fence - 1;
+    stamp_ = intent_.fence == 0 ? runtime.fence.number()
+                                : intent_.fence - 1 - runtime.losses.fence_offset(partition_);
     const auto stored =
         intent_.kind == WriteIntent::Kind::merge ? merge(slot()) : mint(slot(), context);
     if (!stored) return give_up(stored.error());
@@ -265,7 +266,7 @@ void Put::fill(ActivePreferenceList::Place& place) {
 }
 
 Result<void> Put::merge(const RecordLocation& slot) {
-    // A higher number is from before all members lost theirs.
+    // A higher number is from before a loss (Losses::fence_offset).
     const Fence& fence = services_.runtime.fence;
     if (!fence.takes(stamp_) || stamp_ > fence.number() + 1)
         return fail(Code::refused,

@@ -50,6 +50,11 @@ std::vector<wire::LostPartition> Losses::lost() const {
     return lost;
 }
 
+std::uint64_t Losses::fence_offset(std::uint16_t partition) const {
+    const auto lost_ms = static_cast<std::uint64_t>(find(partition).lost_ms);
+    return lost_ms == 0 ? 0 : checksum({}, lost_ms) % (wire::max_client_number / 2);
+}
+
 bool Losses::lose(std::uint16_t partition, WallMs now) {
     const wire::Loss known = find(partition);
     // A clock that is behind must not make the loss look accepted.

@@ -31,6 +31,9 @@ class Losses {
     /// `heard_ms`: what another owner has reported of the partition.
     [[nodiscard]] bool is_lost(std::uint16_t partition, WallMs heard_ms = 0) const;
     [[nodiscard]] std::vector<wire::LostPartition> lost() const;
+    /// Returns what is added to the fence number of a state that a client reads. Members that lose
+    /// their storage count again from a lower number, so each loss has a distant range of its own.
+    [[nodiscard]] std::uint64_t fence_offset(std::uint16_t partition) const;
 
     /// Too few owners have a whole copy. Returns false if the partition is lost already; accepting
     /// that earlier loss does not accept this one.
