@@ -14,6 +14,12 @@ constexpr std::size_t max_hints_per_look = 256;
 /// How many intervals an owner is left alone that is full or whose storage failed.
 constexpr int intervals_of_rest = 4;
 
+/// Returns whether all members know that this node has left and has delivered all of its hints.
+bool has_gone(const NodeRuntime& runtime) {
+    return !runtime.routes.find(runtime.self()) && !runtime.routes.is_lost(runtime.self()) &&
+           !runtime.is_shut_out;
+}
+
 }  // namespace
 
 HintedHandoff::HintedHandoff(NodeRuntime& runtime, LocalStore& objects,
@@ -100,6 +106,7 @@ void HintedHandoff::count_again() {
 }
 
 std::vector<NodeId> HintedHandoff::targets(const RecordLocation& slot) const {
+    if (has_gone(runtime_)) return {};
     if (runtime_.routes.serves(slot.hint_for, slot.partition) &&
         !runtime_.routes.is_lost(slot.hint_for))
         return {slot.hint_for};
@@ -111,8 +118,8 @@ std::vector<NodeId> HintedHandoff::targets(const RecordLocation& slot) const {
 
 bool HintedHandoff::worth_a_look(const NodeId& owner) const {
     // A node that serves nothing any more need not be up: its hints go to other nodes.
-    const bool is_awaited =
-        !runtime_.routes.served_by(owner).empty() && !runtime_.routes.is_lost(owner);
+    const bool is_awaited = !has_gone(runtime_) && !runtime_.routes.served_by(owner).empty() &&
+                            !runtime_.routes.is_lost(owner);
     if ((is_awaited && !failure_detector_.healthy(owner)) || runtime_.routes.number() == 0)
         return false;
     const auto known = looks_.find(owner);
@@ -175,6 +182,13 @@ bool HintedHandoff::all_healthy(const std::vector<NodeId>& nodes) const {
 }
 
 void HintedHandoff::deliver(Found found) {
+    // A lost log or a restored disk has brought it back, and no member would take it any more.
+    if (has_gone(runtime_)) {
+        if (const auto erased = store_.erase_hint(found.slot, digest(found.record)); !erased)
+            runtime_.log(Severity::error,
+                         "an old hint cannot be erased: " + erased.error().message);
+        return;
+    }
     const auto object = object_bytes(found.slot.row, found.record);
     if ((!object || is_partial(found.record)) && !report_loss(found.slot)) return;
     if (!object) {

@@ -7,7 +7,7 @@
 // A hint that counted towards W is data: it never expires, and is erased only when the owner has
 // acknowledged exactly what is stored. Delivery continues after every restart. If the node that a
 // hint is for does not own the key any more, the hint goes to all present owners, and each must
-// confirm.
+// confirm. A node that has left the ring erases hints that come back: it has delivered them before.
 //
 // Shape:   a bounded number of hints, and of their bytes, is in flight at a time (admission
 //          control, paper section 6.5); each owner's hints are read piece by piece
