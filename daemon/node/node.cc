@@ -211,8 +211,9 @@ void Node::Parts::dispatch(const wire::PeerEnvelope& envelope, wire::PeerMessage
                 tombstones.on(from, body,
                               envelope.ring == runtime.routes.number() &&
                                   envelope.fingerprint == runtime.routes.fingerprint());
-            } else if constexpr (std::is_same_v<Message, wire::FenceAsk> ||
-                                 std::is_same_v<Message, wire::PurgeOffer> ||
+            } else if constexpr (std::is_same_v<Message, wire::FenceAsk>) {
+                tombstones.on(from, body, envelope.fence);
+            } else if constexpr (std::is_same_v<Message, wire::PurgeOffer> ||
                                  std::is_same_v<Message, wire::PurgeReply> ||
                                  std::is_same_v<Message, wire::PurgeOrder>) {
                 tombstones.on(from, body);

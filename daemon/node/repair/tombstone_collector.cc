@@ -71,6 +71,8 @@ void TombstoneCollector::on_ring() {
     unconfirmed_.clear();
     numbers_.clear();
     said_.clear();
+    outvoted_.clear();
+    probes_.clear();
     objections_.clear();
     stop_round();
     settled_ = false;
@@ -87,7 +89,10 @@ void TombstoneCollector::on_peers() {
     std::erase_if(unconfirmed_, is_gone);
     std::erase_if(numbers_, is_gone);
     std::erase_if(said_, is_gone);
-    std::erase_if(heard_, [this](const NodeId& node) { return !runtime_.routes.find(node); });
+    std::erase_if(probes_, is_gone);
+    const auto is_no_peer = [this](const NodeId& node) { return !runtime_.routes.find(node); };
+    std::erase_if(heard_, is_no_peer);
+    std::erase_if(outvoted_, is_no_peer);
 }
 
 void TombstoneCollector::rolled_back() {
@@ -117,7 +122,9 @@ void TombstoneCollector::on_member(const NodeId& from, std::uint64_t fence, bool
     }
     if (const auto said = said_.find(from); said != said_.end()) said->second.fence = fence;
     const std::uint64_t own = runtime_.fence.number();
-    if (fence <= own || runtime_.fence.out_of_date()) return;
+    if (fence <= own + 1) outvoted_.erase(from);
+    if (fence + 1 >= own) probes_.erase(from);
+    if (fence <= own || runtime_.fence.out_of_date() || outvoted_.contains(from)) return;
     if (fence == own + 1) {
         raise(fence);
     } else {
@@ -135,15 +142,49 @@ void TombstoneCollector::on_heard_again(const NodeId& from) {
     if (runtime_.fence.unsure() && runtime_.routes.find(runtime_.self())) ask(from);
 }
 
-void TombstoneCollector::on(const NodeId& from, const wire::FenceAsk& ask) {
+void TombstoneCollector::on(const NodeId& from, const wire::FenceAsk& ask, std::uint64_t fence) {
     if (runtime_.losses.unhealed() > 0 && ask.faults != runtime_.losses.faults_fingerprint())
         runtime_.send_losses(from);
     // Two nodes that return together must not confirm each other's old number.
     const bool is_noted = runtime_.fence.is_noted() && !(has_left_ && runtime_.fence.unsure());
     runtime_.send(from, wire::FenceReply{ask.id, runtime_.fence.number(), settled(), is_noted});
+    if (fence + 1 < runtime_.fence.number() && runtime_.routes.find(from)) probe(from);
+}
+
+void TombstoneCollector::probe(const NodeId& member) {
+    Probe& sent = probes_[member];
+    if (sent.own != runtime_.fence.number()) sent = {runtime_.next_id(), runtime_.fence.number()};
+    runtime_.send(member, wire::FenceAsk{sent.id, runtime_.losses.faults_fingerprint()});
+}
+
+/// The probe has told the member this node's number. So it is settled only if it has asked all
+/// members and keeps its data.
+bool TombstoneCollector::is_outvoted_by(const NodeId& member, const wire::FenceReply& reply) const {
+    const auto sent = probes_.find(member);
+    const std::uint64_t own = runtime_.fence.number();
+    return sent != probes_.end() && sent->second.id == reply.id && sent->second.own == own &&
+           reply.settled && reply.fence + 1 < own;
+}
+
+void TombstoneCollector::go_back(const NodeId& member, std::uint64_t number) {
+    runtime_.log(Severity::warning, "most members are behind fence " +
+                                        std::to_string(runtime_.fence.number()) +
+                                        " and keep their data: this node goes back to fence " +
+                                        std::to_string(number) + " of " + runtime_.name_of(member) +
+                                        "; deleted values may come back");
+    if (const auto set = take_over(number); !set) {
+        runtime_.log(Severity::error, "the fence number cannot be stored: " + set.error().message);
+        return;
+    }
+    runtime_.outbox.sync = true;
+    for (LocalStore* store : stores_.all()) store->storage().secure_notes();
+    // What this node has said of its number is void, as after a start.
+    runtime_.begin_run();
+    on_ring();
 }
 
 void TombstoneCollector::on(const NodeId& from, const wire::FenceReply& reply, bool same_ring) {
+    if (same_ring && is_outvoted_by(from, reply)) return go_back(from, reply.fence);
     const auto asked = asked_.find(from);
     if (asked == asked_.end() || asked->second != reply.id) return;
     said_[from] = {
@@ -193,6 +234,8 @@ void TombstoneCollector::decide_if_out_of_date() {
     if (numbers.size() >= half) return give_up_all(numbers[half - 1]);
     if (numbers_.size() < others) return;
     runtime_.log(Severity::info, "the other members are not ahead: this node keeps its data");
+    for (const auto& [node, number] : numbers_)
+        if (number >= runtime_.fence.number() + 2) outvoted_.insert(node);
     runtime_.fence.out_of_date(false);
 }
 
@@ -233,7 +276,7 @@ bool TombstoneCollector::all_answered() const {
     // Members answer in about the order in which they were asked, so this ends at once.
     const auto numbers = reached_ | std::views::values | std::views::reverse;
     return settled() && reached_.size() + 1 == runtime_.routes.peers().size() &&
-           std::ranges::all_of(numbers, is_there);
+           outvoted_.empty() && std::ranges::all_of(numbers, is_there);
 }
 
 Result<bool> TombstoneCollector::may_raise() {
@@ -299,7 +342,7 @@ Duration TombstoneCollector::interval() const {
         std::clamp<std::size_t>(runtime_.routes.peers().size() / max_askers, 1, 10));
     if (runtime_.fence.unsure())
         return std::min(most, crowd * runtime_.options.replica_timeout / 4);
-    return settled() ? most : std::min(most, runtime_.options.gossip_interval);
+    return settled() && outvoted_.empty() ? most : std::min(most, runtime_.options.gossip_interval);
 }
 
 void TombstoneCollector::tick() {
@@ -311,6 +354,10 @@ void TombstoneCollector::tick() {
     if (!runtime_.fence.is_known() || (is_alone() && runtime_.fence.unsure()))
         if (const auto started = start(); !started) return;
     if (is_alone()) settled_ = true;
+    if (settled() && !outvoted_.empty()) {
+        for (const NodeId& member : outvoted_) ask(member);
+        return;
+    }
     if (batch_ || resumes_) return;
     const auto work = has_work();
     if (!work || (settled() && !*work)) return;

@@ -43,7 +43,13 @@
 //
 // *Out of date.* A node that hears of a number two or more above its own was restored from a
 // backup. It stores and answers nothing until at least half of the other members have confirmed
-// this. Then it drops its data and is rebuilt from them. If all say otherwise, it continues.
+// this. Then it drops its data and is rebuilt from them.
+//
+// *Outvoted.* If all have answered and fewer are ahead, most members have gone back in time, and
+// dropping their data would lose more than it protects. The node continues, and keeps asking the
+// members that are ahead. They would refuse its writes for ever, so they ask in return, and go back
+// to its number when it answers as settled. The others do not go forward instead: once half of them
+// had, the rest would drop their data.
 //
 // Threads: event loop only
 #pragma once
@@ -75,7 +81,8 @@ class TombstoneCollector {
     void on_member(const NodeId& from, std::uint64_t fence, bool new_run);
     /// A member that was suspected, or not heard in this run, answers.
     void on_heard_again(const NodeId& from);
-    void on(const NodeId& from, const wire::FenceAsk& ask);
+    /// `fence`: the sender's number.
+    void on(const NodeId& from, const wire::FenceAsk& ask, std::uint64_t fence);
     /// `same_ring`: the sender has the same ring as this node.
     void on(const NodeId& from, const wire::FenceReply& reply, bool same_ring);
     void on(const NodeId& from, const wire::PurgeOffer& offer);
@@ -133,6 +140,11 @@ class TombstoneCollector {
         std::set<NodeId> waiting;
         Instant sent;
     };
+    /// A question to a member that is two or more numbers behind: does it stay there?
+    struct Probe {
+        std::uint64_t id = 0;
+        std::uint64_t own = 0;  ///< this node's fence number when it asked
+    };
 
     [[nodiscard]] bool is_alone() const;
     void be_sure(std::uint64_t told);
@@ -143,6 +155,9 @@ class TombstoneCollector {
     void ask_members();
     void ask(const NodeId& member);
     void decide_if_out_of_date();
+    void probe(const NodeId& member);
+    [[nodiscard]] bool is_outvoted_by(const NodeId& member, const wire::FenceReply& reply) const;
+    void go_back(const NodeId& member, std::uint64_t number);
     void advance();
     /// Returns the next records that may be reduced; none if there are none left.
     [[nodiscard]] std::optional<Batch> next_batch();
@@ -175,6 +190,8 @@ class TombstoneCollector {
     std::map<NodeId, Said> said_;                  ///< by the other members
     std::map<NodeId, Objection> objections_;       ///< of the last round
     std::uint64_t unreadable_ = 0;                 ///< in the last round
+    std::set<NodeId> outvoted_;                    ///< members that are ahead, and have to go back
+    std::map<NodeId, Probe> probes_;
     std::optional<std::uint64_t> asks_at_;  ///< the number for which this node asks the members
     bool settled_ = false;
     bool given_up_ = false;
