@@ -22,6 +22,9 @@ void RegisterCopies::rolled_back() {
     jobs_.clear();
     finished_.clear();
     follow();
+    // The next commit would fail too, and with it the requests that share it.
+    for (auto& [partition, job] : jobs_)
+        job.asks_again = runtime_.now.instant + runtime_.options.asks_again_after();
 }
 
 void RegisterCopies::on_ring() {
