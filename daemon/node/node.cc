@@ -275,11 +275,32 @@ std::optional<unsigned> Node::shard_for(const wire::PeerEnvelope& envelope,
     return parts_->holder_of(message);
 }
 
+/// A ring is saved even if the commit fails, and a start with a ring takes storage without a note
+/// for lost. So the first ring waits for the commit of that note, and so do the messages behind it.
+bool Node::Parts::holds_back(const wire::PeerEnvelope& envelope, wire::PeerMessage& message) {
+    if (held_back.empty()) {
+        if (membership.ring() || formed_in || !std::holds_alternative<wire::GossipState>(message))
+            return false;
+        // Gossip brings the ring again.
+        if (!runtime.node_notes().put(Table::notes(), formed_row, "1")) return true;
+        runtime.outbox.sync = true;
+        formed_in = runtime.outbox.commits;
+    }
+    held_back.emplace_back(envelope, std::move(message));
+    return true;
+}
+
+Node::Parts::Messages Node::Parts::take_held() {
+    if (held_back.empty() || formed_in == runtime.outbox.commits) return {};
+    return std::exchange(held_back, {});
+}
+
 // NOLINTNEXTLINE(*-rvalue-reference-param-not-moved): dispatch() moves its alternative
 void Node::on_peer(const wire::PeerEnvelope& envelope, wire::PeerMessage&& message, Now now) {
     Parts& parts = *parts_;
+    for (auto& [sender, held] : parts.take_held()) on_peer(sender, std::move(held), now);
     parts.step(now);
-    if (!parts.accepts(envelope, message)) return;
+    if (parts.holds_back(envelope, message) || !parts.accepts(envelope, message)) return;
     const NodeId from = NodeId::from(envelope.from);
     if (parts.runtime.routes.find(from)) {
         if (!parts.speaks_for_itself(envelope, message)) {
@@ -379,6 +400,7 @@ void Node::on_load(const LoadSample& sample) { parts_->runtime.measured(sample);
 
 void Node::tick(Now now) {
     Parts& parts = *parts_;
+    for (auto& [sender, held] : parts.take_held()) on_peer(sender, std::move(held), now);
     parts.step(now);
     parts.follow_shards();
     parts.shards.collect_counters();
@@ -413,6 +435,7 @@ Instant Node::wake_at() const {
 
 Instant Node::own_wake_at() const {
     const Parts& parts = *parts_;
+    if (!parts.held_back.empty()) return parts.runtime.now.instant + Duration(1);
     return std::min({parts.failure_detector.wake_at(), parts.membership.wake_at(),
                      parts.jobs.wake_at(), parts.anti_entropy.wake_at(), parts.tombstones.wake_at(),
                      parts.transfer.wake_at(), parts.vote.wake_at(), parts.announcer.wake_at(),

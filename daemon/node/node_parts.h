@@ -182,6 +182,11 @@ struct Node::Parts {
                                          const wire::PeerMessage& message);
     [[nodiscard]] bool accepts(const wire::PeerEnvelope& envelope,
                                const wire::PeerMessage& message);
+    using Messages = std::vector<std::pair<wire::PeerEnvelope, wire::PeerMessage>>;
+    /// Returns whether the message has to wait for the present commit; it is taken then.
+    [[nodiscard]] bool holds_back(const wire::PeerEnvelope& envelope, wire::PeerMessage& message);
+    /// Returns the messages that have waited, once the commit is done.
+    [[nodiscard]] Messages take_held();
     [[nodiscard]] bool is_split_from(const wire::PeerEnvelope& envelope);
     [[nodiscard]] std::optional<unsigned> holder_of(const wire::PeerMessage& message) const;
     void dispatch(const wire::PeerEnvelope& envelope, wire::PeerMessage& message);
@@ -212,6 +217,8 @@ struct Node::Parts {
     std::size_t known_peers = 0;       ///< under one ring they only become fewer
     std::uint64_t split_told = 0;      ///< ring version of the last split that was logged
     std::set<Bytes> foreign_clusters;  ///< clusters whose messages were refused and logged once
+    Messages held_back;
+    std::optional<std::uint64_t> formed_in;  ///< the commit that precedes the first ring
 };
 
 }  // namespace dynamo

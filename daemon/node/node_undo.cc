@@ -55,6 +55,10 @@ void Node::commit_failed(const Error& error) {
         parts.report(shard->store.count_hints());
         shard->handoff.rolled_back();
     }
+    if (parts.formed_in == outbox.commits) {
+        parts.formed_in.reset();
+        parts.held_back.clear();
+    }
     parts.runtime.losses.rolled_back(outbox.commits);
     parts.salvages.rolled_back();
     parts.jobs.rolled_back();

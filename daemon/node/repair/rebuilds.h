@@ -38,8 +38,8 @@ class Rebuilds {
           transfer_(transfer) {}
 
     /// Follows the ring of `runtime.routes`; rebuilds start over. At start it reads the notes. A
-    /// member without notes has lost its storage, because a new ring is noted in the step that
-    /// adopts it.
+    /// member without notes has lost its storage, because a node notes its storage before it
+    /// saves its first ring.
     [[nodiscard]] Result<void> on_ring(RingAdoption came);
     /// The ring is the same, but other preference lists are in force.
     void on_lists();
