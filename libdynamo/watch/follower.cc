@@ -219,6 +219,9 @@ void Follower::lost(const NodeId& node, const Feed& feed, Instant now) {
 void Follower::add_doubts(const std::vector<LostFeeds::Doubt>& doubts, Instant now) {
     if (watched_.keys.empty()) {
         doubts_.insert(doubts.begin(), doubts.end());
+        for (const LostFeeds::Doubt& doubt : doubts) relisted_.insert(doubt.partition);
+        if (!doubts.empty()) reported_.doubt();
+
         return;
     }
     for (const std::string& key : watched_.keys) {
@@ -241,7 +244,16 @@ void Follower::all_listed(const Doubt& doubt) {
     caught_up();
 }
 
+void Follower::look_for_vanished() {
+    const std::set<std::uint16_t> partitions = std::exchange(relisted_, {});
+    for (Bytes& key : reported_.unconfirmed())
+        if (partitions.contains(routes_.partition_of(position_of(key))))
+            queue({std::move(key), Instant{}, true, {}});
+}
+
 void Follower::caught_up() {
+    if (!catches_up() && !relisted_.empty()) look_for_vanished();
+
     if (catches_up() || !all_lost_) return;
     // All that was written in the gaps is reported, so the next follower need not look again.
     gaps_ = {};
@@ -310,8 +322,9 @@ std::string Follower::best_for(const Look& look) const {
 }
 
 bool Follower::settle(const Look& look, std::uint64_t state) {
+    const bool is_news = reported_.is_news(look.key, state);
     close(look);
-    return reported_.is_news(look.key, state);
+    return is_news;
 }
 
 bool Follower::settle_early(const Look& look) {
@@ -320,7 +333,7 @@ bool Follower::settle_early(const Look& look) {
         return reason.feed != 0 && routes_.is_member(reason.node) &&
                !routes_.serves(reason.node, partition);
     };
-    if (!std::ranges::all_of(look.reasons, is_of_fallback) || reported_.knows(look.key))
+    if (reported_.knows(look.key) || !std::ranges::all_of(look.reasons, is_of_fallback))
         return false;
     close(look);
     return true;

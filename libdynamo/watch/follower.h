@@ -139,6 +139,8 @@ class Follower {
     void forget_gaps();
     /// Called when a part of the catching up is done.
     void caught_up();
+    /// Reads the reported keys that no listing has named: their tombstones may be gone.
+    void look_for_vanished();
 
     Watched watched_;
     std::map<std::uint32_t, WatchPlace::Feed> since_;  ///< by node, until it is followed
@@ -154,7 +156,8 @@ class Follower {
     Instant began_;                          ///< earlier writes do not matter
     bool all_lost_ = false;                  ///< the gaps put every partition in doubt
     std::set<LostFeeds::Doubt> doubts_;
-    std::size_t doubted_ = 0;  ///< looks because of a doubt that are not settled
+    std::set<std::uint16_t> relisted_;  ///< the partitions of this catching up
+    std::size_t doubted_ = 0;           ///< looks because of a doubt that are not settled
     std::list<Look> queue_;
     std::unordered_map<std::string, std::list<Look>::iterator> queued_;  ///< by key
     ReportedStates reported_;

@@ -35,11 +35,22 @@ std::uint64_t state_hash(const std::vector<wire::VersionReply>& versions) {
 
 std::optional<std::uint64_t> ReportedStates::last_of(std::uint64_t key) const {
     for (const States* states : {&young_, &old_})
-        if (const auto found = states->find(key); found != states->end()) return found->second;
+        if (const auto found = states->find(key); found != states->end()) return found->second.hash;
     return std::nullopt;
 }
 
 bool ReportedStates::knows(BytesView key) const { return last_of(checksum(key)).has_value(); }
+
+std::vector<Bytes> ReportedStates::unconfirmed() const {
+    std::vector<Bytes> keys;
+    for (const States* states : {&young_, &old_})
+        for (const auto& [id, state] : *states)
+            if (state.pass != pass_ && !state.key.empty() &&
+                (states == &young_ || !young_.contains(id)))
+                keys.push_back(state.key);
+    std::ranges::sort(keys);
+    return keys;
+}
 
 bool ReportedStates::is_news(BytesView key, std::uint64_t state) {
     const std::uint64_t id = checksum(key);
@@ -47,7 +58,7 @@ bool ReportedStates::is_news(BytesView key, std::uint64_t state) {
     const auto before = last_of(id);
     const bool known = before ? *before == now : std::ranges::count(latest_, now) > 0;
     if (young_.size() >= most_young) old_ = std::exchange(young_, {});
-    young_[id] = now;
+    young_[id] = {now, pass_, state == 0 ? Bytes() : Bytes(key)};
     if (known) return false;
     // "No value" is a state that comes back, so it must not outlive the next one.
     const std::uint64_t absent = joined(id, 0);

@@ -30,17 +30,27 @@ class ReportedStates {
     /// Notes that the key has this state. Returns false if that was reported before.
     bool is_news(BytesView key, std::uint64_t state);
     [[nodiscard]] bool knows(BytesView key) const;
+    /// Marks all states as unconfirmed, until is_news() is called for their key.
+    void doubt() { ++pass_; }
+    /// Returns the keys that were last seen with a value, before the last doubt().
+    [[nodiscard]] std::vector<Bytes> unconfirmed() const;
     [[nodiscard]] std::vector<std::uint64_t> latest() const {
         return {latest_.begin(), latest_.end()};
     }
 
   private:
-    using States = std::unordered_map<std::uint64_t, std::uint64_t>;  ///< by hash of the key
+    struct State {
+        std::uint64_t hash = 0;
+        std::uint64_t pass = 0;
+        Bytes key;  ///< empty if it has no value
+    };
+    using States = std::unordered_map<std::uint64_t, State>;  ///< by hash of the key
     [[nodiscard]] std::optional<std::uint64_t> last_of(std::uint64_t key) const;
 
     States young_;
     States old_;  ///< dropped when `young_` is full, which then takes its place
     std::deque<std::uint64_t> latest_;
+    std::uint64_t pass_ = 0;
 };
 
 }  // namespace dynamo

@@ -58,6 +58,27 @@ class Python(Programs):
             self.assertEqual(len(set(pool.map(count, range(12)))), 12)
         self.assertEqual([self.client.value(key) for key in ("updated", "locked")], [b"12", b"12"])
 
+    def test_a_pause_fails_writes_only_without_resends(self):
+        def put(client, number):
+            try:
+                client.put(f"paused:{number}", "v", overwrite=True)
+                return "stored"
+            except dynamo.Error as error:
+                return error.applied
+
+        def outcomes(node, **options):
+            with (dynamo.Client(self.environment["DYN_SEEDS"], **options) as client,
+                  ThreadPoolExecutor(16) as pool):
+                list(pool.map(put, [client] * 64, range(64)))
+                self.ok("dyn-cluster", "pause", node)
+                try:
+                    return set(pool.map(put, [client] * 16, range(16)))
+                finally:
+                    self.ok("dyn-cluster", "resume", node)
+
+        self.assertEqual(outcomes("n1", timeout=20), {"stored"})
+        self.assertTrue(any("maybe" in outcomes(node, timeout=2, resend=False) for node in ("n1", "n2", "n3")))
+
     def test_a_lost_lock_is_reported(self):
         with self.assertRaisesRegex(dynamo.Conflict, "lost"), self.client.lock("door"):
             with self.assertRaisesRegex(dynamo.Conflict, "held by"), self.client.lock("door", wait=0):

@@ -69,12 +69,9 @@ bool read(std::string_view word, Bug& value) {
     return named || word == "none";
 }
 bool read(std::string_view word, Fault& value) {
-    for (std::size_t i = 0; i < fault_count; ++i)
-        if (name_of(static_cast<Fault>(i)) == word) {
-            value = static_cast<Fault>(i);
-            return true;
-        }
-    return false;
+    const auto named = fault_named(word);
+    value = named.value_or(value);
+    return named.has_value();
 }
 template <typename Enum, std::size_t Count>
 bool read_name(std::string_view word, const std::array<std::string_view, Count>& names,
@@ -126,6 +123,7 @@ void fields(Setup& setup, const Visit& visit) {
     visit("callers", setup.callers), visit("calls", setup.calls),
         visit("caller_keys", setup.caller_keys);
     visit("old_caller", setup.old_caller), visit("one_fault", setup.one_fault);
+    visit("resenders", setup.resenders);
 }
 
 template <typename Visit>

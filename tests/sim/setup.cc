@@ -108,6 +108,12 @@ void narrow_down_votes(Setup& setup, Random& random) {
 
 std::string_view name_of(Fault fault) { return fault_names[static_cast<std::size_t>(fault)]; }
 
+std::optional<Fault> fault_named(std::string_view name) {
+    const auto* const found = std::ranges::find(fault_names, name);
+    if (found == fault_names.end()) return std::nullopt;
+    return static_cast<Fault>(found - fault_names.begin());
+}
+
 std::string_view durability_name(Durability durability) {
     return durability == Durability::os ? "os" : durability == Durability::one ? "one" : "sync";
 }
@@ -270,6 +276,7 @@ Setup focus_on_callers(const Setup& drawn, Random& random) {
     setup.network.reorder = false;
     setup.operations = 0;
     setup.callers = 4;
+    setup.resenders = 3;
     setup.calls = 60;
     setup.caller_keys = random.chance(0.5) ? 1 : 24;
     constexpr Fault classes[] = {Fault::crash,     Fault::crash,  Fault::reset,
@@ -283,13 +290,19 @@ Setup focus_on_callers(const Setup& drawn, Random& random) {
                            : fault == Fault::slow_link                  ? 24
                                                                         : 4;
     if (fault == Fault::hold && random.chance(0.5)) setup.nodes = 5;
+    // Registers that list no calls are removed at once, and leave a floor that is of just now.
+    if (fault == Fault::slow_link && random.chance(0.6)) {
+        setup.resenders = 0;
+        setup.callers = 8;
+        setup.calls = 200;
+    }
     if (fault == Fault::skew) setup.nodes = 3;
     if (fault != Fault::new_machines) return setup;
     setup.nodes = 6;
     setup.first_members = 3;
     setup.ring_changes = setup.caller_strikes = 1;
     setup.callers = 1;
-    setup.calls = 3;
+    setup.calls = 8;
     setup.chaos = std::chrono::seconds(30);
     return setup;
 }
@@ -300,6 +313,7 @@ void draw_callers(Setup& setup, Random random) {
     // The wrecker needs to know of an acknowledgement at the moment at which it is given.
     if (drawn < 12 || drawn >= 36 || setup.has(Fault::wreck) || setup.nodes > 7) return;
     setup.callers = 3;
+    setup.resenders = 2;
     setup.caller_keys = 1 + static_cast<unsigned>(random.below(4));
     setup.caller_strikes = 1 + static_cast<unsigned>(random.below(5));
     for (const Fault fault :

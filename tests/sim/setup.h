@@ -7,6 +7,7 @@
 
 #include <array>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -62,6 +63,7 @@ enum class Fault : std::uint8_t {
 };
 inline constexpr std::size_t fault_count = static_cast<std::size_t>(Fault::count_);
 [[nodiscard]] std::string_view name_of(Fault fault);
+[[nodiscard]] std::optional<Fault> fault_named(std::string_view name);
 [[nodiscard]] std::string_view durability_name(Durability durability);
 
 struct Strike {
@@ -131,6 +133,7 @@ struct Setup {
     bool counter_loads = false;   ///< its old states are merged into it again
     unsigned contests = 0;        ///< requests for keys with one winner
     unsigned callers = 0;         ///< programs with the real library
+    unsigned resenders = 0;       ///< so many of them have the default options
     unsigned calls = 30;          ///< of each, about
     unsigned caller_keys = 2;
     bool old_caller = false;  ///< the first one sends no deadlines

@@ -136,7 +136,7 @@ void CallerFaults::renew_machines() {
             cluster_.process(node).jump_clock(ms);
     };
     jump(hour_ms);
-    later(seconds(5), [jump] { jump(-hour_ms); });
+    later(seconds(8), [jump] { jump(-hour_ms); });
     later(seconds(12), [this] { changes_.replace(0, {0, 1, 2}, Random(0)); });
 }
 

@@ -120,7 +120,7 @@ void Callers::call_at_random(unsigned number) {
     const auto pace = static_cast<std::uint64_t>(world_.setup.chaos.count()) / world_.setup.calls;
     while (goes_on()) {
         ClientOptions chosen = options();
-        chosen.resend_unknown = number != 2;
+        chosen.resend_unknown = number < world_.setup.resenders;
         if (random.chance(0.25)) chosen.routing = Routing::any;
         Caller caller{*Client::open(chosen),
                       chosen.resend_unknown && (number > 0 || !world_.setup.old_caller)};
@@ -245,8 +245,12 @@ void Callers::update(Caller& caller, const Bytes& key) {
 void Callers::lock(Caller& caller) {
     recipes::ClusterLock lock(caller.client, Bytes(lock_name));
     Call& call = begin_call(caller, Kind::lock, Bytes(lock_prefix) + Bytes(lock_name));
-    auto other = lock.take(recipes::this_process("sim", seconds(2)),
-                           {milliseconds(300), [] { return Host::current().is_stopping(); }});
+    recipes::Holder holder = recipes::this_process("sim", seconds(2));
+    // A seed runs alike in every process.
+    holder.host = "sim";
+    holder.pid = 1;
+    auto other =
+        lock.take(holder, {milliseconds(300), [] { return Host::current().is_stopping(); }});
     if (other && *other) other = fail(Code::conflict, "the lock is held");
     if (!end_call(call, other)) return;
     call.round = lock.token();
@@ -330,15 +334,23 @@ void Callers::read_all(bool is_whole) {
 
 void Callers::check_served() {
     if (!world_.setup.one_fault) return;
+    unsigned delayed = 0;
     for (const Call& call : history_) {
         const bool is_answer =
             call.error && (call.error->code == Code::conflict || call.error->code == Code::exists);
         const auto is_within = [&](const std::pair<Instant, Instant>& time) {
             return call.began <= time.second && time.first <= call.returned;
         };
-        if (call.error && !is_answer && call.resends &&
-            std::ranges::none_of(world_.may_fail, is_within))
+        if (std::ranges::any_of(world_.may_fail, is_within)) continue;
+        if (call.error && !is_answer && call.resends)
             world_.verdict.fail(rule::served, call.key, describe(call));
+        // Resends would hide a mute node that goes on to coordinate. It asks each peer in vain
+        // once.
+        if (world_.setup.has(Fault::mute) && call.kind == Kind::put &&
+            call.returned - call.began > NodeOptions{}.replica_timeout &&
+            ++delayed > cluster_.size())
+            world_.verdict.fail(rule::served, call.key,
+                                describe(call) + " is one of many that were delayed");
     }
 }
 

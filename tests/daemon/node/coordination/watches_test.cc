@@ -169,11 +169,11 @@ TEST(watches, an_hour_without_requests_ends_the_feed) {
     const Instant now{};
     feed.asked(now, 7);
     feed.note("a", now + hours(1) - milliseconds(1));
-    EXPECT_EQ(keys_of(feed.page({7, 0, {}, {}, 0})), Keys{"a"});
+    EXPECT_EQ(keys_of(feed.page({7, 0, {}, {}, 0}, 0)), Keys{"a"});
     feed.note("b", now + hours(1));
     feed.asked(now + hours(1), 8);
-    EXPECT_TRUE(feed.page({7, 1, {}, {}, 0}).lost);
-    EXPECT_EQ(keys_of(feed.page({8, 0, {}, {}, 0})), Keys{});
+    EXPECT_TRUE(feed.page({7, 1, {}, {}, 0}, 0).lost);
+    EXPECT_EQ(keys_of(feed.page({8, 0, {}, {}, 0}, 0)), Keys{});
 }
 
 TEST(watches, a_long_list_of_changes_comes_in_pages) {
@@ -184,7 +184,7 @@ TEST(watches, a_long_list_of_changes_comes_in_pages) {
     WatchRequest request{7, 0, {}, {}, 0};
     std::size_t told = 0;
     for (int pages = 0; pages < 3; ++pages) {
-        const WatchReply page = feed.page(request);
+        const WatchReply page = feed.page(request, 0);
         told += page.changes.size();
         request.after = page.last;
     }
@@ -197,8 +197,8 @@ TEST(watches, the_oldest_changes_are_dropped_when_the_feed_is_full) {
     feed.asked(now, 7);
     const Bytes padding(1000, '.');
     for (int i = 0; i < 20'000; ++i) feed.note(std::to_string(i) + padding, now);
-    EXPECT_TRUE(feed.page({7, 1, {}, {}, 0}).lost);
-    const WatchReply kept = feed.page({7, feed.last() - 10'000, {}, {}, 0});
+    EXPECT_TRUE(feed.page({7, 1, {}, {}, 0}, 0).lost);
+    const WatchReply kept = feed.page({7, feed.last() - 10'000, {}, {}, 0}, 0);
     EXPECT_FALSE(kept.lost);
     EXPECT_EQ(kept.changes.size(), 1000U);
 }
