@@ -179,7 +179,7 @@ dynamo_future* dynamo_open(const char* seeds, const char* profile, const dynamo_
         if (!found) return complete(future, std::unexpected(found.error()));
         if (seeds) found->seeds = split_at_commas(seeds);
         if (options && options->timeout_ms != 0) found->timeout = time_of(options->timeout_ms);
-        found->resend_unknown = !has(or_defaults(options), DYNAMO_NO_RESEND);
+        if (has(or_defaults(options), DYNAMO_NO_RESEND)) found->resend = Resend::off;
         const auto opened = SharedClient::open(std::move(*found));
         if (!opened) return complete(future, std::unexpected(opened.error()));
         *client = new dynamo_client{*opened};

@@ -191,8 +191,9 @@ std::size_t copies_moved(const Epoch& before, const Epoch& after) {
 }
 
 std::uint16_t partition_of(const Position& position, std::uint16_t partitions) {
-    DYN_CHECK(std::has_single_bit(partitions));
     const int bits = std::countr_zero(partitions);
+    // std::has_single_bit calls into libgcc, several times for each request.
+    DYN_CHECK(partitions == 1 << bits);
     return bits == 0 ? std::uint16_t{0} : static_cast<std::uint16_t>(position.high >> (64 - bits));
 }
 

@@ -221,7 +221,6 @@ void Follower::add_doubts(const std::vector<LostFeeds::Doubt>& doubts, Instant n
         doubts_.insert(doubts.begin(), doubts.end());
         for (const LostFeeds::Doubt& doubt : doubts) relisted_.insert(doubt.partition);
         if (!doubts.empty()) reported_.doubt();
-
         return;
     }
     for (const std::string& key : watched_.keys) {
@@ -253,7 +252,6 @@ void Follower::look_for_vanished() {
 
 void Follower::caught_up() {
     if (!catches_up() && !relisted_.empty()) look_for_vanished();
-
     if (catches_up() || !all_lost_) return;
     // All that was written in the gaps is reported, so the next follower need not look again.
     gaps_ = {};

@@ -223,9 +223,12 @@ void encode_into(Bytes& out, const ClientReply& reply) {
         reply);
 }
 
+constexpr std::size_t room_for_headers = 128;
+
 template <typename Item>
 Frames encode_one(const Item& item) {
     Frames frames;
+    if constexpr (std::is_same_v<Item, Request>) frames.header.reserve(room_for_headers);
     Writer header(frames.header);
     encode_header(header, item);
     encode_into(frames.body, item.body);
@@ -248,7 +251,6 @@ void append_large(Bytes& out, const Body& body) {
 
 template <typename Item>
 Frames encode_batch(const std::vector<Item>& items, std::uint64_t kind) {
-    constexpr std::size_t room_for_headers = 128;
     constexpr std::size_t large_batch = 64u << 10;
     Frames frames;
     Writer header(frames.header);

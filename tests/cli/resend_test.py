@@ -28,8 +28,8 @@ class Resends(Tools):
 
     def test_the_options_exclude_each_other(self):
         for tool in ("dyn-put", "dyn-del", "dyn-incr", "dyn-update", "dyn-merge", "dyn-lock",
-                     "dyn-bench", "dyn-http"):
-            done = self.tool(tool, "--no-resend", "--resend-unknown")
+                     "dyn-bench run", "dyn-http"):
+            done = self.tool(*tool.split(), "--no-resend", "--resend-unknown")
             self.assertEqual(done.returncode, 2, tool)
             self.assertIn(b"excludes", done.stderr)
 

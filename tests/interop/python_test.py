@@ -708,8 +708,10 @@ class Routing(WithCluster):
         failure = eventually(missed, "a write that its coordinator does not answer")
         self.assertEqual((failure.code, failure.name, failure.applied),
                          (21, "timed_out", "maybe"))
-        # It did arrive, late.
-        eventually(lambda: values[-1] in values_of(client.get(key)), "the write that was late")
+        # It has arrived late, before this one on the same connection, and has changed nothing.
+        self.cluster.wait_healthy()
+        client.put(key, b"next", mode=BLIND)
+        self.assertNotIn(values[-1], values_of(client.get(key, r=2)))
 
 
 if __name__ == "__main__":

@@ -27,6 +27,8 @@ TEST(section_4_5, takes_any_key_at_any_node) {
 TEST(section_4_5, forwards_a_write_to_the_first_of_the_list) {
     TestCluster rig({.nodes = 5});
     const std::size_t stranger = rig.stranger("k");
+    // Its first forward also asks for the owner's clock.
+    (void)rig.put(stranger, "k", "v");
     std::vector<std::size_t> asked;
     rig.filter = [&](std::size_t from, std::size_t to, const wire::PeerMessage& message) {
         if (from == stranger && std::holds_alternative<wire::ForwardRequest>(message))

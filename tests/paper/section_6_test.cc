@@ -49,6 +49,8 @@ TEST(section_6_4, coordinates_reads_at_any_node_and_writes_at_an_owner) {
         TestCluster rig({.nodes = 5});
         if (last_write_wins) rig.set_rule({.prefix = "k", .last_write_wins = true});
         const std::size_t outsider = rig.stranger("k");
+        // Its first forward also asks for the owner's clock.
+        (void)rig.put(outsider, "k", "v");
         int forwards = 0;
         rig.filter = [&](std::size_t, std::size_t, const wire::PeerMessage& message) {
             forwards += std::holds_alternative<wire::ForwardRequest>(message) ? 1 : 0;

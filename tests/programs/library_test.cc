@@ -133,7 +133,7 @@ TEST(cancel, ends_one_request_and_says_whether_it_was_sent) {
     EXPECT_EQ(client.get("k", {.timeout = milliseconds(20)}).error().code, Code::timed_out);
 
     auto real = Client::open(cluster()).value();
-    ASSERT_TRUE(real.get("k"));
+    ASSERT_TRUE(real.put("k", "v"));
     real.put_async("k", "v", {}, [&](const auto& result) {
         errors[4] = result ? Error{.applied = Applied::maybe} : result.error();
     });

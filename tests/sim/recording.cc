@@ -120,8 +120,8 @@ void fields(Setup& setup, const Visit& visit) {
     visit("slowest", network.slowest), visit("late", network.late);
     visit("latest", network.latest), visit("reorder", network.reorder);
     visit("held_when_cut", network.held_when_cut);
-    visit("callers", setup.callers), visit("calls", setup.calls),
-        visit("caller_keys", setup.caller_keys);
+    visit("callers", setup.callers), visit("calls", setup.calls);
+    visit("caller_keys", setup.caller_keys), visit("call_mix", setup.call_mix);
     visit("old_caller", setup.old_caller), visit("one_fault", setup.one_fault);
     visit("resenders", setup.resenders);
 }

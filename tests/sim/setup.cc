@@ -289,12 +289,22 @@ Setup focus_on_callers(const Setup& drawn, Random& random) {
     setup.caller_strikes = fault == Fault::mute || fault == Fault::skew ? 1
                            : fault == Fault::slow_link                  ? 24
                                                                         : 4;
-    if (fault == Fault::hold && random.chance(0.5)) setup.nodes = 5;
-    // Registers that list no calls are removed at once, and leave a floor that is of just now.
-    if (fault == Fault::slow_link && random.chance(0.6)) {
-        setup.resenders = 0;
-        setup.callers = 8;
-        setup.calls = 200;
+    if (fault == Fault::hold && random.chance(0.5)) {
+        setup.nodes = 5;
+        setup.call_mix = "puts";
+    }
+    if (fault == Fault::slow_link && random.chance(0.7)) {
+        const bool has_seats = random.chance(0.5);
+        setup.call_mix = has_seats ? "seats" : "puts";
+        setup.nodes = 4;
+        setup.partitions = setup.caller_keys = 1;
+        setup.calls = 120;
+        // Registers that list no calls are removed at once, and leave a floor that is of just now.
+        if (has_seats) setup.resenders = 0;
+    }
+    if (fault == Fault::reset && random.chance(0.5)) {
+        setup.call_mix = "updates";
+        setup.resenders = 1;
     }
     if (fault == Fault::skew) setup.nodes = 3;
     if (fault != Fault::new_machines) return setup;
@@ -302,6 +312,7 @@ Setup focus_on_callers(const Setup& drawn, Random& random) {
     setup.first_members = 3;
     setup.ring_changes = setup.caller_strikes = 1;
     setup.callers = 1;
+    setup.call_mix = "locks";
     setup.calls = 8;
     setup.chaos = std::chrono::seconds(30);
     return setup;

@@ -51,7 +51,7 @@ enum class Fault : std::uint8_t {
     wreck,          ///< any damage to any number of copies at once, whatever the atlas says
     accept,         ///< an operator accepts the losses that a node has listed a while ago
     // These strike only where the real library runs.
-    hold,       ///< two sides with their clients; afterwards every link delivers all that it holds
+    hold,       ///< two sides with their clients; afterwards links deliver all that they hold
     mute,       ///< one node hears its peers and serves clients, and cannot send to peers
     slow_link,  ///< one direction between two nodes, or of a client, takes much longer
     reset,      ///< clients lose their connections to a node, and what they have sent arrives late
@@ -136,6 +136,7 @@ struct Setup {
     unsigned resenders = 0;       ///< so many of them have the default options
     unsigned calls = 30;          ///< of each, about
     unsigned caller_keys = 2;
+    Bytes call_mix = "all";   ///< or only "puts", "seats", "updates" or "locks"
     bool old_caller = false;  ///< the first one sends no deadlines
     bool one_fault = false;   ///< one node has a fault at a time, so their calls must succeed
     unsigned caller_strikes = 0;

@@ -199,7 +199,7 @@ ClientOptions CommonOptions::client_options() const {
     options.seeds = seeds();
     options.cluster = cluster_;
     options.timeout = timeout_;
-    options.resend_unknown = !no_resend_;
+    options.resend = no_resend_ ? Resend::off : Resend::on;
     options.program = program_;
     options.zone = tool_profile().setting("DYN_ZONE");
     options.window = 0;  // each tool has a limit of its own, which its user sets

@@ -5,8 +5,8 @@
 
 #include "daemon/node/coordination/quorum.h"
 #include "daemon/node/coordination/read_turns.h"
-#include "daemon/node/coordination/removals.h"
 #include "daemon/node/local/local_store.h"
+#include "daemon/node/registers/removals.h"
 #include "daemon/node/registers/turns.h"
 #include "daemon/node/registers/voter.h"
 #include "daemon/node/runtime/failure_detector.h"

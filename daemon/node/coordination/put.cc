@@ -217,7 +217,8 @@ void Put::write(const Clock& context) {
         return give_up({Code::busy, "the ring has just moved the key to other nodes; try again"});
     // The rules may have changed while other nodes were asked.
     if (const auto open = check_ordinary(runtime, intent_.key); !open) return give_up(open.error());
-    if (ReservedDots::Reserved* const reserved = services_.objects.reserved().find(slot().row);
+    const RecordLocation own = slot();
+    if (ReservedDots::Reserved* const reserved = services_.objects.reserved().find(own.row);
         reserved != nullptr && intent_.kind != WriteIntent::Kind::merge) {
         reserved->waiting.push_back(id_);
         given_ = Clock(context);
@@ -237,8 +238,7 @@ void Put::write(const Clock& context) {
 
     stamp_ = intent_.fence == 0 ? runtime.fence.number()
                                 : intent_.fence - 1 - runtime.losses.fence_offset(partition_);
-    const auto stored =
-        intent_.kind == WriteIntent::Kind::merge ? merge(slot()) : mint(slot(), context);
+    const auto stored = intent_.kind == WriteIntent::Kind::merge ? merge(own) : mint(own, context);
     if (!stored) return give_up(stored.error());
     if (intent_.kind != WriteIntent::Kind::merge || changed_)
         services_.objects.note_change(intent_.key);
@@ -503,8 +503,8 @@ void Put::on_timer() {
         if (place.settled) continue;
         const bool silent = runtime.now.instant >= place.asked_at + runtime.options.replica_timeout;
         if (!silent && !at_deadline()) continue;
-        const bool suspected =
-            silent && services_.failure_detector.silent_since(place.asked, place.asked_at);
+        const bool suspected = silent && !place.is_starting &&
+                               services_.failure_detector.silent_since(place.asked, place.asked_at);
         if (at_deadline()) {
             place.settled = true;
             keep_hint(place.owner);

@@ -54,8 +54,8 @@ struct Endpoint {
     bool is_remote = false;  ///< in another zone than the client
     Distance distance;
     std::optional<Greeting> greeting;
-    std::vector<std::uint64_t>
-        waiting;  ///< requests held until it is connected, writes until it is greeted
+    /// Requests are held until it is connected, writes until it is greeted.
+    std::vector<std::uint64_t> waiting;
 
     [[nodiscard]] bool is_healthy(Instant now) const {
         return !silent && avoid_until <= now && shunned_until <= now;

@@ -130,10 +130,10 @@ Session::Ticket Session::start(Purpose purpose, wire::ClientRequest&& body,
     request.pinned = pinned;
     request.timeout = timeout > Duration{0} ? timeout : timeout_;
     request.deadline = now + request.timeout;
+    const bool resends = options_.resend != Resend::off || options_.resend_unknown;
     if (const wire::Traits traits = wire::traits_of(request.body);
         traits.changes == Changes::records && !traits.repeatable)
-        request.write.emplace(options_.resend_unknown ? 1 + random_.below(wire::max_client_number)
-                                                      : 0);
+        request.write.emplace(resends ? 1 + random_.below(wire::max_client_number) : 0);
     const bool is_hello = std::holds_alternative<wire::HelloRequest>(request.body);
     if (options_.cluster.empty() || !cluster_.empty() || is_hello) {
         if (!ask_owners(ticket, request, now)) dispatch(ticket, now);
@@ -415,7 +415,7 @@ void Session::on_silence(Ticket ticket, Request& request, Instant now) {
     const bool early = now < request.patient_until;
     for (const auto id : request.sent) {
         const Attempt& attempt = attempts_.at(id);
-        if (early || endpoints_[attempt.endpoint].heard < attempt.sent_at)
+        if (early || endpoints_[attempt.endpoint].heard <= attempt.sent_at)
             endpoints_.suspect(attempt.endpoint, now);
     }
     // A write is not sent twice just to be early.
@@ -457,7 +457,8 @@ void Session::on_deadline(Ticket ticket, Request& request, Instant now) {
         const Attempt attempt = attempts_.at(id);
         const Endpoint& endpoint = endpoints_[attempt.endpoint];
         note(request, attempt.endpoint, "did not answer");
-        if (endpoint.heard >= attempt.sent_at) continue;
+        // A write is sent at the instant of the answer to its hello.
+        if (endpoint.heard > attempt.sent_at) continue;
         endpoints_.suspect(attempt.endpoint, now);
         // A release that knows no deadlines would make the write whenever the kernel delivers it.
         if (request.write && endpoint.greeting && !endpoint.greeting->clock.is_known())

@@ -11,7 +11,7 @@
 // - always, while the request was only waiting;
 // - when the daemon reports that it did nothing (`busy`, `not_joined`, `too_few_nodes`);
 // - after a closed connection or a timeout; for a write only if the caller allows it
-//   (`resend_unknown`), and after the window of its last attempt (write_call.h);
+//   (`resend`), and after the window of its last attempt (write_call.h);
 // - for a read, soon after its answer is late, if the endpoint has been silent since.
 // A get first goes to R owners at once, if they are connected (owner_reads.h).
 // A write that fails while one of its attempts may be applied ends with Applied::maybe.

@@ -15,8 +15,7 @@
 // is lost. Each attempt of a write has a deadline, and the call returns only when none can replace
 // a later write any more. Two copies of a put read as one value; a change of a strongly consistent
 // key is applied exactly once. An addition to an ordinary counter is not resent, nor is any write
-// without ClientOptions::resend_unknown: its error then has Applied::maybe. dynamo-wire(7) explains
-// the rules.
+// with Resend::off: its error then has Applied::maybe. dynamo-wire(7) explains the rules.
 //
 // All clients of a process share a few threads of libzmq, however many clients there are. A client
 // that was open when the process forked also works in the child, with connections of its own;

@@ -19,12 +19,17 @@ enum class Routing : std::uint8_t {
     any,          ///< any node; it forwards writes that it may not coordinate
 };
 
+/// Whether a write whose outcome is unknown is resent (client.h). Programs that were compiled
+/// before 0.10.0 have padding in its place, so every value but one means `on`.
+enum class Resend : std::uint32_t { on, off = 0x9E3779B9 };
+
 struct ClientOptions {
     std::vector<std::string> seeds = {"127.0.0.1:7100"};  ///< "host", "host:port", "[v6]:port"
     std::string cluster = {};                             ///< refuse any other name; empty: any
     std::chrono::milliseconds timeout{2000};  ///< of one request, from its start to its answer
     Routing routing = Routing::coordinator;
-    bool resend_unknown = true;         ///< resend writes whose outcome is unknown (client.h)
+    bool resend_unknown = false;  ///< true: resend even if `resend` is off
+    Resend resend = Resend::on;
     std::string program = "libdynamo";  ///< name of the client, sent to the daemon
     /// Milliseconds between refreshes of the cached ring.
     std::chrono::milliseconds ring_refresh{10000};

@@ -74,6 +74,8 @@ void TestCluster::form() {
         DYN_CHECK(std::holds_alternative<wire::StageReply>(reply));
     }
     commit_staged();
+    // A first ring is adopted one round later. So the timers of all nodes start together.
+    pass(Duration(1));
     pass(std::chrono::seconds(10));
     for (const auto& machine : machines_)
         DYN_CHECK(machine->ring && machine->ring->epochs.size() == 2);

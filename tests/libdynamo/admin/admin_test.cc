@@ -125,7 +125,10 @@ wire::ClientReply hello_of(const Member& member, const std::string& cluster,
 
 class admin : public testing::Test {
   protected:
-    admin() : member_(ring_of(3)), daemon_(one_by_one(std::ref(member_))) {}
+    admin()
+        : member_(ring_of(3)),
+          daemon_(one_by_one(std::ref(member_)), FakeDaemon::any_port,
+                  FakeDaemon::Hellos::passed_on) {}
 
     Admin open() {
         ClientOptions options;
@@ -136,7 +139,8 @@ class admin : public testing::Test {
     static FakeDaemon waiting(const Member& member, const std::string& cluster = "",
                               const std::string& state = "waiting") {
         return FakeDaemon(
-            one_by_one([=](const wire::Request&) { return hello_of(member, cluster, state); }));
+            one_by_one([=](const wire::Request&) { return hello_of(member, cluster, state); }),
+            FakeDaemon::any_port, FakeDaemon::Hellos::passed_on);
     }
 
     FakeMember member_;

@@ -396,15 +396,15 @@ TEST(client, tells_another_kind_of_server_from_a_daemon) {
 
 TEST(client, refuses_another_cluster_than_it_was_told) {
     FakeDaemon daemon(one_by_one([](const wire::Request& request) -> wire::ClientReply {
-        EXPECT_TRUE(std::holds_alternative<wire::HelloRequest>(request.body));
-        wire::HelloReply hello;
-        hello.node = "n1";
-        hello.cluster = "books";
-        hello.cluster_id = Bytes(16, 'b');
-        hello.state = "member";
-        return hello;
-    }));
-    daemon.pass_on_hellos();
+                          EXPECT_TRUE(std::holds_alternative<wire::HelloRequest>(request.body));
+                          wire::HelloReply hello;
+                          hello.node = "n1";
+                          hello.cluster = "books";
+                          hello.cluster_id = Bytes(16, 'b');
+                          hello.state = "member";
+                          return hello;
+                      }),
+                      FakeDaemon::any_port, FakeDaemon::Hellos::passed_on);
     ClientOptions options;
     options.seeds = {daemon.address()};
     options.cluster = "shop";

@@ -9,10 +9,11 @@ struct FakeDaemon::Socket {
     zmq::socket_t router{context, zmq::socket_type::router};
 };
 
-FakeDaemon::FakeDaemon(Answer answer, const std::string& at) : answer_(std::move(answer)) {
+FakeDaemon::FakeDaemon(Answer answer, const std::string& at, Hellos hellos)
+    : answer_(std::move(answer)), hellos_(hellos) {
     start(at);
 }
-FakeDaemon::FakeDaemon(RawAnswer answer) : raw_(std::move(answer)) { start("127.0.0.1:*"); }
+FakeDaemon::FakeDaemon(RawAnswer answer) : raw_(std::move(answer)) { start(any_port); }
 
 FakeDaemon::~FakeDaemon() { stop(); }
 
@@ -60,7 +61,8 @@ void FakeDaemon::run() {
             if (const auto* request = std::get_if<wire::Request>(&one))
                 requests.push_back(*request);
         std::erase_if(requests, [&](const wire::Request& request) {
-            if (passes_hellos_ || !std::holds_alternative<wire::HelloRequest>(request.body))
+            if (hellos_ == Hellos::passed_on ||
+                !std::holds_alternative<wire::HelloRequest>(request.body))
                 return false;
             const auto hello = wire::encode_reply({request.id, 1, wire::HelloReply{}});
             router.send(zmq::buffer(parts[0].to_string_view()), zmq::send_flags::sndmore);

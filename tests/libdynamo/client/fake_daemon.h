@@ -20,8 +20,13 @@ class FakeDaemon {
     /// The same, in raw frames after the routing id: for what no daemon should say.
     using RawAnswer = std::function<std::vector<std::string>(const std::vector<wire::Request>&)>;
 
-    /// `at` is where it listens; its port may be "*".
-    explicit FakeDaemon(Answer answer, const std::string& at = "127.0.0.1:*");
+    /// `answered`: by the daemon itself, as an old release does. They are not counted.
+    enum class Hellos : std::uint8_t { answered, passed_on };
+    static constexpr const char* any_port = "127.0.0.1:*";
+
+    /// `at` is where it listens.
+    explicit FakeDaemon(Answer answer, const std::string& at = any_port,
+                        Hellos hellos = Hellos::answered);
     explicit FakeDaemon(RawAnswer answer);
     ~FakeDaemon();
     FakeDaemon(const FakeDaemon&) = delete;
@@ -32,8 +37,7 @@ class FakeDaemon {
     [[nodiscard]] unsigned requests() const { return requests_; }
     /// Frames that they came in.
     [[nodiscard]] unsigned messages() const { return messages_; }
-    /// Otherwise it answers a hello by itself, as an old release, and does not count it.
-    void pass_on_hellos() { passes_hellos_ = true; }
+
     /// Returns when its port is closed. What it has answered may not have been sent.
     void stop();
     /// As stop(), after all that it has answered has been sent.
@@ -45,11 +49,12 @@ class FakeDaemon {
 
     Answer answer_;
     RawAnswer raw_;
+    Hellos hellos_ = Hellos::answered;
     std::string address_;
     std::atomic<unsigned> requests_ = 0;
     std::atomic<unsigned> messages_ = 0;
     std::atomic<bool> stopping_ = false;
-    std::atomic<bool> passes_hellos_ = false;
+
     struct Socket;
     std::shared_ptr<Socket> socket_;
     std::thread thread_;

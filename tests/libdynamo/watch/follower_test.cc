@@ -168,6 +168,17 @@ TEST_F(FollowerTest, one_restart_raises_no_doubt_and_two_at_once_do) {
     EXPECT_FALSE(follower_->catches_up());
 }
 
+TEST_F(FollowerTest, a_key_that_no_listing_has_any_more_is_reported_as_deleted) {
+    begin();
+    states_["k"] = 1;
+    change("k");
+    EXPECT_EQ(reported(), Keys{"k"});
+    states_.clear();
+    for (const NodeId& owner : owners("k")) restart(owner);
+    EXPECT_EQ(reported(), Keys{"k"});
+    EXPECT_FALSE(follower_->catches_up());
+}
+
 TEST_F(FollowerTest, restarts_with_time_between_them_raise_no_doubt) {
     begin();
     for (const auto& [node, state] : nodes_) {

@@ -88,25 +88,30 @@ void CallerFaults::hold(const Strike& strike) {
     const auto side = [&](std::size_t at) {
         return ends[at] == strike.node || (strike.detail >> at % 64 & 1) != 0;
     };
-    // The links heal one after the other.
+    // The links heal one after the other. Those between nodes may have been reset.
     Random random(strike.detail);
+    const bool loses = random.chance(0.5);
     for (std::size_t from = 0; from < ends.size(); ++from)
-        for (std::size_t to = 0; to < ends.size(); ++to)
-            if (side(from) != side(to))
-                cluster_.network().clog(
-                    ends[from], ends[to],
-                    world_.timeline.now() + strike.lasts + up_to(seconds(1), random));
+        for (std::size_t to = 0; to < ends.size(); ++to) {
+            if (side(from) == side(to)) continue;
+            const Duration lasts = strike.lasts + up_to(seconds(1), random);
+            if (loses && std::max(from, to) < cluster_.size())
+                cut(ends[from], ends[to], lasts);
+            else
+                cluster_.network().clog(ends[from], ends[to], world_.timeline.now() + lasts);
+        }
+}
+
+void CallerFaults::cut(unsigned from, unsigned to, Duration lasts) {
+    cluster_.network().cut(from, to);
+    later(lasts, [this, from, to] { cluster_.network().heal(from, to); });
 }
 
 void CallerFaults::mute(const Strike& strike) {
     const Instant now = world_.timeline.now();
     world_.may_fail.emplace_back(now, now + until_noticed);
-    for (unsigned other = 0; other < cluster_.size(); ++other) {
-        if (other == strike.node) continue;
-        cluster_.network().cut(strike.node, other);
-        later(strike.lasts,
-              [this, node = strike.node, other] { cluster_.network().heal(node, other); });
-    }
+    for (unsigned other = 0; other < cluster_.size(); ++other)
+        if (other != strike.node) cut(strike.node, other, strike.lasts);
 }
 
 /// Requests or their answers are on their way for a moment, so that the reset meets some.

@@ -25,6 +25,7 @@ class CallerFaults {
   private:
     void later(Duration wait, std::function<void()> event);
     void hold(const Strike& strike);
+    void cut(unsigned from, unsigned to, Duration lasts);
     void mute(const Strike& strike);
     void reset(const Strike& strike);
     void skew(const Strike& strike);

@@ -28,6 +28,14 @@ constexpr milliseconds long_ttl = std::chrono::minutes(45);
 constexpr Duration max_call = seconds(120);
 constexpr Duration to_catch_up = seconds(15);
 
+/// Returns a number for Callers::call_once.
+std::uint64_t draw_call(std::string_view mix, Random& random) {
+    if (mix == "puts") return random.below(36);
+    if (mix == "seats") return 67 + random.below(25);
+    if (mix == "updates") return random.chance(0.5) ? 46 : 92;
+    return mix == "locks" ? 96 : random.below(100);
+}
+
 Bytes numbered(std::string_view prefix, std::uint64_t number) {
     return Bytes(prefix) + std::to_string(number);
 }
@@ -120,10 +128,10 @@ void Callers::call_at_random(unsigned number) {
     const auto pace = static_cast<std::uint64_t>(world_.setup.chaos.count()) / world_.setup.calls;
     while (goes_on()) {
         ClientOptions chosen = options();
-        chosen.resend_unknown = number < world_.setup.resenders;
+        const bool resends = number < world_.setup.resenders;
+        if (!resends) chosen.resend = Resend::off;
         if (random.chance(0.25)) chosen.routing = Routing::any;
-        Caller caller{*Client::open(chosen),
-                      chosen.resend_unknown && (number > 0 || !world_.setup.old_caller)};
+        Caller caller{*Client::open(chosen), resends && (number > 0 || !world_.setup.old_caller)};
         // A tool makes one call, a service many.
         for (auto left = random.chance(0.5) ? 1 : random.below(80); left > 0 && goes_on(); --left) {
             call_once(caller, random);
@@ -135,7 +143,7 @@ void Callers::call_at_random(unsigned number) {
 void Callers::call_once(Caller& caller, Random& random) {
     const Bytes ordinary = numbered(ordinary_prefix, random.below(world_.setup.caller_keys));
     const Bytes seat = numbered(seat_prefix, random.below(random.chance(0.5) ? 1 : seats));
-    const std::uint64_t drawn = world_.setup.has(Fault::new_machines) ? 99 : random.below(100);
+    const std::uint64_t drawn = draw_call(world_.setup.call_mix, random);
     if (drawn < 30) return put(caller, ordinary, random);
     if (drawn < 36) return remove(caller, ordinary);
     if (drawn < 46) return static_cast<void>(get(caller, ordinary));

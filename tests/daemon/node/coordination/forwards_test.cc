@@ -20,6 +20,8 @@ TEST(forwards, a_write_outside_the_list_goes_to_an_owner_in_one_hop) {
         hops += std::holds_alternative<wire::ForwardRequest>(message) ? 1 : 0;
         return true;
     };
+    (void)rig.put(stranger, "k", "first");
+    EXPECT_EQ(std::exchange(hops, 0), 2) << "the first forward asks for the owner's clock";
     (void)rig.put(stranger, "k", "v");
     EXPECT_EQ(rig.get(stranger, "k"), "v");
     EXPECT_EQ(hops, 1);

@@ -132,6 +132,8 @@ TEST(registers, a_value_that_may_still_be_chosen_is_never_called_unwritten) {
         const auto* ask = std::get_if<wire::RegisterAsk>(&message);
         if (!ask) return true;
         const bool accepts = ask->kind == wire::RegisterAsk::Kind::accept;
+        // The others would publish what they have accepted.
+        if (from > 1) return false;
         if (from == 1) return !accepts && (to == 2 || to == 3);
         if (!accepts) return to == 1 || to == 2;
         return ask->value.object.contains("ours") && (to == 4 || hears_refusals);

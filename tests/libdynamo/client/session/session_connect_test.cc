@@ -132,7 +132,9 @@ TEST_F(session_connect, takes_the_first_connection_of_two_when_one_does_not_come
     EXPECT_THAT(connects(), ElementsAre("s2:7100"));
     EXPECT_THAT(closes(), IsEmpty()) << "the first may still come";
     connected("s2:7100");
-    pass(milliseconds(10));
+    pass(milliseconds(5));
+    EXPECT_THAT(sends(), IsEmpty()) << "a hello comes first";
+    pass(milliseconds(5));
     reply(sent_to("s2:7100"), wire::PutReply{});
     EXPECT_TRUE(completion(ticket)->result);
 }

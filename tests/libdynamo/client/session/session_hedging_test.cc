@@ -108,11 +108,11 @@ TEST_F(hedging, prefers_a_node_that_is_late_for_a_moment_to_a_frozen_one) {
     sent_to("s2:7100");
 }
 
-TEST_F(hedging, sends_no_write_twice) {
+TEST_F(hedging, sends_no_write_twice_before_a_quarter_of_its_time) {
     answer(20, milliseconds(1));
     put();
     sent_to("s1:7100");
-    pass(milliseconds(900));
+    pass(milliseconds(499));
     EXPECT_TRUE(sends().empty());
 }
 

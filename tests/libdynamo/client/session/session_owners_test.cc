@@ -15,20 +15,25 @@ class Owners : public SessionTest {
         distances_ = std::move(distances);
         open(with_seeds({"10.0.0.2:7100"}));
         learn_ring(ring_of(3));
+        greeting_.reset();
         for (int i = 0; i < 3; ++i) (void)served(put());
     }
     /// Answers all that is sent, each after the node's distance. Returns who got the put.
     std::string served(Ticket ticket) {
         for (const auto& address : connects()) connected(address);
-        auto all = sends();
         const auto distance = [&](const Session::Send& send) {
             return distances_[session_->address_of(send.endpoint)];
         };
-        std::ranges::stable_sort(all, {}, distance);
-        const Instant sent = now_;
-        for (const auto& send : all) {
-            now_ = sent + distance(send);
-            reply(send, wire::PutReply{});
+        for (auto all = sends(); !all.empty(); all = sends()) {
+            std::ranges::stable_sort(all, {}, distance);
+            const Instant sent = now_;
+            for (const auto& send : all) {
+                now_ = sent + distance(send);
+                if (std::holds_alternative<wire::HelloRequest>(send.request.body))
+                    reply(send, wire::HelloReply{});
+                else
+                    reply(send, wire::PutReply{});
+            }
         }
         return completion(ticket).value_or(Session::Completion{}).address;
     }

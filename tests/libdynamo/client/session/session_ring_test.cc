@@ -21,7 +21,7 @@ class session_ring : public SessionTest {
 
 TEST_F(session_ring, sends_requests_of_one_poll_to_one_owner_and_those_of_the_next_to_another) {
     learn_ring(ring_of(3));
-    for (int i = 0; i < 3; ++i) get();
+    for (int i = 0; i < 3; ++i) put();
     for (const auto& address : connects()) connected(address);
     ASSERT_EQ(sends().size(), 3u);
     std::set<EndpointIndex> used;

@@ -18,7 +18,7 @@ class session : public SessionTest {
     void SetUp() override { open(with_seeds({"s1:7100", "s2:7100"})); }
     void open_without_resends() {
         auto options = with_seeds({"s1:7100", "s2:7100"});
-        options.resend_unknown = false;
+        options.resend = Resend::off;
         open(options);
     }
 };
@@ -250,6 +250,7 @@ TEST_F(session, ignores_the_answer_of_a_put_that_was_given_up) {
 
 TEST_F(session, may_have_applied_a_resent_put_whatever_the_second_node_says) {
     auto options = with_seeds({"s1:7100", "s2:7100"});
+    options.resend = Resend::off;
     options.resend_unknown = true;
     for (const Code code : {Code::too_few_nodes, Code::conflict}) {
         open(options);
@@ -380,8 +381,8 @@ TEST_F(session, reads_elsewhere_soon_after_an_answer_is_late) {
     EXPECT_TRUE(completion(ticket)->result);
     const auto write = put();
     sent_to("s2:7100");
-    pass(milliseconds(900));
-    EXPECT_TRUE(sends().empty()) << "a write is not sent twice";
+    pass(milliseconds(499));
+    EXPECT_TRUE(sends().empty()) << "a write is not sent twice just to be early";
     EXPECT_FALSE(completion(write));
 }
 
@@ -403,6 +404,7 @@ TEST_F(session, does_not_blame_a_node_that_answers_others) {
 }
 
 TEST_F(session, sends_no_more_puts_to_a_silent_node_until_it_answers_a_probe) {
+    open_without_resends();
     const auto lost = put();
     connected("s1:7100");
     sent_to("s1:7100");
@@ -436,10 +438,10 @@ TEST_F(session, trusts_a_silent_node_again_once_it_answers) {
 }
 
 TEST_F(session, leaves_a_node_alone_that_is_about_to_be_stopped_until_it_says_otherwise) {
-    const auto served = get();
+    const auto served = put();
     connected("s1:7100");
     const auto first = sent_to("s1:7100");
-    session_->on_reply(first.endpoint, {first.request.id, 0, wire::GetReply{}, true}, now_);
+    session_->on_reply(first.endpoint, {first.request.id, 0, wire::PutReply{}, true}, now_);
     EXPECT_TRUE(completion(served)->result);
     get();
     EXPECT_THAT(connects(), testing::Contains("s2:7100"));

@@ -1,4 +1,4 @@
-#include "daemon/node/coordination/removals.h"
+#include "daemon/node/registers/removals.h"
 
 #include <utility>
 
