@@ -1,8 +1,5 @@
 #include "libdynamo/recipes/holder.h"
 
-#include <pwd.h>
-#include <unistd.h>
-
 #include <algorithm>
 #include <array>
 #include <cmath>
@@ -10,6 +7,7 @@
 
 #include "libdynamo/os/clocks.h"
 #include "libdynamo/os/entropy.h"
+#include "libdynamo/os/process_identity.h"
 #include "libdynamo/text/encodings.h"
 #include "libdynamo/text/utf8.h"
 
@@ -38,19 +36,6 @@ milliseconds ttl_in(const Json& object) {
                        : default_lock_ttl;
 }
 
-std::string name_of_host() {
-    std::array<char, 256> name{};
-    return ::gethostname(name.data(), name.size() - 1) == 0 ? name.data() : "";
-}
-
-std::string name_of_user() {
-    passwd entry{};
-    passwd* user = nullptr;
-    std::array<char, 4096> strings{};
-    ::getpwuid_r(::geteuid(), &entry, strings.data(), strings.size(), &user);
-    return user ? user->pw_name : std::to_string(::geteuid());
-}
-
 std::string new_id() {
     constexpr std::size_t id_bytes = 12;
     const std::array words = {entropy_bits(), entropy_bits()};
@@ -60,9 +45,10 @@ std::string new_id() {
 }  // namespace
 
 Holder this_process(const std::string& command, milliseconds ttl) {
-    return {.host = name_of_host(),
-            .pid = ::getpid(),
-            .user = name_of_user(),
+    const ProcessIdentity self = process_identity();
+    return {.host = self.host,
+            .pid = self.pid,
+            .user = self.user,
             .command = command,
             .since = time_text(wall_now_ms()),
             .ttl = ttl,

@@ -178,15 +178,13 @@ void print_progress(const Summary& summary) {
 int run_many(const Arguments& arguments, Range seeds, Bug bug) {
     Batch batch{seeds, arguments.jobs, bug, arguments.check_determinism,
                 arguments.keep_going ? SIZE_MAX : 1};
-    if (!arguments.only_with.empty()) {
-        batch.only_with = fault_named(arguments.only_with);
-        if (!batch.only_with) {
-            std::fprintf(stderr, "dyn-sim: no fault is called %s; see tests/sim/setup.cc\n",
-                         arguments.only_with.c_str());
-            return 2;
-        }
-    }
+    batch.only_with = arguments.only_with;
     const Summary summary = run_all(batch, print_progress);
+    if (summary.runs == 0) {
+        std::fprintf(stderr, "dyn-sim: no setup has '%s'; --replay prints one as its first line\n",
+                     arguments.only_with.c_str());
+        return 2;
+    }
     std::printf("%llu runs in %.1f s (%.0f per second), %llu events\n", long_of(summary.runs),
                 summary.seconds, static_cast<double>(summary.runs) / summary.seconds,
                 long_of(summary.events));
@@ -326,7 +324,8 @@ int main(int argc, char** argv) {
     auto* seeds = app.add_option("--seeds", arguments.seeds, "run a range of seeds, A..B");
     app.add_option("--jobs", arguments.jobs, "threads for --seeds and --planted")
         ->check(CLI::Range(1u, 256u));
-    app.add_option("--with", arguments.only_with, "with --seeds: only those that have this fault");
+    app.add_option("--with", arguments.only_with,
+                   "with --seeds: only those whose setup has this text");
     app.add_flag("--keep-going", arguments.keep_going, "with --seeds: do not stop at the first");
     app.add_flag("--check-determinism", arguments.check_determinism,
                  "with --seeds: run one in twenty twice and compare the traces");

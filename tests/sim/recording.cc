@@ -69,9 +69,12 @@ bool read(std::string_view word, Bug& value) {
     return named || word == "none";
 }
 bool read(std::string_view word, Fault& value) {
-    const auto named = fault_named(word);
-    value = named.value_or(value);
-    return named.has_value();
+    for (std::size_t i = 0; i < fault_count; ++i)
+        if (name_of(static_cast<Fault>(i)) == word) {
+            value = static_cast<Fault>(i);
+            return true;
+        }
+    return false;
 }
 template <typename Enum, std::size_t Count>
 bool read_name(std::string_view word, const std::array<std::string_view, Count>& names,

@@ -65,7 +65,7 @@ Summary run_all(const Batch& batch, const Progress& progress) {
         for (std::uint64_t seed = next++; seed <= batch.seeds.last && !enough; seed = next++) {
             present_seed = seed;
             const Setup setup = setup_of(seed, batch.bug);
-            if (batch.only_with && !setup.has(*batch.only_with)) continue;
+            if (!describe(setup).contains(batch.only_with)) continue;
             const Plan plan = plan_of(setup);
             const Outcome outcome = run(setup, plan);
             const bool differs = batch.check_determinism && seed % 20 == 0 &&

@@ -21,9 +21,9 @@ struct Batch {
     Range seeds;
     unsigned jobs = 1;
     Bug bug = Bug::none;
-    bool check_determinism = false;       ///< one seed in twenty runs twice
-    std::size_t stop_after = 1;           ///< failing seeds
-    std::optional<Fault> only_with = {};  ///< seeds without this fault are left out
+    bool check_determinism = false;  ///< one seed in twenty runs twice
+    std::size_t stop_after = 1;      ///< failing seeds
+    std::string only_with = {};      ///< only seeds whose setup is described with this text
 };
 
 struct Failure {

@@ -108,12 +108,6 @@ void narrow_down_votes(Setup& setup, Random& random) {
 
 std::string_view name_of(Fault fault) { return fault_names[static_cast<std::size_t>(fault)]; }
 
-std::optional<Fault> fault_named(std::string_view name) {
-    const auto* const found = std::ranges::find(fault_names, name);
-    if (found == fault_names.end()) return std::nullopt;
-    return static_cast<Fault>(found - fault_names.begin());
-}
-
 std::string_view durability_name(Durability durability) {
     return durability == Durability::os ? "os" : durability == Durability::one ? "one" : "sync";
 }
@@ -266,6 +260,34 @@ void draw_size(Setup& setup, Random random) {
     setup.hurried = false;
 }
 
+/// Some races need many calls of one kind.
+void narrow_down_calls(Setup& setup, Random& random) {
+    const std::uint64_t drawn = random.below(3);
+    const bool is_partitioned = setup.has(Fault::hold);
+    setup.calls = 120;
+    if (drawn == 0) {
+        setup.call_mix = "puts";
+        // A side without any owner, and keys that nobody writes again; or one contended key.
+        setup.nodes = is_partitioned ? 7 : 4;
+        setup.caller_keys = is_partitioned ? 500 : 1;
+    } else if (drawn == 1) {
+        setup.call_mix = "sums";
+    } else if (is_partitioned) {
+        setup.call_mix = "updates";
+        setup.resenders = 1;
+    } else {
+        setup.call_mix = "seats";
+        setup.nodes = 4;
+        setup.partitions = 1;
+        setup.callers = 8;
+        setup.calls = 400;
+        setup.chaos = std::chrono::seconds(5);
+        // Registers that list no calls are removed at once, and leave a floor that is of just now.
+        setup.resenders = setup.caller_strikes = 0;
+        setup.network = {.slow = 0.05, .slowest = std::chrono::milliseconds(300)};
+    }
+}
+
 /// A plain cluster, in which only the library's calls and one class of fault happen.
 Setup focus_on_callers(const Setup& drawn, Random& random) {
     Setup setup;
@@ -279,9 +301,10 @@ Setup focus_on_callers(const Setup& drawn, Random& random) {
     setup.resenders = 3;
     setup.calls = 60;
     setup.caller_keys = random.chance(0.5) ? 1 : 24;
-    constexpr Fault classes[] = {Fault::crash,     Fault::crash,  Fault::reset,
-                                 Fault::mute,      Fault::freeze, Fault::hold,
-                                 Fault::slow_link, Fault::skew,   Fault::new_machines};
+    constexpr Fault classes[] = {Fault::crash,     Fault::crash,       Fault::hold,
+                                 Fault::slow_link, Fault::reset,       Fault::mute,
+                                 Fault::freeze,    Fault::hold,        Fault::slow_link,
+                                 Fault::skew,      Fault::new_machines};
     const Fault fault = classes[random.below(std::size(classes))];
     setup.faults[static_cast<std::size_t>(fault)] = true;
     setup.one_fault = fault == Fault::crash || fault == Fault::reset || fault == Fault::mute;
@@ -289,23 +312,8 @@ Setup focus_on_callers(const Setup& drawn, Random& random) {
     setup.caller_strikes = fault == Fault::mute || fault == Fault::skew ? 1
                            : fault == Fault::slow_link                  ? 24
                                                                         : 4;
-    if (fault == Fault::hold && random.chance(0.5)) {
-        setup.nodes = 5;
-        setup.call_mix = "puts";
-    }
-    if (fault == Fault::slow_link && random.chance(0.7)) {
-        const bool has_seats = random.chance(0.5);
-        setup.call_mix = has_seats ? "seats" : "puts";
-        setup.nodes = 4;
-        setup.partitions = setup.caller_keys = 1;
-        setup.calls = 120;
-        // Registers that list no calls are removed at once, and leave a floor that is of just now.
-        if (has_seats) setup.resenders = 0;
-    }
-    if (fault == Fault::reset && random.chance(0.5)) {
-        setup.call_mix = "updates";
-        setup.resenders = 1;
-    }
+    if ((fault == Fault::hold || fault == Fault::slow_link) && random.chance(0.8))
+        narrow_down_calls(setup, random);
     if (fault == Fault::skew) setup.nodes = 3;
     if (fault != Fault::new_machines) return setup;
     setup.nodes = 6;
@@ -314,6 +322,8 @@ Setup focus_on_callers(const Setup& drawn, Random& random) {
     setup.callers = 1;
     setup.call_mix = "locks";
     setup.calls = 8;
+    // Then only the floor remembers the last token.
+    setup.purge_every = std::chrono::milliseconds(100);
     setup.chaos = std::chrono::seconds(30);
     return setup;
 }
@@ -376,7 +386,9 @@ std::string describe(const Setup& setup) {
         " R=" + std::to_string(setup.r) + " W=" + std::to_string(setup.w) +
         (setup.vary_quorums ? "(varied)" : "") + " Q=" + std::to_string(setup.partitions) + " " +
         std::string(durability_name(setup.durability)) +
-        (setup.callers > 0 ? " callers=" + std::to_string(setup.callers) : "") +
+        (setup.callers > 0
+             ? " callers=" + std::to_string(setup.callers) + " calls=" + setup.call_mix
+             : "") +
         (setup.zones ? " zones" : "") + (setup.last_write_wins ? " last-write-wins" : "") +
         (setup.loops > 1 ? " loops=" + std::to_string(setup.loops) : "") +
         (setup.one_compares ? " one-compares" : "") +

@@ -7,7 +7,6 @@
 
 #include <array>
 #include <cstdint>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -63,7 +62,6 @@ enum class Fault : std::uint8_t {
 };
 inline constexpr std::size_t fault_count = static_cast<std::size_t>(Fault::count_);
 [[nodiscard]] std::string_view name_of(Fault fault);
-[[nodiscard]] std::optional<Fault> fault_named(std::string_view name);
 [[nodiscard]] std::string_view durability_name(Durability durability);
 
 struct Strike {
@@ -136,7 +134,7 @@ struct Setup {
     unsigned resenders = 0;       ///< so many of them have the default options
     unsigned calls = 30;          ///< of each, about
     unsigned caller_keys = 2;
-    Bytes call_mix = "all";   ///< or only "puts", "seats", "updates" or "locks"
+    Bytes call_mix = "all";   ///< or only "puts", "sums", "seats", "updates" or "locks"
     bool old_caller = false;  ///< the first one sends no deadlines
     bool one_fault = false;   ///< one node has a fault at a time, so their calls must succeed
     unsigned caller_strikes = 0;

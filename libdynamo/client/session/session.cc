@@ -317,7 +317,7 @@ void Session::take_reply(EndpointIndex index, wire::Reply&& reply, Instant now) 
         for (const EndpointIndex unable : request.unable)
             if (unable != index) endpoints_.shun(unable, now);
     if (failure && request.write)
-        on_write_error(request, attempt, *failure, now);
+        on_write_error(request, reply.id, attempt, *failure, now);
     else if (failure)
         on_error(ticket, request, index, error_of(*failure, index), now);
     else if (hello && hello->cluster.empty() && request.purpose == Purpose::hello)

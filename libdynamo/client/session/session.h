@@ -176,8 +176,8 @@ class Session {
     void send_write(Ticket ticket, Request& request, EndpointIndex index, Instant now);
     /// Returns false if the next attempt may be sent. Otherwise the request waits, or has ended.
     [[nodiscard]] bool holds_back(Ticket ticket, Request& request, Instant now);
-    void on_write_error(Request& request, const Attempt& attempt, const wire::ErrorReply& reply,
-                        Instant now);
+    void on_write_error(Request& request, std::uint64_t id, const Attempt& attempt,
+                        const wire::ErrorReply& reply, Instant now);
     /// An attempt has ended without success.
     void go_on(Ticket ticket, Request& request, Instant now);
 

@@ -73,13 +73,14 @@ bool Session::holds_back(Ticket ticket, Request& request, Instant now) {
     return true;
 }
 
-void Session::on_write_error(Request& request, const Attempt& attempt,
+void Session::on_write_error(Request& request, std::uint64_t id, const Attempt& attempt,
                              const wire::ErrorReply& reply, Instant now) {
     Error error = error_of(reply, attempt.endpoint);
     WriteCall& write = *request.write;
-    if (reply.applied == wire::applied_never) {
-        for (const auto id : std::exchange(request.sent, {})) attempts_.erase(id);
-        write.close(write.last());
+    // It says nothing about attempts that were sent after its own.
+    const bool is_never = reply.applied == wire::applied_never && id == write.last();
+    if (is_never) {
+        for (const auto earlier : std::exchange(request.sent, {})) attempts_.erase(earlier);
         request.unknown = false;
         request.doubt.reset();
     }
@@ -102,7 +103,7 @@ void Session::on_write_error(Request& request, const Attempt& attempt,
     }
     // A daemon may refuse a resend as such. If nothing is in doubt any more, the next is none.
     const bool is_final = !did_nothing(error);
-    const bool is_for_call = !attempt.is_resend || reply.applied == wire::applied_never;
+    const bool is_for_call = !attempt.is_resend || is_never;
     if (is_final && is_for_call && !request.is_in_doubt() && !request.outcome)
         return complete(attempt.ticket, std::unexpected(std::move(error)),
                         endpoints_[attempt.endpoint].address, now);

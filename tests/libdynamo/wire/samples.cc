@@ -58,6 +58,8 @@ HelloReply hello_reply() {
     hello.peer_address = "127.0.0.1:7101";
     hello.state = "member";
     hello.ring = 2;
+    hello.steady_us = 5'000'000;
+    hello.time_ms = 1'700'000'000'000;
     return hello;
 }
 
@@ -375,6 +377,9 @@ void add_frames(std::vector<Sample>& out) {
     const Reply got{41, 2, get_reply()};
     const Reply failed{42, 2, error_reply(), true};
     out.push_back({"request_frame", parts_of(encode_requests({one})), requests_again});
+    const Request resend{
+        43, Duration(0), "", put_request(), {5'200'000, 77, 1'700'000'000'000, 200}};
+    out.push_back({"resend_frame", parts_of(encode_requests({resend})), requests_again});
     out.push_back({"request_batch", parts_of(encode_requests({one, other})), requests_again});
     out.push_back({"reply_frame", parts_of(encode_replies({got}, false)), replies_again});
     out.push_back({"error_frame", parts_of(encode_replies({failed}, false)), replies_again});

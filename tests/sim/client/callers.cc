@@ -31,6 +31,7 @@ constexpr Duration to_catch_up = seconds(15);
 /// Returns a number for Callers::call_once.
 std::uint64_t draw_call(std::string_view mix, Random& random) {
     if (mix == "puts") return random.below(36);
+    if (mix == "sums") return 52;
     if (mix == "seats") return 67 + random.below(25);
     if (mix == "updates") return random.chance(0.5) ? 46 : 92;
     return mix == "locks" ? 96 : random.below(100);
@@ -253,10 +254,7 @@ void Callers::update(Caller& caller, const Bytes& key) {
 void Callers::lock(Caller& caller) {
     recipes::ClusterLock lock(caller.client, Bytes(lock_name));
     Call& call = begin_call(caller, Kind::lock, Bytes(lock_prefix) + Bytes(lock_name));
-    recipes::Holder holder = recipes::this_process("sim", seconds(2));
-    // A seed runs alike in every process.
-    holder.host = "sim";
-    holder.pid = 1;
+    const recipes::Holder holder = recipes::this_process("sim", seconds(2));
     auto other =
         lock.take(holder, {milliseconds(300), [] { return Host::current().is_stopping(); }});
     if (other && *other) other = fail(Code::conflict, "the lock is held");

@@ -8,6 +8,7 @@
 #include "libdynamo/client/channel/clock.h"
 #include "libdynamo/os/clocks.h"
 #include "libdynamo/os/entropy.h"
+#include "libdynamo/os/process_identity.h"
 #include "libdynamo/recipes/turn.h"
 #include "tests/sim/client/host.h"
 
@@ -77,6 +78,8 @@ std::string time_text(std::int64_t wall_ms) { return std::to_string(wall_ms); }
 void sleep_for(Moment time) { Host::current().wait(time); }
 
 std::uint64_t entropy_bits() { return Host::current().random().bits(); }
+
+ProcessIdentity process_identity() { return {"sim", 1, "sim"}; }
 
 Result<std::string> key_from_text(std::string_view /*text*/) {
     return fail(Code::bad_request, "simulated clients have no key pairs");

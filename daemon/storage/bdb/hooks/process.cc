@@ -42,8 +42,9 @@ int sync_or_end(int descriptor, int (*sync)(int)) {
 void end_process(int descriptor, int number) {
     const std::string file = name_of_file(descriptor);
     const std::string message = "fatal: the disk did not take " + file + ": " +
-                                std::generic_category().message(number) + "; the device is " +
-                                device_of(file) +
+                                std::generic_category().message(number) +
+                                (number == ENOSPC ? "; free space on that disk" : "") +
+                                "; the device is " + device_of(file) +
                                 ", and its content is uncertain, so the process ends here. Check "
                                 "the disk, then start again: recovery keeps every complete "
                                 "write\n";

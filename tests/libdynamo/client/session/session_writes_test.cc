@@ -95,6 +95,22 @@ TEST_F(writes, are_not_applied_when_the_daemon_says_so_of_all_attempts) {
     EXPECT_EQ(error.applied, Applied::no);
 }
 
+TEST_F(writes, stay_in_doubt_when_the_daemon_says_so_before_the_last_attempt) {
+    open(with_seeds({"s1:7100", "s2:7100", "s3:7100"}));
+    begin();
+    const auto second = resend();
+    pass(milliseconds(500));
+    connected("s3:7100");
+    const auto third = sent_to("s3:7100");
+    wire::ErrorReply never = wire::to_reply({Code::conflict, "it has changed"});
+    never.applied = wire::applied_never;
+    reply(second, never);
+    pass(window);
+    EXPECT_FALSE(completion(ticket_));
+    reply(third, wire::PutReply{});
+    EXPECT_TRUE(completion(ticket_)->result);
+}
+
 TEST_F(writes, get_a_long_window_after_they_have_missed_a_short_one) {
     reply_error(begin(), Code::busy);
     connected("s2:7100");
