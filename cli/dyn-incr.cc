@@ -1,6 +1,7 @@
 // dyn-incr: adds to a counter, or to many.
 #include <fmt/format.h>
 
+#include <memory>
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <string>
@@ -16,6 +17,7 @@
 #include "cli/common/lists/json_item.h"
 #include "cli/common/tool/options.h"
 #include "cli/common/tool/spec.h"
+#include "dynamo/admin.h"
 
 namespace dynamo::cli {
 namespace {
@@ -201,6 +203,7 @@ int IncrTool::run_batch() {
     Batch batch(
         common_,
         {.source = *batch_, .in_flight = in_flight_, .verb = "added", .list = ListKind::pairs});
+    std::optional<std::shared_ptr<const RingView>> ring;  // null: it cannot be had
     return batch.run([&](Client& client, const Line& line, const Batch::Finish& finish) {
         const Line pair = as_pair(common_, line);
         const auto key = key_of(common_, pair);
@@ -211,10 +214,21 @@ int IncrTool::run_batch() {
         }
         AddOptions options = add_options();
         options.ttl = addition->ttl.value_or(options.ttl);
-        client.add_async(*key, addition->amount, options,
-                         [key = *key, finish](const Result<Added>& added) {
-                             finish(added ? Outcome{} : failed_item({}, key, added.error()));
-                         });
+        const auto add = [&client, key = *key, amount = addition->amount,
+                          options](const Batch::Finish& done) {
+            client.add_async(key, amount, options, [key, done](const Result<Added>& added) {
+                done(added ? Outcome{} : failed_item({}, key, added.error()));
+            });
+        };
+        if (!ring) {
+            ring = client.cached_ring().value_or(nullptr);
+        }
+        // The nodes make them one after the other, and waiting there would use up their timeout.
+        if (*ring && (*ring)->is_consistent(*key)) {
+            batch.in_turn(*key, finish, add);
+        } else {
+            add(finish);
+        }
     });
 }
 

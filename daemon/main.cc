@@ -231,6 +231,7 @@ Result<void> serve(const Config& config, int signals, Log& log, bool& restarts) 
         node, storage->set, *directory, **transport, log,
         {.durability = config.durability,
          .limits = config.limits,
+         .request_timeout = config.request_timeout,
          .min_free_bytes = config.min_free_bytes,
          .shards_set_aside = shards.set_aside(),
          .slow = config.slow,

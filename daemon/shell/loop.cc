@@ -107,7 +107,8 @@ Loop::Loop(Node& node, ShardSet& storage, DataDirectory& directory, Transport& t
       directory_(directory),
       transport_(transport),
       log_(log),
-      options_(std::move(options)) {}
+      options_(std::move(options)),
+      stalls_(options_.request_timeout) {}
 
 Result<void> Loop::begin() {
     sample_load(now_of_system().instant);
@@ -264,6 +265,9 @@ void Loop::take_peer_frame(const Received& received, bool passes_on) {
     }
     stats_.peer_messages += frame->messages.size();
     const Now now = read_clock();
+    for (wire::PeerMessage& message : frame->messages)
+        if (auto* const forward = std::get_if<wire::ForwardRequest>(&message))
+            stalls_.add_deadline(*forward, now.instant);
     if (passes_on)
         pass_on(std::move(*frame), now.instant);
     else
@@ -315,10 +319,10 @@ void Loop::take_client_frame(Received received) {
                     to_string(transport_.peer_address())));
         return reject(client, {0, requests.error()});
     }
-    const Duration waited = stalls_.waited(read_clock().instant);
+    const Instant now = read_clock().instant;
     for (auto& request : *requests)
         if (auto* const understood = std::get_if<wire::Request>(&request))
-            understood->waited = waited;
+            stalls_.add_deadline(*understood, now);
     if (batched) batching_.insert(client);
     arrived_.push_back({std::move(received), std::move(*requests)});
     if (!shard_loops_.empty()) pass_on_last_arrived();

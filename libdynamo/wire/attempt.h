@@ -33,7 +33,7 @@ struct Attempt {
 
 /// In HelloReply::features: all members know attempts, so writes can be resent.
 inline constexpr std::string_view resend_feature = "resend";
-/// In ErrorReply::applied, only for a resend: no attempt of the call was or will be applied.
+/// In ErrorReply::applied, only for a resend: neither it nor an earlier attempt has an effect.
 inline constexpr std::string_view applied_never = "never";
 
 }  // namespace dynamo::wire

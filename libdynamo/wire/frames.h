@@ -46,7 +46,6 @@ struct Request {
     Bytes cluster;  ///< meta "cluster": refuse if the daemon belongs to another one; may be empty
     ClientRequest body;
     Attempt attempt = {};  ///< meta "attempt"
-    Duration waited{0};    ///< not sent: for how long the daemon may have overlooked it
 };
 struct Reply {
     std::uint64_t id = 0;

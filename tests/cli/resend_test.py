@@ -90,6 +90,19 @@ class Resends(Tools):
         totals = self.ok("dyn-get", "--batch", "-", "--format", "tsv", stdin=lines)
         self.assertEqual(totals.decode(), "".join(f"{key}\t3\n" for key in counters))
 
+    def test_a_kill_fails_no_addition_to_one_busy_counter(self):
+        self.ok("dyn-ring", "prefix", "busy:", "--consistent")
+        for node in ("n1", "n2", "n3"):
+            key, additions = f"busy:{node}", self.batch("dyn-incr")
+            self.send(additions, f"{key}\n" * 400)
+            self.eventually(lambda: self.tool("dyn-get", key).returncode == 0, "it has added")
+            self.ok("dyn-cluster", "kill", node)
+            out, errors = additions.communicate(timeout=120)
+            self.ok("dyn-cluster", "restart", node)
+            self.eventually(lambda: self.tool("dyn-ring", "check").returncode == 0, "healthy")
+            self.assertEqual((additions.returncode, out[:300]), (0, ""), errors)
+            self.assertEqual(self.ok("dyn-get", key).strip(), b"400")
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -92,7 +92,7 @@ void Process::stop() {
     world_.trace.fold(folded::stop, index_, runs_);
     around_.stopped(index_);
     node_.reset();
-    stalls_ = {};
+    stalls_ = Stalls(options_.request_timeout);
     inbox_.clear();
     turn_due_ = Instant::max();
     shard_failure_.reset();
@@ -246,7 +246,7 @@ void Process::take_client(const Packet& packet) {
             world_.say(options_.self.name + " <- client " + std::to_string(packet.from) + "  " +
                        describe(std::get<wire::Request>(request)));
         auto& asked = std::get<wire::Request>(request);
-        asked.waited = stalls_.waited(now().instant);
+        stalls_.add_deadline(asked, now().instant);
         const ClientHandle client = ClientHandle{packet.connection} << 32 | packet.from;
         const Part part = loops_ > 1 ? node_->shard_for(asked) : Part{};
         route(part, [this, part, client, asked = std::move(asked)]() mutable {

@@ -188,7 +188,7 @@ class Process {
     wire::Ballots vote_;
     std::unique_ptr<Node> node_;
     std::deque<Input> inbox_;
-    Stalls stalls_;
+    Stalls stalls_{options_.request_timeout};
     std::uint64_t runs_ = 0;
     std::uint64_t turns_ = 0;
     Instant turn_due_ = Instant::max();

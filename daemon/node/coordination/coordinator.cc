@@ -188,11 +188,14 @@ void Coordinator::write(Origin origin, WriteRequest&& request, Duration timeout)
     if (const auto sound = check_fields(request); !sound)
         return services_.answer(origin, sound.error());
     if (origin.attempt.deadline_us == 0)
-        origin.attempt.deadline_us =
-            microseconds_of(std::max(deadline(timeout) - origin.waited, Instant{}));
+        origin.attempt.deadline_us = microseconds_of(deadline(timeout));
     if (origin.is_late(services_.runtime.now.instant))
         return services_.answer(origin, services_.too_late());
     NodeRuntime& runtime = services_.runtime;
+    // The client's hello came before that was known. Such a member would apply a resend again.
+    if (origin.attempt.call != 0 && runtime.who_lacks(wire::Stores::attempts))
+        return services_.answer(
+            origin, Error{Code::busy, "a member runs a release that knows no resends; try again"});
     const Position position = runtime.keys.position_of(request.key);
     if (runtime.is_consistent(request.key))
         return write_register(origin, std::forward<WriteRequest>(request), position, timeout);
@@ -255,8 +258,7 @@ void Coordinator::write_register(const Origin& origin, WriteRequest&& request,
         return services_.failure_detector.healthy(node) &&
                !services_.failure_detector.drained(node);
     });
-    // Additions come from many clients at once, and one whose outcome is unknown cannot be
-    // repeated.
+    // Additions come from many clients at once, and coordinators would get in each other's way.
     const bool is_contended = std::is_same_v<std::remove_cvref_t<WriteRequest>, wire::AddRequest> ||
                               services_.turns.is_contended(request.key);
     // The other coordinators are still at it, as long as requests keep coming.

@@ -32,8 +32,7 @@ void Forward::send() {
     sent_at_ = probed_at_ = runtime.now.instant;
     const auto left = deadline_ - sent_at_;
     wire::Attempt attempt = origin_.attempt;
-    const std::uint64_t until = std::min(attempt.deadline_us, microseconds_of(deadline_));
-    attempt.deadline_us = owner.clock.at(Instant(Duration(until)));
+    attempt.deadline_us = owner.clock.at(origin_.late_from(deadline_));
     sent_deadline_us_ = attempt.deadline_us;
     runtime.send(owner_,
                  wire::ForwardRequest{id_, named_run_, static_cast<std::uint64_t>(left.count()),

@@ -26,11 +26,14 @@ struct Origin {
     std::uint64_t id = 0;
     NodeId forwarder;  ///< none: a client of this node
     wire::Attempt attempt = {};
-    Duration waited{0};  ///< as in wire::Request
 
     /// Returns whether the caller may have stopped waiting, and written again. Only for writes.
     [[nodiscard]] bool is_late(Instant now) const {
         return microseconds_of(now) >= attempt.deadline_us;
+    }
+    /// Returns from when it is late, or `latest`.
+    [[nodiscard]] Instant late_from(Instant latest) const {
+        return Instant(Duration(std::min(attempt.deadline_us, microseconds_of(latest))));
     }
 };
 

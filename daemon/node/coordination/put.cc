@@ -72,8 +72,11 @@ void Put::claim() {
     advance_claiming();
 }
 
-RecordLocation Put::slot() const {
-    return RecordLocation::of(services_.runtime.routes, intent_.position, intent_.key, stands_for_);
+const RecordLocation& Put::slot() {
+    if (slot_.row.empty() || slot_.hint_for != stands_for_)
+        slot_ = RecordLocation::of(services_.runtime.routes, intent_.position, intent_.key,
+                                   stands_for_);
+    return slot_;
 }
 
 bool Put::observe_all() {
@@ -126,8 +129,7 @@ Result<void> Put::observe() {
     // With R=1 this node's own copy is enough, if it is complete.
     if (r->needed() == 1 && runtime.routes.stable(partition_) && stands_for_.is_none() &&
         !services_.objects.rebuilding(partition_)) {
-        const auto held = services_.objects.read(
-            RecordLocation::of(runtime.routes, intent_.position, intent_.key));
+        const auto held = services_.objects.read(slot());
         // The read may have met damage.
         if (held && !(*held)->partial && !services_.objects.rebuilding(partition_)) {
             trace_.add(runtime.self(), "read answered");
@@ -217,8 +219,7 @@ void Put::write(const Clock& context) {
         return give_up({Code::busy, "the ring has just moved the key to other nodes; try again"});
     // The rules may have changed while other nodes were asked.
     if (const auto open = check_ordinary(runtime, intent_.key); !open) return give_up(open.error());
-    const RecordLocation own = slot();
-    if (ReservedDots::Reserved* const reserved = services_.objects.reserved().find(own.row);
+    if (ReservedDots::Reserved* const reserved = services_.objects.reserved().find(slot().row);
         reserved != nullptr && intent_.kind != WriteIntent::Kind::merge) {
         reserved->waiting.push_back(id_);
         given_ = Clock(context);
@@ -238,7 +239,8 @@ void Put::write(const Clock& context) {
 
     stamp_ = intent_.fence == 0 ? runtime.fence.number()
                                 : intent_.fence - 1 - runtime.losses.fence_offset(partition_);
-    const auto stored = intent_.kind == WriteIntent::Kind::merge ? merge(own) : mint(own, context);
+    const auto stored =
+        intent_.kind == WriteIntent::Kind::merge ? merge(slot()) : mint(slot(), context);
     if (!stored) return give_up(stored.error());
     if (intent_.kind != WriteIntent::Kind::merge || changed_)
         services_.objects.note_change(intent_.key);
@@ -295,7 +297,10 @@ bool Put::may_be_own(const Sibling& version) const {
     if (version.tombstone != removes || version.subtotal || version.value != intent_.value)
         return false;
     const bool has_ended = version.ends_ms != 0 && version.ends_ms <= services_.runtime.time();
-    return !has_ended && version.wall_ms + ClusterTime::tolerance_ms >= origin_.attempt.began_ms;
+    // Another client may have created the same value before. Then "unknown" is better than success.
+    constexpr WallMs create_tolerance_ms = 20;
+    const WallMs tolerance_ms = intent_.if_absent ? create_tolerance_ms : ClusterTime::tolerance_ms;
+    return !has_ended && version.wall_ms + tolerance_ms >= origin_.attempt.began_ms;
 }
 
 /// Otherwise the caller's next put, with the context of this one, would leave them as siblings.

@@ -92,7 +92,7 @@ class Put final : public Operation {
     [[nodiscard]] bool observe_all();
     /// Merges an observed counter into this node's copy; returns the context that supersedes it.
     [[nodiscard]] Result<Clock> take_counter(const Object& seen);
-    [[nodiscard]] RecordLocation slot() const;
+    [[nodiscard]] const RecordLocation& slot();
     void advance_observing();
     [[nodiscard]] Error too_few_read() const;
     void decide(const Object& seen, bool enough);
@@ -123,6 +123,7 @@ class Put final : public Operation {
     Origin origin_;
     WriteIntent intent_;
     NodeId stands_for_;
+    RecordLocation slot_;  ///< kept for slot()
     Instant started_;
     Instant deadline_;
     Instant looks_from_;

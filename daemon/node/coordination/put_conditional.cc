@@ -21,7 +21,7 @@ bool Put::write_conditionally() {
         origin_.is_late(runtime.now.instant) ||
         !ConditionalRound::is_possible(services_, partition_))
         return false;
-    const RecordLocation own = slot();
+    const RecordLocation& own = slot();
     if (store.reserved().find(own.row) != nullptr) return false;
     const auto held = store.read(own);
     if (!held || (*held)->partial || store.rebuilding(partition_)) return false;
@@ -111,7 +111,7 @@ void Put::store_conditional() {
     if (runtime.fence.out_of_date()) return give_up(OperationServices::put_back());
     if (!runtime.routes.serves(runtime.self(), partition_) || !check_ordinary(runtime, intent_.key))
         return give_up({Code::timed_out, {}});
-    const RecordLocation own = slot();
+    const RecordLocation& own = slot();
     const auto stored = services_.objects.store_reserved(own, object_, encoded_);
     if (!stored) return give_up(stored.error());
     services_.objects.reserved().release(own.row, true);

@@ -504,6 +504,11 @@ void RegisterOperation::on_unreachable(const NodeId&) {
 
 void RegisterOperation::on_timer() {
     const Instant now = services_.runtime.now.instant;
+    // Otherwise the client would resend it, and make the queue longer.
+    if (phase_ == Phase::waiting && request_.writes() && now >= wake_at())
+        return give_up({Code::busy,
+                        "too many changes of this key wait for their turn; nothing was written; "
+                        "send fewer at once, or give them more time"});
     if (now >= deadline_) {
         if (replied_) return end();
         if (!sent_) return give_up(too_few());
@@ -555,7 +560,8 @@ void RegisterOperation::on_ring() {
 }
 
 Instant RegisterOperation::wake_at() const {
-    if (phase_ == Phase::waiting) return deadline_;
+    if (phase_ == Phase::waiting)
+        return request_.writes() ? origin_.late_from(deadline_) : deadline_;
     if (phase_ == Phase::resting) return std::min(deadline_, rests_until_);
     return std::min(deadline_, asked_at_ + services_.runtime.options.replica_timeout);
 }

@@ -66,6 +66,12 @@ Result<void> RegisterRequest::prepare(const OperationServices& services,
                                       const wire::Attempt& attempt) {
     const NodeRuntime& runtime = services.runtime;
     if (!intent_) return {};
+    // Until then, the partition could not tell the outcome of any resend (recent_calls.h).
+    constexpr std::uint64_t max_ahead_ms = 86'400'000;
+    if (attempt.began_ms > runtime.expiry_after(max_ahead_ms))
+        return fail(Code::busy,
+                    "the call began more than a day after the time of this node; nothing was "
+                    "written; dyn-ring check names wrong clocks");
     if (intent_->ttl_ms > 0) intent_->ttl_ms = intent_->ttl_left(attempt);
     if (const NodeId* const behind = runtime.who_lacks(wire::Stores::registers))
         return fail(Code::refused, runtime.name_of(*behind) +

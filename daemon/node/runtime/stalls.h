@@ -1,4 +1,4 @@
-// Estimates how long a request has waited in a socket, for clients that send no deadline.
+// Gives a deadline to requests that have none, by how long they may have waited in a socket.
 //
 //     look ── look ── look ───────── a stall ───────── look ── look ── look
 //                       ▲                                └───────┘
@@ -11,33 +11,30 @@
 // Threads: the loop that receives
 #pragma once
 
-#include <algorithm>
-#include <chrono>
+#include <cstdint>
 
 #include "libdynamo/base/time.h"
+#include "libdynamo/wire/frames.h"
+#include "libdynamo/wire/peer_messages.h"
 
 namespace dynamo {
 
 class Stalls {
   public:
+    /// `default_timeout`: of requests that name none.
+    explicit Stalls(Duration default_timeout) : default_timeout_(default_timeout) {}
+
     /// The loop looks at its sockets. `slept`: for how long it meant to wait for them before.
-    void look(Instant now, Duration slept = Duration{0}) {
-        const Duration gap = now - last_look_;
-        if (last_look_ != Instant{} && gap > slept + min_stall && gap > waited(now) / 2) {
-            began_ = last_look_;
-            counts_until_ = now + std::min(gap / 2, max_emptying);
-        }
-        last_look_ = now;
-    }
-    /// Returns for how long a request that is found now may have waited.
-    [[nodiscard]] Duration waited(Instant now) const {
-        return now <= counts_until_ ? now - began_ : Duration{0};
-    }
+    void look(Instant now, Duration slept = Duration{0});
+    /// Call them when the request is found: it may wait once more, for its shard.
+    void add_deadline(wire::Request& request, Instant now) const;
+    void add_deadline(wire::ForwardRequest& forward, Instant now) const;
 
   private:
-    static constexpr Duration min_stall = std::chrono::milliseconds(100);
-    static constexpr Duration max_emptying = std::chrono::milliseconds(500);
+    [[nodiscard]] Instant sent_at(Instant now) const;
+    [[nodiscard]] std::uint64_t deadline_us(Duration timeout, Instant now) const;
 
+    Duration default_timeout_;
     Instant last_look_;
     Instant began_;
     Instant counts_until_;

@@ -40,8 +40,8 @@ void ShardParts::on_client(ClientHandle client, wire::Request&& request, Now now
     std::visit(
         [&]<typename Request>(Request& body) {
             if constexpr (Coordinated<Request>)
-                coordinator.on(Origin{client, request.id, {}, request.attempt, request.waited},
-                               std::move(body), request.timeout);
+                coordinator.on(Origin{client, request.id, {}, request.attempt}, std::move(body),
+                               request.timeout);
         },
         request.body);
 }

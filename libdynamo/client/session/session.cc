@@ -580,11 +580,11 @@ Error Session::unanswered(const Request& request, bool deadline) const {
         if (end != std::string::npos) advice = failure.what.substr(end);
     }
     if (request.held) who = "no seed has returned the name of its cluster";
+    if (deadline && !who.empty()) who += " within " + text_of(request.timeout);
     // What it says after that is only about its own attempt.
     if (request.answer)
         who += (who.empty() ? "" : "; ") +
                request.answer->message.substr(0, request.answer->message.find("; "));
-    if (deadline) who += " within " + text_of(request.timeout);
     if (maybe)
         return {Code::timed_out, who + "; " + unknown_outcome(request.body), node, Applied::maybe};
     if (deadline && !request.sent.empty())

@@ -9,10 +9,13 @@ namespace {
 
 /// After so long the estimate of a daemon's clock has drifted too far.
 constexpr Duration greeting_lasts = std::chrono::seconds(60);
+constexpr Duration min_greeting_age = std::chrono::milliseconds(100);
 /// A short silence is a sync or a checkpoint, and would only delay the next writes.
 constexpr Duration min_silence = std::chrono::milliseconds(100);
 constexpr Duration max_clock_error = std::chrono::milliseconds(50);
 constexpr Duration max_resend_delay = std::chrono::seconds(2);
+/// A daemon that has missed a window says so at its end, which leaves nothing in doubt.
+constexpr Duration refusal_delay = std::chrono::milliseconds(50);
 
 }  // namespace
 
@@ -47,9 +50,11 @@ void Session::send_write(Ticket ticket, Request& request, EndpointIndex index, I
     attempt(ticket, request, index, now);
     attempts_.at(last_id_).is_resend = is_resend;
     outbox_.sends.back().request.attempt = request.write->open(
-        endpoints_[index], {last_id_, now, request.deadline, response_time_.limit(), is_resend});
+        endpoints_[index],
+        {last_id_, now, request.deadline, request.timeout - (request.deadline - now),
+         bytes_of(request.body), response_time_.limit(), is_resend});
     if (request.write->may_resend())
-        request.patient_until = std::max(request.write->open_until(),
+        request.patient_until = std::max(request.write->open_until() + refusal_delay,
                                          now + std::min(request.timeout / 4, max_resend_delay));
     set_wake(ticket, request, silent_from(request));
     if (is_greeting_old) greet(index, now);
@@ -100,6 +105,8 @@ void Session::on_write_error(Request& request, std::uint64_t id, const Attempt& 
         std::optional<Greeting>& greeting = endpoints_[attempt.endpoint].greeting;
         if (greeting && greeting->clock.is_known() && greeting->clock.error(now) > max_clock_error)
             greeting.reset();
+        // Its time, or the releases of its peers, may have changed.
+        if (greeting && now >= greeting->at + min_greeting_age) greet(attempt.endpoint, now);
     }
     // A daemon may refuse a resend as such. If nothing is in doubt any more, the next is none.
     const bool is_final = !did_nothing(error);

@@ -7,6 +7,10 @@ namespace {
 
 /// Longer than a sync or a checkpoint usually stalls a node.
 constexpr Duration min_window = std::chrono::milliseconds(200);
+/// Longer than a coordinator waits for a replica that is down.
+constexpr Duration min_long_window = std::chrono::milliseconds(1500);
+/// The window includes the upload, here at 4 Mbit/s.
+constexpr Duration time_per_kib = std::chrono::milliseconds(2);
 
 }  // namespace
 
@@ -22,9 +26,12 @@ wire::Attempt WriteCall::open(const Endpoint& endpoint, const Sending& sending) 
     if (!greeting.clock.is_known()) return {};
     // The rest is left for a resend. A coordinator that lacks answers goes on at half of its time.
     const Duration longest = (sending.deadline - now) * 3 / 4;
-    const Duration window = std::max(min_window, 2 * sending.usual);
-    open_until_ = std::min(sending.deadline, now + greeting.clock.error(now) +
-                                                 (is_slow_ ? longest : std::min(window, longest)));
+    const Duration window =
+        std::max(is_slow_ ? std::max(min_long_window, 2 * sending.spent) : min_window,
+                 2 * sending.usual) +
+        time_per_kib * static_cast<Duration::rep>(sending.bytes >> 10);
+    open_until_ =
+        std::min(sending.deadline, now + greeting.clock.error(now) + std::min(window, longest));
     wire::Attempt attempt{.deadline_us = greeting.clock.at(open_until_)};
     if (!may_resend()) return attempt;
     attempt.call = id_;

@@ -28,7 +28,9 @@ class WriteCall {
     struct Sending {
         std::uint64_t request_id = 0;
         Instant now;
-        Instant deadline;        ///< of the call
+        Instant deadline;   ///< of the call
+        Duration spent{0};  ///< by the call so far
+        std::size_t bytes = 0;
         Duration usual{0};       ///< most answers take less
         bool is_resend = false;  ///< an earlier attempt may be applied
     };
@@ -41,7 +43,7 @@ class WriteCall {
     [[nodiscard]] Instant open_until() const { return open_until_; }
     [[nodiscard]] std::uint64_t last() const { return last_; }
 
-    /// A daemon that is up has missed a window: the next ones are long.
+    /// A daemon that is up has missed a window: the next ones grow with the time spent.
     void allow_more_time() { is_slow_ = true; }
     [[nodiscard]] bool may_resend() const { return is_known_ && id_ != 0; }
     void stop_resending() { is_known_ = false; }

@@ -16,6 +16,7 @@ namespace dynamo::sim {
 namespace {
 
 constexpr std::size_t stack_bytes = 512U << 10;
+// NOLINTNEXTLINE(*-avoid-non-const-global-variables): makecontext passes no pointer
 thread_local Fiber* entering = nullptr;
 
 void start_switch(void** saved, const void* stack, std::size_t bytes) {

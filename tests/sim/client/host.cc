@@ -12,6 +12,7 @@ constexpr std::string_view open_signal = "open";
 constexpr std::string_view close_signal = "close";
 constexpr Duration between_handshakes = std::chrono::milliseconds(100);
 
+// NOLINTNEXTLINE(*-avoid-non-const-global-variables): the library reads clocks without a context
 thread_local Host* running = nullptr;
 
 }  // namespace

@@ -13,7 +13,7 @@ namespace {
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
-class attempts : public testing::Test {
+class Attempts : public testing::Test {
   protected:
     /// The first attempt of a new call, with a window of 200 ms.
     wire::Attempt first() {
@@ -43,10 +43,10 @@ class attempts : public testing::Test {
 
     test::TestCluster rig_{{.nodes = 4}};
     std::uint64_t calls_ = 0;
-    const Bytes seat_ = ".lock/seat";
+    Bytes seat_ = ".lock/seat";
 };
 
-TEST_F(attempts, that_arrive_after_their_deadline_change_nothing) {
+TEST_F(Attempts, that_arrive_after_their_deadline_change_nothing) {
     for (const Bytes& key : {Bytes("k"), seat_}) {
         const wire::Attempt late = first();
         rig_.pass(milliseconds(300));
@@ -59,7 +59,7 @@ TEST_F(attempts, that_arrive_after_their_deadline_change_nothing) {
     }
 }
 
-TEST_F(attempts, keep_their_deadline_when_they_are_forwarded) {
+TEST_F(Attempts, keep_their_deadline_when_they_are_forwarded) {
     const std::size_t stranger = rig_.stranger("k");
     (void)rig_.put(stranger, "k", "first");
     std::vector<std::pair<std::size_t, wire::PeerMessage>> held;
@@ -77,17 +77,17 @@ TEST_F(attempts, keep_their_deadline_when_they_are_forwarded) {
     EXPECT_EQ(rig_.get(0, "k"), "new");
 }
 
-TEST_F(attempts, of_one_create_recognize_their_own_value) {
+TEST_F(Attempts, of_one_create_recognize_their_own_value) {
     const wire::PutRequest create{.key = "k", .value = "mine", .if_absent = true};
     const wire::Attempt attempt = first();
     ASSERT_EQ(outcome(call(0, create, attempt)), "ok");
     EXPECT_EQ(outcome(call(1, create, again(attempt))), "ok");
     EXPECT_EQ(outcome(call(1, create, first())), "exists no");
-    rig_.pass(seconds(6));
+    rig_.pass(milliseconds(100));
     EXPECT_EQ(outcome(call(1, create, again(first()))), "exists no") << "it is older than the call";
 }
 
-TEST_F(attempts, of_one_put_leave_one_version_and_one_expiry) {
+TEST_F(Attempts, of_one_put_leave_one_version_and_one_expiry) {
     const wire::TimedPutRequest put{{.key = "k", .value = "v", .mode = PutMode::blind}, 60'000};
     const wire::Attempt attempt = first();
     ASSERT_EQ(outcome(call(0, put, attempt)), "ok");
@@ -100,7 +100,7 @@ TEST_F(attempts, of_one_put_leave_one_version_and_one_expiry) {
     EXPECT_EQ(stored.siblings[0].ends_ms, expiry);
 }
 
-TEST_F(attempts, of_one_delete_both_find_the_value) {
+TEST_F(Attempts, of_one_delete_both_find_the_value) {
     for (const Bytes& key : {Bytes("k"), seat_}) {
         (void)rig_.put(0, key, "v");
         const wire::Attempt attempt = first();
@@ -110,14 +110,14 @@ TEST_F(attempts, of_one_delete_both_find_the_value) {
     }
 }
 
-TEST_F(attempts, add_to_an_ordinary_counter_only_as_the_first) {
+TEST_F(Attempts, add_to_an_ordinary_counter_only_as_the_first) {
     const wire::Attempt attempt = first();
     ASSERT_EQ(outcome(call(0, wire::AddRequest{"n"}, attempt)), "ok");
     EXPECT_EQ(outcome(call(1, wire::AddRequest{"n"}, again(attempt))), "refused no");
     EXPECT_EQ(rig_.get(0, "n"), "1");
 }
 
-TEST_F(attempts, add_to_a_consistent_counter_once_and_repeat_the_total) {
+TEST_F(Attempts, add_to_a_consistent_counter_once_and_repeat_the_total) {
     const wire::Attempt applied = first();
     const wire::Attempt lost = first();
     ASSERT_EQ(outcome(call(0, wire::AddRequest{seat_}, applied)), "ok");
@@ -129,7 +129,7 @@ TEST_F(attempts, add_to_a_consistent_counter_once_and_repeat_the_total) {
     EXPECT_EQ(rig_.get(0, seat_), "22");
 }
 
-TEST_F(attempts, stay_unknown_when_the_register_has_forgotten_their_time) {
+TEST_F(Attempts, stay_unknown_when_the_register_has_forgotten_their_time) {
     const wire::Attempt attempt = first();
     ASSERT_EQ(outcome(call(0, wire::PutRequest{seat_, "old"}, attempt)), "ok");
     ASSERT_EQ(outcome(call(0, wire::DelRequest{seat_}, first())), "ok");
@@ -140,13 +140,13 @@ TEST_F(attempts, stay_unknown_when_the_register_has_forgotten_their_time) {
     EXPECT_EQ(rig_.get(0, seat_), "new");
 }
 
-TEST_F(attempts, that_lose_a_resend_are_never_applied) {
+TEST_F(Attempts, that_lose_a_resend_are_never_applied) {
     (void)rig_.put(0, seat_, "taken");
     const wire::PutRequest create{.key = seat_, .value = "taken", .if_absent = true};
     EXPECT_EQ(outcome(call(1, create, again(first()))), "exists never");
 }
 
-TEST_F(attempts, with_the_context_of_an_absent_key_win_once_at_any_node) {
+TEST_F(Attempts, with_the_context_of_an_absent_key_win_once_at_any_node) {
     const Bytes absent = std::get<wire::GetReply>(rig_.call(0, wire::GetRequest{seat_})).context;
     const wire::PutRequest swap{seat_, "v", PutMode::context, absent};
     ASSERT_EQ(outcome(rig_.call(0, swap)), "ok");
@@ -156,16 +156,46 @@ TEST_F(attempts, with_the_context_of_an_absent_key_win_once_at_any_node) {
         EXPECT_EQ(outcome(rig_.call(node, swap)), "conflict no");
 }
 
+TEST_F(Attempts, that_may_be_resent_are_refused_while_a_member_is_old) {
+    const wire::Attempt attempt = first();
+    rig_.filter = [](std::size_t, std::size_t, const wire::PeerMessage& message) {
+        return !std::holds_alternative<wire::GossipDigest>(message);
+    };
+    rig_.deliver(1, 0, wire::GossipDigest{{}, 0, static_cast<std::uint32_t>(wire::Stores::deltas)});
+    EXPECT_EQ(outcome(call(0, wire::AddRequest{"n"}, attempt)), "busy no");
+    EXPECT_EQ(outcome(call(0, wire::AddRequest{"n"}, {attempt.deadline_us})), "ok");
+}
+
+TEST_F(Attempts, from_the_far_future_leave_no_trace_in_a_register) {
+    wire::Attempt attempt = first();
+    attempt.began_ms = INT64_MAX;
+    EXPECT_EQ(outcome(call(0, wire::PutRequest{seat_, "v"}, attempt)), "busy no");
+}
+
+TEST_F(Attempts, that_wait_for_their_turn_are_refused_at_their_deadline) {
+    const std::size_t owner = rig_.owners(seat_)[0];
+    rig_.filter = [](std::size_t, std::size_t, const wire::PeerMessage&) { return false; };
+    (void)ask(owner, wire::AddRequest{seat_}, first());
+    const std::size_t second = ask(owner, wire::AddRequest{seat_}, first());
+    rig_.pass(milliseconds(210));
+    ASSERT_NE(rig_.answer(second), nullptr);
+    EXPECT_EQ(outcome(*rig_.answer(second)), "busy no");
+}
+
 TEST(stalls, age_what_is_found_after_them_but_not_after_a_sleep) {
-    Stalls stalls;
-    const Instant start{seconds(100)};
-    stalls.look(start);
-    stalls.look(start + seconds(1), seconds(1));
-    EXPECT_EQ(stalls.waited(start + seconds(1)), Duration{0});
-    stalls.look(start + seconds(11), seconds(1));
-    EXPECT_EQ(stalls.waited(start + seconds(11)), seconds(10));
-    EXPECT_EQ(stalls.waited(start + milliseconds(11'400)), milliseconds(10'400));
-    EXPECT_EQ(stalls.waited(start + seconds(12)), Duration{0});
+    Stalls stalls(seconds(2));
+    const auto deadline_us = [&](auto request, Duration now) {
+        stalls.add_deadline(request, Instant(now));
+        return request.attempt.deadline_us;
+    };
+    stalls.look(Instant(seconds(100)));
+    stalls.look(Instant(seconds(101)), seconds(1));
+    EXPECT_EQ(deadline_us(wire::Request{}, seconds(101)), 103'000'000U);
+    stalls.look(Instant(seconds(111)), seconds(1));
+    EXPECT_EQ(deadline_us(wire::Request{}, milliseconds(111'400)), 103'000'000U);
+    EXPECT_EQ(deadline_us(wire::ForwardRequest{.timeout_us = 5}, seconds(111)), 101'000'005U);
+    EXPECT_EQ(deadline_us(wire::Request{.attempt = {7}}, seconds(111)), 7U);
+    EXPECT_EQ(deadline_us(wire::Request{.timeout = seconds(1)}, seconds(112)), 113'000'000U);
 }
 
 TEST(remote_clock, keeps_the_best_bound_unless_the_clock_has_stood_still) {

@@ -9,7 +9,7 @@ using testing::HasSubstr;
 using testing::IsEmpty;
 using testing::Not;
 
-class writes : public SessionTest {
+class Writes : public SessionTest {
   protected:
     void SetUp() override { open(with_seeds({"s1:7100", "s2:7100"})); }
     /// Returns the first attempt of a put, at s1.
@@ -29,7 +29,7 @@ class writes : public SessionTest {
     Ticket ticket_ = 0;
 };
 
-TEST_F(writes, are_not_sent_to_a_node_that_does_not_answer_a_hello) {
+TEST_F(Writes, are_not_sent_to_a_node_that_does_not_answer_a_hello) {
     open(with_seeds({"s1:7100"}));
     greeting_.reset();
     const Ticket ticket = put();
@@ -41,14 +41,14 @@ TEST_F(writes, are_not_sent_to_a_node_that_does_not_answer_a_hello) {
     EXPECT_EQ(error.code, Code::unreachable);
 }
 
-TEST_F(writes, have_a_deadline_in_the_time_of_the_daemon) {
+TEST_F(Writes, have_a_deadline_in_the_time_of_the_daemon) {
     const wire::Attempt attempt = begin().request.attempt;
     EXPECT_LE(attempt.deadline_us, greeting_->steady_us + 400'000);
     EXPECT_GE(attempt.deadline_us, greeting_->steady_us + 399'000);
     EXPECT_FALSE(attempt.is_resend());
 }
 
-TEST_F(writes, are_resent_as_the_same_call_after_the_window) {
+TEST_F(Writes, are_resent_as_the_same_call_after_the_window) {
     const wire::Attempt first = begin().request.attempt;
     connects();
     close("s1:7100");
@@ -64,7 +64,7 @@ TEST_F(writes, are_resent_as_the_same_call_after_the_window) {
     EXPECT_TRUE(completion(ticket_)->result);
 }
 
-TEST_F(writes, return_only_when_no_attempt_can_read_any_more) {
+TEST_F(Writes, return_only_when_no_attempt_can_read_any_more) {
     const auto slow = begin();
     pass(milliseconds(500));
     connected("s2:7100");
@@ -76,7 +76,7 @@ TEST_F(writes, return_only_when_no_attempt_can_read_any_more) {
     EXPECT_TRUE(completion(ticket_)->result);
 }
 
-TEST_F(writes, stay_in_doubt_when_only_the_resend_is_refused) {
+TEST_F(Writes, stay_in_doubt_when_only_the_resend_is_refused) {
     begin();
     reply(resend(), wire::to_reply({Code::exists, "the key has a value; nothing was written"}));
     const Error error = failure(ticket_);
@@ -85,7 +85,7 @@ TEST_F(writes, stay_in_doubt_when_only_the_resend_is_refused) {
     EXPECT_THAT(error.message, Not(HasSubstr("nothing was written")));
 }
 
-TEST_F(writes, are_not_applied_when_the_daemon_says_so_of_all_attempts) {
+TEST_F(Writes, are_not_applied_when_the_daemon_says_so_of_all_attempts) {
     begin();
     wire::ErrorReply never = wire::to_reply({Code::conflict, "it has changed"});
     never.applied = wire::applied_never;
@@ -95,7 +95,7 @@ TEST_F(writes, are_not_applied_when_the_daemon_says_so_of_all_attempts) {
     EXPECT_EQ(error.applied, Applied::no);
 }
 
-TEST_F(writes, stay_in_doubt_when_the_daemon_says_so_before_the_last_attempt) {
+TEST_F(Writes, stay_in_doubt_when_the_daemon_says_so_before_the_last_attempt) {
     open(with_seeds({"s1:7100", "s2:7100", "s3:7100"}));
     begin();
     const auto second = resend();
@@ -111,7 +111,7 @@ TEST_F(writes, stay_in_doubt_when_the_daemon_says_so_before_the_last_attempt) {
     EXPECT_TRUE(completion(ticket_)->result);
 }
 
-TEST_F(writes, get_a_long_window_after_they_have_missed_a_short_one) {
+TEST_F(Writes, get_a_long_window_after_they_have_missed_a_short_one) {
     reply_error(begin(), Code::busy);
     connected("s2:7100");
     const wire::Attempt attempt = sent_to("s2:7100").request.attempt;
@@ -119,14 +119,29 @@ TEST_F(writes, get_a_long_window_after_they_have_missed_a_short_one) {
     EXPECT_FALSE(attempt.is_resend());
 }
 
-TEST_F(writes, are_not_resent_by_a_forked_process) {
+TEST_F(Writes, get_no_longer_window_from_a_longer_timeout) {
+    auto options = with_seeds({"s1:7100", "s2:7100"});
+    options.timeout = std::chrono::minutes(1);
+    open(options);
+    reply_error(begin(), Code::busy);
+    connected("s2:7100");
+    EXPECT_LE(sent_to("s2:7100").request.attempt.deadline_us, greeting_->steady_us + 1'500'000);
+}
+
+TEST_F(Writes, get_time_to_upload_a_large_value) {
+    (void)session_->submit(wire::PutRequest{"k", Bytes(1U << 20, 'v')}, now_);
+    connected("s1:7100");
+    EXPECT_GT(sent_to("s1:7100").request.attempt.deadline_us, greeting_->steady_us + 1'400'000);
+}
+
+TEST_F(Writes, are_not_resent_by_a_forked_process) {
     begin();
     session_->on_fork(2);
     close("s1:7100");
     EXPECT_EQ(failure(ticket_).applied, Applied::maybe);
 }
 
-TEST_F(writes, reset_their_connection_to_an_old_daemon_when_they_time_out) {
+TEST_F(Writes, reset_their_connection_to_an_old_daemon_when_they_time_out) {
     greeting_ = wire::HelloReply{};
     EXPECT_EQ(begin().request.attempt.deadline_us, 0U);
     pass(milliseconds(2000));
