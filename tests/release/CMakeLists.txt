@@ -33,5 +33,6 @@ set_tests_properties(released_output PROPERTIES LABELS cluster TIMEOUT 1200)
 foreach(test upgrade repair missed_node)
     add_test(NAME released_${test} COMMAND /usr/bin/python3 -B ${here}/${test}_test.py ${bin} 2473fb6)
 endforeach()
-set_tests_properties(released_upgrade released_repair released_missed_node PROPERTIES
+add_test(NAME released_deadlines COMMAND /usr/bin/python3 -B ${here}/deadlines_test.py ${bin} f816c226)
+set_tests_properties(released_upgrade released_repair released_missed_node released_deadlines PROPERTIES
                      LABELS "cluster;long" TIMEOUT 7200 SKIP_RETURN_CODE 77 RESOURCE_LOCK first_release)
