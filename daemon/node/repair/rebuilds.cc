@@ -159,7 +159,11 @@ bool Rebuilds::end_rebuilds() {
         if (std::exchange(rebuild.base, base) != base) start_over(rebuild);
     }
     const auto ended = std::erase_if(rebuilds_, [&](const auto& entry) {
-        if (!std::ranges::binary_search(served, entry.first)) return true;
+        if (!std::ranges::binary_search(served, entry.first)) {
+            // The other copy of a write may have been a hint that is lost too.
+            if (entry.second.own == OwnCopy::lost) runtime_.note_restored(entry.first, true);
+            return true;
+        }
         if (!is_rebuilt(entry.first, entry.second)) return false;
         tell_if_lost(entry.first, entry.second);
         return true;

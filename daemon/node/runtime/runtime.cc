@@ -94,8 +94,8 @@ void NodeRuntime::heard(const NodeId& from, const wire::GossipDigest& message) {
 
 void NodeRuntime::note_restored(std::uint16_t partition, bool is_covered) {
     if (!options.reports_losses) return;
-    // Without fallbacks no hint counts towards W.
-    if (routes.members().size() > routes.least().copies) losses.lose_copy(partition, time());
+    // Without fallbacks no hint counts towards W. A node that is leaving may have been one.
+    if (routes.peers().size() > routes.least().copies) losses.lose_copy(partition, time());
     if (!is_covered && losses.lose(partition, time())) counters.add("storage.lost_partitions");
 }
 
