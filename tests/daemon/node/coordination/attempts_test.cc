@@ -5,6 +5,7 @@
 
 #include "daemon/node/runtime/stalls.h"
 #include "libdynamo/base/remote_clock.h"
+#include "libdynamo/wire/state_codec.h"
 #include "tests/daemon/node/test_cluster.h"
 
 namespace dynamo {
