@@ -345,6 +345,8 @@ void Cluster::committed(unsigned node, const std::vector<Disk::Change>& changes)
 
 void Cluster::committed_row(unsigned node, const Disk::Change& change) {
     const Row row = read_row(change);
+    if (!change.after && row.hint_for.is_none())
+        world_.erased[row.key].push_back(world_.timeline.now());
     if (!row.is_sound || !is_in_ledger(row.key)) return;
     const bool hint = !row.hint_for.is_none();
     const unsigned owner = hint ? index_of(row.hint_for) : node;

@@ -185,9 +185,11 @@ void Split::let_others_act(Others others) {
                   .key = split_key("late"), .value = "late", .mode = PutMode::blind, .w = 1});
     if (others == Others::die)
         for (const unsigned node : others_) cluster_.process(node).kill();
+    // What is still staged from before the split would be committed too.
+    if (others == Others::change_ring || others == Others::force)
+        tell(via, wire::StageRequest{.kind = wire::stage_discard});
     if (others != Others::change_ring) return;
     // Without a majority this leaves a vote open.
-    tell(via, wire::StageRequest{.kind = wire::stage_discard});
     const auto kind = random_.chance(0.5) ? MemberOp::Kind::lost : MemberOp::Kind::set;
     for (const unsigned node : survivors_)
         tell(via, request_for(cluster_.process(node).options().self, kind));

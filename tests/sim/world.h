@@ -3,6 +3,7 @@
 // Threads: one
 #pragma once
 
+#include <map>
 #include <set>
 #include <utility>
 #include <vector>
@@ -29,6 +30,7 @@ struct World {
     std::set<std::uint16_t> ever_accepted;  ///< those whose loss the operator has accepted
     /// From when to when a call may fail although only one node has a fault.
     std::vector<std::pair<Instant, Instant>> may_fail;
+    std::map<Bytes, std::vector<Instant>> erased;  ///< when a node has erased its record of a key
     Chance chance;
     Timeline timeline;
     Verdict verdict;

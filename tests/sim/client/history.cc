@@ -45,10 +45,12 @@ void check_order(World& world, const Call& before, const Call& after) {
     const bool both_win = before.kind == Kind::swap && after.kind == Kind::swap &&
                           changes(before) && changes(after) && before.seen == after.seen &&
                           before.number < after.number;
+    if (!both_win || before.saw_none != after.saw_none) return;
     // After tombstone GC nothing shows that an absent key has had a value.
-    const bool may_be_forgotten =
-        after.saw_none && world.setup.purge_every < std::chrono::minutes(1);
-    if (both_win && before.saw_none == after.saw_none && !may_be_forgotten)
+    const auto is_between = [&](Instant at) {
+        return before.began <= at && at <= std::max(before.returned, after.returned);
+    };
+    if (!after.saw_none || std::ranges::none_of(world.erased[after.key], is_between))
         fail(world, rule::winner, before, after, "one context has won twice");
 }
 
