@@ -44,7 +44,7 @@ namespace dynamo {
 struct LoopOptions {
     Durability durability = Durability::sync;
     wire::Limits limits;
-    Duration request_timeout{0};  ///< if a client names none
+    Duration request_timeout = NodeOptions{}.request_timeout;  ///< if a client names none
     std::uint64_t min_free_bytes = 0;
     std::size_t shards_set_aside = 0;  ///< shown among the gauges
     Duration slow{0};                  ///< commits that take longer are logged; 0: none

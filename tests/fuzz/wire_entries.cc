@@ -333,7 +333,10 @@ std::vector<Seed> dump_seeds() {
 
 const std::vector<Entry>& wire_entries() {
     static const std::vector<Entry> all = {
-        {"requests", [] { return golden_seeds({"request_frame", "request_batch"}, frames_input); },
+        {"requests",
+         [] {
+             return golden_seeds({"request_frame", "resend_frame", "request_batch"}, frames_input);
+         },
          [](BytesView input) { return run_frames("request_frame", input); }, Layout::frames},
         {"replies",
          [] { return golden_seeds({"reply_frame", "error_frame", "reply_batch"}, frames_input); },

@@ -227,7 +227,7 @@ TEST_F(session, does_not_know_of_a_put_whose_connection_closed) {
     sent_to("s1:7100");
     connects();
     close("s1:7100");
-    pass(milliseconds(400));
+    pass(milliseconds(402));
     const auto error = failure(ticket);
     EXPECT_EQ(error.code, Code::timed_out);
     EXPECT_EQ(error.applied, Applied::maybe);

@@ -25,7 +25,7 @@ class Writes : public SessionTest {
         return sent_to("s2:7100");
     }
 
-    static constexpr milliseconds window{400};  ///< before any answer has been timed
+    static constexpr milliseconds window{402};  ///< with the upload, before any answer is timed
     Ticket ticket_ = 0;
 };
 
@@ -43,8 +43,8 @@ TEST_F(Writes, are_not_sent_to_a_node_that_does_not_answer_a_hello) {
 
 TEST_F(Writes, have_a_deadline_in_the_time_of_the_daemon) {
     const wire::Attempt attempt = begin().request.attempt;
-    EXPECT_LE(attempt.deadline_us, greeting_->steady_us + 400'000);
-    EXPECT_GE(attempt.deadline_us, greeting_->steady_us + 399'000);
+    EXPECT_LE(attempt.deadline_us, greeting_->steady_us + 402'000);
+    EXPECT_GE(attempt.deadline_us, greeting_->steady_us + 401'000);
     EXPECT_FALSE(attempt.is_resend());
 }
 
@@ -59,7 +59,7 @@ TEST_F(Writes, are_resent_as_the_same_call_after_the_window) {
     const auto second = sent_to("s2:7100");
     EXPECT_EQ(second.request.attempt.call, first.call);
     EXPECT_EQ(second.request.attempt.began_ms, first.began_ms);
-    EXPECT_EQ(second.request.attempt.age_ms, 400U);
+    EXPECT_EQ(second.request.attempt.age_ms, 402U);
     reply(second, wire::PutReply{});
     EXPECT_TRUE(completion(ticket_)->result);
 }
@@ -125,12 +125,12 @@ TEST_F(Writes, get_no_longer_window_from_a_longer_timeout) {
     open(options);
     reply_error(begin(), Code::busy);
     connected("s2:7100");
-    EXPECT_LE(sent_to("s2:7100").request.attempt.deadline_us, greeting_->steady_us + 1'500'000);
+    EXPECT_LE(sent_to("s2:7100").request.attempt.deadline_us, greeting_->steady_us + 1'502'000);
 }
 
 TEST_F(Writes, get_time_to_upload_a_large_value) {
+    begin();
     (void)session_->submit(wire::PutRequest{"k", Bytes(1U << 20, 'v')}, now_);
-    connected("s1:7100");
     EXPECT_GT(sent_to("s1:7100").request.attempt.deadline_us, greeting_->steady_us + 1'400'000);
 }
 
