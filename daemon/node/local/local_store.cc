@@ -332,11 +332,14 @@ Result<bool> LocalStore::merge_into(const RecordLocation& slot, Changing& changi
 /// A copy that is filled as a whole learns nothing that the other owners have not told.
 void LocalStore::note_catching_up(const RecordLocation& slot, const Object& object) {
     const Sibling* const last = newest(object);
-    const bool is_repair = last != nullptr && slot.hint_for.is_none() &&
-                           !rebuilding(slot.partition) &&
-                           (runtime_.routes.stable(slot.partition) ||
-                            runtime_.routes.is_synced(runtime_.self(), slot.partition) ||
-                            !runtime_.routes.is_owner(runtime_.self(), slot.partition));
+    const Routes& routes = runtime_.routes;
+    const NodeId& self = runtime_.self();
+    const bool is_gained =
+        !routes.stable(slot.partition) && routes.is_owner(self, slot.partition) &&
+        !routes.is_synced(self, slot.partition) &&
+        std::ranges::count(routes.lists(slot.partition).front().owners, self) == 0;
+    const bool is_repair =
+        last != nullptr && slot.hint_for.is_none() && !rebuilding(slot.partition) && !is_gained;
     changes_.push_back(
         {Bytes(slot.key()), true, 0, is_repair ? std::max<WallMs>(last->wall_ms, 1) : 0});
 }
