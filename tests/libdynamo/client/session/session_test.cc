@@ -117,7 +117,7 @@ TEST_P(session_refusals, end_a_put_if_it_may_have_been_applied_all_the_same) {
     const auto ticket = put();
     connected("s1:7100");
     reply_error(sent_to("s1:7100"), GetParam(), Applied::maybe);
-    pass(milliseconds(400));
+    pass(milliseconds(402));
     const auto error = failure(ticket);
     EXPECT_EQ(error.code, GetParam());
     EXPECT_EQ(error.applied, Applied::maybe);
