@@ -204,6 +204,7 @@ int IncrTool::run_batch() {
         common_,
         {.source = *batch_, .in_flight = in_flight_, .verb = "added", .list = ListKind::pairs});
     std::optional<std::shared_ptr<const RingView>> ring;  // null: it cannot be had
+    unsigned started = 0;
     return batch.run([&](Client& client, const Line& line, const Batch::Finish& finish) {
         const Line pair = as_pair(common_, line);
         const auto key = key_of(common_, pair);
@@ -225,7 +226,8 @@ int IncrTool::run_batch() {
         }
         // The nodes make them one after the other, and waiting there would use up their timeout.
         if (*ring && (*ring)->is_consistent(*key)) {
-            batch.in_turn(*key, finish, add);
+            constexpr unsigned max_per_key = 4;
+            batch.in_turn(*key + std::to_string(started++ % max_per_key), finish, add);
         } else {
             add(finish);
         }
