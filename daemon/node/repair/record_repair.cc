@@ -22,6 +22,12 @@ RecordRepair::RecordRepair(NodeRuntime& runtime, LocalStore& objects,
     : runtime_(runtime), store_(objects), failure_detector_(failure_detector) {}
 
 void RecordRepair::on_ring() {
+    // They begin again with the new owners. Nothing else may read these records for a long time.
+    for (const auto& [id, job] : jobs_) {
+        if (!runtime_.routes.serves(runtime_.self(), job.slot.partition)) continue;
+        if (const auto held = store_.read(job.slot); !held || (*held)->partial)
+            store_.note_damage(job.slot);
+    }
     jobs_.clear();
     rows_.clear();
 }
