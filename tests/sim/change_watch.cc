@@ -16,6 +16,7 @@ constexpr Duration between_steps = milliseconds(20);
 constexpr Duration wait_at_node = milliseconds(400);
 constexpr Duration watch_timeout = seconds(1);
 constexpr Duration to_catch_up = seconds(12);
+/// For each thousand keys. Each is read once for every owner, and a lost answer costs a timeout.
 constexpr Duration longest_catching_up = seconds(600);
 
 }  // namespace
@@ -151,7 +152,7 @@ void ChangeWatch::finish(const Scene& scene) {
     // A watcher that is restarted begins to catch up again, and thousands of keys take minutes.
     is_ending_ = true;
     // It lists one partition in a step, and may pause for seconds after each.
-    world_.run_for(longest_catching_up, [this] {
+    world_.run_for(longest_catching_up * (1 + world_.setup.cold_keys / 1000), [this] {
         return !follower_->catches_up() && reading_ == 0 && follower_->looks_at() == Instant::max();
     });
     for (const Bytes& key : scene.keys)
