@@ -126,10 +126,11 @@ void note_voters(const ClusterHealth& before, const Plan& plan, Notes& notes) {
             missing.push_back(member.node.name);
         }
     }
-    if (plan.losses && !missing.empty()) {
+    const bool is_forced = std::ranges::any_of(before.ring.staged, &StagedChange::without_majority);
+    if (is_forced && !missing.empty()) {
         notes.push_back("the commit needs all other members; start or remove " +
                         names_text(missing));
-    } else if (!plan.losses && !before.has_majority()) {
+    } else if (!is_forced && !before.has_majority()) {
         notes.emplace_back(
             "the commit needs a majority of the members, which is not up; see dyn-ring check");
     }

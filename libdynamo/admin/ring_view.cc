@@ -248,7 +248,9 @@ Plan plan_of(const RingState& state, const Epoch& planned, std::string id) {
     plan.zones_distinct = spans_zones(plan.after);
     for (const std::uint16_t partition : short_partitions(state, planned))
         plan.short_partitions.push_back(partition);
-    if (planned.forced != head.forced) plan.losses = losses_of(casualties(state, planned));
+    if (const Casualties found = casualties(state, planned);
+        planned.forced != head.forced || !found.as_set(planned.partitions).empty())
+        plan.losses = losses_of(found);
     return plan;
 }
 

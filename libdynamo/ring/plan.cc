@@ -191,15 +191,6 @@ bool is_cancel(const RingState& state, const Epoch& next) {
     return same_nodes(next.members, previous) && !same_nodes(next.members, head.members);
 }
 
-Bytes lacking_after(const RingState& state, const Epoch& next) {
-    const Casualties found = casualties(state, next);
-    Bytes lacking(set_bytes(next.partitions), '\0');
-    for (const auto* partitions : {&found.without_copy, &found.without_writes, &found.without_hints,
-                                   &found.without_majority})
-        for (const std::uint16_t partition : *partitions) put_in(lacking, partition);
-    return lacking;
-}
-
 }  // namespace
 
 std::vector<MemberOp> staged(const RingState& state) {
@@ -297,7 +288,11 @@ Result<Epoch> plan(const RingState& state, const Sha256& parent) {
     }
     next.partitions = head.partitions;
     next.forced = folded.forced;
-    if (next.forced != head.forced) next.lacking = lacking_after(state, next);
+    // Older releases read this only beside a forced removal. LossKeeper works out the others.
+    if (next.forced != head.forced) {
+        next.lacking = casualties(state, next).as_set(next.partitions);
+        next.lacking.resize(set_bytes(next.partitions), '\0');
+    }
     const bool cancels = is_cancel(state, next);
     if (is_moving(state) && !cancels && next.lost == head.lost)
         return fail(Code::refused,

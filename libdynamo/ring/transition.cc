@@ -73,16 +73,35 @@ std::vector<std::uint16_t> short_partitions(const RingState& state, const Epoch&
     return few;
 }
 
+Bytes Casualties::as_set(std::uint16_t partitions) const {
+    Bytes set;
+    for (const auto* some : {&without_copy, &without_writes, &without_hints, &without_majority})
+        for (const std::uint16_t partition : *some) {
+            set.resize(set_bytes(partitions), '\0');
+            put_in(set, partition);
+        }
+    return set;
+}
+
 Casualties casualties(const RingState& state, const Epoch& next) {
-    const std::size_t gone = next.lost.size() - state.head().lost.size();
+    const auto parent = std::ranges::find(state.epochs, next.number - 1, &Epoch::number);
     Casualties found;
+    if (parent == state.epochs.end() || parent->lost == next.lost) return found;
+    // Nodes that are forced out may be a side of a partition that has taken writes for all keys.
+    const std::size_t gone =
+        next.forced == parent->forced ? 0 : next.lost.size() - parent->lost.size();
     for (std::uint16_t p = 0; p < next.partitions; ++p) {
-        const auto lists = live_lists(state, p);
+        auto lists = live_lists(state, p);
+        std::erase_if(lists, [&](const OwnerList& list) { return list.version >= next.number; });
         const auto in_any = [&](const auto& is_enough) {
             return std::ranges::any_of(lists, [&](const OwnerList& list) {
                 return is_enough(list, lost_among(list.owners, next));
             });
         };
+        if (!in_any([&](const OwnerList& list, std::size_t lost) {
+                return gone > 0 || lost > lost_among(list.owners, *parent);
+            }))
+            continue;
         // The owners of later lists may still be copying.
         if (lost_among(lists.front().owners, next) == lists.front().owners.size())
             found.without_copy.push_back(p);

@@ -51,9 +51,13 @@ struct OwnerList {
 struct Casualties {
     std::vector<std::uint16_t> without_copy;
     std::vector<std::uint16_t> without_writes;    ///< W of their owners are among those nodes
-    std::vector<std::uint16_t> without_hints;     ///< W of them can have stood in as fallbacks
+    std::vector<std::uint16_t> without_hints;     ///< W forced nodes can have been fallbacks
     std::vector<std::uint16_t> without_majority;  ///< of owners, for strongly consistent keys
+    /// Returns all of them (partition_set.h); empty if there is none.
+    [[nodiscard]] Bytes as_set(std::uint16_t partitions) const;
 };
+/// `next` is planned, or is a later epoch of the state than its first. Then only partitions count
+/// that still move away from a list before it.
 [[nodiscard]] Casualties casualties(const RingState& state, const Epoch& next);
 
 /// Returns how many of a list's owners include at least one of any `quorum` of them.

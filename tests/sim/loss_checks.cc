@@ -100,8 +100,11 @@ void check_losses_reported(Scene& scene) {
 void check_no_false_alarm(Scene& scene) {
     const Setup& setup = scene.world.setup;
     std::size_t harmed = 0;
-    for (unsigned node = 0; node < scene.cluster.size(); ++node)
-        harmed += scene.cluster.process(node).disk().was_harmed() ? 1 : 0;
+    for (unsigned node = 0; node < scene.cluster.size(); ++node) {
+        Process& process = scene.cluster.process(node);
+        harmed +=
+            process.disk().was_harmed() || scene.cluster.routes().is_lost(process.id()) ? 1 : 0;
+    }
     // A copy that has not arrived yet, or cannot be read for a while, is not whole either.
     const bool has_spare = setup.w > 1 && setup.ring_changes == 0 && !setup.has(Fault::bad_reads);
     if (harmed > (has_spare ? 1u : 0u)) return;

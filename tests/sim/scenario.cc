@@ -355,7 +355,9 @@ std::optional<wire::ClientRequest> Story::ring_request(const std::string& verb, 
     if (verb == "commit") {
         const auto planned = plan(*ring, wire::digest_of(ring->head()));
         if (!planned) return wire::CommitRequest{"p-none"};
-        return wire::CommitRequest{wire::plan_id(*planned)};
+        return wire::CommitRequest{
+            wire::plan_id(*planned),
+            planned->lost == ring->head().lost ? 0 : short_partitions(*ring, *planned).size()};
     }
     static const std::map<std::string, std::uint8_t> kinds = {{"join", 1},
                                                               {"leave", 2},

@@ -480,7 +480,7 @@ Result<Epoch> Membership::proposed(const wire::CommitRequest& request) const {
     epoch->proposer = runtime_.self();
     epoch->issued = {runtime_.now.wall_ms, 0};
     // This is the time of the loss, which no earlier acceptance may cover.
-    if (!epoch->lacking.empty())
+    if (epoch->lost != ring_->head().lost)
         for (const wire::Loss& loss : runtime_.losses.table().losses)
             epoch->issued.wall_ms = std::max(epoch->issued.wall_ms, loss.accepted_ms + 1);
     if (epoch->issued <= parent) epoch->issued = {parent.wall_ms, parent.count + 1};

@@ -43,11 +43,15 @@ void LossKeeper::on(const NodeId& from, const wire::LossGroups& message) {
 
 void LossKeeper::on_ring(const RingState* ring) {
     if (!ring || runtime_.is_shut_out) return;
-    for (const Epoch& epoch : ring->epochs)
-        for (std::uint16_t partition = 0; !epoch.lacking.empty() && partition < epoch.partitions;
-             ++partition)
-            if (is_in(epoch.lacking, partition))
-                runtime_.losses.merge({partition, epoch.issued.wall_ms});
+    for (const Epoch& epoch : ring->epochs) {
+        // A member that sees the ring only after the move hears of the loss from the new owners.
+        const Bytes lacking = epoch.lacking.empty()
+                                  ? casualties(*ring, epoch).as_set(epoch.partitions)
+                                  : epoch.lacking;
+        if (lacking.empty()) continue;
+        for (std::uint16_t partition = 0; partition < epoch.partitions; ++partition)
+            if (is_in(lacking, partition)) runtime_.losses.merge({partition, epoch.issued.wall_ms});
+    }
 }
 
 Instant LossKeeper::wake_at() const {

@@ -36,7 +36,7 @@ class LossKeeper {
     void on(const NodeId& from, const wire::GossipDigest& gossip);
     void on(const NodeId& from, const wire::LossTable& table);
     void on(const NodeId& from, const wire::LossGroups& message);
-    /// Notes the losses of forced removals. Call it for every ring, after the table was read.
+    /// Notes the losses by removed nodes. Call it for every ring, after the table was read.
     void on_ring(const RingState* ring);
     void tick();
     [[nodiscard]] Instant wake_at() const;

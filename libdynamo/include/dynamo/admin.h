@@ -190,7 +190,7 @@ struct Plan {
     bool zones_distinct = false;  ///< every list spans as many zones as it can
     /// Partitions that would have fewer than W copies left.
     std::vector<unsigned> short_partitions;
-    /// What a removal without a majority costs. All these partitions become lost.
+    /// What a removal of lost nodes costs. All these partitions become lost.
     struct Losses {
         std::vector<unsigned> without_copy;
         std::vector<unsigned> without_writes;    ///< W owners are gone, or W fallbacks may be
