@@ -50,6 +50,8 @@ Routes::Routes(const RingState& state, const Sha256& digest)
 
 void Routes::follow_notes(const RingState& state, const std::vector<std::uint16_t>& may_move) {
     peers_ = members_;
+    released_ = state.released;
+    for (const NodeId& node : lost_) released_.erase(node);
     for (auto& [id, member] : former_members(state))
         if (!is_released(state, id) && !is_lost(id))
             peers_.insert(std::ranges::lower_bound(peers_, id, {}, &Member::id), std::move(member));

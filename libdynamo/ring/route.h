@@ -45,6 +45,8 @@ class Routes {
     [[nodiscard]] bool is_member(const NodeId& id) const;
     /// Returns whether its storage was declared lost.
     [[nodiscard]] bool is_lost(const NodeId& id) const;
+    /// Returns whether it was removed, and has handed over all its data.
+    [[nodiscard]] bool has_left(const NodeId& id) const { return released_.contains(id); }
     /// Returns the nodes whose removal was forced (Epoch::forced).
     [[nodiscard]] const std::map<NodeId, WallMs>& forced() const { return forced_; }
 
@@ -103,6 +105,7 @@ class Routes {
     std::vector<Member> peers_;  ///< sorted by id
     std::vector<NodeId> lost_;   ///< sorted
     std::map<NodeId, WallMs> forced_;
+    std::map<NodeId, std::uint64_t> released_;
     Replication replication_;
     Replication least_;
     std::vector<std::uint64_t> version_;

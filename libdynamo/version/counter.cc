@@ -93,6 +93,15 @@ void supersede_counter(Object& object, const Clock& seen) {
     for (Sibling& offset : offsets) replace_earlier(object, std::move(offset));
 }
 
+std::optional<Actor> latest_actor(const Object& object, const NodeId& node) {
+    const Sibling* latest = nullptr;
+    for (const Sibling& sibling : object.siblings)
+        if (sibling.subtotal && !is_base(sibling) && sibling.dot.actor.node == node &&
+            (latest == nullptr || sibling.wall_ms > latest->wall_ms))
+            latest = &sibling;
+    return latest == nullptr ? std::nullopt : std::optional(latest->dot.actor);
+}
+
 bool compact_subtotals(Object& object, const NodeId& node, const std::optional<Actor>& live,
                        WallMs now) {
     const auto has_ended = [&](const Sibling& sibling) {

@@ -45,6 +45,9 @@ namespace dynamo {
 /// Removes the versions that `seen` covers, and leaves offsets for the subtotals among them.
 void supersede_counter(Object& object, const Clock& seen);
 
+/// Returns the actor of the node's latest subtotal.
+[[nodiscard]] std::optional<Actor> latest_actor(const Object& object, const NodeId& node);
+
 /// Sums the node's subtotals in its base, except that of the actor `live`, and removes their
 /// offsets. Returns false if nothing changed. Requires that none of them can change any more, and
 /// that the object has what all owners have.

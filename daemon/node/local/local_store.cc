@@ -444,9 +444,13 @@ Result<bool> LocalStore::reduce(const RecordLocation& slot, const Digest& expect
             (node == runtime_.self() || !runtime_.routes.serves(node, slot.partition)))
             nodes.insert(node);
     }
-    for (const NodeId& node : nodes)
-        if (compact_subtotals(record.object, node, live_actor(record), ended_by))
+    for (const NodeId& node : nodes) {
+        // A lost node, or one of another cluster, may still add. A load then brings its subtotal.
+        const bool is_known = runtime_.routes.find(node) || runtime_.routes.has_left(node);
+        const auto live = is_known ? live_actor(record) : latest_actor(record.object, node);
+        if (compact_subtotals(record.object, node, live, ended_by))
             runtime_.counters.add("versions.joined_subtotals");
+    }
     runtime_.counters.add("purge.reduced");
     if (record.object.empty()) {
         if (auto erased = erase(slot, *changing); !erased) return std::unexpected(erased.error());
