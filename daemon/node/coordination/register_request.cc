@@ -8,6 +8,7 @@
 #include "daemon/node/local/given_state.h"
 #include "daemon/node/local/shown.h"
 #include "libdynamo/version/context.h"
+#include "libdynamo/version/loaded_register.h"
 #include "libdynamo/wire/state_codec.h"
 
 namespace dynamo {
@@ -152,28 +153,31 @@ Result<std::optional<Object>> RegisterRequest::put(Sibling sibling, const Clock&
     return object;
 }
 
-/// A state that was read earlier replaces nothing newer: its rounds tell if it is of a register,
-/// otherwise the clock does.
+/// A state that was read earlier replaces nothing newer.
 Result<std::optional<Object>> RegisterRequest::merge(const Found& found, Sibling sibling,
                                                      const NodeRuntime& runtime) {
     const Sibling& given = *newest(given_);
-    const bool of_register = given.dot.actor == register_actor;
-    const Sibling* const held =
-        found.object.siblings.empty() ? nullptr : &found.object.siblings.front();
+    const bool is_forgotten = found.object.siblings.empty();
+    const Object& held = is_forgotten ? found.recorded_delete : found.object;
+    if (!replaces_register(given_, held)) return std::nullopt;
     // The round of a forgotten register rises with other keys too. A repair must not undo a delete
     // that is forgotten; a dump may, as with ordinary keys.
+    const bool is_repair = intent_->fence != 0;
     const bool is_owner =
         runtime.routes.serves(runtime.self(), runtime.routes.partition_of(position_));
-    const std::uint64_t round =
-        !held && is_owner && intent_->fence == 0 ? found.recorded_round() : found.round;
-    if (of_register ? given.dot.counter <= round : held && given.wall_ms <= held->wall_ms)
+    const std::uint64_t round = is_owner && !is_repair ? found.recorded_round() : found.round;
+    const bool lacks_origin = is_forgotten && round > held.clock.top(register_actor);
+    if ((is_repair || lacks_origin) && given.dot.actor == register_actor &&
+        given.dot.counter <= round)
         return std::nullopt;
-    if (given.tombstone && !held) return std::nullopt;
+    if (is_forgotten && is_repair && given.tombstone) return std::nullopt;
+    Clock before = origin_marks(given_, sibling.dot.counter);
+    before.join(found.object.clock);
     sibling.value = given.value;
     sibling.tombstone = given.tombstone;
     sibling.wall_ms = given.wall_ms;
     sibling.ends_ms = given.ends_ms;
-    return put(std::move(sibling), found.object.clock, runtime);
+    return put(std::move(sibling), before, runtime);
 }
 
 Result<void> RegisterRequest::add_to(const Sibling* live, Sibling& sibling) {
