@@ -6,6 +6,7 @@
 #include <deque>
 #include <utility>
 
+#include "libdynamo/base/hash.h"
 #include "libdynamo/base/quote.h"
 #include "libdynamo/client/channel/clock.h"
 #include "libdynamo/client/parts.h"
@@ -53,6 +54,8 @@ struct Watch::State {
         : client(std::move(its_client)),
           parts(*client.parts()),
           prefix(query.prefix),
+          scope(watch_scope(query.keys, query.prefix)),
+          has_reported(since.has_value()),
           // Half of a request's time is over before the session suspects that a node is down.
           follower({query.keys, query.prefix, Duration(options.timeout) * 2 / 5}, since,
                    query.current) {
@@ -61,6 +64,7 @@ struct Watch::State {
 
     [[nodiscard]] Result<void> begin() {
         if (const auto learned = parts.learn_ring(); !learned) return learned;
+        cluster = static_cast<std::uint32_t>(checksum(parts.ring->cluster.bytes()));
         // From now on each answer shows whether there is a newer one.
         parts.session.learn(*parts.ring, steady_now());
         follower.begin(*parts.ring, steady_now());
@@ -206,6 +210,9 @@ struct Watch::State {
     Client client;
     Client::Parts& parts;
     std::string prefix;
+    std::uint64_t scope;
+    bool has_reported;  ///< until then its token fits every watch
+    std::uint32_t cluster = 0;
     Follower follower;
     std::uint64_t ring = 0;        ///< that the follower uses
     std::deque<Reading> readings;  ///< in the order in which they are returned
@@ -231,6 +238,10 @@ Result<Watch> Watch::open(ClientOptions options, const WatchQuery& query) {
     if (!query.since.empty()) {
         auto place = place_from_text(query.since);
         if (!place) return std::unexpected(place.error());
+        if (!is_in_scope(place->scope, query.keys, query.prefix))
+            return fail(Code::bad_request,
+                        "the token is of a watch of other keys, so changes would be missed; watch "
+                        "the same keys, or begin without it");
         since = std::move(*place);
     }
     options.routing = Routing::coordinator;  // the follower needs the newest ring
@@ -238,11 +249,14 @@ Result<Watch> Watch::open(ClientOptions options, const WatchQuery& query) {
     if (!client) return std::unexpected(client.error());
     auto state = std::make_unique<State>(std::move(*client), options, query, since);
     if (const auto begun = state->begin(); !begun) return std::unexpected(begun.error());
+    if (since && since->cluster != 0 && since->cluster != state->cluster)
+        return fail(Code::bad_request, "the token is of another cluster; begin without it");
     return Watch(std::move(state));
 }
 
 Result<std::optional<Change>> Watch::next(std::chrono::milliseconds wait) {
     const Instant until = steady_now() + std::min<Duration>(wait, std::chrono::hours(24 * 365));
+    state_->has_reported = true;
     for (;;) {
         if (state_->is_interrupted.exchange(false))
             return fail(Code::cancelled, "the watch was interrupted");
@@ -261,6 +275,11 @@ void Watch::interrupt() const {
 
 bool Watch::catches_up() const { return state_->follower.catches_up(); }
 
-std::string Watch::token() const { return to_text(state_->follower.place()); }
+std::string Watch::token() const {
+    WatchPlace place = state_->follower.place();
+    place.cluster = state_->cluster;
+    place.scope = state_->has_reported ? state_->scope : 0;
+    return to_text(place);
+}
 
 }  // namespace dynamo

@@ -1,6 +1,7 @@
 #include "libdynamo/watch/place.h"
 
 #include <algorithm>
+#include <set>
 
 #include "libdynamo/base/bytes.h"
 #include "libdynamo/base/hash.h"
@@ -16,6 +17,7 @@ constexpr std::size_t feed_bytes = node_bytes + 2 * number_bytes;
 constexpr std::size_t checksum_bytes = 4;
 constexpr std::uint64_t ring_feed = 0;
 constexpr std::uint64_t lossy_feed = 1;
+constexpr unsigned scope_hash_bits = 32;
 constexpr std::uint64_t ring_factor = 256;
 
 Bytes checksum_of(BytesView bytes) {
@@ -33,9 +35,30 @@ std::uint64_t take(BytesView& left, std::size_t bytes) {
 
 }  // namespace
 
+std::uint64_t watch_scope(const std::vector<std::string>& keys, std::string_view prefix) {
+    if (keys.empty())
+        return (std::uint64_t{prefix.size() + 1} << scope_hash_bits) |
+               (checksum(prefix) >> scope_hash_bits);
+    std::uint64_t hash = 0;
+    for (const std::string& key : std::set(keys.begin(), keys.end())) hash = checksum(key, hash);
+    return hash >> scope_hash_bits;
+}
+
+bool is_in_scope(std::uint64_t scope, const std::vector<std::string>& keys,
+                 std::string_view prefix) {
+    const std::uint64_t length = scope >> scope_hash_bits;
+    if (length == 0) return scope == 0 || scope == watch_scope(keys, prefix);
+    const auto is_within = [&](std::string_view key) {
+        return watch_scope({}, key.substr(0, length - 1)) == scope;
+    };
+    return keys.empty() ? is_within(prefix) : std::ranges::all_of(keys, is_within);
+}
+
 std::string to_text(const WatchPlace& place) {
     std::vector<WatchPlace::Feed> entries = place.feeds;
     for (const std::uint32_t node : place.lossy) entries.push_back({node, lossy_feed, 0});
+    if (place.ring != 0 && place.cluster != 0)
+        entries.push_back({place.cluster, ring_feed, place.scope});
     if (place.ring != 0)
         entries.push_back(
             {place.settled_s, ring_feed, place.ring * ring_factor + place.ring - place.first_ring});
@@ -72,7 +95,10 @@ Result<WatchPlace> place_from_text(std::string_view text) {
         const auto node = static_cast<std::uint32_t>(take(left, node_bytes));
         const std::uint64_t feed = take(left, number_bytes);
         const std::uint64_t number = take(left, number_bytes);
-        if (feed == ring_feed) {
+        if (feed == ring_feed && i + 1 < count) {
+            place.cluster = node;
+            place.scope = number;
+        } else if (feed == ring_feed) {
             place.ring = number / ring_factor;
             place.first_ring = place.ring - std::min(number % ring_factor, place.ring);
             place.settled_s = node;
