@@ -23,6 +23,8 @@
 #include "cli/common/tool/options.h"
 #include "cli/common/tool/spec.h"
 #include "cli/dump/changed_ranges.h"
+#include "cli/dump/origin.h"
+#include "cli/dump/repository.h"
 #include "dynamo/dump.h"
 
 namespace dynamo::cli {
@@ -34,7 +36,12 @@ class DumpTool {
 
   private:
     void build(App& app);
+    void build_repository(App& app);
     int run();
+    [[nodiscard]] Result<void> check_options() const;
+    [[nodiscard]] Result<void> prepare(Client& client, CommonOptions::Operator& with,
+                                       DumpHead& head);
+    [[nodiscard]] Result<void> follow_repository(DumpHead& head);
     int dump();
     [[nodiscard]] Result<DumpHead> head_of(const RingView& ring) const;
     [[nodiscard]] Result<void> write(std::string_view octets);
@@ -61,7 +68,13 @@ class DumpTool {
     std::string output_ = "-";
     std::string since_;
     bool full_ = false;
+    std::optional<std::string> into_;
+    std::optional<std::chrono::milliseconds> full_every_;
+    unsigned keep_ = 0;
 
+    DumpOrigin origin_;
+    std::optional<Repository> repository_;
+    std::vector<std::string> removed_;
     std::optional<DumpChain> chain_;
 
     /// For each slot of the window: what the chain has, and whether the answer may be older.
@@ -90,6 +103,8 @@ Spec DumpTool::spec() {
             "prefixes, and N, R and W.",
         .build = [this](App& app) { build(app); },
         .examples = {{"dyn-dump -o monday.dump", "Back up the cluster."},
+                     {"dyn-dump --into backups --full-every 7d --keep 4",
+                      "Add the next dump to a folder that keeps four chains."},
                      {"dyn-dump --since monday.dump -o tuesday.dump",
                       "Back up what has changed since."},
                      {"dyn-dump | gzip >monday.dump.gz", "Back up the cluster in compressed form."},
@@ -117,11 +132,14 @@ void DumpTool::build(App& app) {
                         "incremental itself, the dumps before it must be in its directory",
                 .value = "FILE"},
                since_);
-    app.flag({.letter = "",
-              .name = "--full",
-              .help = "with --since: also write the unchanged keys, so that the older dumps are "
-                      "not needed any more"},
-             full_);
+    app.flag(
+        {.letter = "",
+         .name = "--full",
+         .help =
+             "with --since or --into: also write the unchanged keys, so that the older dumps are "
+             "not needed any more"},
+        full_);
+    build_repository(app);
     app.option({.letter = "",
                 .name = "--prefix",
                 .help = "only keys with this prefix, in the given encoding",
@@ -142,6 +160,32 @@ void DumpTool::build(App& app) {
         app,
         {.formats = {"human", "json"}, .format_help = "how to print the summary", .keys = true});
     app.action([this] { return run(); });
+}
+
+void DumpTool::build_repository(App& app) {
+    app.option({.letter = "",
+                .name = "--into",
+                .help = "add the next dump to this folder: an incremental one, or a full one if "
+                        "that is due",
+                .value = "DIR"},
+               into_)
+        .excludes = {"--output", "--since"};
+    app.option(
+        {.letter = "",
+         .name = "--full-every",
+         .help = "with --into: begin a new chain when the last full dump is this old; default: 7d",
+         .value = "TIME"},
+        [this](const std::string& text) -> Result<void> {
+            const auto time = duration_from_text(text, std::chrono::days(3650));
+            full_every_ = time.value_or(std::chrono::milliseconds(0));
+            return time ? Result<void>() : std::unexpected(time.error());
+        });
+    app.count({.letter = "",
+               .name = "--keep",
+               .help = "with --into: remove older chains once this many newer ones have verified; "
+                       "default: remove none",
+               .value = "N"},
+              keep_);
 }
 
 Result<DumpHead> DumpTool::head_of(const RingView& ring) const {
@@ -209,6 +253,47 @@ Result<void> DumpTool::follow(DumpHead& head) {
     head.since = std::move(*link);
     chain_ = std::move(*chain);
     return {};
+}
+
+Result<void> DumpTool::follow_repository(DumpHead& head) {
+    auto repository = Repository::open(*into_, common_.reporter());
+    if (!repository) {
+        return std::unexpected(repository.error());
+    }
+    head.wall_ms = std::max(head.wall_ms, repository->min_wall_ms());
+    const auto next =
+        repository->next({{}, head, origin_}, full_every_.value_or(std::chrono::days(7)));
+    if (!next) {
+        return std::unexpected(next.error());
+    }
+    since_ = next->since;
+    full_ = full_ || next->is_full;
+    Result<void> follows;
+    if (!since_.empty()) {
+        // A link after a damaged dump could never be restored.
+        const auto sound = repository->verify_latest();
+        follows = sound ? follow(head) : sound;
+    }
+    if (!follows) {
+        common_.reporter().warn(follows.error().message + "; a new chain begins");
+    }
+    output_ = repository->path_for(head);
+    repository_ = std::move(*repository);
+    return {};
+}
+
+Result<void> DumpTool::prepare(Client& client, CommonOptions::Operator& with, DumpHead& head) {
+    if (auto follows = since_.empty() ? Result<void>() : follow(head); !follows) {
+        return follows;
+    }
+    origin_ = origin_of(client, with, head.prefix, r_);
+    if (origin_.is_limited) {
+        common_.reporter().warn(
+            "the dump is partial: this client may read only some prefixes; name one with --prefix, "
+            "or use a client that may read all keys");
+    }
+    warn_of_replaced_link(output_, common_.reporter());
+    return into_ ? follow_repository(head) : Result<void>();
 }
 
 Result<void> DumpTool::write(std::string_view octets) {
@@ -344,7 +429,7 @@ Result<void> DumpTool::take_answers(Client& client, bool all) {
 
 Result<void> DumpTool::dump_all(Client& client, CommonOptions::Operator& with,
                                 const DumpHead& head) {
-    if (auto put = write(writer_.head(head)); !put) {
+    if (auto put = write(writer_.head(head, origin_)); !put) {
         return put;
     }
     const unsigned first = head.partition.value_or(0);
@@ -403,7 +488,12 @@ int DumpTool::summarise() const {
                                          {"unread_keys", unread_.keys()},
                                          {"unread_partitions", unread_.partitions()},
                                          {"complete", complete},
-                                         {"seconds", seconds.count()}};
+                                         {"seconds", seconds.count()},
+                                         {"limited", origin_.is_limited}};
+        if (into_) {
+            object["file"] = as_utf8(complete ? output_ : kept_as_);
+            object["removed"] = removed_;
+        }
         if (!kept_as_.empty()) {
             object["kept_as"] = as_utf8(kept_as_);
         }
@@ -422,6 +512,8 @@ int DumpTool::summarise() const {
                 kept_as_.empty() ? "" : fmt::format("; kept as {}, not as {}", kept_as_, output_);
             return common_.reporter().partial(text);
         }
+        text += into_ ? "; wrote " + output_ : "";
+        text += removed_.empty() ? "" : ", removed " + count_text(removed_.size(), "older dump");
         common_.reporter().remark(text);
     }
     return complete ? exits::done : exits::partial;
@@ -434,15 +526,29 @@ int DumpTool::run() {
     return exit;
 }
 
-int DumpTool::dump() {
-    const Reporter reporter = common_.reporter();
+Result<void> DumpTool::check_options() const {
+    if (into_) {
+        return into_->empty() ? fail(Code::bad_request, "--into: the name is empty")
+                              : Result<void>();
+    }
+    if (full_every_ || keep_ != 0) {
+        return fail(Code::bad_request, "--full-every and --keep go with --into");
+    }
     if (output_ == "-" && ::isatty(STDOUT_FILENO) == 1) {
-        return reporter.usage(Error{
-            Code::bad_request, "a dump is binary; redirect it to a file or a pipe, or use -o"});
+        return fail(Code::bad_request,
+                    "a dump is binary; redirect it to a file or a pipe, or use -o");
     }
     if (full_ && since_.empty()) {
-        return reporter.usage(
-            Error{Code::bad_request, "--full goes with --since; every other dump is full"});
+        return fail(Code::bad_request,
+                    "--full goes with --since or --into; every other dump is full");
+    }
+    return {};
+}
+
+int DumpTool::dump() {
+    const Reporter reporter = common_.reporter();
+    if (const auto good = check_options(); !good) {
+        return reporter.usage(good.error());
     }
     auto with = common_.open_with_ring();
     if (!with) {
@@ -452,12 +558,12 @@ int DumpTool::dump() {
     if (!head) {
         return reporter.error(head.error());
     }
-    if (const auto follows = since_.empty() ? Result<void>() : follow(*head); !follows) {
-        return reporter.error(follows.error());
-    }
     auto client = common_.open_client();
     if (!client) {
         return reporter.error(client.error());
+    }
+    if (const auto prepared = prepare(*client, *with, *head); !prepared) {
+        return reporter.error(prepared.error());
     }
     auto file = OutputFile::open(output_, OutputFile::Readers::owner);
     if (!file) {
@@ -479,6 +585,13 @@ int DumpTool::dump() {
     }
     if (const auto finished = finish(); !finished) {
         return reporter.error(finished.error());
+    }
+    if (keep_ != 0 && unread_.none()) {
+        auto removed = repository_->prune(keep_, reporter);
+        if (!removed) {
+            return reporter.error(removed.error(), {}, output_ + " is written");
+        }
+        removed_ = std::move(*removed);
     }
     return summarise();
 }

@@ -1,8 +1,8 @@
 // dyn-load: merges dumps into a cluster without replacing newer data, or restores their values.
 #include <fmt/format.h>
-#include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <chrono>
 #include <deque>
 #include <map>
@@ -14,6 +14,7 @@
 
 #include "cli/common/bulk/rate_limit.h"
 #include "cli/common/cluster/print.h"
+#include "cli/common/dumps/chain_files.h"
 #include "cli/common/dumps/chain_input.h"
 #include "cli/common/dumps/resume.h"
 #include "cli/common/dumps/window.h"
@@ -22,11 +23,14 @@
 #include "cli/common/kv/key_list.h"
 #include "cli/common/tool/options.h"
 #include "cli/common/tool/spec.h"
+#include "cli/load/arguments.h"
+#include "cli/load/doubts.h"
+#include "cli/load/earlier_loads.h"
+#include "cli/load/folder_report.h"
 #include "cli/load/from_directory.h"
 #include "cli/load/record_loader.h"
 #include "cli/load/selection.h"
 #include "cli/load/settings.h"
-#include "dynamo/dump_chain.h"
 
 namespace dynamo::cli {
 namespace {
@@ -44,14 +48,14 @@ class LoadTool {
   private:
     void build(App& app);
     int run();
-    void build_selection(App& app);
-    [[nodiscard]] std::vector<std::string> sources() const;
-    [[nodiscard]] Result<void> check_options() const;
     [[nodiscard]] int run_dump(ChainInput& input, ResumeNote& note);
     [[nodiscard]] Result<void> prepare(Client& client, CommonOptions::Operator& with,
                                        const ChainInput& input);
-    [[nodiscard]] Result<void> check_chain(Client& client, const RingView& ring,
-                                           const DumpHead& oldest) const;
+    [[nodiscard]] Result<void> prepare_rules(CommonOptions::Operator& with,
+                                             const ChainInput& input);
+    void warn_of_doubts(Client& client, const ChainInput& input);
+    [[nodiscard]] int run_verify();
+    [[nodiscard]] int run_load();
     [[nodiscard]] std::uint64_t count_of(Loaded outcome) const {
         return outcomes_.contains(outcome) ? outcomes_.at(outcome) : 0;
     }
@@ -70,20 +74,16 @@ class LoadTool {
     [[nodiscard]] int summarise(const ChainInput& input) const;
 
     CommonOptions common_{"dyn-load"};
-    std::vector<Operand> operands_;
-    unsigned w_ = 0;
-    bool dry_run_ = false;
-    bool verify_ = false;
-    unsigned max_rate_ = 0;
-    std::string resume_;
-    std::string from_directory_;
-    Selection::Texts selected_;
-    Restore restore_ = Restore::none;
-    RuleChoice rules_ = RuleChoice::if_empty;
+    LoadArguments args_;
 
     Selection selection_;
     std::optional<RecordLoader> loader_;
-    bool takes_sources_ = false;  ///< see prepare()
+    std::vector<std::string> files_;
+    std::optional<EarlierLoads> earlier_;  ///< none for a restore
+    ConsistentKeys consistent_keys_;
+    LoadDoubts doubts_;
+    bool has_counted_doubts_ = false;
+    bool is_orphaned_ = false;  ///< found by --verify
     std::vector<PrefixRule> missing_rules_;
     Window<Loaded> window_;
     Progress progress_{"records"};
@@ -113,6 +113,9 @@ Spec LoadTool::spec() {
             "a delete or a wrong write, --restore writes the values of the dump as new versions.",
         .build = [this](App& app) { build(app); },
         .examples = {{"dyn-load monday.dump", "Restore a backup."},
+                     {"dyn-load --verify backups", "Check and list the dumps of a folder."},
+                     {"dyn-load --at 2036-12-28 backups",
+                      "Restore its last state before that day."},
                      {"dyn-load monday.dump tuesday.dump",
                       "Restore a full dump and an incremental one."},
                      {"dyn-load --restore deleted --prefix cart: monday.dump",
@@ -131,54 +134,14 @@ Spec LoadTool::spec() {
               "undamaged"},
              {exits::no, "--dry-run: loading would change something"},
              {exits::partial,
-              "some records were refused, the dump itself lacks some or a key of --keys-from, or "
-              "the load was interrupted"},
+              "some records were refused, the dump itself lacks some or the selected keys, or the "
+              "load was interrupted; --verify: a link is missing"},
              {exits::server, "the dump is damaged or truncated, or a node's storage failed"}}),
     };
 }
 
 void LoadTool::build(App& app) {
-    app.operands({.name = "FILE...",
-                  .help = "a dump that dyn-dump wrote, and the incremental ones that follow it, in "
-                          "any order; default: -, standard input",
-                  .least = 0,
-                  .most = 1000},
-                 operands_);
-    app.count({.letter = "-w",
-               .name = "",
-               .help = "replicas that must store each record durably; default: the cluster's W",
-               .value = "N"},
-              w_);
-    app.flag({.letter = "",
-              .name = "--dry-run",
-              .help = "print the keys that would change, and load nothing"},
-             dry_run_)
-        .excludes = {"-w", "--resume"};
-    app.flag({.letter = "",
-              .name = "--verify",
-              .help = "check the dump without contacting a cluster, and print its time, cluster "
-                      "and rules"},
-             verify_)
-        .excludes = {"-w", "--resume", "--dry-run", "--max-rate"};
-    app.option({.letter = "",
-                .name = "--resume",
-                .help = "save the progress in this file and continue from there; the file is "
-                        "removed when everything is loaded",
-                .value = "FILE"},
-               resume_);
-    app.option({.letter = "",
-                .name = "--max-rate",
-                .help = "most records to load per second",
-                .value = "N"},
-               max_rate_);
-    app.option({.letter = "",
-                .name = "--from-dir",
-                .help = "store the files below this directory instead of a dump: each under the "
-                        "key PREFIX and its path in DIR. dyn-get --to-dir is the way back",
-                .value = "DIR"},
-               from_directory_)
-        .excludes = {"--verify", "--resume"};
-    build_selection(app);
+    args_.declare(app);
     common_.declare(app, {.formats = {"human", "json"},
                           .format_help = "how to print the summary",
                           .keys = true,
@@ -186,69 +149,18 @@ void LoadTool::build(App& app) {
     app.action([this] { return run(); });
 }
 
-void LoadTool::build_selection(App& app) {
-    app.option({.letter = "",
-                .name = "--restore",
-                .help = "write the values of the dump as new versions: of keys that have no value "
-                        "now (deleted), or also of those that have other values (all)",
-                .value = "WHICH",
-                .choices = {"deleted", "all"}},
-               [this](const std::string& text) -> Result<void> {
-                   restore_ = text == "all" ? Restore::all : Restore::deleted;
-                   return {};
-               })
-        .excludes = {"--verify", "--from-dir"};
-    app.option(
-           {.letter = "",
-            .name = "--prefix",
-            .help =
-                "only keys with this prefix; with --from-dir: beginning of the keys, such as site/",
-            .value = "PREFIX"},
-           selected_.prefix)
-        .excludes = {"--verify", "--resume"};
-    app.option({.letter = "",
-                .name = "--keys-from",
-                .help = "only the keys of a list: - for standard input, or @FILE",
-                .value = "SOURCE"},
-               selected_.keys_from)
-        .excludes = {"--verify", "--from-dir", "--resume"};
-    app.option(
-           {.letter = "",
-            .name = "--to-prefix",
-            .help =
-                "put this in the place of --prefix, or before each key; implies --restore deleted",
-            .value = "PREFIX"},
-           selected_.to_prefix)
-        .excludes = {"--verify", "--from-dir", "--resume"};
-    app.option({.letter = "",
-                .name = "--rules",
-                .help = "commit the dump's rules for prefixes first (apply), or do without them "
-                        "(skip); default: apply them to a cluster without keys, and otherwise warn",
-                .value = "WHAT",
-                .choices = {"apply", "skip"}},
-               [this](const std::string& text) -> Result<void> {
-                   rules_ = text == "apply" ? RuleChoice::apply : RuleChoice::skip;
-                   return {};
-               })
-        .excludes = {"--verify", "--from-dir", "--dry-run"};
-}
-
-std::vector<std::string> LoadTool::sources() const {
-    std::vector<std::string> names(operands_.size());
-    std::ranges::transform(operands_, names.begin(), &Operand::text);
-    return names.empty() ? std::vector<std::string>{"-"} : names;
-}
-
 /// Checks files completely before anything is loaded; a pipe cannot be read twice.
 Result<void> LoadTool::verify_first(const ChainInput& input) {
     if (!input.is_of_files()) {
+        consistent_keys_.add_rules(input.head(), selection_.prefix());
         return {};
     }
-    auto same = ChainInput::open(sources());
-    if (!same) {
-        return std::unexpected(same.error());
-    }
-    return same->verify(progress_);
+    const auto same = ChainInput::verified(files_, [&](const DumpRecord& record) {
+        if (selection_.has(record.key)) {
+            consistent_keys_.add(input.head(), record);
+        }
+    });
+    return same ? Result<void>() : std::unexpected(same.error());
 }
 
 std::chrono::milliseconds LoadTool::time_to_next() const {
@@ -265,17 +177,14 @@ Result<void> LoadTool::begin(DumpRecord record, std::string root, const ResumeNo
         if (done_ == note.done() && root != note.root()) {
             return fail(
                 Code::bad_request,
-                "the progress file " + resume_ +
+                "the progress file " + args_.resume +
                     " belongs to another dump; remove it to load this one from the beginning");
         }
         return {};
     }
     const auto key = selection_.take(record.key);
-    if (!key || (takes_sources_ && record.as_read().empty())) {
+    if (!key || loader_->state_of(record).empty()) {
         return {};
-    }
-    if (takes_sources_ && record.source) {
-        record.state = *record.source;
     }
     limit_.count(1);
     roots_.push_back(std::move(root));
@@ -330,7 +239,7 @@ Result<void> LoadTool::end(const Result<Loaded>& answer, const std::string& key,
     } else {
         ++merged_;
         ++outcomes_[*answer];
-        if (dry_run_ && *answer == Loaded::changed && !write_data(key_line(common_, key))) {
+        if (args_.dry_run && *answer == Loaded::changed && !write_data(key_line(common_, key))) {
             return fail(Code::storage, "");
         }
     }
@@ -346,7 +255,7 @@ Result<void> LoadTool::end(const Result<Loaded>& answer, const std::string& key,
 Result<void> LoadTool::take_answers(ResumeNote& note) {
     while (const auto slot = window_.take()) {
         const Result<Loaded>& answer = *slot->answer;
-        if (answer ? *answer == Loaded::changed && !dry_run_
+        if (answer ? *answer == Loaded::changed && !args_.dry_run
                    : answer.error().applied != Applied::no) {
             may_have_changed_ = true;
         }
@@ -383,24 +292,27 @@ Result<void> LoadTool::load(Client& client, ChainInput& input, ResumeNote& note)
 
 std::string LoadTool::summary_text(const ChainInput& input) const {
     const std::uint64_t changed = count_of(Loaded::changed);
-    if (verify_) {
-        return fmt::format("{} records, root {}: sound", input.records(),
-                           input.root().substr(0, 16));
+    if (args_.verify) {
+        return fmt::format(
+            "{} records, root {}: {}", input.records(), input.root().substr(0, 16),
+            is_orphaned_ || (input.oldest_head().is_incremental() && !input.is_of_files())
+                ? "undamaged, but of no use without the dumps before it"
+                : "sound");
     }
-    if (restore_ != Restore::none) {
+    if (args_.restore != Restore::none) {
         const std::uint64_t kept = count_of(Loaded::kept);
         return fmt::format(
             "{} of {} {}, {} failed{}", changed, count_text(merged_ + failed_, "key"),
-            dry_run_ ? "would be restored" : "restored", failed_,
+            args_.dry_run ? "would be restored" : "restored", failed_,
             kept > 0 ? fmt::format(", {} kept newer values (--restore all replaces them)", kept)
-            : changed == 0 && failed_ == 0
+            : changed == 0 && failed_ == 0 && merged_ > 0
                 ? " (keys that the dump has as deleted need an older one)"
                 : "");
     }
     const std::uint64_t away = count_of(Loaded::kept_away);
-    return (dry_run_ ? fmt::format("{} of {} records would change something", changed, merged_)
-                     : fmt::format("{} records merged, {} changed something, {} failed", merged_,
-                                   changed, failed_)) +
+    return (args_.dry_run ? fmt::format("{} of {} records would change something", changed, merged_)
+                          : fmt::format("{} records merged, {} changed something, {} failed",
+                                        merged_, changed, failed_)) +
            (away == 0 ? ""
                       : fmt::format(
                             ", {} kept away by newer deletes (--restore deleted brings them back)",
@@ -411,14 +323,22 @@ int LoadTool::summarise(const ChainInput& input) const {
     const std::uint64_t changed = count_of(Loaded::changed);
     const auto missing = selection_.missing();
     const auto& tail = input.tail();
-    const bool whole = tail && tail->complete();
+    const bool whole = input.is_complete();
+    // The changes of one link need not touch the prefix.
+    const bool matches_none = !selection_.prefix().empty() && merged_ + failed_ == 0 &&
+                              !input.oldest_head().is_incremental();
+    if (matches_none) {
+        common_.reporter().warn(fmt::format(
+            "no key of the dump has the prefix '{}'; check its spelling, or take another dump",
+            common_.key_text(selection_.prefix())));
+    }
     const std::chrono::duration<double> seconds = std::chrono::steady_clock::now() - begun_;
     if (common_.json()) {
         nlohmann::ordered_json object = {{"schema", common_.reporter().schema()},
                                          {"records", input.records()},
                                          {"root", input.root()},
-                                         {"merged", dry_run_ ? 0 : merged_},
-                                         {dry_run_ ? "would_change" : "changed", changed},
+                                         {"merged", args_.dry_run ? 0 : merged_},
+                                         {args_.dry_run ? "would_change" : "changed", changed},
                                          {"failed", failed_},
                                          {"passed_over", passed_},
                                          {"dump_complete", whole},
@@ -426,14 +346,17 @@ int LoadTool::summarise(const ChainInput& input) const {
                                          {"kept_away", count_of(Loaded::kept_away)},
                                          {"kept_newer", count_of(Loaded::kept)},
                                          {"keys_not_in_dump", missing.size()},
-                                         {"rules_missing", rules_json(missing_rules_)}};
-        put_head(object, input.head());
+                                         {"rules_missing", rules_json(missing_rules_)},
+                                         {"undeleted", doubts_.undeleted.count},
+                                         {"unordered", doubts_.unordered.count},
+                                         {"left_over", doubts_.left_over.count}};
+        put_head(object, input);
         // With --dry-run the keys are on standard output.
         const std::string line = dumped(object) + "\n";
-        dry_run_ ? write_note(line) : static_cast<void>(write_out(line));
+        args_.dry_run ? write_note(line) : static_cast<void>(write_out(line));
     } else {
-        if (verify_) {
-            write_note(head_text(input.head()));
+        if (args_.verify) {
+            write_note(head_text(input));
         }
         if (!missing.empty()) {
             common_.reporter().partial(fmt::format("the dump lacks {} of the list, such as {}",
@@ -452,110 +375,126 @@ int LoadTool::summarise(const ChainInput& input) const {
         }
         common_.reporter().remark(text);
     }
-    if (failed_ > 0 || !whole || !missing.empty()) {
+    if (failed_ > 0 || !whole || !missing.empty() || matches_none || is_orphaned_) {
         return exits::partial;
     }
-    return dry_run_ && changed > 0 ? exits::no : exits::done;
+    return args_.dry_run && changed > 0 ? exits::no : exits::done;
 }
 
 /// Says how much was loaded before the load ended early.
 std::string LoadTool::how_far() const {
-    if (dry_run_) {
+    if (args_.dry_run) {
         return "";
     }
     if (done_ == 0) {
         return may_have_changed_ ? "some records may be loaded" : "nothing was loaded";
     }
     return fmt::format("{} records are loaded{}", passed_ + merged_ + failed_,
-                       resume_.empty() ? "" : "; run the command again to continue");
+                       args_.resume.empty() ? "" : "; run the command again to continue");
 }
 
 int LoadTool::run_directory() const {
-    if (!operands_.empty()) {
+    if (!args_.operands.empty()) {
         return common_.reporter().usage(
             Error{Code::bad_request, "--from-dir and a dump exclude each other"});
     }
-    const auto prefix = prefix_from_text(common_, selected_.prefix.value_or(""));
+    const auto prefix = prefix_from_text(common_, args_.selected.prefix.value_or(""));
     if (!prefix) {
         return common_.reporter().error(prefix.error());
     }
-    return load_directory(common_, {.directory = from_directory_,
+    return load_directory(common_, {.directory = args_.from_directory,
                                     .prefix = *prefix,
-                                    .w = w_,
-                                    .max_rate = max_rate_,
-                                    .dry_run = dry_run_});
+                                    .w = args_.w,
+                                    .max_rate = args_.max_rate,
+                                    .dry_run = args_.dry_run});
 }
 
-Result<void> LoadTool::check_options() const {
-    const auto names = sources();
-    const bool reads_stdin = std::ranges::count(names, "-") > 0;
-    if (reads_stdin && ::isatty(STDIN_FILENO) == 1) {
-        return fail(Code::bad_request, "name a dump, or pipe one to standard input");
-    }
-    if (reads_stdin && (names.size() > 1 || selected_.keys_from == "-")) {
-        return fail(Code::bad_request,
-                    "standard input can only be read alone; name the dump's file");
-    }
-    return {};
-}
-
-/// An incremental dump without its full one needs a cluster that has loaded the dumps before it.
-Result<void> LoadTool::check_chain(Client& client, const RingView& ring,
-                                   const DumpHead& oldest) const {
-    const std::string name = operands_.size() == 1 ? operands_[0].text : "the oldest dump";
-    if (restore_ != Restore::none) {
-        return missing_link(name, *oldest.since,
-                            "--restore needs the whole chain; name all its dumps");
-    }
-    for (const DumpRecord& witness : oldest.since->witnesses) {
-        // The versions of a consistent key get new dots when they are loaded.
-        if (ring.is_consistent(witness.key)) {
-            continue;
-        }
-        const auto held = client.state(witness.key);
-        if (!held && held.error().code != Code::lost) {
-            return std::unexpected(held.error());
-        }
-        if (!has_loaded(held.value_or(KeyState{}), witness.state)) {
-            return missing_link(name, *oldest.since,
-                                "this cluster lacks some of that; name all dumps of the chain");
-        }
-    }
-    return {};
-}
-
-Result<void> LoadTool::prepare(Client& client, CommonOptions::Operator& with,
-                               const ChainInput& input) {
-    if (w_ > with.ring.copies) {
-        return fail(
-            Code::bad_request,
-            fmt::format(
-                "-w is {0}, but this cluster keeps {1} copies of a key (N); choose at most {1}", w_,
-                with.ring.copies));
-    }
-    const DumpHead& head = input.head();
-    const bool is_whole = !input.oldest_head().is_incremental();
-    if (auto linked =
-            is_whole ? Result<void>() : check_chain(client, with.ring, input.oldest_head());
-        !linked) {
-        return linked;
-    }
-    // Its own cluster gets from a chain what a full dump would have, without made-up deletes.
-    takes_sources_ = is_whole && head.cluster_id == with.ring.cluster_id;
-    const bool is_plain = !dry_run_ && !selected_.to_prefix;
-    DumpHead selected = head;
-    selected.prefix = std::max(head.prefix, selection_.prefix());
-    auto missing =
-        adopt_settings(common_, with, selected,
-                       is_plain || rules_ == RuleChoice::apply ? rules_ : RuleChoice::skip);
+Result<void> LoadTool::prepare_rules(CommonOptions::Operator& with, const ChainInput& input) {
+    const bool is_plain = !args_.dry_run && !args_.selected.to_prefix;
+    const RuleChoice choice =
+        is_plain || args_.rules == RuleChoice::apply ? args_.rules : RuleChoice::skip;
+    DumpHead selected = input.head();
+    selected.prefix = std::max(selected.prefix, selection_.prefix());
+    auto missing = adopt_settings(common_, with, selected, choice);
     if (!missing) {
         return fail(missing.error().code,
                     "the rules of the dump cannot be set: " + missing.error().message +
                         "; --rules skip does without them");
     }
     missing_rules_ = std::move(*missing);
-    loader_.emplace(client, with.ring, head, RecordLoader::Settings{restore_, dry_run_, w_});
+    if (choice == RuleChoice::skip) {
+        return {};
+    }
+    if (auto kept = consistent_keys_.check(with.ring); !kept) {
+        // Dumps from before release 0.8 have always been loaded without rules.
+        if (selected.settings || input.origin().is_salvage) {
+            return kept;
+        }
+        common_.reporter().warn(kept.error().message);
+    }
+    warn_of_rules(common_.reporter(), missing_rules_);
     return {};
+}
+
+void LoadTool::warn_of_doubts(Client& client, const ChainInput& input) {
+    if (auto same = input.is_of_files() ? ChainInput::open(files_) : fail(Code::bad_request, "")) {
+        const auto found = find_doubts(client, *loader_, *same, selection_);
+        has_counted_doubts_ = found.has_value();
+        doubts_ = found.value_or(LoadDoubts{});
+        doubts_.warn(common_);
+    }
+    if (earlier_->order().may_be_old && !has_counted_doubts_) {
+        common_.reporter().warn(
+            "keys that were deleted since the dump come back if no tombstone is left; they are "
+            "counted only for a file, and with enough nodes up");
+    } else if (!earlier_->order().may_be_old &&
+               (!has_counted_doubts_ || input.oldest_head().is_incremental())) {
+        common_.reporter().warn(
+            "this dump does not follow the last one that was loaded, so keys that were deleted in "
+            "between may stay; see dyn-merkle-diff --values");
+    }
+}
+
+Result<void> LoadTool::prepare(Client& client, CommonOptions::Operator& with,
+                               const ChainInput& input) {
+    if (args_.w > with.ring.copies) {
+        return fail(
+            Code::bad_request,
+            fmt::format(
+                "-w is {0}, but this cluster keeps {1} copies of a key (N); choose at most {1}",
+                args_.w, with.ring.copies));
+    }
+    const std::string name = files_.size() == 1 ? files_.front() : "the oldest dump";
+    const DumpHead& oldest = input.oldest_head();
+    RecordLoader::Settings settings{args_.restore, args_.dry_run, args_.w};
+    // Its own cluster gets from a chain what a full dump would have.
+    settings.takes_sources = !oldest.is_incremental() && oldest.cluster_id == with.ring.cluster_id;
+    settings.on_doubt = [this](const std::string& key, LoadStep::Doubt doubt) {
+        doubts_.add(key, has_counted_doubts_ ? LoadStep::Doubt::none : doubt);
+    };
+    if (args_.restore == Restore::none) {
+        earlier_.emplace(client, with.ring, input, selection_.prefix(), args_.w);
+        if (auto linked = earlier_->check(name); !linked) {
+            return linked;
+        }
+        settings.r = load_read_quorum(with.ring, args_.w);
+        settings.order = earlier_->order();
+        settings.reads_first = earlier_->has_any();
+    } else if (oldest.is_incremental()) {
+        return missing_link(name, *oldest.since,
+                            "--restore needs the whole chain; name all its dumps");
+    }
+    if (auto ruled = prepare_rules(with, input); !ruled) {
+        return ruled;
+    }
+    if (input.origin().is_limited) {
+        common_.reporter().warn("the dump is partial: a limited client has made it");
+    }
+    loader_.emplace(client, with.ring, input.head(), std::move(settings));
+    if (earlier_ && !earlier_->is_in_sequence()) {
+        warn_of_doubts(client, input);
+    }
+    return earlier_ && !args_.dry_run && !interrupted() ? earlier_->begin() : Result<void>();
 }
 
 int LoadTool::run_dump(ChainInput& input, ResumeNote& note) {
@@ -568,13 +507,19 @@ int LoadTool::run_dump(ChainInput& input, ResumeNote& note) {
     if (!client) {
         return reporter.error(client.error());
     }
-    if (const auto prepared = prepare(*client, *with, input); !prepared) {
+    constexpr std::array kinds = {"merge", "--restore deleted", "--restore all"};
+    const auto bound = note.bind(fmt::format(
+        "{} into cluster {}", kinds.at(std::to_underlying(args_.restore)), with->ring.cluster_id));
+    if (const auto prepared = bound ? prepare(*client, *with, input) : bound; !prepared) {
         return reporter.error(prepared.error(), {}, how_far());
     }
     begun_ = std::chrono::steady_clock::now();
-    limit_ = RateLimit(max_rate_);
+    limit_ = RateLimit(args_.max_rate);
     const auto loaded = load(*client, input, note);
     const std::string further = how_far();
+    if (!has_counted_doubts_) {
+        doubts_.warn(common_);
+    }
     if (!loaded) {
         return reporter.error(loaded.error(), {}, further);
     }
@@ -588,8 +533,15 @@ int LoadTool::run_dump(ChainInput& input, ResumeNote& note) {
         return reporter.partial("interrupted" + (further.empty() ? "" : "; " + further));
     }
     if (note.done() > input.records()) {
-        return reporter.error(Error{Code::bad_request, "the progress file " + resume_ +
+        return reporter.error(Error{Code::bad_request, "the progress file " + args_.resume +
                                                            " belongs to another, longer dump"});
+    }
+    if (earlier_ && !args_.dry_run && args_.selected.keys_from.empty()) {
+        if (const auto noted = earlier_->finish(failed_ == 0 && input.is_complete()); !noted) {
+            return reporter.error_after_write(noted.error(), {},
+                                              "all records are loaded, but the cluster has not "
+                                              "noted that; run the command again");
+        }
     }
     if (const auto forgotten = note.forget(); !forgotten) {
         return reporter.error(forgotten.error());
@@ -597,37 +549,60 @@ int LoadTool::run_dump(ChainInput& input, ResumeNote& note) {
     return summarise(input);
 }
 
-int LoadTool::run() {
+int LoadTool::run_verify() {
     const Reporter reporter = common_.reporter();
-    if (!from_directory_.empty()) {
-        return run_directory();
+    const auto input = ChainInput::verified(files_);
+    if (!input) {
+        return interrupted() ? reporter.partial("interrupted") : reporter.error(input.error());
     }
-    if (const auto good = check_options(); !good) {
-        return reporter.usage(good.error());
+    if (input->is_of_files() && input->oldest_head().is_incremental()) {
+        if (const auto chain = chain_ending_in(files_.front()); !chain) {
+            is_orphaned_ = true;
+            reporter.warn(chain.error().message);
+        }
     }
+    return summarise(*input);
+}
+
+int LoadTool::run_load() {
+    const Reporter reporter = common_.reporter();
     // The dots of one key mean nothing for another, so they cannot be merged into it.
-    if (selected_.to_prefix && restore_ == Restore::none) {
-        restore_ = Restore::deleted;
+    if (args_.selected.to_prefix && args_.restore == Restore::none) {
+        args_.restore = Restore::deleted;
     }
-    catch_interrupt();
-    auto note = ResumeNote::open(resume_);
-    auto selection = Selection::from(common_, selected_);
+    auto note = ResumeNote::open(args_.resume);
+    auto selection = Selection::from(common_, args_.selected);
     if (!note || !selection) {
         return reporter.error(note ? selection.error() : note.error());
     }
     selection_ = std::move(*selection);
-    auto input = ChainInput::open(sources());
-    const auto verified = !input    ? std::unexpected(input.error())
-                          : verify_ ? input->verify(progress_)
-                                    : verify_first(*input);
-    progress_.clear();
+    auto input = ChainInput::open(files_);
+    const auto verified = input ? verify_first(*input) : std::unexpected(input.error());
     if (interrupted()) {
-        return reporter.partial(verify_ ? "interrupted" : "interrupted; nothing was loaded");
+        return reporter.partial("interrupted; nothing was loaded");
     }
-    if (!verified) {
-        return reporter.error(verified.error(), {}, verify_ ? "" : "nothing was loaded");
+    return verified ? run_dump(*input, *note)
+                    : reporter.error(verified.error(), {}, "nothing was loaded");
+}
+
+int LoadTool::run() {
+    const Reporter reporter = common_.reporter();
+    if (!args_.from_directory.empty()) {
+        return run_directory();
     }
-    return verify_ ? summarise(*input) : run_dump(*input, *note);
+    if (const auto good = args_.check(); !good) {
+        return reporter.usage(good.error());
+    }
+    catch_interrupt();
+    if (args_.verify && args_.names_folder() && !args_.at_ms) {
+        return verify_folder(args_.operands.front().text, reporter);
+    }
+    auto files = args_.files(reporter);
+    if (!files) {
+        return reporter.error(files.error());
+    }
+    files_ = std::move(*files);
+    return args_.verify ? run_verify() : run_load();
 }
 
 }  // namespace

@@ -90,6 +90,8 @@ Spec MerkleDiff::spec() {
                      {"dyn-merkle-diff n1 n3 --partition 57 --values",
                       "Show the differing values of one partition."},
                      {"dyn-merkle-diff @monday.dump", "Print what has changed since a backup."},
+                     {"dyn-merkle-diff --values @backups",
+                      "After a restore from a folder, show that nothing differs."},
                      {"dyn-merkle-diff @monday.dump @tuesday.dump",
                       "Compare two backups, without a cluster."},
                      {"dyn-merkle-diff --with-cluster other:7100",
@@ -109,7 +111,8 @@ Spec MerkleDiff::spec() {
 
 void MerkleDiff::build(App& app) {
     app.operands({.name = "SIDE...",
-                  .help = "node names or HOST:PORT; or one dump or saved tree, @FILE or -, alone "
+                  .help = "node names or HOST:PORT; or one dump, folder of dumps or saved tree, "
+                          "@FILE or -, alone "
                           "or with a node; or two dumps",
                   .least = 0,
                   .most = 2,
@@ -161,7 +164,10 @@ void MerkleDiff::build_output(App& app) {
     app.flag({.letter = "", .name = "--keys", .help = "print only the keys, each once"},
              style_.keys)
         .excludes = {"--summary", "--values"};
-    app.flag({.letter = "", .name = "--values", .help = "also print what both sides hold"},
+    app.flag({.letter = "",
+              .name = "--values",
+              .help = "also print what both sides hold; with a dump or another cluster, compare "
+                      "only values, expiries and the rules for prefixes"},
              style_.values)
         .excludes = {"--summary", "--keys"};
     common_.declare(app,

@@ -8,6 +8,7 @@
 
 #include "cli/common/cluster/pairs.h"
 #include "cli/common/dumps/chain_files.h"
+#include "cli/common/dumps/folder.h"
 #include "cli/common/io/interrupt.h"
 #include "cli/common/kv/key_list.h"
 
@@ -17,6 +18,20 @@ namespace {
 std::string file_in(const std::string& side) { return side == "-" ? side : side.substr(1); }
 
 std::string dump_name(const std::string& side) { return side == "-" ? "the dump" : side.substr(1); }
+
+/// A folder stands for its latest dump.
+Result<std::string> latest_in(const std::string& side) {
+    if (!is_file(side) || !is_folder(file_in(side))) {
+        return side;
+    }
+    const auto folder = DumpFolder::read(file_in(side));
+    const auto chain = folder ? folder->state_at({}) : std::unexpected(folder.error());
+    return chain ? Result<std::string>("@" + chain->back().path) : std::unexpected(chain.error());
+}
+
+DumpSettings settings_of(const RingView& ring) {
+    return {ring.quorums(), ring.last_write_wins, ring.rules};
+}
 
 }  // namespace
 
@@ -50,7 +65,12 @@ Result<SideScope> FileSides::scope_in(const RingView& ring) const {
     if (!node) {
         return std::unexpected(node.error());
     }
-    return SideScope{ring, std::move(*node), wanted_.partition, std::move(*keys_begin)};
+    return SideScope{ring,
+                     std::move(*node),
+                     wanted_.partition,
+                     std::move(*keys_begin),
+                     wanted_.style.values,
+                     wanted_.style.values};
 }
 
 /// An incremental dump stands for its chain.
@@ -74,6 +94,16 @@ void FileSides::remark_incomplete(const ChainInput& input) const {
     }
 }
 
+void FileSides::compare_rules(const std::array<std::string, 2>& names,
+                              const std::optional<DumpSettings>& first,
+                              const std::optional<DumpSettings>& second, const SideScope& scope) {
+    if (wanted_.style.values && first && second) {
+        report_.tell_rules(names, {*first, *second}, scope.prefix);
+    } else if (wanted_.style.values) {
+        common_.reporter().remark(names[first ? 1 : 0] + " has no rules to compare");
+    }
+}
+
 int FileSides::run_dump(CommonOptions::Operator& with, Source source) {
     const Reporter reporter = common_.reporter();
     auto scope = scope_in(with.ring);
@@ -89,6 +119,11 @@ int FileSides::run_dump(CommonOptions::Operator& with, Source source) {
     DumpSide dump(*input, *scope);
     ClusterSide cluster(*client, with, *scope);
     const std::string other = scope->node ? scope->node->name : "the cluster";
+    if (input->head().cluster_id == with.ring.cluster_id) {
+        scope->is_first_later = !is_file(wanted_.sides[0]);
+    }
+    compare_rules({dump_name(file()), other}, input->head().settings, settings_of(with.ring),
+                  *scope);
     const int exit = is_file(wanted_.sides[0])
                          ? run_sides(dump, cluster, *scope, {dump_name(file()), other})
                          : run_sides(cluster, dump, *scope, {other, dump_name(file())});
@@ -124,11 +159,13 @@ int FileSides::run_two_dumps() {
             return reporter.error(fits.error());
         }
     }
-    scope->values_only = head.cluster_id != inputs[1].head().cluster_id;
+    scope->values_only |= head.cluster_id != inputs[1].head().cluster_id;
+    scope->is_first_later = head.wall_ms > inputs[1].head().wall_ms;
+    const std::array names = {dump_name(wanted_.sides[0]), dump_name(wanted_.sides[1])};
+    compare_rules(names, head.settings, inputs[1].head().settings, *scope);
     DumpSide first(inputs[0], *scope);
     DumpSide second(inputs[1], *scope);
-    const int exit = run_sides(first, second, *scope,
-                               {dump_name(wanted_.sides[0]), dump_name(wanted_.sides[1])});
+    const int exit = run_sides(first, second, *scope, names);
     for (const ChainInput& input : inputs) {
         remark_incomplete(input);
     }
@@ -158,6 +195,8 @@ int FileSides::compare_with_cluster(const std::string& seeds) {
     catch_interrupt();
     report_.set_style(wanted_.style);
     scope->values_only = true;
+    compare_rules({"this cluster", seeds}, settings_of(here->ring), settings_of(there->ring),
+                  *scope);
     ClusterSide first(*own_client, *here, *scope);
     ClusterSide second(*other_client, *there, *scope);
     const int exit = run_sides(first, second, *scope, {"this cluster", seeds});
@@ -178,13 +217,16 @@ int FileSides::run_sides(Side& first, Side& second, const SideScope& scope,
         return exits::partial;
     }
     if (common_.json() && !wanted_.style.keys) {
-        const nlohmann::ordered_json object = {
-            {"schema", reporter.schema()}, {"keys", report_.keys()}, {"compared", *compared}};
+        const nlohmann::ordered_json object = {{"schema", reporter.schema()},
+                                               {"keys", report_.keys()},
+                                               {"compared", *compared},
+                                               {"rules", report_.rules()}};
         static_cast<void>(write_out(dumped(object) + "\n"));
     }
-    reporter.remark(fmt::format("{} of {} keys {}", report_.keys(), *compared,
-                                report_.keys() == 1 ? "differs" : "differ"));
-    return report_.keys() == 0 ? exits::done : exits::no;
+    reporter.remark(fmt::format("{} of {} keys {}{}", report_.keys(), *compared,
+                                report_.keys() == 1 ? "differs" : "differ",
+                                report_.rules() == 0 ? "" : "; the rules differ"));
+    return report_.keys() + report_.rules() == 0 ? exits::done : exits::no;
 }
 
 void FileSides::remark_tree(const TreeSide& side) const {
@@ -252,6 +294,13 @@ int FileSides::compare() {
     const Reporter reporter = common_.reporter();
     catch_interrupt();
     report_.set_style(wanted_.style);
+    for (std::string& side : wanted_.sides) {
+        const auto latest = latest_in(side);
+        if (!latest) {
+            return reporter.error(latest.error());
+        }
+        side = *latest;
+    }
     if (std::ranges::count_if(wanted_.sides, is_file) == 2) {
         return std::ranges::count(wanted_.sides, "-") == 2
                    ? reporter.usage(Error{Code::bad_request, "only one side can be standard input"})

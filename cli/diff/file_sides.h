@@ -52,6 +52,9 @@ class FileSides {
     [[nodiscard]] int run_sides(Side& first, Side& second, const SideScope& scope,
                                 const std::array<std::string, 2>& names);
     [[nodiscard]] int run_two_dumps();
+    void compare_rules(const std::array<std::string, 2>& names,
+                       const std::optional<DumpSettings>& first,
+                       const std::optional<DumpSettings>& second, const SideScope& scope);
     void remark_incomplete(const ChainInput& input) const;
     [[nodiscard]] int run_dump(CommonOptions::Operator& with, Source source);
     [[nodiscard]] int run_tree(CommonOptions::Operator& with, Source source);

@@ -2,11 +2,13 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <nlohmann/json.hpp>
 #include <string_view>
 #include <utility>
 #include <vector>
 
+#include "cli/common/cluster/print.h"
 #include "cli/common/io/terminal.h"
 #include "cli/common/kv/key_list.h"
 
@@ -29,14 +31,45 @@ std::string values_of(const std::string& side, const HeldCopy& copy) {
     std::string text;
     for (const Version& version : copy.versions) {
         text += fmt::format(
-            "    {}: {}  {}:{}  {}\n", side,
+            "    {}: {}  {}:{}  {}{}\n", side,
             version.tombstone ? "deleted" : "'" + shortened(printable(version.value)) + "'",
-            version.node, version.counter, time_text(version.wall_ms));
+            version.node, version.counter, time_text(version.wall_ms),
+            version.ends_ms == 0 ? "" : "  expires " + time_text(version.ends_ms));
     }
     return text;
 }
 
+/// Last-write-wins for a whole cluster is the same as in all its rules.
+std::vector<PrefixRule> effective_rules(const DumpSettings& settings) {
+    std::vector<PrefixRule> rules = settings.rules;
+    if (settings.last_write_wins && (rules.empty() || !rules.front().prefix.empty())) {
+        rules.insert(rules.begin(), PrefixRule{});
+    }
+    for (PrefixRule& rule : rules) {
+        rule.last_write_wins |=
+            settings.last_write_wins && rule.consistency == PrefixRule::Consistency::ordinary;
+    }
+    return rules;
+}
+
 }  // namespace
+
+void DiffReport::tell_rules(const std::array<std::string, 2>& names,
+                            const std::array<DumpSettings, 2>& sides, const std::string& prefix) {
+    for (const std::size_t side : {0U, 1U}) {
+        const auto others = effective_rules(sides[1 - side]);
+        for (const PrefixRule& rule : effective_rules(sides[side])) {
+            if (std::ranges::count(others, rule) > 0 ||
+                !(rule.prefix.starts_with(prefix) || prefix.starts_with(rule.prefix))) {
+                continue;
+            }
+            ++rules_;
+            // Standard output has one key in each line.
+            common_.reporter().warn(
+                fmt::format("only {} has the rule {}", names[side], rule_text(rule)));
+        }
+    }
+}
 
 Result<void> DiffReport::tell(const std::string& first, const std::string& second,
                               const KeyDifference& difference) {
@@ -120,6 +153,9 @@ std::string DiffReport::json_of(const Sides& sides, const KeyDifference& differe
                 }
                 one["tombstone"] = version.tombstone;
                 one["dot"] = fmt::format("{}:{}", version.node, version.counter);
+                if (version.ends_ms != 0) {
+                    one["ends_ms"] = version.ends_ms;
+                }
                 versions.push_back(std::move(one));
             }
         }

@@ -12,6 +12,7 @@
 
 #include "cli/common/tool/options.h"
 #include "dynamo/diff.h"
+#include "dynamo/dump.h"
 
 namespace dynamo::cli {
 
@@ -29,6 +30,10 @@ class DiffReport {
     /// Prints one difference between the sides with these names.
     [[nodiscard]] Result<void> tell(const std::string& first, const std::string& second,
                                     const KeyDifference& difference);
+    /// Prints the rules for keys with the prefix in which the sides differ.
+    void tell_rules(const std::array<std::string, 2>& names,
+                    const std::array<DumpSettings, 2>& sides, const std::string& prefix);
+    [[nodiscard]] std::size_t rules() const { return rules_; }
     /// Prints the number of differences per partition, if requested.
     void print_summary() const;
     /// Returns the number of differing keys so far.
@@ -45,6 +50,7 @@ class DiffReport {
 
     const CommonOptions& common_;
     Style style_;
+    std::size_t rules_ = 0;
     std::set<std::string> keys_found_;
     std::map<unsigned, std::array<std::uint64_t, 7>> by_partition_;
 };

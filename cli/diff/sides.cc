@@ -4,27 +4,34 @@
 
 #include <algorithm>
 #include <array>
-#include <set>
 #include <utility>
 
+#include "cli/common/dumps/values.h"
 #include "cli/common/io/interrupt.h"
 #include "dynamo/state.h"
 
 namespace dynamo::cli {
 namespace {
 
-/// Returns the values that readers get now, each with its expiry.
-std::set<std::pair<std::string, std::int64_t>> readable_values(const HeldCopy& copy,
-                                                               bool latest_only) {
-    std::set<std::pair<std::string, std::int64_t>> values;
-    const auto latest = std::ranges::max_element(copy.versions, {}, &Version::wall_ms);
-    for (const Version& version : copy.versions) {
-        const bool has_ended = version.ends_ms != 0 && version.ends_ms <= wall_now_ms();
-        if (!version.tombstone && !has_ended && (!latest_only || &version == &*latest)) {
-            values.emplace(version.value, version.ends_ms);
-        }
+std::int64_t last_write_ms(const HeldCopy& copy) {
+    const auto last = std::ranges::max_element(copy.versions, {}, &Version::wall_ms);
+    return last == copy.versions.end() ? 0 : last->wall_ms;
+}
+
+/// Tombstone GC changes the state of a key that nobody writes.
+bool is_same_copy(const std::string& key, const HeldCopy& left, const HeldCopy& right,
+                  const SideScope& scope) {
+    // The holder of a lock is no part of a backup.
+    if (left.digest == right.digest || (scope.skips_locks && key.starts_with(".lock/"))) {
+        return true;
     }
-    return values;
+    const std::int64_t left_ms = last_write_ms(left);
+    const std::int64_t right_ms = last_write_ms(right);
+    const bool is_untouched =
+        left_ms == right_ms ||
+        (scope.is_first_later && *scope.is_first_later == (left_ms < right_ms));
+    return (scope.values_only || is_untouched) &&
+           has_same_values(scope.ring, key, left.versions, right.versions);
 }
 
 Result<std::optional<KeyDifference>> difference_at(const std::string& key, Side& first,
@@ -34,11 +41,7 @@ Result<std::optional<KeyDifference>> difference_at(const std::string& key, Side&
     if (!left || !right) {
         return std::unexpected(left ? right.error() : left.error());
     }
-    const bool latest_only = scope.ring.shows_latest_only(key) || scope.ring.is_consistent(key);
-    const bool is_same = scope.values_only ? readable_values(*left, latest_only) ==
-                                                 readable_values(*right, latest_only)
-                                           : left->digest == right->digest;
-    if (is_same && !left->damaged && !right->damaged) {
+    if (is_same_copy(key, *left, *right, scope) && !left->damaged && !right->damaged) {
         return std::nullopt;
     }
     const auto kind = kind_of(scope.ring, key, *left, *right);

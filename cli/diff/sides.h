@@ -27,7 +27,9 @@ struct SideScope {
     std::optional<NodeInfo> node;  ///< only the partitions that it owns
     std::optional<unsigned> partition;
     std::string prefix;
-    bool values_only = false;  ///< the sides are of two clusters, whose clocks and deletes differ
+    bool values_only = false;  ///< clocks and deletes do not count
+    bool skips_locks = false;
+    std::optional<bool> is_first_later = {};  ///< if both sides are states of one cluster
 
     /// Leaves out what the dump does not contain.
     [[nodiscard]] Result<void> narrow(const DumpHead& head);

@@ -1,13 +1,13 @@
 #include "cli/load/record_loader.h"
 
 #include <algorithm>
-#include <cstdlib>
-#include <memory>
 #include <optional>
 #include <utility>
 
+#include "cli/common/dumps/values.h"
 #include "cli/common/io/output.h"
 #include "dynamo/state.h"
+#include "libdynamo/os/entropy.h"
 
 namespace dynamo::cli {
 namespace {
@@ -17,20 +17,17 @@ std::chrono::milliseconds time_left(const Version& version) {
         version.ends_ms == 0 ? 0 : std::max<std::int64_t>(version.ends_ms - wall_now_ms(), 1));
 }
 
-bool has_same_values(const Got& dumped, const Got& present) {
-    const auto is_same = [](const Version* left, const Version* right) {
-        // A restored TTL is counted from the moment of the write.
-        constexpr std::int64_t slack_ms = 10'000;
-        return left->value == right->value && std::abs(left->ends_ms - right->ends_ms) < slack_ms;
+auto when_written(const RecordLoader::Done& done) {
+    return [done](const auto& answer) {
+        done(answer ? Result<Loaded>(Loaded::changed) : std::unexpected(answer.error()));
     };
-    return std::ranges::is_permutation(dumped.values(), present.values(), is_same);
 }
 
 }  // namespace
 
 RecordLoader::RecordLoader(Client& client, const RingView& ring, const DumpHead& head,
                            Settings settings)
-    : client_(client), ring_(ring), settings_(settings) {
+    : client_(client), ring_(ring), settings_(std::move(settings)) {
     if (head.settings) {
         dumped_ring_.last_write_wins = head.settings->last_write_wins;
         dumped_ring_.rules = head.settings->rules;
@@ -46,89 +43,106 @@ void RecordLoader::start(const std::string& key, const DumpRecord& record, const
     }
     // The holder of a lock has released it, or has lost it.
     const bool has_value = !dumped->values().empty() && !record.key.starts_with(".lock/");
-    if (settings_.restore == Restore::none) {
-        return merge(key, record.state, has_value, done);
+    if (settings_.restore != Restore::none) {
+        return has_value ? restore(key, *dumped, done) : done(Loaded::same);
     }
-    return has_value ? restore(key, *dumped, done) : done(Loaded::same);
-}
-
-void RecordLoader::merge(const std::string& key, KeyState state, bool has_value, const Done& done) {
-    const auto conclude = [this, key, has_value, done](const Result<bool>& changed) {
-        if (!changed || *changed || !has_value) {
-            return done(!changed ? std::unexpected(changed.error())
-                                 : Result<Loaded>(*changed ? Loaded::changed : Loaded::same));
+    if (!settings_.reads_first && !settings_.dry_run) {
+        return merge(key, state_of(record), has_value, done);
+    }
+    read(key, done, [this, key, state = state_of(record), has_value, done](const LoadTarget& held) {
+        auto step = load_step(held, state, settings_.order);
+        if (!step) {
+            return done(std::unexpected(step.error()));
         }
-        client_.get_async(key, {}, [done](const Result<Got>& got) {
-            done(got && got->values().empty() ? Loaded::kept_away : Loaded::same);
-        });
-    };
-    if (!settings_.dry_run) {
-        return client_.merge_async(
-            key, std::move(state), settings_.w, [conclude](const Result<Merged>& merged) {
-                conclude(merged ? Result<bool>(merged->changed) : std::unexpected(merged.error()));
-            });
-    }
-    client_.state_async(key, 0, [conclude, state = std::move(state)](const Result<KeyState>& held) {
-        // The cluster holds nothing of a lost key.
-        conclude(held || held.error().code == Code::lost
-                     ? would_change(held.value_or(KeyState{}), state)
-                     : std::unexpected(held.error()));
+        settings_.on_doubt(key, step->doubt);
+        // Also without a change, so that W nodes have it.
+        settings_.dry_run ? conclude(key, step->changes, has_value, done)
+                          : merge(key, std::move(step->state), has_value, done);
     });
 }
 
+LoadTarget RecordLoader::target(const std::string& key, KeyState held) const {
+    const bool is_consistent = ring_.is_consistent(key);
+    return {std::move(held), is_consistent || ring_.shows_latest_only(key), is_consistent,
+            wall_now_ms()};
+}
+
+void RecordLoader::read(const std::string& key, const Done& done,
+                        std::function<void(const LoadTarget&)> then) {
+    client_.state_async(key, settings_.r,
+                        [this, key, done, then = std::move(then)](Result<KeyState> held) {
+                            // The cluster holds nothing of a lost key.
+                            held || held.error().code == Code::lost
+                                ? then(target(key, std::move(held).value_or(KeyState{})))
+                                : done(std::unexpected(held.error()));
+                        });
+}
+
+void RecordLoader::merge(const std::string& key, KeyState state, bool has_value, const Done& done) {
+    client_.merge_async(key, std::move(state), settings_.w,
+                        [this, key, has_value, done](const Result<Merged>& merged) {
+                            merged ? conclude(key, merged->changed, has_value, done)
+                                   : done(std::unexpected(merged.error()));
+                        });
+}
+
+void RecordLoader::conclude(const std::string& key, bool changed, bool has_value,
+                            const Done& done) {
+    if (changed || !has_value) {
+        return done(changed ? Loaded::changed : Loaded::same);
+    }
+    client_.get_async(key, {}, [done](const Result<Got>& got) {
+        done(got && got->values().empty() ? Loaded::kept_away : Loaded::same);
+    });
+}
+
+std::optional<Loaded> RecordLoader::without_write(const std::string& key, const Got& dumped,
+                                                  const Got& present) const {
+    if (has_same_values(ring_, key, dumped.versions, present.versions)) {
+        return Loaded::same;
+    }
+    if (settings_.restore == Restore::deleted && !present.values().empty()) {
+        return Loaded::kept;
+    }
+    return settings_.dry_run ? std::optional(Loaded::changed) : std::nullopt;
+}
+
+/// What is written meanwhile becomes a sibling.
 void RecordLoader::restore(const std::string& key, const Got& dumped, const Done& done) {
+    if (ring_.is_consistent(key)) {
+        return restore_consistent(key, dumped, done);
+    }
+    read(key, done, [this, key, dumped, done](const LoadTarget& held) {
+        const auto present = read_state(held.held, held.now_ms, held.latest_only);
+        const NodeInfo& owner = ring_.nodes[ring_.owners[ring_.partition_of(key)].front()];
+        auto state = restored_state(held, dumped, owner.id, entropy_bits());
+        if (!present || !state) {
+            return done(std::unexpected(present ? state.error() : present.error()));
+        }
+        if (const auto outcome = without_write(key, dumped, *present)) {
+            return done(*outcome);
+        }
+        client_.merge_async(key, std::move(*state), settings_.w, when_written(done));
+    });
+}
+
+void RecordLoader::restore_consistent(const std::string& key, const Got& dumped, const Done& done) {
     client_.get_async(key, {}, [this, key, dumped, done](const Result<Got>& got) {
         if (!got && got.error().code != Code::lost) {
             return done(std::unexpected(got.error()));
         }
         const Got present = got.value_or(Got{});
-        if (has_same_values(dumped, present)) {
-            return done(Loaded::same);
+        if (const auto outcome = without_write(key, dumped, present)) {
+            return done(*outcome);
         }
-        if (settings_.restore == Restore::deleted && !present.values().empty()) {
-            return done(Loaded::kept);
-        }
-        return settings_.dry_run ? done(Loaded::changed) : write(key, dumped, present, done);
+        const Version& version = dumped.versions.front();
+        client_.put_async(key, version.value,
+                          {.mode = present.context.empty() ? PutMode::blind : PutMode::context,
+                           .context = present.context,
+                           .w = settings_.w,
+                           .ttl = time_left(version)},
+                          when_written(done));
     });
-}
-
-/// Puts with one context become siblings of each other, and of what is written meanwhile.
-void RecordLoader::write(const std::string& key, const Got& dumped, const Got& present,
-                         const Done& done) {
-    const Values values = dumped.values();
-    struct Puts {
-        std::size_t left = 0;
-        std::optional<Error> error = {};
-        bool may_have_changed = false;
-    };
-    const auto puts = std::make_shared<Puts>(Puts{.left = values.size()});
-    const auto count = [puts, done](const auto& answer) {
-        auto& [left, error, may_have_changed] = *puts;
-        may_have_changed = may_have_changed || answer || answer.error().applied != Applied::no;
-        if (!answer) {
-            error = answer.error();
-        }
-        if (--left > 0) {
-            return;
-        }
-        if (error && may_have_changed) {
-            error->applied = Applied::maybe;
-        }
-        done(error ? std::unexpected(*error) : Result<Loaded>(Loaded::changed));
-    };
-    for (const Version* const version : values) {
-        if (dumped.is_counter) {
-            client_.set_counter_async(key, std::strtoll(version->value.c_str(), nullptr, 10),
-                                      {.w = settings_.w, .ttl = time_left(*version)}, count);
-        } else {
-            client_.put_async(key, version->value,
-                              {.mode = present.context.empty() ? PutMode::blind : PutMode::context,
-                               .context = present.context,
-                               .w = settings_.w,
-                               .ttl = time_left(*version)},
-                              count);
-        }
-    }
 }
 
 }  // namespace dynamo::cli

@@ -10,6 +10,7 @@
 
 #include "dynamo/admin.h"
 #include "dynamo/dump.h"
+#include "libdynamo/archive/load_step.h"
 
 namespace dynamo::cli {
 
@@ -32,6 +33,11 @@ class RecordLoader {
         Restore restore = Restore::none;
         bool dry_run = false;
         unsigned w = 0;
+        unsigned r = 0;
+        LoadOrder order = {};
+        bool reads_first = false;    ///< the cluster has older or later dumps of the same source
+        bool takes_sources = false;  ///< DumpRecord::as_read(), without made-up deletes
+        std::function<void(const std::string& key, LoadStep::Doubt)> on_doubt = {};
     };
     using Done = std::function<void(Result<Loaded>)>;
 
@@ -41,10 +47,24 @@ class RecordLoader {
     /// `key`: where the record goes.
     void start(const std::string& key, const DumpRecord& record, const Done& done);
 
+    [[nodiscard]] const RingView& ring() const { return ring_; }
+    [[nodiscard]] const LoadOrder& order() const { return settings_.order; }
+    [[nodiscard]] LoadTarget target(const std::string& key, KeyState held) const;
+    /// Returns what is loaded of a record; empty: nothing.
+    [[nodiscard]] const KeyState& state_of(const DumpRecord& record) const {
+        return settings_.takes_sources ? record.as_read() : record.state;
+    }
+
   private:
+    void read(const std::string& key, const Done& done,
+              std::function<void(const LoadTarget&)> then);
     void merge(const std::string& key, KeyState state, bool has_value, const Done& done);
+    void conclude(const std::string& key, bool changed, bool has_value, const Done& done);
+    /// Returns none if the key has to be written.
+    [[nodiscard]] std::optional<Loaded> without_write(const std::string& key, const Got& dumped,
+                                                      const Got& present) const;
     void restore(const std::string& key, const Got& dumped, const Done& done);
-    void write(const std::string& key, const Got& dumped, const Got& present, const Done& done);
+    void restore_consistent(const std::string& key, const Got& dumped, const Done& done);
 
     Client& client_;
     const RingView& ring_;

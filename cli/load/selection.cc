@@ -55,7 +55,7 @@ Result<void> Selection::read_keys(const CommonOptions& common, const std::string
 }
 
 std::optional<std::string> Selection::take(const std::string& key) {
-    if (!key.starts_with(prefix_) || (keys_ && keys_->erase(key) == 0)) {
+    if (!has(key) || (keys_ && keys_->erase(key) == 0)) {
         return std::nullopt;
     }
 

@@ -9,6 +9,7 @@
 #include <string>
 
 #include "cli/common/tool/options.h"
+#include "libdynamo/text/reserved_keys.h"
 
 namespace dynamo::cli {
 
@@ -22,6 +23,10 @@ class Selection {
     };
     [[nodiscard]] static Result<Selection> from(const CommonOptions& common, const Texts& texts);
 
+    [[nodiscard]] bool has(const std::string& key) const {
+        return key.starts_with(prefix_) && (!keys_ || keys_->contains(key)) &&
+               !is_reserved_key(key);
+    }
     /// Returns the key that a record goes to; none if it is left out. Call it once for each.
     [[nodiscard]] std::optional<std::string> take(const std::string& key);
     [[nodiscard]] const std::string& prefix() const { return prefix_; }

@@ -8,6 +8,7 @@
 #include "cli/common/cluster/prefix_search.h"
 #include "cli/common/cluster/print.h"
 #include "cli/common/cluster/wait.h"
+#include "libdynamo/archive/load_step.h"
 
 namespace dynamo::cli {
 namespace {
@@ -140,16 +141,65 @@ Result<std::vector<PrefixRule>> adopt_settings(const CommonOptions& common,
             return std::unexpected(set.error());
         }
     }
-    if (!reporter.json()) {
-        write_error(
-            fmt::format("{}: warning: this cluster lacks rules of the dump: {}; --rules apply sets "
-                        "them, --rules skip does without\n",
-                        reporter.program(), rules_text(rules)));
-    }
     return rules;
 }
 
-std::string head_text(const DumpHead& head) {
+void warn_of_rules(const Reporter& reporter, const std::vector<PrefixRule>& missing) {
+    // The JSON summary has them.
+    if (!missing.empty() && !reporter.json()) {
+        reporter.warn("this cluster lacks rules of the dump: " + rules_text(missing) +
+                      "; --rules apply sets them, --rules skip does without");
+    }
+}
+
+void ConsistentKeys::add(const DumpHead& head, const DumpRecord& record) {
+    constexpr std::size_t max_examples = 1000;
+    if (!head.settings) {
+        if (without_rule_.size() < max_examples && !record.key.starts_with(".lock/") &&
+            is_register_state(record.state)) {
+            without_rule_.push_back(record.key);
+        }
+        return;
+    }
+    for (const PrefixRule& rule : head.settings->rules) {
+        if (rule.consistency == Consistency::open && record.key.starts_with(rule.prefix)) {
+            by_rule_.try_emplace(rule.prefix, record.key);
+        }
+    }
+}
+
+void ConsistentKeys::add_rules(const DumpHead& head, const std::string& prefix) {
+    const std::string& selected = std::max(head.prefix, prefix);
+    for (const PrefixRule& rule : head.settings.value_or(DumpSettings{}).rules) {
+        if (const std::string& key = std::max(rule.prefix, selected); key.starts_with(selected)) {
+            add(head, {0, key, {}});
+        }
+    }
+}
+
+Result<void> ConsistentKeys::check(const RingView& ring) const {
+    for (const auto& [prefix, key] : by_rule_) {
+        if (!ring.is_consistent(key)) {
+            return fail(Code::refused,
+                        "keys that begin with '" + prefix +
+                            "' are strongly consistent in the dump, and would become ordinary "
+                            "here; --rules apply sets the rule first, --rules skip does without");
+        }
+    }
+    for (const std::string& key : without_rule_) {
+        if (!ring.is_consistent(key)) {
+            return fail(Code::refused,
+                        "'" + key +
+                            "' was strongly consistent, and becomes ordinary here, because the "
+                            "dump has no rules; dyn-ring prefix PREFIX --consistent sets one while "
+                            "the prefix has no keys, --rules skip does without");
+        }
+    }
+    return {};
+}
+
+std::string head_text(const ChainInput& input) {
+    const DumpHead& head = input.head();
     std::string text =
         fmt::format("DUMP {}  cluster {} ({})  Q={}", time_text(head.wall_ms),
                     printable(head.cluster), head.cluster_id.substr(0, 8), head.partitions);
@@ -164,8 +214,12 @@ std::string head_text(const DumpHead& head) {
                             head.since->root.substr(0, 16),
                             head.since->is_full ? "full" : "incremental");
     }
+    text += input.origin().is_limited ? "PARTIAL a limited client has dumped only its keys\n" : "";
+    text += input.origin().is_salvage ? "SALVAGE of one node\n" : "";
     if (!head.settings) {
-        return text + "RULES unknown: an older release wrote the dump\n";
+        return text + (input.origin().is_salvage
+                           ? "RULES unknown: the node's ring was lost\n"
+                           : "RULES unknown: an older release wrote the dump\n");
     }
     for (const PrefixRule& rule : head.settings->rules) {
         text += fmt::format("RULE {}\n", rule_text(rule));
@@ -173,11 +227,14 @@ std::string head_text(const DumpHead& head) {
     return text;
 }
 
-void put_head(nlohmann::ordered_json& object, const DumpHead& head) {
+void put_head(nlohmann::ordered_json& object, const ChainInput& input) {
+    const DumpHead& head = input.head();
     object["wall_ms"] = head.wall_ms;
     object["cluster"] = as_utf8(head.cluster);
     object["cluster_id"] = head.cluster_id;
     object["incremental"] = head.is_incremental();
+    object["salvage"] = input.origin().is_salvage;
+    object["limited"] = input.origin().is_limited;
     if (head.since) {
         object["since"] = {{"wall_ms", head.since->wall_ms}, {"root", head.since->root}};
     }

@@ -43,7 +43,8 @@ Result<void> SalvageCommand::write_dump(OutputFile& file) {
     const Reporter reporter = common_.reporter();
     const auto done = salvage_directory(
         directory_.front().text,
-        {.head = [&](const DumpHead& head) { return file.write(writer_.head(head)); },
+        {.head = [&](const DumpHead& head,
+                     const DumpOrigin& origin) { return file.write(writer_.head(head, origin)); },
          .record = [&](std::string_view key,
                        const KeyState& state) { return file.write(writer_.record(key, state)); },
          .damaged_key =
@@ -93,7 +94,7 @@ int SalvageCommand::summarize() const {
                                          writer_.records() == 1 ? "record" : "records");
     if (!unread_.none())
         return common_.reporter().partial(text + "; " + unread_.text() +
-                                          " in full; dyn-load loads the rest");
+                                          "; dyn-load loads the rest");
     common_.reporter().remark(text + "; nothing is missing");
     return exits::done;
 }

@@ -23,6 +23,7 @@
 #include "libdynamo/base/hash.h"
 #include "libdynamo/base/numbers.h"
 #include "libdynamo/ring/partition_set.h"
+#include "libdynamo/text/reserved_keys.h"
 #include "libdynamo/wire/state_codec.h"
 
 namespace dynamo {
@@ -80,6 +81,24 @@ std::optional<RingState> read_ring(const std::filesystem::path& data) {
             return std::move(*ring);
     }
     return std::nullopt;
+}
+
+Result<void> write_head(const std::optional<RingState>& ring, unsigned partitions,
+                        const SalvageOutput& output) {
+    const auto now = std::chrono::system_clock::now().time_since_epoch();
+    DumpHead head{.cluster = ring ? ring->settings.name : "",
+                  .cluster_id = to_hex((ring ? ring->cluster : ClusterId{}).bytes()),
+                  .wall_ms = std::chrono::duration_cast<std::chrono::milliseconds>(now).count(),
+                  .partitions = partitions};
+    DumpOrigin origin{.is_salvage = true};
+    if (ring) {
+        const auto [copies, r, w] = replication_of(ring->settings, ring->head());
+        head.settings = {{copies, r, w}, ring->settings.last_write_wins, ring->head().rules};
+        // The only node of a cluster has seen all its writes.
+        if (ring->head().members.size() == 1 && ring->head().lost.empty() && !is_moving(*ring))
+            origin.writers = {to_hex(ring->head().members.front().id.bytes())};
+    }
+    return output.head(head, origin);
 }
 
 class DirectorySalvage {
@@ -188,6 +207,7 @@ class DirectorySalvage {
         if (!why.empty()) output_.incomplete_partition(partition, why);
         for (const auto& [row, key] : keys) {
             const BytesView name = BytesView(row).substr(position_bytes);
+            if (is_reserved_key(name)) continue;
             if (key.is_damaged)
                 output_.damaged_key(name, key.object.empty() ? "its record is damaged"
                                                              : "one of its records is damaged");
@@ -233,14 +253,8 @@ Result<void> salvage_directory(const std::filesystem::path& directory,
                 partitions = std::max(partitions, std::bit_ceil(table.partition + 1u));
         shards.push_back(std::move(*survey));
     }
-    const auto now = std::chrono::system_clock::now().time_since_epoch();
-    if (auto begun = output.head(
-            {.cluster = ring ? ring->settings.name : "",
-             .cluster_id = to_hex((ring ? ring->cluster : ClusterId{}).bytes()),
-             .wall_ms = std::chrono::duration_cast<std::chrono::milliseconds>(now).count(),
-             .partitions = partitions});
-        !begun)
-        return begun;
+    if (!ring) output.remark("the ring cannot be read, so the dump has no rules for prefixes");
+    if (auto begun = write_head(ring, partitions, output); !begun) return begun;
     return DirectorySalvage(shards, paths->front() != directory, partitions, output).run();
 }
 

@@ -17,7 +17,7 @@ namespace dynamo {
 
 /// Is told the results in order. An error ends the salvage.
 struct SalvageOutput {
-    std::function<Result<void>(const DumpHead& head)> head;
+    std::function<Result<void>(const DumpHead& head, const DumpOrigin& origin)> head;
     /// Records come in the order of a dump; hints are merged into them.
     std::function<Result<void>(std::string_view key, const KeyState& state)> record;
     /// The key is known, but its value is damaged, or some of its versions may be missing.

@@ -20,21 +20,25 @@ constexpr std::string_view magic = "DYNDUMP1";
 constexpr std::string_view linked_magic = "DYNDUMP2";
 /// About as many records as a node has under a leaf of its trees.
 constexpr std::uint64_t records_per_leaf = 8;
+constexpr std::size_t max_inherited_entries = 64;
 
 std::string part(DumpPart kind, std::uint64_t number, std::string_view key, std::string_view body) {
     return framed(static_cast<char>(kind), number, key, body);
 }
 
-/// The actor of the versions that dumps of one cluster make up. It belongs to no node.
-Actor dump_actor(BytesView cluster) {
-    Actor actor;
-    actor.node.octets.fill(0xfd);
-    actor.birth = checksum(cluster) >> 2 | 2;
-    return actor;
-}
+/// The actor of the versions that dumps of one cluster make up.
+Actor dump_actor(BytesView cluster) { return {dump_node, checksum(cluster) >> 2 | 2}; }
 
-Result<Object> object_in(const KeyState& state) {
-    return state.empty() ? Object{} : wire::decode_object(state.octets);
+/// Returns it without the clock entries that no version needs. Otherwise a key's records would
+/// gather the actors of all restarts, from chain to chain.
+Object without_history(Object object) {
+    Clock kept;
+    for (const Clock::Entry& entry : object.clock.entries())
+        if (std::ranges::any_of(object.siblings,
+                                [&](const Sibling& one) { return one.dot.actor == entry.actor; }))
+            kept.add(entry.actor, entry.interval);
+    object.clock = std::move(kept);
+    return object;
 }
 
 }  // namespace
@@ -48,11 +52,13 @@ std::string DumpRoot::text() const { return to_hex(bytes_); }
 
 // ----------------------------------------------------------------------------------------- writing
 
-std::string DumpWriter::head(const DumpHead& head) {
+std::string DumpWriter::head(const DumpHead& head) { return this->head(head, {}); }
+
+std::string DumpWriter::head(const DumpHead& head, const DumpOrigin& origin) {
     head_ = head;
     (void)from_hex(head.cluster_id, cluster_);
     std::string out = std::string(head.since ? linked_magic : magic) +
-                      part(DumpPart::head, 0, {}, encode_head(head));
+                      part(DumpPart::head, 0, {}, encode_head(head, origin));
     bytes_ = out.size();
     return out;
 }
@@ -70,8 +76,10 @@ Result<std::string> DumpWriter::change(const DumpedKey& before, const KeyState& 
     const bool is_old = may_be_old && older->clock.covers(source->clock);
     if ((!is_new || is_old) && (head_.is_incremental() || now.empty())) return "";
     const DumpedKey replaced = head_.is_incremental() ? before : DumpedKey{before.key};
-    const Object state =
-        is_old ? *source : successor(*older, *source, is_new, dump_actor(cluster_), head_.wall_ms);
+    const bool forgets = !head_.is_incremental() && older->clock.size() > max_inherited_entries;
+    const Object state = is_old ? *source
+                                : successor(forgets ? without_history(*older) : *older, *source,
+                                            is_new, dump_actor(cluster_), head_.wall_ms);
     if (state == *source)
         return add(std::to_underlying(DumpPart::record), now.octets, replaced, now);
     return add(std::to_underlying(DumpPart::successor), encode_successor(state, *source), replaced,
@@ -117,6 +125,11 @@ std::string DumpWriter::tail(std::uint64_t unread_keys, std::uint64_t unread_par
 }
 
 // ----------------------------------------------------------------------------------------- reading
+
+DumpOrigin dump_origin(std::string_view bytes) {
+    const auto frame = cut_frame(bytes.substr(std::min(magic.size(), bytes.size())), 0);
+    return frame && *frame ? decode_origin((*frame)->body) : DumpOrigin{};
+}
 
 std::unexpected<Error> DumpReader::damaged(const std::string& why) const {
     const std::string where =

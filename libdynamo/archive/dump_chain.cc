@@ -10,6 +10,7 @@
 #include "libdynamo/archive/dump_parts.h"
 #include "libdynamo/base/hash.h"
 #include "libdynamo/base/numbers.h"
+#include "libdynamo/version/counter.h"
 #include "libdynamo/wire/state_codec.h"
 
 namespace dynamo {
@@ -125,7 +126,12 @@ bool has_index(const DumpFile& file) { return indexed_tail(file).has_value(); }
 bool has_loaded(const KeyState& held, const KeyState& witness) {
     const Object there = wire::decode_object(held.octets).value_or(Object{});
     const Object loaded = wire::decode_object(witness.octets).value_or(Object{});
-    const auto is_seen = [&](const Sibling& sibling) { return there.clock.covers(sibling.dot); };
+    const auto is_seen = [&](const Sibling& sibling) {
+        // A subtotal may have become a part of its node's base.
+        return there.clock.covers(sibling.dot) ||
+               std::cmp_greater_equal(there.clock.top(base_actor(sibling.dot.actor.node)),
+                                      sibling.wall_ms);
+    };
     const auto is_outdated = [&](const Sibling& sibling) {
         return !sibling.tombstone && loaded.clock.covers(sibling.dot) &&
                !std::ranges::binary_search(loaded.siblings, sibling.dot, {}, &Sibling::dot);

@@ -49,6 +49,9 @@ struct HeadBody {
     Bytes since_root;
     std::vector<WitnessBody> witnesses;
     bool full = false;
+    Bytes writers;
+    bool salvage = false;
+    bool limited = false;
     static constexpr auto fields(auto&& use) {
         return use(
             wire::str("cluster", &HeadBody::cluster),
@@ -62,14 +65,42 @@ struct HeadBody {
             wire::field("last_write_wins", &HeadBody::last_write_wins),
             wire::field("rules", &HeadBody::rules), wire::field("since_ms", &HeadBody::since_ms),
             wire::bin("since_root", &HeadBody::since_root),
-            wire::field("witnesses", &HeadBody::witnesses), wire::field("full", &HeadBody::full));
+            wire::field("witnesses", &HeadBody::witnesses), wire::field("full", &HeadBody::full),
+            wire::bin("writers", &HeadBody::writers), wire::field("salvage", &HeadBody::salvage),
+            wire::field("limited", &HeadBody::limited));
     }
 };
 
 }  // namespace
 
-Bytes encode_head(const DumpHead& head) {
+Result<Object> object_in(const KeyState& state) {
+    return state.empty() ? Object{} : wire::decode_object(state.octets);
+}
+
+Bytes encode_writers(const std::set<std::string>& writers) {
+    Bytes bytes;
+    for (const std::string& writer : writers)
+        if (Bytes id; from_hex(writer, id) && id.size() == sizeof(NodeId)) bytes += id;
+    return bytes;
+}
+
+std::set<std::string> decode_writers(BytesView bytes) {
+    std::set<std::string> writers;
+    for (; bytes.size() >= sizeof(NodeId); bytes.remove_prefix(sizeof(NodeId)))
+        writers.insert(to_hex(bytes.substr(0, sizeof(NodeId))));
+    return writers;
+}
+
+DumpOrigin decode_origin(BytesView body) {
+    const auto read = wire::decode_message<HeadBody>(body, wire::Style::map).value_or(HeadBody{});
+    return {decode_writers(read.writers), read.salvage, read.limited};
+}
+
+Bytes encode_head(const DumpHead& head, const DumpOrigin& origin) {
     HeadBody body;
+    body.writers = encode_writers(origin.writers);
+    body.salvage = origin.is_salvage;
+    body.limited = origin.is_limited;
     body.cluster = head.cluster;
     (void)from_hex(head.cluster_id, body.cluster_id);
     body.wall_ms = head.wall_ms;

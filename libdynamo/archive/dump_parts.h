@@ -17,7 +17,19 @@ namespace dynamo {
 
 enum class DumpPart : char { head = 'H', record = 'R', successor = 'S', tail = 'T' };
 
-[[nodiscard]] Bytes encode_head(const DumpHead& head);
+/// Stands for the node of versions that dumps and loads make up.
+inline constexpr NodeId dump_node = [] {
+    NodeId node;
+    node.octets.fill(0xfd);
+    return node;
+}();
+
+[[nodiscard]] Result<Object> object_in(const KeyState& state);
+[[nodiscard]] Bytes encode_writers(const std::set<std::string>& writers);
+[[nodiscard]] std::set<std::string> decode_writers(BytesView bytes);
+
+[[nodiscard]] Bytes encode_head(const DumpHead& head, const DumpOrigin& origin);
+[[nodiscard]] DumpOrigin decode_origin(BytesView body);
 [[nodiscard]] Result<DumpHead> decode_head(BytesView body);
 /// Returns the body of a successor, whose `source` differs from its `state`.
 [[nodiscard]] Bytes encode_successor(const Object& state, const Object& source);

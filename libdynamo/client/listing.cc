@@ -10,6 +10,7 @@
 #include "libdynamo/client/channel/clock.h"
 #include "libdynamo/client/parts.h"
 #include "libdynamo/ring/transition.h"
+#include "libdynamo/text/reserved_keys.h"
 #include "libdynamo/version/siblings.h"
 #include "libdynamo/wire/state_codec.h"
 
@@ -40,6 +41,16 @@ constexpr Duration while_index_is_built = std::chrono::milliseconds(50);
 
 std::string to_text(const ListingPlace& place) {
     return std::to_string(place.partition) + ":" + to_hex(place.row);
+}
+
+/// Ends a cursor, so that it cannot skip the keys of another listing. Older releases have none.
+std::string cursor_tag(const KeyQuery& query, const RingState& ring) {
+    Bytes tag;
+    append_big_endian(tag,
+                      checksum(Bytes(ring.cluster.bytes()) + (query.sorted ? "" : query.prefix),
+                               query.partition ? 1 : 0),
+                      4);
+    return "." + to_hex(tag);
 }
 
 Result<ListingPlace> place_of(const KeyQuery& query, unsigned partitions) {
@@ -139,15 +150,25 @@ Result<void> Client::Parts::learn_ring() {
     return {};
 }
 
-Result<KeyPage> Client::keys(const KeyQuery& query) {
+Result<KeyPage> Client::keys(const KeyQuery& asked) {
     const auto kept = this->parts();
     Parts& parts = *kept;
+    KeyQuery query = asked;
+    query.cursor.resize(std::min(query.cursor.find('.'), query.cursor.size()));
     const bool is_new = !parts.ring || (query.cursor.empty() && query.tree_level == 0);
     auto page = parts.list(query, is_new);
     // Owners refuse a partition that they have handed over since.
     if (!page && page.error().code == Code::quorum_not_met &&
         (!is_new || !parts.ring_routes.moving().empty()))
         page = parts.list(query, true);
+    if (page) {
+        const std::string tag = cursor_tag(query, *parts.ring);
+        if (asked.cursor != query.cursor && asked.cursor != query.cursor + tag)
+            return fail(Code::bad_request, "'" + asked.cursor +
+                                               "' is not a cursor of this listing; give it the "
+                                               "cluster, prefix and partition of the first page");
+        if (!page->cursor.empty()) page->cursor += tag;
+    }
     // Decided here, so that one owner that knows of the loss is not outvoted by the others.
     if (!page || !page->lost || query.allow_lost) return page;
     const std::string which =
@@ -195,6 +216,8 @@ Result<KeyPage> Client::Parts::list_sorted(const KeyQuery& query) {
     if (!query.cursor.empty() && (!query.cursor.starts_with(key_cursor) ||
                                   !from_hex(query.cursor.substr(key_cursor.size()), first)))
         return fail(Code::bad_request, "'" + query.cursor + "' is not a cursor of this listing");
+    if (first > std::max(query.prefix, query.from) && !first.starts_with(query.prefix))
+        return fail(Code::bad_request, "'" + query.cursor + "' is a cursor of another prefix");
     first = std::max(first, query.from);
     Listed listed = ask_range(query, first);
     if (listed.is_partial && listed.is_building) {
@@ -357,6 +380,7 @@ Result<KeyPage> Client::Parts::to_page(const KeyQuery& query, Listed& listed, By
     keys.reserve(rows.size());
     std::vector<std::size_t> doubtful;
     for (const auto& [said, agree] : rows) {
+        if (is_reserved_key(sort_key(*said, true), query.prefix)) continue;
         const std::uint16_t partition = partition_of_row(ring_routes, said->row);
         KeyInfo& info = keys.emplace_back(said->row.substr(position_bytes), said->values,
                                           said->tombstone, partition, std::string(), said->bytes);

@@ -22,6 +22,7 @@
 #include "dynamo/client_base.h"
 #include "libdynamo/recipes/holder.h"
 #include "libdynamo/recipes/lease.h"
+#include "libdynamo/text/reserved_keys.h"
 
 namespace dynamo::recipes {
 
@@ -32,7 +33,8 @@ constexpr std::string_view lock_prefix = ".lock/";
 inline constexpr std::string_view update_lock_prefix = ".lock/.update/";
 /// Returns whether it is such a lock, and the prefix does not ask for those.
 [[nodiscard]] inline bool is_hidden(std::string_view key, std::string_view prefix) {
-    return key.starts_with(update_lock_prefix) && !prefix.starts_with(update_lock_prefix);
+    return (key.starts_with(update_lock_prefix) && !prefix.starts_with(update_lock_prefix)) ||
+           is_reserved_key(key, prefix);
 }
 
 class ClusterLock {

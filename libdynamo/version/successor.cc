@@ -23,7 +23,8 @@ Object successor(const Object& before, Object now, bool is_new, const Actor& act
     if (!needs_dots) return now;
     // The parts of a counter refer to each other by their dots.
     add_up(now);
-    if (now.siblings.empty()) now.siblings.push_back({{}, true, wall_ms, {}});
+    if (const Sibling* const last = newest(before); now.siblings.empty())
+        now.siblings.push_back({{}, true, std::max(wall_ms, last ? last->wall_ms + 1 : 0), {}});
     for (Sibling& sibling : now.siblings) {
         sibling.dot = {actor,
                        std::max(now.clock.top(actor) + 1, static_cast<std::uint64_t>(wall_ms))};

@@ -51,6 +51,8 @@ dynamo_cluster_tests(arguments_test.py Lists Arguments Waits)
 dynamo_cluster_tests(formats_test.py Formats)
 dynamo_cluster_tests(changes_test.py Joins Leaves FormerSeeds Groups DownReceivers Replacements
                      Addresses)
+dynamo_cluster_tests(backups_test.py Folders SecondLoads RemovedOwners)
+dynamo_cluster_tests(backup_model_test.py BackupModel)
 dynamo_cluster_tests(chains_test.py Chains)
 dynamo_cluster_tests(cookbook_test.py Cookbook)
 dynamo_cluster_tests(cookbook_kills_test.py CookbookKills)

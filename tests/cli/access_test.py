@@ -132,6 +132,9 @@ class ClusterWithKeys(Keys):
         dump = self.ok("dyn-dump")
         self.assertIn(b"cart/2", dump)
         self.assertNotIn(b"user/1", dump)
+        self.assertIn(b"the dump is partial", self.tool("dyn-dump", "-q").stderr)
+        self.assertIn(b"PARTIAL", self.tool("dyn-load", "--verify", stdin=dump).stderr)
+        self.assertEqual(self.tool("dyn-dump", "-q", "--prefix", "cart/").stderr, b"")
         self.fails(9, "covers all keys", "dyn-merkle-diff", "n1", "n2")
         self.ok("dyn-ring", "status")
 

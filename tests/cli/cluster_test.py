@@ -429,7 +429,7 @@ class Examples(Tools):
     # ring of a cluster that does not wait for it, or take long (bench_test.py shortens those), or
     # wait for a change (watch_test.py makes some), or need a stopped node (disks_test.py).
     dump = "dyn-dump -o monday.dump; dyn-dump | gzip >monday.dump.gz"
-    dump += "; dyn-dump --since monday.dump -o tuesday.dump"
+    dump += "; dyn-dump --since monday.dump -o tuesday.dump; dyn-dump --into backups"
     before = {"dyn-incr": "printf 'home\\t200\\nhelp\\t404\\n' >access.log",
               "dyn-merge": siblings.format("cart:7") + siblings.format("note"),
               "dyn-load": dump + "; mkdir -p site; cp photo.jpg site/",

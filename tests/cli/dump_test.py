@@ -366,7 +366,7 @@ class Dumps(Tools):
             self.assertEqual(done.returncode, 2, (words, done.stderr))
             self.assertFalse(pathlib.Path(self.scratch, "x.dump").exists())
         self.dump("good.dump")
-        for words in (("missing.dump",), (".",), ("good.dump", "good.dump"),
+        for words in (("missing.dump",), (self.directory,), ("good.dump", "good.dump"),
                       ("--dry-run", "-w", "1", "good.dump"), ("--verify", "--resume", "n",
                                                               "good.dump")):
             self.exits(2, "dyn-load", *words)

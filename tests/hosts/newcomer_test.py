@@ -86,13 +86,14 @@ class Newcomer(unittest.TestCase):
 
     def test_3_backed_up_and_restored(self):
         self.type(commands("BACK UP")[0])
-        changes, from_nothing, load = commands("RESTORE")
+        changes, from_nothing, load, proof = commands("RESTORE")
         self.type("dyn-put greeting changed")
         self.assertIn("greeting", self.type(f"! {changes}"))
         self.type(from_nothing)
         self.type("! dyn-get greeting")
         self.type(load)
         self.type(changes)
+        self.type(proof)
         self.assertEqual(self.type("dyn-get greeting"), "hello, ring")
 
     def test_4_disk_lost(self):

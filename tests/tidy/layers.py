@@ -85,6 +85,9 @@ DOORS = {
     "daemon/storage/open.cc": ["daemon/storage/buffer/*", "daemon/storage/bdb/*", "daemon/fs/*"],
     "cli/repair/salvage.cc": ["daemon/salvage/directory.h"],
 }
+# These headers show no more than the installed ones, but are no part of the library's interface.
+DOORS |= {f"cli/load/{name}": ["libdynamo/archive/load_*.h"]
+          for name in ("earlier_loads.h", "record_loader.h", "settings.cc")}
 
 # Outside libraries, and the files that may know them.
 LIBRARIES = {

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "cli/common/io/output.h"
+#include "libdynamo/text/reserved_keys.h"
 
 namespace dynamo::cli {
 
@@ -23,6 +24,8 @@ Result<std::set<std::string>> stored_with_prefix(Admin& admin, const RingView& r
                     error.message = "what " + node.name + " stores is unknown: " + error.message;
                     return std::unexpected(error);
                 }
+                std::erase_if(page->keys,
+                              [](const std::string& key) { return is_reserved_key(key); });
                 found.insert(page->keys.begin(), page->keys.end());
                 next = page->next;
             } while (!next.empty() && found.size() < most_found);

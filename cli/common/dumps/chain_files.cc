@@ -4,13 +4,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include <algorithm>
-#include <filesystem>
-#include <map>
 #include <memory>
 #include <utility>
 
 #include "cli/common/dumps/chain_input.h"
+#include "cli/common/dumps/folder.h"
 #include "cli/common/io/files.h"
 #include "cli/common/io/interrupt.h"
 #include "cli/common/io/output_file.h"
@@ -18,34 +16,6 @@
 
 namespace dynamo::cli {
 namespace {
-
-Result<DumpHead> head_of_dump(const std::string& path) {
-    const auto input = ChainInput::open({path});
-    if (!input) {
-        return fail(input.error().code, (input.error().code == Code::corrupt ? path + ": " : "") +
-                                            input.error().message);
-    }
-    return input->head();
-}
-
-/// Returns the dumps of one cluster in a directory, by their times. An incomplete dump can be a
-/// link too.
-std::map<std::int64_t, std::pair<std::string, DumpHead>> dumps_in(
-    const std::filesystem::path& directory, const std::string& cluster_id) {
-    std::map<std::int64_t, std::pair<std::string, DumpHead>> found;
-    std::error_code ignored;
-    for (const auto& entry :
-         std::filesystem::directory_iterator(directory.empty() ? "." : directory, ignored)) {
-        if (!entry.is_regular_file(ignored)) {
-            continue;
-        }
-        const std::string path = directory / entry.path().filename();
-        if (const auto head = head_of_dump(path); head && head->cluster_id == cluster_id) {
-            found.try_emplace(head->wall_ms, path, *head);
-        }
-    }
-    return found;
-}
 
 Result<DumpFile> file_at(const std::string& path, const std::string& name) {
     const auto file = std::make_shared<Descriptor>(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
@@ -129,25 +99,16 @@ Result<DumpFile> indexed_copy(const std::string& path) {
 }  // namespace
 
 Result<std::vector<std::string>> chain_ending_in(const std::string& path) {
-    auto head = head_of_dump(path);
-    if (!head) {
-        return std::unexpected(head.error());
+    const auto last = find_dump(path);
+    if (!last) {
+        return std::unexpected(last.error());
     }
-    std::vector<std::string> paths = {path};
-    if (!head->is_incremental()) {
-        return paths;
+    const FoundChain chain =
+        last->head.is_incremental() ? DumpFolder::around(path).chain_to(*last) : FoundChain{*last};
+    if (const FoundDump& first = chain.front(); first.head.is_incremental()) {
+        return missing_link(first.path, *first.head.since, "that is not in the same directory");
     }
-    auto dumps = dumps_in(std::filesystem::path(path).parent_path(), head->cluster_id);
-    while (head->is_incremental()) {
-        auto older = dumps.extract(head->since->wall_ms);
-        if (!older) {
-            return missing_link(paths.back(), *head->since, "that is not in the same directory");
-        }
-        paths.push_back(std::move(older.mapped().first));
-        head = std::move(older.mapped().second);
-    }
-    std::ranges::reverse(paths);
-    return paths;
+    return paths_of(chain);
 }
 
 Result<DumpChain> open_chain(const std::vector<std::string>& paths) {

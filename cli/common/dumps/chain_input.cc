@@ -151,17 +151,30 @@ bool ChainInput::at_end() const {
         links_, [](const Link& link) { return !link.record && link.input.at_end(); });
 }
 
-Result<void> ChainInput::verify(Progress& progress) {
-    for (;;) {
-        const auto record = next_one();
-        if (!record) {
-            return std::unexpected(record.error());
+Result<ChainInput> ChainInput::verified(const std::vector<std::string>& names,
+                                        const std::function<void(const DumpRecord&)>& visit) {
+    auto input = open(names);
+    Progress progress("records");
+    while (input && !input->at_end()) {
+        const auto record = input->next_one();
+        if (!record || interrupted()) {
+            progress.clear();
+            return record ? fail(Code::timed_out, "interrupted") : std::unexpected(record.error());
         }
-        if (!*record) {
-            return {};
+        if (*record && visit) {
+            visit(**record);
         }
-        progress.show(records(), 0, share_read());
+        progress.show(input->records(), 0, input->share_read());
     }
+    progress.clear();
+    return input;
+}
+
+bool ChainInput::follows(std::int64_t wall_ms) const {
+    return std::ranges::any_of(links_, [&](const Link& link) {
+        const DumpHead& head = *link.input.head();
+        return head.wall_ms == wall_ms || (head.since && head.since->wall_ms == wall_ms);
+    });
 }
 
 std::string ChainInput::root() const {

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <chrono>
+#include <functional>
 #include <optional>
 #include <string>
 #include <vector>
@@ -20,19 +21,25 @@ class ChainInput {
     /// Opens files in any order, or "-". Waits for their heads.
     [[nodiscard]] static Result<ChainInput> open(const std::vector<std::string>& names);
     [[nodiscard]] static Result<ChainInput> open(const std::string& name, Source source);
+    /// Reads files to their end, and shows each record to `visit`.
+    [[nodiscard]] static Result<ChainInput> verified(
+        const std::vector<std::string>& names,
+        const std::function<void(const DumpRecord&)>& visit = {});
 
     /// Returns the next record if it has arrived; otherwise waits up to `wait` for more data.
     [[nodiscard]] Result<std::optional<DumpRecord>> next(std::chrono::milliseconds wait);
     /// Waits for the next record; none at the end or after an interrupt.
     [[nodiscard]] Result<std::optional<DumpRecord>> next_one();
     [[nodiscard]] bool at_end() const;
-    /// Reads everything and returns the first problem.
-    [[nodiscard]] Result<void> verify(Progress& progress);
 
     [[nodiscard]] const DumpHead& oldest_head() const { return *links_.front().input.head(); }
     /// These are of the latest dump; the tail is set at the end.
     [[nodiscard]] const DumpHead& head() const { return *links_.back().input.head(); }
     [[nodiscard]] const std::optional<DumpTail>& tail() const { return links_.back().input.tail(); }
+    [[nodiscard]] const DumpOrigin& origin() const { return links_.back().input.origin(); }
+    [[nodiscard]] bool is_complete() const { return tail() && tail()->complete(); }
+    /// Returns whether it has the dump of that time, or was made with --since that dump.
+    [[nodiscard]] bool follows(std::int64_t wall_ms) const;
     /// Of the records that were returned.
     [[nodiscard]] std::uint64_t records() const { return records_; }
     [[nodiscard]] std::string root() const;

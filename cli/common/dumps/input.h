@@ -29,6 +29,7 @@ class DumpInput {
 
     /// Set after the first record, or at the end.
     [[nodiscard]] const std::optional<DumpHead>& head() const { return head_; }
+    [[nodiscard]] const DumpOrigin& origin() const { return origin_; }
     /// Set at the end.
     [[nodiscard]] const std::optional<DumpTail>& tail() const { return tail_; }
     [[nodiscard]] std::uint64_t records() const { return reader_.records(); }
@@ -46,6 +47,7 @@ class DumpInput {
     bool ended_ = false;     ///< no more data follows `here_`
     DumpReader reader_;
     std::optional<DumpHead> head_;
+    DumpOrigin origin_;
     std::optional<DumpTail> tail_;
 };
 

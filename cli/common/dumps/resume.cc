@@ -38,7 +38,20 @@ Result<ResumeNote> ResumeNote::open(std::string path) {
     }
     note.done_ = json["records"].get<std::uint64_t>();
     note.root_ = json["root"].get<std::string>();
+    note.job_ =
+        json.contains("job") && json["job"].is_string() ? json["job"].get<std::string>() : "";
     return note;
+}
+
+Result<void> ResumeNote::bind(const std::string& job) {
+    if (!job_.empty() && job_ != job) {
+        return fail(Code::bad_request,
+                    fmt::format("the progress file {} belongs to another load ({}); remove it to "
+                                "load this one from the beginning",
+                                path_, job_));
+    }
+    job_ = job;
+    return {};
 }
 
 Result<void> ResumeNote::note(std::uint64_t done, const std::string& root, bool now) {
@@ -49,7 +62,8 @@ Result<void> ResumeNote::note(std::uint64_t done, const std::string& root, bool 
     done_ = done;
     root_ = root;
     written_ = time;
-    const nlohmann::ordered_json object = {{"schema", schema}, {"records", done}, {"root", root}};
+    const nlohmann::ordered_json object = {
+        {"schema", schema}, {"records", done}, {"root", root}, {"job", job_}};
     return write_file(path_, dumped(object) + "\n");
 }
 

@@ -22,6 +22,9 @@ class ResumeNote {
     /// Reads the progress of an earlier run. Without a `path` nothing is saved.
     [[nodiscard]] static Result<ResumeNote> open(std::string path);
 
+    /// Refuses the progress of a run that had another `job`: cluster and kind of load.
+    [[nodiscard]] Result<void> bind(const std::string& job);
+
     /// Number of records that need not be loaded, if they have this root hash.
     [[nodiscard]] std::uint64_t done() const { return done_; }
     [[nodiscard]] const std::string& root() const { return root_; }
@@ -37,6 +40,7 @@ class ResumeNote {
     std::string path_;
     std::uint64_t done_ = 0;
     std::string root_;
+    std::string job_;  ///< older releases wrote none
     std::chrono::steady_clock::time_point written_ = std::chrono::steady_clock::now();
 };
 

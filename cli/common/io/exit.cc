@@ -112,6 +112,12 @@ void Reporter::remark(const std::string& text) const {
     }
 }
 
+void Reporter::warn(const std::string& text) const {
+    write_error(
+        json_ ? dumped({{"schema", "dyn.warning/1"}, {"tool", program_}, {"message", text}}) + "\n"
+              : fmt::format("{}: warning: {}\n", program_, printable(text)));
+}
+
 int Reporter::no(const std::string& text) const {
     remark(text);
     return exits::no;

@@ -49,6 +49,8 @@ class Reporter {
     /// Prints a message for people; nothing with --quiet, and nothing with JSON, where only data
     /// and errors are written.
     void remark(const std::string& text) const;
+    /// Prints a warning, also with --quiet; with JSON as an object.
+    void warn(const std::string& text) const;
     /// Like remark(), and returns exit code 1, "no".
     int no(const std::string& text) const;
     /// Prints what is incomplete, also with --quiet, and returns exit code 7.

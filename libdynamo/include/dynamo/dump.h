@@ -17,6 +17,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <variant>
@@ -76,6 +77,17 @@ struct DumpHead {
     [[nodiscard]] bool is_incremental() const { return since && !since->is_full; }
 };
 
+/// How a dump was made; a part of its head since release 0.11.
+struct DumpOrigin {
+    /// Ids of the cluster's present and former nodes. None if a record may lack acknowledged
+    /// writes, as in a salvage: a load then orders it only by its clock.
+    std::set<std::string> writers = {};
+    bool is_salvage = false;
+    bool is_limited = false;  ///< its client could read only some prefixes
+};
+/// `bytes`: those from which DumpReader has returned the head.
+[[nodiscard]] DumpOrigin dump_origin(std::string_view bytes);
+
 /// The end of a dump.
 struct DumpTail {
     std::uint64_t records = 0;
@@ -102,6 +114,7 @@ class DumpRoot {
 class DumpWriter {
   public:
     [[nodiscard]] std::string head(const DumpHead& head);
+    [[nodiscard]] std::string head(const DumpHead& head, const DumpOrigin& origin);
     [[nodiscard]] std::string record(std::string_view key, const KeyState& state);
     /// Like record(), after a head with `since`: returns the record that takes a cluster from
     /// `before` to `now`, or nothing if none is needed. `now` is empty for a key that is gone. With

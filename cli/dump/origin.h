@@ -1,0 +1,15 @@
+// Finds out what a dump of this cluster, by this client, can vouch for.
+#pragma once
+
+#include <string>
+
+#include "cli/common/tool/options.h"
+#include "dynamo/dump.h"
+
+namespace dynamo::cli {
+
+/// `r`: of the option; 0: the cluster's.
+[[nodiscard]] DumpOrigin origin_of(Client& client, CommonOptions::Operator& with,
+                                   const std::string& prefix, unsigned r);
+
+}  // namespace dynamo::cli

@@ -1,0 +1,132 @@
+#include "cli/load/folder_report.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <filesystem>
+#include <nlohmann/json.hpp>
+#include <set>
+#include <vector>
+
+#include "cli/common/dumps/chain_input.h"
+#include "cli/common/dumps/folder.h"
+#include "cli/common/io/interrupt.h"
+#include "cli/common/io/output.h"
+
+namespace dynamo::cli {
+namespace {
+
+struct CheckedDump {
+    const FoundDump* dump = nullptr;
+    std::size_t chain = 0;
+    std::uint64_t records = 0;
+    std::string root = {};
+    std::string state = "sound";
+    [[nodiscard]] bool is_usable() const { return state == "sound" || state == "incomplete"; }
+    [[nodiscard]] const char* kind() const {
+        if (dump->origin.is_salvage) {
+            return "salvage";
+        }
+        return dump->head.is_incremental() ? "incremental" : "full";
+    }
+};
+
+/// `older`: the dump that it continues, if that is there.
+CheckedDump check_dump(const FoundDump& dump, const CheckedDump* older, const Reporter& reporter) {
+    CheckedDump checked{&dump};
+    const auto input = ChainInput::verified({dump.path});
+    if (!input) {
+        reporter.error(input.error(), dump.path);
+        checked.state = "damaged";
+        return checked;
+    }
+    checked.records = input->records();
+    checked.root = input->root();
+    if (older != nullptr && !older->is_usable()) {
+        checked.state = "orphaned";
+    } else if (dump.head.is_incremental() &&
+               (older == nullptr || older->root != dump.head.since->root)) {
+        reporter.partial(
+            missing_link(dump.path, *dump.head.since, "that is not there").error().message);
+        checked.state = "gap";
+    } else if (!input->is_complete()) {
+        checked.state = "incomplete";
+    }
+    return checked;
+}
+
+std::string folder_text(const std::vector<CheckedDump>& dumps, const Reporter& reporter) {
+    Table table({{"CHAIN", true},
+                 {"TIME"},
+                 {"KIND"},
+                 {"RECORDS", true},
+                 {"SIZE", true},
+                 {"STATE"},
+                 {"FILE"}});
+    auto rows = nlohmann::ordered_json::array();
+    for (const CheckedDump& checked : dumps) {
+        const FoundDump& dump = *checked.dump;
+        table.add({std::to_string(checked.chain), time_text(dump.head.wall_ms), checked.kind(),
+                   std::to_string(checked.records), bytes_text(dump.bytes), checked.state,
+                   printable(std::filesystem::path(dump.path).filename().string())});
+        rows.push_back({{"chain", checked.chain},
+                        {"wall_ms", dump.head.wall_ms},
+                        {"kind", checked.kind()},
+                        {"records", checked.records},
+                        {"bytes", dump.bytes},
+                        {"state", checked.state},
+                        {"file", as_utf8(dump.path)}});
+    }
+    return reporter.json() ? dumped({{"schema", reporter.schema()}, {"dumps", rows}}) + "\n"
+                           : table.text();
+}
+
+}  // namespace
+
+int verify_folder(const std::string& path, const Reporter& reporter) {
+    const auto folder = DumpFolder::read(path);
+    if (!folder) {
+        return reporter.error(folder.error());
+    }
+    for (const Error& error : folder->unreadable) {
+        reporter.error(error);
+    }
+    std::vector<CheckedDump> dumps;
+    std::size_t chains = 0;
+    std::set<std::string> states;
+    for (const FoundDump& dump : folder->dumps) {
+        const auto older = std::ranges::find_if(
+            dumps, [&](const CheckedDump& one) { return continues(dump, *one.dump); });
+        CheckedDump checked = check_dump(dump, older == dumps.end() ? nullptr : &*older, reporter);
+        if (interrupted()) {
+            return exits::partial;
+        }
+        checked.chain = older == dumps.end() ? ++chains : older->chain;
+        // A later backup makes up for an incomplete one.
+        if (checked.state == "sound" && dump.is_backup()) {
+            states.erase("incomplete");
+        }
+        states.insert(checked.state);
+        dumps.push_back(std::move(checked));
+    }
+    if (const int exit = dumps.empty() ? 0 : print(folder_text(dumps, reporter)); exit != 0) {
+        return exit;
+    }
+    states.erase("sound");
+    if (!folder->unreadable.empty() || states.contains("damaged")) {
+        return exits::server;
+    }
+    if (!states.empty()) {
+        return reporter.partial("only the states that are listed as sound can be restored whole");
+    }
+    const auto latest = folder->state_at({});
+    if (!latest) {
+        return reporter.error(latest.error());
+    }
+    reporter.remark(fmt::format("{} in {}; the latest state is of {}",
+                                count_text(dumps.size(), "dump"), count_text(chains, "chain"),
+                                time_text(latest->back().head.wall_ms)));
+    return exits::done;
+}
+
+}  // namespace dynamo::cli

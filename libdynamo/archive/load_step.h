@@ -1,0 +1,52 @@
+// Decides what a load or a restore merges into one key.
+//
+// Clocks order two states only until tombstone GC has compacted one of them. After that a plain
+// merge keeps a replaced value as a sibling. But the dumps of one cluster are states of one line of
+// history. So if the key holds only what such dumps have brought, the later state replaces the
+// earlier one. What clients, salvages or a third cluster have brought is never replaced that way.
+//
+// Threads: thread-safe
+// Errors:  bad_request for bytes that are not a state
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "libdynamo/archive/load_history.h"
+
+namespace dynamo {
+
+/// A key of the cluster that is loaded.
+struct LoadTarget {
+    KeyState held;
+    bool latest_only = false;
+    bool is_consistent = false;
+    std::int64_t now_ms = 0;
+};
+
+struct LoadStep {
+    enum class Doubt : std::uint8_t {
+        none,
+        may_undo_delete,  ///< a value arrives whose tombstone may be gone
+        unordered,        ///< both states stay, although one may have replaced the other
+    };
+    KeyState state;  ///< to merge
+    bool changes = false;
+    Doubt doubt = Doubt::none;
+};
+
+[[nodiscard]] Result<LoadStep> load_step(const LoadTarget& target, const KeyState& record,
+                                         const LoadOrder& order);
+
+/// For a key that the dump lacks: returns whether an older dump may have brought its value.
+[[nodiscard]] bool is_left_over(const LoadTarget& target, const LoadOrder& order);
+
+/// Returns whether the state was read from a strongly consistent key.
+[[nodiscard]] bool is_register_state(const KeyState& state);
+
+/// Returns a state that replaces the held one by new versions with the values and expiries of
+/// `dumped`. A put would get the TTL of a prefix. `node`: id of a member; `birth`: random.
+[[nodiscard]] Result<KeyState> restored_state(const LoadTarget& target, const Got& dumped,
+                                              const std::string& node, std::uint64_t birth);
+
+}  // namespace dynamo
