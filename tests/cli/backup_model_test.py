@@ -201,7 +201,9 @@ class Run:
         accept = re.findall(rb"--accept-loss=\d+", source.ok("dyn-ring", "plan"))[:1]
         source.ok("dyn-ring", "commit", "--wait", *accept)
         state = source.state()
-        assert all(state[key] in (None, backup.state[key]) for key in KEYS), f"without {gone}: {state}"
+        for key in KEYS:
+            assert state[key] in (None, backup.state[key]), (
+                f"without {gone} {key} is {state[key]}, not {backup.state[key]}")
         if source.run("dyn-repair", "lost").returncode != 0:
             source.ok("dyn-ring", "check", code=1)
             source.ok("dyn-dump", "-o", backup.files[0], code=7)

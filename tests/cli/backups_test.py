@@ -194,6 +194,28 @@ class SecondLoads(BackupTools):
         self.assertIn("loaded earlier", self.says(0, "dyn-load", "--resume", "progress", "place"))
 
 
+class LastOwner(BackupTools):
+    nodes = 3
+
+    def test_it_serves_the_consistent_keys_that_repair_has_brought(self):
+        self.ok("dyn-ring", "prefix", "seat:", "--consistent")
+        for key in ("seat:changed", "seat:deleted"):
+            self.ok("dyn-put", key, "old")
+        self.ok("dyn-cluster", "kill", "n1")
+        for key in ("seat:changed", "seat:added"):
+            self.ok("dyn-put", key, "new")
+        self.ok("dyn-del", "seat:deleted")
+        self.ok("dyn-cluster", "restart", "n1", "--wait", "60s")
+        self.eventually(lambda: self.shell("dyn-repair run && dyn-merkle-diff n1 n2").returncode == 0, "repair")
+        for node in ("n2", "n3"):
+            self.ok("dyn-cluster", "kill", node)
+        self.eventually(lambda: self.shell("dyn-ring remove n2 n3 --lost --without-majority").returncode == 0, "staged")
+        self.ok("dyn-ring", "commit", "--accept-loss", "8", "--wait")
+        self.ok("dyn-repair", "lost", "accept", "--yes")
+        self.assertEqual([self.tool("dyn-get", f"seat:{key}").stdout for key in ("changed", "added", "deleted")],
+                         [b"new", b"new", b""])
+
+
 class RemovedOwners(BackupTools):
     nodes = 5
     daemon_options = (*BackupTools.daemon_options, "--copies", "2")

@@ -13,14 +13,13 @@ constexpr std::size_t most_jobs = 16;
 /// Most registers of a partition that are being written anew.
 constexpr std::size_t most_keys = 64;
 constexpr Duration settle_interval = std::chrono::milliseconds(20);
-/// After so many bytes of records, requests are served again.
-constexpr std::size_t max_restored_bytes = 4u << 20;
 
 }  // namespace
 
 void RegisterCopies::rolled_back() {
     jobs_.clear();
     finished_.clear();
+    voter_.rolled_back();
     follow();
     // The next commit would fail too, and with it the requests that share it.
     for (auto& [partition, job] : jobs_)

@@ -215,6 +215,27 @@ bool RegisterVoter::may_vote(std::uint16_t partition) const {
            !runtime_.fence.unsure() && !runtime_.storage.is_incomplete(Table::notes());
 }
 
+bool RegisterVoter::catch_up(std::uint16_t partition) {
+    const Routes& routes = runtime_.routes;
+    const auto lacks_majority = [&](const OwnerList& list) {
+        const auto is_lost = [&](const NodeId& node) { return routes.is_lost(node); };
+        return std::ranges::count(list.owners, runtime_.self()) > 0 &&
+               2 * std::ranges::count_if(list.owners, is_lost) > std::ssize(list.owners);
+    };
+    if (std::ranges::none_of(routes.lists(partition), lacks_majority) ||
+        caught_up_[partition] == routes.version(partition))
+        return true;
+    if (std::exchange(caught_up_at_, runtime_.now.instant) != runtime_.now.instant)
+        caught_up_bytes_ = 0;
+    if (caught_up_bytes_ >= max_restored_bytes) return false;
+    const auto restored = restore(partition);
+    // The caller's own reads deal with damage.
+    if (!restored) return restored.error().code == Code::corrupt;
+    caught_up_bytes_ += restored->bytes;
+    caught_up_[partition] = routes.version(partition);
+    return true;
+}
+
 wire::RegisterReply RegisterVoter::answer(const RegisterAsk& ask) {
     wire::RegisterReply reply;
     reply.id = ask.id;
@@ -224,7 +245,7 @@ wire::RegisterReply RegisterVoter::answer(const RegisterAsk& ask) {
     const RecordLocation slot =
         RecordLocation::of(runtime_.routes, runtime_.keys.position_of(ask.key), ask.key);
     reply.status = PeerStatusCode::not_ready;
-    if (!may_vote(slot.partition)) return reply;
+    if (!may_vote(slot.partition) || !catch_up(slot.partition)) return reply;
     auto held = read(slot.partition, slot.row);
     const auto floor = held ? this->floor(slot.partition) : std::unexpected(held.error());
     if (!floor) {
@@ -306,6 +327,8 @@ Result<void> RegisterVoter::remove(const RecordLocation& slot, const Register& h
 wire::RegisterRowsReply RegisterVoter::rows(const wire::RegisterRowsAsk& ask) {
     wire::RegisterRowsReply reply;
     reply.id = ask.id;
+    reply.status = PeerStatusCode::storage;
+    if (may_vote(ask.partition) && !catch_up(ask.partition)) return reply;
     reply.status = may_vote(ask.partition) ? PeerStatusCode::ok : PeerStatusCode::not_ready;
     std::size_t size = 0;
     bool damaged = false;
@@ -361,8 +384,11 @@ Result<RegisterVoter::Restored> RegisterVoter::restore(std::uint16_t partition) 
         return true;
     });
     if (!scanned) return std::unexpected(scanned.error());
-    for (const wire::RegisterRow& row : rows)
+    for (const wire::RegisterRow& row : rows) {
+        const auto held = read(partition, row.row);
+        if (held && held->value.made.round > row.value.made.round) continue;
         if (auto learnt = learn(partition, row); !learnt) return std::unexpected(learnt.error());
+    }
     return restored;
 }
 
@@ -371,7 +397,8 @@ Result<void> RegisterVoter::learn(std::uint16_t partition, const wire::RegisterR
     if (!held) return std::unexpected(held.error());
     if (row.accepted <= held->accepted) return {};
     unpublished_.accepted(row.row.substr(position_bytes), row.value.made.round);
-    return store(partition, row.row, {row.accepted, row.accepted, row.value});
+    return store(partition, row.row,
+                 {std::max(held->promised, row.accepted), row.accepted, row.value});
 }
 
 }  // namespace dynamo

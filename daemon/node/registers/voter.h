@@ -29,6 +29,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <map>
 #include <optional>
 
 #include "daemon/node/local/local_store.h"
@@ -62,6 +63,9 @@ struct Floor {
 [[nodiscard]] bool is_majority(const Routes& routes, std::uint16_t partition,
                                const std::function<bool(const NodeId&)>& counts);
 
+/// After so many bytes of records, requests are served again.
+inline constexpr std::size_t max_restored_bytes = 4u << 20;
+
 class RegisterVoter {
   public:
     RegisterVoter(NodeRuntime& runtime, LocalStore& objects)
@@ -81,6 +85,7 @@ class RegisterVoter {
     /// written to the ordinary records.
     [[nodiscard]] Result<Restored> restore(std::uint16_t partition);
     [[nodiscard]] Result<void> raise_floor(std::uint16_t partition, const Floor& floor);
+    void rolled_back() { caught_up_.clear(); }
 
     [[nodiscard]] UnpublishedRegisters& unpublished() { return unpublished_; }
     /// Returns false if the ordinary record here shows something else than the register does.
@@ -88,6 +93,9 @@ class RegisterVoter {
 
   private:
     [[nodiscard]] bool may_vote(std::uint16_t partition) const;
+    /// Repair brings a node the records that it has missed, but not their registers. That counts
+    /// once a majority is lost. Returns false if the node has to be asked again.
+    [[nodiscard]] bool catch_up(std::uint16_t partition);
     /// Returns the register; one without a value if nothing is stored, or what is stored is void.
     [[nodiscard]] Result<Register> read(std::uint16_t partition, BytesView row);
     /// Returns the version of the ring from which on what is stored here counts.
@@ -112,6 +120,9 @@ class RegisterVoter {
     NodeRuntime& runtime_;
     LocalStore& objects_;
     UnpublishedRegisters unpublished_;
+    std::map<std::uint16_t, std::uint64_t> caught_up_;  ///< by which version of the ring
+    Instant caught_up_at_;
+    std::size_t caught_up_bytes_ = 0;  ///< at that instant
 };
 
 }  // namespace dynamo
