@@ -262,8 +262,9 @@ std::optional<Follower::Doubt> Follower::doubt() const {
     if (doubts_.empty()) return std::nullopt;
     const auto& [partition, owner] = *doubts_.begin();
     const auto feed = feeds_.find(owner);
-    return Doubt{partition, owner,
-                 feed == feeds_.end() || feed->second.away ? std::string() : feed->second.address};
+    // A node that has left refuses listings, and each refusal costs a pause.
+    const bool can_list = feed != feeds_.end() && !feed->second.away && routes_.is_member(owner);
+    return Doubt{partition, owner, can_list ? feed->second.address : std::string()};
 }
 
 void Follower::listed(const Doubt& doubt, std::string key, Instant now) {
