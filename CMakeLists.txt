@@ -2,7 +2,7 @@
 # house is a link line here, and tests/tidy holds the includes to it.
 cmake_minimum_required(VERSION 3.25)
 # The minor version rises with each new data format or wire feature.
-project(dynamo VERSION 0.11.0 LANGUAGES C CXX)
+project(dynamo VERSION 0.12.0 LANGUAGES C CXX)
 
 set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
@@ -13,7 +13,7 @@ if(PROJECT_IS_TOP_LEVEL)
     option(CMAKE_UNITY_BUILD "Compile several source files as one" ON)
     option(DYNAMO_LIBRARY_ONLY "Build libdynamo alone, and install nothing" OFF)
     option(DYNAMO_TESTS "Build the tests and the simulator" ON)
-    option(DYNAMO_SHARED "Install libdynamo.so beside the archive" OFF)
+    option(DYNAMO_SHARED "Installed CMake and pkg-config files link libdynamo.so, not the archive" OFF)
     set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
     set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
     if(NOT CMAKE_BUILD_TYPE)
@@ -115,9 +115,9 @@ add_subdirectory(daemon)
 add_subdirectory(cli)
 add_subdirectory(man)
 # What ./quickstart builds, and all that is installed.
-add_custom_target(daemon_and_tools DEPENDS ${DYNAMO_LIBRARIES} dynamod dyn dyn-bench dyn-http)
+add_custom_target(daemon_and_tools DEPENDS dynamo dynamo_shared dynamod dyn dyn-bench dyn-http)
 set(installed)
-foreach(target ${DYNAMO_LIBRARIES} dynamod dyn dyn-bench dyn-http)
+foreach(target dynamo dynamo_shared dynamod dyn dyn-bench dyn-http)
     list(APPEND installed $<TARGET_FILE:${target}>)
 endforeach()
 file(GENERATE OUTPUT build_what_is_missing.cmake CONTENT "

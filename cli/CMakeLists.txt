@@ -1,10 +1,11 @@
 # The tools: one file each, or a folder where one grew too long; what they share is in common/.
-# They see the installed headers of the library, and its folders text, os and recipes.
+# They see the installed headers of the library, and its folders text, os, async and recipes.
 find_package(fmt REQUIRED)
 find_package(nlohmann_json REQUIRED)
 find_package(CLI11 REQUIRED)
 find_package(ZLIB REQUIRED)
-pkg_check_modules(EVENT REQUIRED IMPORTED_TARGET libevent_core libevent_extra)
+pkg_check_modules(EVENT REQUIRED IMPORTED_TARGET libevent_core)
+find_library(HTTP_PARSER http_parser REQUIRED)
 
 # A new tool is one name here and in main.cc, dyn-NAME.cc and man/dyn-NAME.1.
 set(bulk_tools dyn-get dyn-put dyn-incr dyn-del dyn-keys dyn-dump dyn-load)
@@ -38,7 +39,13 @@ endforeach()
 add_executable(dyn-bench dyn-bench.cc)
 target_link_libraries(dyn-bench PRIVATE cli_bench dynamo_client dynamo_wire)
 # The other tools start faster without libevent, too.
-dynamo_layer(cli_http FOLDERS http LINKS cli_other_tools PkgConfig::EVENT)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS http/openapi.json)
+file(READ http/openapi.json openapi)
+file(CONFIGURE OUTPUT openapi.cc CONTENT [[
+namespace dynamo::cli::http { const char* openapi_text() { return R"json(@openapi@)json"; } }
+]] @ONLY)
+dynamo_layer(cli_http ${CMAKE_CURRENT_BINARY_DIR}/openapi.cc FOLDERS http
+             LINKS cli_other_tools PkgConfig::EVENT ${HTTP_PARSER})
 add_executable(dyn-http dyn-http.cc)
 target_link_libraries(dyn-http PRIVATE dynamo_client dynamo_wire cli_http)
 if(NOT DYNAMO_SANITIZE)

@@ -23,6 +23,7 @@
 #include "cli/get/show.h"
 #include "cli/get/to_directory.h"
 #include "cli/get/wait.h"
+#include "libdynamo/text/rule_commands.h"
 
 namespace dynamo::cli {
 namespace {
@@ -466,7 +467,8 @@ Outcome GetTool::outcome_of(const std::string& key, const Got& got) const {
             Error{Code::conflict,
                   fmt::format(
                       "{} siblings; merge them with dyn-merge, or read them with --format json",
-                      values.size())});
+                      values.size()) +
+                      siblings_advice(key)});
     }
     if (values.empty()) {
         return {.absent = true};

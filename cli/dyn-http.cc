@@ -34,7 +34,8 @@ Spec HttpTool::spec() {
         .brief = "serve keys, health and metrics over HTTP",
         .about =
             "GET, PUT and DELETE /keys/KEY read and write keys. /keys and /watch list and watch "
-            "them, /counters/KEY counts, and /health, /metrics and / show the cluster. All callers "
+            "them, /counters/KEY counts, /touch/KEY sets a TTL, /batch takes many keys, and "
+            "/health, /metrics and / show the cluster. All callers "
             "get the rights of this process. It prints its URL, and runs until Ctrl-C or SIGTERM.",
         .build = [this](App& app) { build(app); },
         .examples = {{"dyn-http --listen 127.0.0.1:7080",
@@ -93,6 +94,11 @@ void HttpTool::build(App& app) {
                         "answer; default: 30s",
                 .value = "TIME"},
                limits_.caller_time);
+    app.flag(
+        {.letter = "",
+         .name = "--log-requests",
+         .help = "write a line for each request to standard error; it shows keys, but no values"},
+        limits_.logs_requests);
     common_.declare(app, {.writes = true});
     app.action([this] { return run(); });
 }
@@ -116,7 +122,7 @@ int HttpTool::run() {
     write_out(listener->url + "\n");
     const bool is_unix = !listener->file.empty();
     const auto served =
-        http::serve(*listener, limits_, [&](http::Request request, http::Reply reply) {
+        http::serve(*listener, limits_, [&](http::Request request, const http::Reply& reply) {
             const auto allowed = http::check_sender(request, hosts_, is_unix);
             allowed ? http::route(*client, is_read_only_, std::move(request), reply)
                     : reply.send(http::error_response(allowed.error(), 403));

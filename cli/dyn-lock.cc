@@ -26,6 +26,12 @@ using std::chrono::milliseconds;
 /// By how much the clocks of hosts may differ before --show takes a held lock for expired.
 constexpr std::chrono::seconds clock_margin{10};
 
+auto ask_lock(Client& client, const std::string& name, auto call) {
+    const auto io = async::io_of(client);
+    ClusterLock lock(*io, name);
+    return wait_for(*io, (lock.*call)());
+}
+
 class LockTool {
   public:
     Spec spec();
@@ -36,7 +42,7 @@ class LockTool {
     int run();
     [[nodiscard]] Result<void> take_words();
     int run_command();
-    int hold(ClusterLock& lock, Command& command);
+    int hold(async::Io& io, ClusterLock& lock, Command& command);
     int report_end(const GuardReport& ending, const std::optional<Error>& failure) const;
     int show();
     int take_away();
@@ -213,12 +219,13 @@ int LockTool::run_command() {
     if (!client) {
         return reporter.error(client.error());
     }
-    ClusterLock lock(*client, name_);
+    const auto io = async::io_of(*client);
+    ClusterLock lock(*io, name_);
     const auto tell = [&reporter](const Error& error) {
         reporter.remark(fmt::format("waiting: {}", printable(error.message)));
     };
-    const auto other =
-        lock.take(recipes::this_process(words_.front(), ttl_), {wait_, interrupted, tell});
+    const auto other = wait_for(
+        *io, lock.take(recipes::this_process(words_.front(), ttl_), {wait_, interrupted, tell}));
     const bool is_taken = other && !*other;
     if (interrupted() && !is_taken) {
         return exits::no;  // run_tool() ends the process by the signal.
@@ -230,24 +237,24 @@ int LockTool::run_command() {
         reporter.remark(fmt::format("{}: held by {}", printable(name_), text_of(**other)));
         return static_cast<int>(conflict_exit_);
     }
-    return hold(lock, *command);
+    return hold(*io, lock, *command);
 }
 
 /// Runs the command and renews the lock until it has ended.
-int LockTool::hold(ClusterLock& lock, Command& command) {
+int LockTool::hold(async::Io& io, ClusterLock& lock, Command& command) {
     if (!command.start_locked(lock.token(), lock.lease().command_end())) {
-        static_cast<void>(lock.release());
+        static_cast<void>(wait_for(io, lock.release()));
         return exits::no;
     }
     std::optional<GuardReport> ending;
     std::optional<Error> failure;
     while (!(ending = command.wait_until(lock.lease().renew_at()))) {
-        const auto renewed = lock.renew();
+        const auto renewed = wait_for(io, lock.renew());
         failure = renewed ? std::nullopt : std::optional(renewed.error());
         command.set_end(lock.lease().command_end());
     }
     const int exit = report_end(*ending, failure);
-    if (const auto released = lock.release(); !released) {
+    if (const auto released = wait_for(io, lock.release()); !released) {
         common_.reporter().remark(
             fmt::format("{}: cannot release the lock, which ends within {}: {}", printable(name_),
                         age_text(ttl_.count()), printable(released.error().message)));
@@ -273,7 +280,7 @@ int LockTool::show() {
     const Reporter reporter = common_.reporter();
     auto client = common_.open_client();
     const auto state =
-        client ? ClusterLock(*client, name_).read() : std::unexpected(client.error());
+        client ? ask_lock(*client, name_, &ClusterLock::read) : std::unexpected(client.error());
     if (!state) {
         return reporter.error(state.error(), name_);
     }
@@ -300,8 +307,8 @@ int LockTool::show() {
 int LockTool::take_away() {
     const Reporter reporter = common_.reporter();
     auto client = common_.open_client();
-    const auto holder =
-        client ? ClusterLock(*client, name_).take_away() : std::unexpected(client.error());
+    const auto holder = client ? ask_lock(*client, name_, &ClusterLock::take_away)
+                               : std::unexpected(client.error());
     if (!holder) {
         return reporter.error(holder.error(), name_);
     }

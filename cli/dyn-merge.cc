@@ -14,6 +14,7 @@
 #include "cli/common/kv/ttl.h"
 #include "cli/common/tool/options.h"
 #include "cli/common/tool/spec.h"
+#include "libdynamo/text/rule_commands.h"
 
 namespace dynamo::cli {
 namespace {
@@ -179,7 +180,7 @@ int MergeTool::finish(Client& client, const std::string& key, std::size_t siblin
                                     fmt::format("merged, but the key has {} siblings again", left),
                                     {},
                                     Applied::yes},
-                              key, "run dyn-merge again");
+                              key, "run dyn-merge again" + siblings_advice(key));
     }
     reporter.remark(
         fmt::format("{}: merged {} siblings into {} bytes", printable(key), siblings, octets));
@@ -229,9 +230,11 @@ void MergeTool::merge_item(Client& client, const std::string& key, const Got& go
                 return;
             }
             client.get_async(key, {.r = r_}, [key, finish](const Result<Got>& after) {
-                Error error = after
-                                  ? Error{Code::conflict, "merged, but the key has siblings again"}
-                                  : after.error();
+                Error error =
+                    after ? Error{Code::conflict,
+                                  "merged, but the key has siblings again; run dyn-merge again" +
+                                      siblings_advice(key)}
+                          : after.error();
                 error.applied = Applied::yes;
                 const bool settled = after && after->values().size() <= 1;
                 finish(settled ? Outcome{} : failed_item({}, key, error));

@@ -20,6 +20,7 @@
 #include "cli/watch/command.h"
 #include "cli/watch/place_file.h"
 #include "dynamo/watch.h"
+#include "libdynamo/text/rule_commands.h"
 
 namespace dynamo::cli {
 namespace {
@@ -299,7 +300,8 @@ Result<void> WatchTool::take(const Change& change, const std::string& token) {
     unresolved_ = true;
     common_.reporter().error(done.error(), change.key,
                              "CMD was not run; choose one with --resolve, or merge them with "
-                             "dyn-merge");
+                             "dyn-merge" +
+                                 siblings_advice(change.key));
     return {};
 }
 

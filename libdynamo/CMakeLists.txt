@@ -29,6 +29,7 @@ dynamo_layer(dynamo_client FOLDERS client client/session client/channel archive 
 dynamo_layer(dynamo_recipes FOLDERS recipes LINKS dynamo_client COLD)
 target_link_libraries(dynamo_recipes PRIVATE nlohmann_json::nlohmann_json)
 dynamo_layer(dynamo_c FOLDERS c LINKS dynamo_recipes)
+target_compile_definitions(dynamo_c PRIVATE DYNAMO_VERSION="${PROJECT_VERSION}")
 
 # What programs link: all layers as one archive, or as one shared library. The daemon and the tools are
 # made of the same objects. They stay linked with the layers, so that their packages work beside any
@@ -56,17 +57,15 @@ endif()
 target_link_libraries(dynamo_shared PRIVATE PkgConfig::ZMQ PkgConfig::MD PkgConfig::XXHASH)
 target_link_libraries(dynamo INTERFACE PkgConfig::ZMQ PkgConfig::MD PkgConfig::XXHASH
                                        Threads::Threads)
-set(DYNAMO_LIBRARIES dynamo)
+set(chosen dynamo)
 if(DYNAMO_SHARED)
-    list(APPEND DYNAMO_LIBRARIES dynamo_shared)
+    set(chosen dynamo_shared)
 endif()
-set(DYNAMO_LIBRARIES ${DYNAMO_LIBRARIES} PARENT_SCOPE)
 
 # dynamo::c is the same library without the demand for C++23.
 add_library(dynamo_for_c INTERFACE)
 add_library(dynamo::c ALIAS dynamo_for_c)
 set_target_properties(dynamo_for_c PROPERTIES EXPORT_NAME c)
-list(GET DYNAMO_LIBRARIES -1 chosen)
 target_link_libraries(dynamo_for_c INTERFACE $<LINK_ONLY:${chosen}> stdc++ m)
 foreach(library dynamo dynamo_shared)
     set_target_properties(${library} PROPERTIES LINKER_LANGUAGE CXX)
@@ -103,22 +102,20 @@ foreach(directory LIBDIR INCLUDEDIR)
     endif()
 endforeach()
 # Programs that link the shared library need not name what it is linked with.
+set(DYNAMO_PC_LIBRARY -l:libdynamo.a)
 if(DYNAMO_SHARED)
+    set(DYNAMO_PC_LIBRARY -ldynamo)
     set(DYNAMO_PC_PRIVATE .private)
 endif()
 configure_file(dynamo.pc.in dynamo.pc @ONLY)
 configure_file(dynamo-c.pc.in dynamo-c.pc @ONLY)
 
 install(DIRECTORY include/ DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT library)
-# dynamo::dynamo is the shared library where there is one.
-if(DYNAMO_SHARED)
-    install(TARGETS dynamo_shared EXPORT dynamoTargets
-            LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT shared NAMELINK_COMPONENT library)
-    install(TARGETS dynamo ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT library)
-else()
-    install(TARGETS dynamo EXPORT dynamoTargets COMPONENT library
-            ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR})
-endif()
+# Outside the packages dynamo::dynamo is the archive, which needs no path when a program runs.
+set(export_${chosen} EXPORT dynamoTargets)
+install(TARGETS dynamo_shared ${export_dynamo_shared}
+        LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT shared NAMELINK_COMPONENT library)
+install(TARGETS dynamo ${export_dynamo} ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT library)
 install(TARGETS dynamo_for_c EXPORT dynamoTargets COMPONENT library)
 install(EXPORT dynamoTargets NAMESPACE dynamo:: DESTINATION ${DYNAMO_CMAKE_DIR} COMPONENT library)
 install(FILES ${CMAKE_CURRENT_BINARY_DIR}/dynamoConfig.cmake

@@ -26,6 +26,11 @@ set(exports ${CMAKE_CURRENT_BINARY_DIR}/exports.map)
 # Functions that a later release adds to dynamo.h get the next version, by their names.
 file(CONFIGURE OUTPUT ${exports} CONTENT [[
 DYNAMO_1 { global: dynamo_*; local: *; };
+DYNAMO_2 { global:
+    dynamo_require; dynamo_touch; dynamo_get_many; dynamo_put_many; dynamo_del_many;
+    dynamo_update_begin; dynamo_wants_value; dynamo_update_with; dynamo_abandon;
+    dynamo_timestamp_ms; dynamo_ttl_ms; dynamo_is_retryable; dynamo_version;
+} DYNAMO_1;
 DYNAMO_CXX_2 { global: extern "C++" {
 @patterns@;
 }; };

@@ -12,6 +12,7 @@
 #include "cli/common/kv/key_io.h"
 #include "cli/common/kv/pair_line.h"
 #include "cli/common/kv/ttl.h"
+#include "libdynamo/text/rule_commands.h"
 
 namespace dynamo::cli {
 namespace {
@@ -111,7 +112,8 @@ int Show::values(const std::string& key, const Values& values) const {
     if (values.size() > 1 && !settings_.resolve) {
         return common_.reporter().error(
             Error{Code::conflict, fmt::format("{} siblings", values.size())}, key,
-            "list them with --all, choose one with --resolve, or merge them with dyn-merge");
+            "list them with --all, choose one with --resolve, or merge them with dyn-merge" +
+                siblings_advice(key));
     }
     const auto value = values.size() > 1 ? resolved(values) : values.front()->value;
     if (!value) {

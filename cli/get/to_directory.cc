@@ -11,6 +11,7 @@
 #include "cli/common/io/interrupt.h"
 #include "cli/common/io/progress.h"
 #include "cli/get/directory_writer.h"
+#include "libdynamo/text/rule_commands.h"
 
 namespace dynamo::cli {
 namespace {
@@ -44,7 +45,8 @@ Result<void> Copy::write(const std::string& key, const Result<Got>& got) {
     const auto values = got->values();
     if (values.size() > 1) {
         return fail(Code::conflict,
-                    fmt::format("{} siblings; merge them with dyn-merge", values.size()));
+                    fmt::format("{} siblings; merge them with dyn-merge", values.size()) +
+                        siblings_advice(key));
     }
     if (values.empty()) {
         return {};  // deleted since it was listed

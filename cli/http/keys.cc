@@ -5,29 +5,46 @@
 
 #include "cli/common/kv/key_io.h"
 #include "cli/http/routes.h"
-#include "dynamo/watch.h"
+#include "libdynamo/recipes/key_kinds.h"
+#include "libdynamo/text/rule_commands.h"
 
 namespace dynamo::cli::http {
 namespace {
 
 constexpr const char* context_header = "Dynamo-Context";
 
-Response response_to(const std::string& key, const Result<Got>& got) {
+Response absent_response() {
+    return json_response(404, {{"code", "absent"},
+                               {"exit", exits::no},
+                               {"retryable", false},
+                               {"applied", "no"},
+                               {"message", "no such key"}});
+}
+
+Response response_to(const std::string& key, const std::string& resolve, const Result<Got>& got) {
     if (!got) {
         return error_response(got.error());
     }
-    const Values values = got->values();
+    Values values = got->values();
+    if (values.size() > 1 && resolve == "newest") {
+        values.assign(1, &newest(values));
+    }
     Response response;
     if (values.empty()) {
-        response = json_response(404, {{"code", "absent"},
-                                       {"exit", exits::no},
-                                       {"retryable", false},
-                                       {"applied", "no"},
-                                       {"message", "no such key"}});
+        response = absent_response();
     } else if (values.size() == 1) {
-        response = {200, {{"Content-Type", "application/octet-stream"}}, values.front()->value};
+        const Version& version = *values.front();
+        response = {200,
+                    {{"Content-Type", "application/octet-stream"},
+                     {"Dynamo-Timestamp", std::to_string(version.wall_ms)}},
+                    version.value};
     } else {
-        response = json_response(300, got_fields(key, *got)["values"]);
+        const std::string advice =
+            fmt::format("{} siblings; merge them, or read with ?resolve=newest{}", values.size(),
+                        siblings_advice(key));
+        response = resolve == "fail" ? error_response({Code::conflict, advice})
+                                     : json_response(300, key_fields(key, *got)["values"]);
+        response.headers.emplace_back("Dynamo-Advice", advice);
     }
     response.headers.emplace_back(context_header, to_text(got->context));
     if (const auto left = time_left(values); left.count() > 0) {
@@ -71,7 +88,8 @@ Result<PutOptions> options_of(const Call& call) {
                        .observe_r = given.r,
                        .overwrite = given.overwrite,
                        .if_absent = none_match.has_value(),
-                       .ttl = given.ttl};
+                       .ttl = given.ttl,
+                       .timeout = given.timeout};
     if (context) {
         auto token = context_from_text(*context);
         if (!token || token->empty()) {
@@ -85,38 +103,50 @@ Result<PutOptions> options_of(const Call& call) {
 }
 
 DelOptions for_delete(const PutOptions& put) {
-    return {.mode = put.mode, .context = put.context, .w = put.w, .observe_r = put.observe_r};
+    return {.mode = put.mode,
+            .context = put.context,
+            .w = put.w,
+            .observe_r = put.observe_r,
+            .timeout = put.timeout};
 }
 
-std::string token_line(const Watch& watch) { return dumped({{"token", watch.token()}}) + "\n"; }
-
-Response follow(Watch& watch, Stream& stream) {
-    constexpr std::chrono::seconds heartbeat{10};
-    for (auto due = std::chrono::steady_clock::now(); stream.is_wanted();) {
-        if (std::chrono::steady_clock::now() >= due) {
-            stream.write(token_line(watch));
-            due = std::chrono::steady_clock::now() + heartbeat;
-        }
-        const auto change = watch.next(std::chrono::milliseconds(200));
-        if (!change) {
-            return error_response(change.error());
-        }
-        if (*change) {
-            auto object = got_fields((*change)->key, (*change)->got);
-            object["current"] = (*change)->current;
-            object["token"] = watch.token();
-            stream.write(dumped(object) + "\n");
-        }
+/// Whether the key is consistent may take a request to find out.
+async::Task<Response> write_if(const PutOptions& put, const Call& call, async::Io& io) {
+    const auto allowed = co_await recipes::require_consistent(io, call.key);
+    if (!allowed) {
+        co_return error_response(allowed.error());
     }
-    return error_response({Code::busy, "dyn-http is stopping"});
+    const auto writing = call.request.method == "DELETE" ? io.del(call.key, for_delete(put))
+                                                         : io.put(call.key, call.request.body, put);
+    const auto stored = co_await writing;
+    co_return response_to(stored, true);
 }
 
 }  // namespace
 
+nlohmann::ordered_json key_fields(const std::string& key, const Got& got) {
+    auto object = got_fields(key, got);
+    const Values values = got.values();
+    for (std::size_t at = 0; at < values.size(); ++at) {
+        auto& one = values.size() == 1 ? object : object["values"][at];
+        one["wall_ms"] = values[at]->wall_ms;
+        if (const std::int64_t ends_ms = values[at]->ends_ms; ends_ms != 0) {
+            one["ttl"] =
+                static_cast<double>(std::max<std::int64_t>(ends_ms - wall_now_ms(), 1)) / 1000;
+        }
+    }
+    return object;
+}
+
 void get_key(Call& call) {
-    call.client.get_async(call.key, {.r = call.given.r},
-                          [key = call.key, reply = call.reply](const Result<Got>& got) {
-                              reply.send(response_to(key, got));
+    // No validator can match an If-Range, which then asks for the whole value.
+    auto range = call.request.header("If-Range") ? std::nullopt : call.request.header("Range");
+    call.client.get_async(call.key, {.r = call.given.r, .timeout = call.given.timeout},
+                          [key = call.key, resolve = call.given.resolve, range,
+                           reply = call.reply](const Result<Got>& got) {
+                              Response response = response_to(key, resolve, got);
+                              reply.send(range && response.status == 200 ? part_of(response, *range)
+                                                                         : std::move(response));
                           });
 }
 
@@ -127,15 +157,8 @@ void write_key(Call& call) {
     }
     const bool deletes = call.request.method == "DELETE";
     if (options->if_absent || call.request.header("If-Match")) {
-        // Whether the key is consistent may take a request to find out.
-        return call.reply.from_thread([call, deletes, put = *options](Stream&) {
-            if (const auto allowed = call.client.require_consistent(call.key); !allowed) {
-                return error_response(allowed.error());
-            }
-            return response_to(deletes ? call.client.del(call.key, for_delete(put))
-                                       : call.client.put(call.key, call.request.body, put),
-                               true);
-        });
+        answer_in_steps(call, std::bind_front(write_if, *options));
+        return;
     }
     const auto done = [reply = call.reply](const Result<Stored>& stored) {
         reply.send(response_to(stored, false));
@@ -151,44 +174,26 @@ void add_to_counter(Call& call) {
             {Code::bad_request, "a counter takes no body; write /counters/KEY?by=N"}));
     }
     call.client.add_async(std::move(call.key), call.given.by,
-                          {.w = call.given.w, .ttl = call.given.ttl},
+                          {.w = call.given.w, .ttl = call.given.ttl, .timeout = call.given.timeout},
                           [reply = call.reply](const Result<Added>& added) {
                               reply.send(added ? json_response(200, {{"total", added->total}})
                                                : error_response(added.error()));
                           });
 }
 
-void list_keys(Call& call) {
-    call.reply.from_thread([&client = call.client, given = call.given](Stream& stream) {
-        constexpr std::size_t piece_bytes = 64U << 10;
-        std::string lines;
-        Scan scan = client.scan(given.prefix, {.values = given.values});
-        for (const Result<Scanned>& found : scan) {
-            if (!found) {
-                return error_response(found.error());
-            }
-            nlohmann::ordered_json object;
-            if (given.values) {
-                object = got_fields(found->key, found->got);
-            } else {
-                put_bytes(object, "key", found->key);
-            }
-            lines += dumped(object) + "\n";
-            if ((lines.size() >= piece_bytes || !scan.is_ready()) &&
-                !stream.write(std::exchange(lines, {}))) {
-                return error_response({Code::busy, "dyn-http is stopping"});
-            }
-        }
-        return Response{200, {{"Content-Type", "application/x-ndjson"}}};
-    });
-}
-
-void watch_keys(Call& call) {
-    call.reply.from_thread([options = call.client.options(), given = call.given](Stream& stream) {
-        auto watch = Watch::open(
-            options, {.prefix = given.prefix, .since = given.since, .current = given.current});
-        return watch ? follow(*watch, stream) : error_response(watch.error());
-    });
+void touch_key(Call& call) {
+    const Parameters& given = call.given;
+    if (!call.request.body.empty() || given.persist == (given.ttl.count() > 0)) {
+        return call.reply.send(error_response(
+            {Code::bad_request, "write /touch/KEY?ttl=30m or /touch/KEY?persist, without a body"}));
+    }
+    call.client.touch_async(std::move(call.key), given.ttl, {given.w, given.timeout},
+                            [reply = call.reply](const Result<bool>& found) {
+                                if (!found) {
+                                    return reply.send(error_response(found.error()));
+                                }
+                                reply.send(*found ? Response{204} : absent_response());
+                            });
 }
 
 }  // namespace dynamo::cli::http

@@ -3,8 +3,10 @@
 #include <fmt/format.h>
 #include <strings.h>
 
+#include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "cli/common/args/app.h"
 #include "cli/common/io/output.h"
 
 namespace dynamo::cli::http {
@@ -98,6 +100,35 @@ Result<void> take_target(std::string_view target, Request& request) {
 
 Response json_response(int status, const nlohmann::ordered_json& object) {
     return {status, {{"Content-Type", "application/json"}}, dumped(object) + "\n"};
+}
+
+Response part_of(Response whole, const std::string& range) {
+    constexpr std::string_view unit = "bytes=";
+    const std::uint64_t size = whole.body.size();
+    const std::size_t dash = range.find('-');
+    std::uint64_t first = 0;
+    std::uint64_t end = 0;
+    if (::strncasecmp(range.c_str(), "bytes=", unit.size()) == 0 && dash != std::string::npos) {
+        const auto from =
+            number_from_text(range.substr(unit.size(), dash - unit.size()), INT64_MAX);
+        const auto to = number_from_text(range.substr(dash + 1), INT64_MAX);
+        if (from && (to || dash + 1 == range.size())) {
+            first = *from;
+            end = std::min(to.value_or(size) + 1, size);
+        } else if (to && dash == unit.size()) {
+            first = size - std::min(*to, size);
+            end = size;
+        }
+    }
+    if (first >= end) {
+        whole = error_response(
+            {Code::bad_request, "ask for one range within the value, such as bytes=0-99"}, 416);
+        whole.headers.emplace_back("Content-Range", fmt::format("bytes */{}", size));
+        return whole;
+    }
+    whole.headers.emplace_back("Content-Range",
+                               fmt::format("bytes {}-{}/{}", first, end - 1, size));
+    return {206, std::move(whole.headers), whole.body.substr(first, end - first)};
 }
 
 Response error_response(const Error& error, int status) {

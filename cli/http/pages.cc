@@ -6,15 +6,29 @@
 #include "cli/http/routes.h"
 #include "cli/ring/report.h"
 #include "cli/stats/prometheus.h"
+#include "libdynamo/os/thread_pool.h"
 
 namespace dynamo::cli::http {
 namespace {
 
 void with_admin(const Call& call, std::function<Response(Admin&)> page) {
-    call.reply.from_thread([options = call.client.options(), page = std::move(page)](Stream&) {
-        auto admin = Admin::open(options);
-        return admin ? page(*admin) : error_response(admin.error());
-    });
+    ThreadPool& pool = per_process([] { return ThreadPool(16); });
+    const auto started =
+        pool.run([options = call.client.options(), page = std::move(page), reply = call.reply] {
+            reply.send([&] {
+                auto admin = Admin::open(options);
+                return admin ? page(*admin) : error_response(admin.error());
+            }());
+        });
+    if (!started) {
+        call.reply.send(error_response(started.error()));
+    }
+}
+
+std::string with_links(std::string page) {
+    return page.insert(
+        page.find("</header>"),
+        R"(<p><a href="metrics">metrics</a> · <a href="openapi.json">openapi.json</a></p>)");
 }
 
 }  // namespace
@@ -57,12 +71,16 @@ void show_metrics(Call& call) {
     });
 }
 
+void show_description(Call& call) {
+    call.reply.send({200, {{"Content-Type", "application/json"}}, openapi_text()});
+}
+
 void show_report(Call& call) {
     with_admin(call, [](Admin& admin) {
         const auto report = ask_report(admin);
         Response response = report ? Response{200,
                                               {{"Content-Type", "text/html; charset=utf-8"}},
-                                              report_html(*report)}
+                                              with_links(report_html(*report))}
                                    : error_response(report.error());
         response.headers.emplace_back("Refresh", "5");
         response.headers.emplace_back(

@@ -25,17 +25,23 @@ struct Route {
 };
 
 constexpr std::array routes = {
-    Route{"GET", "/keys/", "r", get_key},
-    Route{"HEAD", "/keys/", "r", get_key},
-    Route{"PUT", "/keys/", "r,w,ttl,blind,overwrite", write_key},
-    Route{"DELETE", "/keys/", "r,w", write_key},
-    Route{"POST", "/counters/", "by,w,ttl", add_to_counter},
-    Route{"GET", "/keys", "prefix,values", list_keys},
-    Route{"GET", "/watch", "prefix,since,current", watch_keys},
+    Route{"GET", "/keys/", "r,resolve,timeout", get_key},
+    Route{"HEAD", "/keys/", "r,resolve,timeout", get_key},
+    Route{"PUT", "/keys/", "r,w,ttl,blind,overwrite,timeout", write_key},
+    Route{"DELETE", "/keys/", "r,w,timeout", write_key},
+    Route{"POST", "/counters/", "by,w,ttl,timeout", add_to_counter},
+    Route{"POST", "/touch/", "ttl,persist,w,timeout", touch_key},
+    Route{"POST", "/batch", "r,w,overwrite,timeout", run_batch},
+    Route{"GET", "/keys", "prefix,values,timeout", list_keys},
+    Route{"GET", "/watch", "prefix,since,current,timeout", watch_keys},
     Route{"GET", "/health", "degraded", show_health},
     Route{"HEAD", "/health", "degraded", show_health},
     Route{"GET", "/metrics", "", show_metrics},
+    Route{"HEAD", "/metrics", "", show_metrics},
+    Route{"GET", "/openapi.json", "", show_description},
+    Route{"HEAD", "/openapi.json", "", show_description},
     Route{"GET", "/", "", show_report},
+    Route{"HEAD", "/", "", show_report},
 };
 
 template <typename T, typename Parsed>
@@ -56,6 +62,14 @@ Result<void> take_parameter(const std::string& name, const std::string& text, Pa
     if (name == "ttl") {
         return assign(given.ttl, ttl_from_text(text));
     }
+    if (name == "timeout") {
+        return assign(given.timeout, duration_from_text(text));
+    }
+    if (name == "resolve") {
+        given.resolve = text;
+        return text == "newest" || text == "fail" ? Result<void>()
+                                                  : fail(Code::bad_request, "write newest or fail");
+    }
     if (name == "by") {
         return assign(given.by, whole_number(text));
     }
@@ -68,6 +82,7 @@ Result<void> take_parameter(const std::string& name, const std::string& text, Pa
     }
     bool& flag = name == "blind"       ? given.blind
                  : name == "overwrite" ? given.overwrite
+                 : name == "persist"   ? given.persist
                  : name == "values"    ? given.values
                  : name == "current"   ? given.current
                                        : given.degraded;
@@ -103,9 +118,10 @@ Response no_route(const Request& request) {
     }
     // Not 404, which a caller would take for an absent key.
     if (methods.empty()) {
-        return error_response({Code::bad_request,
-                               "unknown path; there are /keys/KEY, /keys, /counters/KEY, /watch, "
-                               "/health, /metrics and /"});
+        return error_response(
+            {Code::bad_request,
+             "unknown path; there are /keys/KEY, /keys, /counters/KEY, /touch/KEY, /batch, /watch, "
+             "/health, /metrics, /openapi.json and /"});
     }
     const std::string allowed = fmt::format("{}", fmt::join(methods, ", "));
     Response response = error_response({Code::bad_request, "this path takes " + allowed}, 405);
@@ -113,31 +129,62 @@ Response no_route(const Request& request) {
     return response;
 }
 
+Result<void> check_headers(const Route& found, const Request& request) {
+    if (found.answer != write_key &&
+        (request.header("If-Match") || request.header("If-None-Match"))) {
+        return fail(
+            Code::bad_request,
+            "If-Match and If-None-Match are for PUT and DELETE of strongly consistent keys");
+    }
+    if (found.method == "POST" && request.header("Dynamo-Context")) {
+        return fail(Code::bad_request, "Dynamo-Context is for PUT and DELETE");
+    }
+    if (found.answer != get_key && request.header("Range")) {
+        return fail(Code::bad_request, "Range is for the GET of a value");
+    }
+    return {};
+}
+
+async::Task<> send_result(const Call& call, const Steps& steps, async::Io& io) {
+    Response response = co_await steps(call, io);
+    call.reply.send(std::move(response));
+    co_return {};
+}
+
 }  // namespace
 
-void route(SharedClient& client, bool is_read_only, Request request, Reply reply) {
+async::Cancel answer_in_steps(const Call& call, Steps steps) {
+    const auto spawned =
+        async::spawn(call.client, std::bind_front(send_result, call, std::move(steps)));
+    if (!spawned) {
+        call.reply.send(error_response(spawned.error()));
+    }
+    return spawned.value_or(nullptr);
+}
+
+Response read_only_response() {
+    return error_response({Code::not_permitted, "dyn-http runs with --read-only"}, 403);
+}
+
+void route(SharedClient& client, bool is_read_only, Request request, const Reply& reply) {
     const auto* const found = std::ranges::find_if(routes, [&request](const Route& one) {
         return one.method == request.method && one.matches(request.path);
     });
     if (found == routes.end()) {
         return reply.send(no_route(request));
     }
-    if (is_read_only && found->writes()) {
-        return reply.send(
-            error_response({Code::not_permitted, "dyn-http runs with --read-only"}, 403));
+    if (is_read_only && found->writes() && found->answer != run_batch) {
+        return reply.send(read_only_response());
     }
     auto given = parameters_of(*found, request);
     if (!given) {
         return reply.send(error_response(given.error()));
     }
-    if (found->answer != write_key &&
-        (request.header("If-Match") || request.header("If-None-Match"))) {
-        return reply.send(error_response(
-            {Code::bad_request,
-             "If-Match and If-None-Match are for PUT and DELETE of strongly consistent keys"}));
+    if (const auto fits = check_headers(*found, request); !fits) {
+        return reply.send(error_response(fits.error()));
     }
     std::string key = request.path.substr(found->path.size());
-    Call call{client, std::move(request), std::move(key), std::move(*given), reply};
+    Call call{client, std::move(request), std::move(key), std::move(*given), reply, is_read_only};
     found->answer(call);
 }
 

@@ -1,65 +1,48 @@
-// Serves HTTP with libevent, and bounds what callers can make it hold.
+// Serves HTTP over libevent, and bounds what callers can make it hold.
 //
-// Threads: the handler runs in the thread of run(); any thread may answer
+// Threads: the handler and all callbacks run in the thread of serve(); any thread may answer
 #pragma once
 
 #include <chrono>
+#include <cstdint>
 #include <functional>
 #include <memory>
 
 #include "cli/http/listener.h"
-
-struct evhttp_request;
 
 namespace dynamo::cli::http {
 
 struct Limits {
     std::size_t body_bytes = 1U << 20;
     unsigned connections = 512;
-    /// To send a request, and to read a response or a piece of a stream.
+    /// To be idle, to send a request, and to read a response or a piece of a stream.
     std::chrono::milliseconds caller_time{30000};
+    bool logs_requests = false;
 };
 
-class Server;
-struct Flow;
+struct Mailbox;
 
-/// Answers one request from a thread of its own: with one response, or with lines as they come.
-class Stream {
-  public:
-    /// `lines` are not empty. Waits until the piece before was sent. Returns false if the caller or
-    /// the server is gone.
-    bool write(std::string lines);
-    [[nodiscard]] bool is_wanted() const;
-    [[nodiscard]] bool has_begun() const { return has_begun_; }
-
-  private:
-    friend class Server;
-    Stream(Server& server, evhttp_request* request, std::shared_ptr<Flow> flow)
-        : server_(server), request_(request), flow_(std::move(flow)) {}
-    [[nodiscard]] bool await_sent() const;
-    Server& server_;
-    evhttp_request* request_;
-    std::shared_ptr<Flow> flow_;
-    bool has_begun_ = false;
-};
-
-/// Exactly one of its functions is called for each request.
+/// Answers one request: with one response, or with lines as they come.
 class Reply {
   public:
-    Reply(Server& server, evhttp_request* request) : server_(&server), request_(request) {}
+    Reply(std::shared_ptr<Mailbox> mailbox, std::uint64_t connection)
+        : mailbox_(std::move(mailbox)), connection_(connection) {}
+    /// Call it once, last. After lines it ends the stream: a response other than 200 becomes the
+    /// last line, and the connection is cut so that the caller notices.
     void send(Response response) const;
-    /// Only in the handler. Once `work` has written to the stream, a response other than 200
-    /// becomes its last line, and the connection is cut so that the caller notices.
-    void from_thread(std::function<Response(Stream&)> work) const;
+    /// `sent` gets false if the caller is gone, or the server is stopping.
+    void write(std::string lines, std::function<void(bool)> sent) const;
+    /// Only in the handler, for a stream without an end: says when nobody wants it any more.
+    void on_unwanted(std::function<void()> cancel) const;
 
   private:
-    Server* server_;
-    evhttp_request* request_;
+    std::shared_ptr<Mailbox> mailbox_;
+    std::uint64_t connection_;
 };
 
-using Handler = std::function<void(Request, Reply)>;
+using Handler = std::function<void(Request, const Reply&)>;
 
-/// Serves until interrupted(), and then until the requests that it has taken are answered.
+/// Serves until interrupted(), and then until the answers to what it has taken are sent.
 [[nodiscard]] Result<void> serve(const Listener& listener, const Limits& limits,
                                  const Handler& handler);
 

@@ -17,6 +17,7 @@
 #include "cli/common/io/terminal.h"
 #include "cli/common/kv/key_list.h"
 #include "cli/load/file_walk.h"
+#include "libdynamo/text/rule_commands.h"
 
 namespace dynamo::cli {
 namespace {
@@ -110,33 +111,36 @@ void Load::store(Client& client, const std::string& key, std::function<void(Resu
     if (!value) {
         return done(std::unexpected(value.error()));
     }
-    client.get_async(key, {},
-                     [this, &client, key, value = std::move(*value),
-                      done = std::move(done)](const Result<Got>& got) mutable {
-                         const bool is_lost = !got && got.error().code == Code::lost;
-                         if (!got && !is_lost) {
-                             return done(std::unexpected(got.error()));
-                         }
-                         const auto values = is_lost ? Values() : got->values();
-                         if (values.size() > 1) {
-                             return done(fail(Code::conflict, fmt::format("the key has {} siblings",
-                                                                          values.size())));
-                         }
-                         const bool is_same = values.size() == 1 && values.front()->value == value;
-                         if (is_same || wanted_.dry_run) {
-                             return done(is_same ? Fate::same : Fate::changed);
-                         }
-                         PutOptions options{.w = wanted_.w};
-                         if (!is_lost) {
-                             options.mode = PutMode::context;
-                             options.context = got->context;
-                         }
-                         client.put_async(key, std::move(value), options,
-                                          [done = std::move(done)](const Result<Stored>& stored) {
-                                              done(stored ? Result<Fate>(Fate::changed)
-                                                          : std::unexpected(stored.error()));
-                                          });
-                     });
+    client.get_async(
+        key, {},
+        [this, &client, key, value = std::move(*value),
+         done = std::move(done)](const Result<Got>& got) mutable {
+            const bool is_lost = !got && got.error().code == Code::lost;
+            if (!got && !is_lost) {
+                return done(std::unexpected(got.error()));
+            }
+            const auto values = is_lost ? Values() : got->values();
+            if (values.size() > 1) {
+                return done(fail(Code::conflict,
+                                 fmt::format("the key has {} siblings; merge them with dyn-merge",
+                                             values.size()) +
+                                     siblings_advice(key)));
+            }
+            const bool is_same = values.size() == 1 && values.front()->value == value;
+            if (is_same || wanted_.dry_run) {
+                return done(is_same ? Fate::same : Fate::changed);
+            }
+            PutOptions options{.w = wanted_.w};
+            if (!is_lost) {
+                options.mode = PutMode::context;
+                options.context = got->context;
+            }
+            client.put_async(
+                key, std::move(value), options,
+                [done = std::move(done)](const Result<Stored>& stored) {
+                    done(stored ? Result<Fate>(Fate::changed) : std::unexpected(stored.error()));
+                });
+        });
 }
 
 void Load::take(const std::string& key, const Result<Fate>& fate) {

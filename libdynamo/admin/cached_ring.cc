@@ -20,16 +20,35 @@ Result<RingState> to_state(Session::Completion&& completion) {
     return state;
 }
 
+void Client::Parts::with_ring(bool refresh, RingDone done) {
+    const bool is_current = view && view->number >= session.routes().number() &&
+                            steady_now() < view_at + options.ring_refresh;
+    if (is_current && !refresh) return done(view);
+    ring_waiters.push_back(std::move(done));
+    if (ring_waiters.size() == 1) fetch_ring(true);
+}
+
+void Client::Parts::fetch_ring(bool of_member) {
+    const wire::RingRequest request{.rules = true, .current = of_member, .replication = true};
+    submit(request, [this, of_member](Completion&& completion) {
+        auto state = to_state(std::move(completion));
+        if (!state && state.error().code == Code::not_joined && of_member) return fetch_ring(false);
+        if (state) {
+            view = std::make_shared<const RingView>(view_of(*state));
+            view_at = steady_now();
+            viewed_ring = std::move(*state);
+        }
+        for (const RingDone& done : std::exchange(ring_waiters, {}))
+            state ? done(view) : done(std::unexpected(state.error()));
+    });
+}
+
 Result<std::shared_ptr<const RingView>> Client::cached_ring(bool refresh) {
     const auto kept = parts();
-    const bool is_current = kept->view && kept->view->number >= kept->session.routes().number() &&
-                            steady_now() < kept->view_at + kept->options.ring_refresh;
-    if (is_current && !refresh) return kept->view;
-    const auto state = to_state(kept->ask_for_ring());
-    if (!state) return std::unexpected(state.error());
-    kept->view = std::make_shared<const RingView>(view_of(*state));
-    kept->view_at = steady_now();
-    return kept->view;
+    std::optional<Result<std::shared_ptr<const RingView>>> ring;
+    kept->with_ring(refresh, [&ring](const auto& answer) { ring = answer; });
+    while (!ring && !kept->ended) kept->poll(std::chrono::hours(1));
+    return ring.value_or(fail(Code::bad_request, "a callback destroyed the client"));
 }
 
 }  // namespace dynamo

@@ -41,6 +41,17 @@ Object without_history(Object object) {
     return object;
 }
 
+/// A touch leaves the clock as it is.
+bool is_touched(const Object& source, const Object& outline) {
+    Object merged = outline;
+    Object later = source;
+    for (Sibling& version : later.siblings) version.value.clear();
+    merge(merged, later);
+    return std::ranges::any_of(merged.siblings, [&](const Sibling& version) {
+        return std::ranges::count(outline.siblings, version) == 0;
+    });
+}
+
 }  // namespace
 
 void DumpRoot::add(std::string_view checksum) {
@@ -73,7 +84,8 @@ Result<std::string> DumpWriter::change(const DumpedKey& before, const KeyState& 
     const auto older = object_in(before.outline);
     const auto source = object_in(now);
     if (!older || !source) return std::unexpected(older ? source.error() : older.error());
-    const bool is_old = may_be_old && older->clock.covers(source->clock);
+    const bool is_old =
+        may_be_old && older->clock.covers(source->clock) && !is_touched(*source, *older);
     if ((!is_new || is_old) && (head_.is_incremental() || now.empty())) return "";
     const DumpedKey replaced = head_.is_incremental() ? before : DumpedKey{before.key};
     const bool forgets = !head_.is_incremental() && older->clock.size() > max_inherited_entries;

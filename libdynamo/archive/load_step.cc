@@ -101,10 +101,11 @@ Object replacement(const Object& held, Object given, const LoadTarget& target) {
     given.clock = with_subtotals(std::move(given.clock), dropped);
     // The two clusters can have made different bases with one dot.
     Object before = held;
-    const bool collides =
-        std::erase_if(before.siblings, [&](const Sibling& one) {
-            return has_dot(given, one.dot) && std::ranges::count(given.siblings, one) == 0;
-        }) > 0;
+    const bool collides = std::erase_if(before.siblings, [&](const Sibling& one) {
+                              const auto same =
+                                  std::ranges::find(given.siblings, one.dot, &Sibling::dot);
+                              return same != given.siblings.end() && contradicts(*same, one);
+                          }) > 0;
     const Readable wanted = readable(given, target);
     const Object merged = joined_objects(held, given);
     const auto is_harmless = [&](const Sibling& one) {

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "libdynamo/os/thread_pool.h"
+
 // NOLINTNEXTLINE(readability-identifier-naming): dynamo.h names it
 struct dynamo_queue {
     std::shared_ptr<dynamo::c::ReadyFutures> ready = std::make_shared<dynamo::c::ReadyFutures>();
@@ -27,10 +29,45 @@ dynamo_bytes bytes_in(dynamo_future* future, std::string Answer::* field) {
                   : dynamo_bytes{"", 0};
 }
 
+Result<std::string> abandoned() { return fail(Code::cancelled, "the update was cancelled"); }
+
+void run_job(dynamo_future& future, std::unique_lock<std::mutex>& lock) {
+    if (auto job = std::exchange(future.job, nullptr)) {
+        lock.unlock();
+        std::exchange(job, nullptr)();
+        lock.lock();
+    }
+}
+
 }  // namespace
 
-void complete(const Future& future, Result<Answer> answer) {
+Result<void> offer_job(const Future& future, std::function<void()> job) {
+    const std::scoped_lock lock(future->mutex);
+    if (!future->has_waiter) {
+        // The caller may be about to wait.
+        const auto until = std::chrono::steady_clock::now() + std::chrono::milliseconds(50);
+        auto started = per_process([] { return ThreadPool(32); }).run([future, until] {
+            std::unique_lock own(future->mutex);
+            future->ready.wait_until(own, until, [&] { return future->is_polled || !future->job; });
+            if (!future->has_waiter) run_job(*future, own);
+        });
+        if (!started) return started;
+    }
+    future->job = std::move(job);
+    future->ready.notify_all();
+    return {};
+}
+
+Continuation take_continuation(dynamo_future& future) {
+    const std::scoped_lock lock(future.mutex);
+    return std::exchange(future.go_on, nullptr);
+}
+
+void complete(const Future& future, Result<Answer> answer, Continuation go_on) {
     std::unique_lock lock(future->mutex);
+    if (!future->is_abandoned) future->go_on = std::exchange(go_on, nullptr);
+    if (go_on) answer = std::unexpected(abandoned().error());
+    const auto unrun = std::exchange(future->job, nullptr);
     future->answer = std::move(answer);
     const auto cancel = std::exchange(future->cancel, nullptr);
     const auto queue = std::exchange(future->queue, nullptr);
@@ -38,6 +75,7 @@ void complete(const Future& future, Result<Answer> answer) {
     lock.unlock();
     future->ready.notify_all();
     if (queue) enter(*queue, future);
+    if (go_on) go_on(nullptr, abandoned());
 }
 
 const Result<Answer>& answer_of(dynamo_future* future) {
@@ -67,30 +105,46 @@ int dynamo_wait(dynamo_future* future, int64_t timeout_ms) {
     const auto is_ready = [future] { return future->is_ready.load(); };
     constexpr int64_t year_ms = 365LL * 24 * 3600 * 1000;
     std::unique_lock lock(future->mutex);
-    if (timeout_ms < 0 || timeout_ms > year_ms)
-        future->ready.wait(lock, is_ready);
-    else
-        future->ready.wait_for(lock, std::chrono::milliseconds(timeout_ms), is_ready);
-    return is_ready() ? 1 : 0;
+    if (timeout_ms >= 0 && timeout_ms <= year_ms) {
+        future->is_polled = true;
+        return timeout_ms > 0 &&
+                       future->ready.wait_for(lock, std::chrono::milliseconds(timeout_ms), is_ready)
+                   ? 1
+                   : 0;
+    }
+    for (future->has_waiter = true; !is_ready(); dynamo::c::run_job(*future, lock))
+        future->ready.wait(lock, [&] { return is_ready() || future->job; });
+    return 1;
 }
 
 void dynamo_cancel(dynamo_future* future) {
     if (!is_usable(future)) return;
-    future->is_cancelled = true;
     std::unique_lock lock(future->mutex);
     const auto cancel = std::exchange(future->cancel, nullptr);
     lock.unlock();
     if (cancel) cancel();
 }
 
+void dynamo_abandon(dynamo_future* future) {
+    if (!is_usable(future) || future->is_abandoned.exchange(true)) return;
+    dynamo_cancel(future);
+    if (const auto go_on = dynamo::c::take_continuation(*future))
+        go_on(nullptr, dynamo::c::abandoned());
+    if (future->held) future->held->release([](const auto&) {});
+}
+
+int dynamo_wants_value(dynamo_future* step) {
+    if (!answer_of(step) || !is_usable(step)) return 0;
+    const std::scoped_lock lock(step->mutex);
+    return step->go_on ? 1 : 0;
+}
+
 void dynamo_free(dynamo_future* future) {
     if (!is_usable(future)) return;
-    if (!future->is_ready && !future->goes_on_when_freed) dynamo_cancel(future);
-    // Another thread may still refer to the future, and the program may end before it does.
-    if (future->is_ready && future->answer && future->answer->held) {
-        const std::scoped_lock lock(future->answer->held->mutex);
-        future->answer->held->lock.reset();
-    }
+    // The program may end right after this.
+    if (future->held && future->is_ready && !future->is_abandoned)
+        static_cast<void>(future->held->release());
+    if (!future->goes_on_when_freed) dynamo_abandon(future);
     dynamo::c::Future last;
     const std::scoped_lock calls(future->calls);
     const std::scoped_lock lock(future->mutex);
@@ -120,8 +174,18 @@ size_t dynamo_count(dynamo_future* future) {
 
 dynamo_bytes dynamo_value(dynamo_future* future, size_t index) {
     if (index >= dynamo_count(future)) return {"", 0};
-    const std::string& value = future->answer->values[index];
+    const std::string& value = future->answer->values[index].value;
     return {value.c_str(), value.size()};
+}
+
+int64_t dynamo_timestamp_ms(dynamo_future* future, size_t index) {
+    return index < dynamo_count(future) ? future->answer->values[index].wall_ms : 0;
+}
+
+int64_t dynamo_ttl_ms(dynamo_future* future, size_t index) {
+    const int64_t ends_ms =
+        index < dynamo_count(future) ? future->answer->values[index].ends_ms : 0;
+    return ends_ms == 0 ? 0 : std::max<int64_t>(ends_ms - dynamo::wall_now_ms(), 1);
 }
 
 dynamo_bytes dynamo_context(dynamo_future* future) { return bytes_in(future, &Answer::context); }
@@ -138,6 +202,12 @@ const char* dynamo_code_name(dynamo_error code) {
     return name_of(static_cast<dynamo::Code>(code)).data();
 }
 
+int dynamo_is_retryable(dynamo_error code) {
+    return is_retryable(static_cast<dynamo::Code>(code)) ? 1 : 0;
+}
+
+const char* dynamo_version() { return DYNAMO_VERSION; }
+
 dynamo_queue* dynamo_queue_open() {
     try {
         auto queue = std::make_unique<dynamo_queue>();
@@ -152,6 +222,7 @@ int dynamo_queue_fd(const dynamo_queue* queue) { return queue->ready->wakeup.des
 void dynamo_notify(dynamo_future* future, dynamo_queue* queue) {
     if (!is_usable(future)) return;
     const std::scoped_lock lock(future->mutex);
+    future->is_polled = true;
     if (future->is_ready)
         dynamo::c::enter(*queue->ready, future->self);
     else

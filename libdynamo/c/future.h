@@ -13,26 +13,19 @@
 #include <vector>
 
 #include "dynamo.h"
-#include "dynamo/lock.h"
 #include "libdynamo/os/threads.h"
 #include "libdynamo/os/wakeup.h"
+#include "libdynamo/recipes/held_lock.h"
 
 namespace dynamo::c {
 
-/// A lock that one thread may release while others ask about it.
-struct HeldLock {
-    std::mutex mutex;
-    std::optional<Lock> lock;
-};
-
 /// All that any call can give.
 struct Answer {
-    std::vector<std::string> values = {};
+    std::vector<Version> values = {};
     std::string context = {};
     std::string key = {};
     std::string token = {};
     std::int64_t number = 0;
-    std::shared_ptr<HeldLock> held = {};
 };
 
 using Future = std::shared_ptr<dynamo_future>;
@@ -43,8 +36,14 @@ struct ReadyFutures {
     Wakeup wakeup;
 };
 
+/// Gives an update its new value, and the future for its next step, if there is one.
+using Continuation = std::function<void(const Future& next, Result<std::string> value)>;
+
 /// Makes the future ready.
-void complete(const Future& future, Result<Answer> answer);
+void complete(const Future& future, Result<Answer> answer, Continuation go_on = {});
+[[nodiscard]] Continuation take_continuation(dynamo_future& future);
+/// Has a function of the program run: by the thread that waits for the future, or else by a pool.
+[[nodiscard]] Result<void> offer_job(const Future& future, std::function<void()> job);
 /// Waits for it.
 [[nodiscard]] const Result<Answer>& answer_of(dynamo_future* future);
 
@@ -58,8 +57,9 @@ template <typename Begin>
 struct dynamo_future {
     const unsigned generation = dynamo::fork_generation();
     std::atomic<bool> is_ready{false};
-    std::atomic<bool> is_cancelled{false};
-    dynamo::Result<dynamo::c::Answer> answer;  ///< does not change once it is ready
+    std::atomic<bool> is_abandoned{false};
+    std::shared_ptr<dynamo::recipes::HeldLock> held;  ///< set before the program has it
+    dynamo::Result<dynamo::c::Answer> answer;         ///< does not change once it is ready
 
     /// Held while a function of the program runs.
     std::recursive_mutex calls;
@@ -69,6 +69,10 @@ struct dynamo_future {
     std::condition_variable ready;
     dynamo::c::Future self;  ///< the program's reference
     std::function<void()> cancel;
+    dynamo::c::Continuation go_on;
+    std::function<void()> job;
+    bool has_waiter = false;  ///< without a time limit
+    bool is_polled = false;   ///< so no such waiter may come
     bool goes_on_when_freed = false;
     std::shared_ptr<dynamo::c::ReadyFutures> queue;
 

@@ -11,6 +11,13 @@ void Backlog::add(Request request) {
     requests_.push_back(std::move(request));
 }
 
+void Backlog::move_to_front(RequestId id) {
+    if (requests_.empty() || requests_.back().id != id) return;
+    requests_.back().is_urgent = true;
+    requests_.push_front(std::move(requests_.back()));
+    requests_.pop_back();
+}
+
 Backlog::Request Backlog::take_first() {
     Request first = std::move(requests_.front());
     requests_.pop_front();

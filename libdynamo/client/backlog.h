@@ -27,9 +27,13 @@ class Backlog {
         std::size_t bytes = 0;
         Instant since;
         Instant deadline = Instant::max();
+        bool is_urgent = false;
     };
 
     void add(Request request);
+    /// Does nothing unless it was added last.
+    void move_to_front(RequestId id);
+    [[nodiscard]] bool is_first_urgent() const { return requests_.front().is_urgent; }
     /// Takes the oldest one; there is one.
     [[nodiscard]] Request take_first();
     [[nodiscard]] std::vector<Request> take_if(const std::function<bool(const Request&)>& is_meant);

@@ -193,6 +193,22 @@ Result<T> wait_for(const std::shared_ptr<Parts>& parts, std::optional<Result<T>>
     return *std::move(answer);
 }
 
+/// `submit` makes the request for one item.
+template <typename T, typename Parts>
+// NOLINTNEXTLINE(performance-unnecessary-value-param): a callback may destroy the client
+std::vector<Result<T>> wait_for_each(std::shared_ptr<Parts> kept, const auto& items, auto submit) {
+    std::vector<Result<T>> answers(items.size(),
+                                   fail(Code::bad_request, "a callback destroyed the client"));
+    std::size_t left = items.size();
+    for (std::size_t at = 0; at < items.size() && !kept->ended; ++at)
+        submit(items[at], [&answer = answers[at], &left](Result<T> result) {
+            answer = std::move(result);
+            --left;
+        });
+    while (left > 0 && !kept->ended) kept->poll(std::chrono::hours(1));
+    return answers;
+}
+
 }  // namespace
 
 Client::Client(std::shared_ptr<Parts> parts) : parts_(std::move(parts)) {}
@@ -341,17 +357,42 @@ Result<Merged> Client::merge(std::string_view key, const KeyState& state, unsign
 
 std::vector<Result<Got>> Client::get_all(const std::vector<std::string>& keys,
                                          const GetOptions& options) {
-    const auto kept = parts();
-    std::vector<Result<Got>> answers(keys.size(),
-                                     fail(Code::bad_request, "a callback destroyed the client"));
-    std::size_t left = keys.size();
-    for (std::size_t at = 0; at < keys.size() && !kept->ended; ++at)
-        get_async(keys[at], options, [&answer = answers[at], &left](Result<Got> got) {
-            answer = std::move(got);
-            --left;
-        });
-    while (left > 0 && !kept->ended) kept->poll(std::chrono::hours(1));
-    return answers;
+    return wait_for_each<Got>(parts(), keys, [&](const std::string& key, auto done) {
+        get_async(key, options, std::move(done));
+    });
+}
+
+std::vector<Result<Stored>> Client::put_all(const KeyValues& pairs, const PutOptions& options) {
+    return wait_for_each<Stored>(parts(), pairs, [&](const auto& pair, auto done) {
+        put_async(pair.first, pair.second, options, std::move(done));
+    });
+}
+
+std::vector<Result<Stored>> Client::del_all(const std::vector<std::string>& keys,
+                                            const DelOptions& options) {
+    return wait_for_each<Stored>(parts(), keys, [&](const std::string& key, auto done) {
+        del_async(key, options, std::move(done));
+    });
+}
+
+void Client::touch_async(std::string key, std::chrono::milliseconds ttl,
+                         const TouchOptions& options, std::function<void(Result<bool>)> done) {
+    Result<wire::ClientRequest> request =
+        wire::TouchRequest{std::move(key), static_cast<std::uint64_t>(ttl.count()), options.w};
+    if (ttl.count() < 0) request = fail(Code::bad_request, "the time to live is negative");
+    enqueue(parts(), std::move(request), options.timeout,
+            [done = std::move(done)](Session::Completion&& completion) {
+                const auto reply = reply_as<wire::TouchReply>(std::move(completion));
+                done(reply ? Result<bool>(reply->existed) : std::unexpected(reply.error()));
+            });
+}
+
+Result<bool> Client::touch(std::string_view key, std::chrono::milliseconds ttl,
+                           const TouchOptions& options) {
+    std::optional<Result<bool>> answer;
+    touch_async(std::string(key), ttl, options,
+                [&answer](Result<bool> result) { answer.emplace(std::move(result)); });
+    return wait_for(parts(), answer);
 }
 
 const ClientOptions& Client::options() const { return parts()->options; }

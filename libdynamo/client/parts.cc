@@ -76,7 +76,9 @@ void Client::Parts::enqueue(Result<wire::ClientRequest> request, std::chrono::mi
 
 void Client::Parts::admit() {
     const auto has_room = [this] {
+        // Requests to a paused node may fill the window.
         return options.window == 0 ||
+               (backlog.is_first_urgent() && window_requests / 2 < options.window) ||
                (window_requests < options.window && window_bytes < max_window_bytes);
     };
     if (backlog.size() == 0) return;
@@ -174,6 +176,16 @@ void Client::Parts::submit(wire::ClientRequest request, Done done, const std::st
     callers.emplace(ticket, Caller{std::move(done)});
 }
 
+void Client::Parts::ask_feed(const std::string& address, wire::WatchRequest request,
+                             FeedPolls::Done done) {
+    submit(
+        std::move(request),
+        [done = std::move(done)](Completion&& completion) {
+            done(reply_as<wire::WatchReply>(std::move(completion)));
+        },
+        address);
+}
+
 void Client::Parts::end() {
     ended = true;
     // The callbacks may own objects that own this client.
@@ -263,7 +275,8 @@ void Client::Parts::poll(Duration wait) {
     notice_fork();
     flush();
     const Instant before = steady_now();
-    const Instant until = std::min({before + wait, session.wake_at(), backlog.due_at()});
+    const Instant until =
+        std::min({before + wait, session.wake_at(), backlog.due_at(), alarms.first()});
     std::vector<Channel::Event> events;
     channel.wait(ready.empty() ? std::max(until - before, Duration{0}) : Duration{0}, events);
     const Instant after = steady_now();
@@ -271,6 +284,7 @@ void Client::Parts::poll(Duration wait) {
     session.tick(after);
     flush();
     deliver();
+    alarms.ring(after);
     // Sends requests that the callbacks have submitted, without waiting for the next poll.
     flush();
     if (loop) arm_loop();
@@ -308,6 +322,7 @@ void Client::Parts::on_closed(EndpointIndex endpoint, const std::string& reason,
 }
 
 void Client::Parts::flush() {
+    if (feeds.has_unsent()) feeds.flush(steady_now(), session.routes().number());
     for (admit(); !session.outbox().empty(); admit()) {
         std::swap(taken, session.outbox());
         for (auto& completion : taken.completions) finish(std::move(completion));

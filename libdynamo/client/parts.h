@@ -5,6 +5,7 @@
 
 #include <deque>
 #include <functional>
+#include <list>
 #include <set>
 #include <span>
 #include <string>
@@ -12,6 +13,7 @@
 
 #include "dynamo/admin.h"
 #include "dynamo/client.h"
+#include "libdynamo/client/alarms.h"
 #include "libdynamo/client/backlog.h"
 #include "libdynamo/client/channel/channel.h"
 #include "libdynamo/client/session/session.h"
@@ -19,9 +21,12 @@
 #include "libdynamo/os/entropy.h"
 #include "libdynamo/os/poll_set.h"
 #include "libdynamo/os/threads.h"
+#include "libdynamo/watch/feed_polls.h"
 
 namespace dynamo {
 
+class ClientIo;
+class SharedClient;
 struct Listed;
 struct ListingPlace;
 
@@ -69,6 +74,14 @@ struct Client::Parts : std::enable_shared_from_this<Parts> {
 
     /// Asks a member for the ring. If none answers, takes the last one that a removed node knows.
     [[nodiscard]] Completion ask_for_ring();
+
+    /// Calls back with the ring; at once if `view` will do. Callers share one request.
+    using RingDone = std::function<void(const Result<std::shared_ptr<const RingView>>&)>;
+    void with_ring(bool refresh, RingDone done);
+    void fetch_ring(bool of_member);
+    /// Half of a request's time is over before the session suspects that a node is down.
+    [[nodiscard]] Duration long_poll() const { return Duration(options.timeout) * 2 / 5; }
+    void ask_feed(const std::string& address, wire::WatchRequest request, FeedPolls::Done done);
 
     /// Stages a change, and waits until the members that are up know it: the next call may go to
     /// any of them. Returns the number of staged changes.
@@ -136,9 +149,24 @@ struct Client::Parts : std::enable_shared_from_this<Parts> {
     bool loop_is_woken = false;
     std::shared_ptr<const RingView> view;  ///< for Client::cached_ring()
     Instant view_at;
+    std::optional<RingState> viewed_ring;
+    std::vector<RingDone> ring_waiters;
+    Alarms alarms;
+    FeedPolls feeds{std::bind_front(&Parts::ask_feed, this)};
+    std::map<std::string, std::list<ClientIo*>> queues;  ///< async::Io::enter_queue
     /// Requests that the channel could not send; the event with the reason will follow.
     std::map<EndpointIndex, std::vector<std::uint64_t>> unsent;
     std::deque<std::pair<Done, Completion>> ready;  ///< to be called at the end of a poll
+};
+
+/// Lets the files of this folder into the installed classes.
+struct ClientAccess {
+    using Parts = Client::Parts;
+    [[nodiscard]] static Parts& parts(Client& client) { return *client.parts(); }
+    /// Never waits, so that a call can always be cancelled.
+    [[nodiscard]] static Result<void> post(const SharedClient& client,
+                                           std::function<void(Client&)> job);
+    [[nodiscard]] static Result<void> may_block(const SharedClient& client);
 };
 
 [[nodiscard]] inline std::unexpected<Error> no_descriptor() {

@@ -50,6 +50,7 @@ std::unexpected<Error> blocks_itself() {
 class SharedClient::Worker {
   public:
     using Job = std::function<void(Client&)>;
+    using Jobs = std::vector<std::pair<RequestId, Job>>;
 
     /// `options` have been checked.
     explicit Worker(const ClientOptions& options)
@@ -82,23 +83,23 @@ class SharedClient::Worker {
     [[nodiscard]] bool is_of_this_process() const { return generation_ == fork_generation(); }
     [[nodiscard]] bool is_this_thread() const { return thread_id_ == std::this_thread::get_id(); }
 
-    /// `job` submits exactly one request, so the client numbers them as this function does.
+    /// `job` submits exactly one request, which gets the number that is returned.
     RequestId submit(std::size_t bytes, Job job) {
         std::unique_lock lock(mutex_);
         if (!is_this_thread()) has_room_.wait(lock, [this] { return bytes_ <= max_inbox_bytes; });
         bytes_ += bytes + request_bytes;
         if (inbox_.empty()) wakeup_.wake();
-        inbox_.push_back(std::move(job));
-        return ++last_request_;
+        inbox_.emplace_back(++last_request_, std::move(job));
+        return last_request_;
     }
 
-    void cancel(RequestId request) {
+    void post(Job job) {
         const std::scoped_lock lock(mutex_);
-        wakeup_.wake();
-        inbox_.emplace_back([request](Client& client) { client.cancel(request); });
+        if (inbox_.empty()) wakeup_.wake();
+        inbox_.emplace_back(0, std::move(job));
     }
 
-    /// Runs a call of many steps in the caller's thread, so that it holds up no request.
+    /// Runs a listing in the caller's thread, so that it holds up no request.
     template <typename Call>
     auto with_lister(const Call& call) -> decltype(call(std::declval<Client&>())) {
         if (is_this_thread()) return blocks_itself();
@@ -110,9 +111,10 @@ class SharedClient::Worker {
     // The client's own queue is behind it.
     static constexpr std::size_t max_inbox_bytes = 4U << 20;
     static constexpr std::size_t request_bytes = 512;
+    static constexpr RequestId first_step_id = RequestId{1} << 63;
 
     /// Returns false when the last handle has ended, and no job came.
-    bool run_jobs(std::vector<Job>& jobs) {
+    bool run_jobs(Jobs& jobs) {
         bool ends = false;
         {
             const std::scoped_lock lock(mutex_);
@@ -123,7 +125,13 @@ class SharedClient::Worker {
         }
         // As in a callback, so that a full queue does not make the client poll.
         const SoleUser sole(client_.parts()->user);
-        for (const Job& job : jobs) job(client_);
+        RequestId& taken = client_.parts()->requests_taken;
+        for (const auto& [id, job] : jobs) {
+            // Nobody cancels the steps of longer calls by number, so theirs may repeat.
+            if (id != 0) taken = id - 1;
+            job(client_);
+            taken = first_step_id;
+        }
         jobs.clear();
         return !ends;
     }
@@ -131,7 +139,8 @@ class SharedClient::Worker {
     void work() {
         thread_id_ = std::this_thread::get_id();
         Client::Parts& parts = *client_.parts();
-        std::vector<Job> jobs;
+        Jobs jobs;
+        parts.requests_taken = first_step_id;
         while (run_jobs(jobs)) {
             client_.poll(std::chrono::hours(1));
             if (!parts.backlog.is_full()) continue;
@@ -140,7 +149,9 @@ class SharedClient::Worker {
             parts.channel.wake_on(wakeup_.descriptor());
         }
         parts.cancel(1, std::numeric_limits<RequestId>::max());
-        client_.run();
+        // Not until the long polls of watches that have ended return.
+        while (parts.window_requests > 0 || !parts.ready.empty())
+            client_.poll(std::chrono::hours(1));
         if (destroys_itself_) delete this;
     }
 
@@ -155,7 +166,7 @@ class SharedClient::Worker {
 
     std::mutex mutex_;
     std::condition_variable has_room_;
-    std::vector<Job> inbox_;
+    Jobs inbox_;
     std::size_t bytes_ = 0;
     RequestId last_request_ = 0;
     bool ends_ = false;
@@ -211,6 +222,14 @@ class SharedClient::Handle {
         Awaited<T> awaited(1);
         start(awaited.receiver(0));
         return std::move(awaited.wait().front());
+    }
+
+    template <typename T>
+    std::vector<Result<T>> wait_for_each(const auto& items, const auto& start) {
+        if (worker().is_this_thread()) return std::vector<Result<T>>(items.size(), blocks_itself());
+        Awaited<T> awaited(items.size());
+        for (std::size_t at = 0; at < items.size(); ++at) start(items[at], awaited.receiver(at));
+        return awaited.wait();
     }
 
     const ClientOptions options;
@@ -283,7 +302,9 @@ RequestId SharedClient::set_counter_async(std::string key, std::int64_t total,
         });
 }
 
-void SharedClient::cancel(RequestId request) { handle_->worker().cancel(request); }
+void SharedClient::cancel(RequestId request) {
+    handle_->worker().post([request](Client& client) { client.cancel(request); });
+}
 
 Result<Got> SharedClient::get(std::string_view key, const GetOptions& options) {
     return handle_->wait_for<Got>(
@@ -315,12 +336,38 @@ Result<Added> SharedClient::set_counter(std::string_view key, std::int64_t total
 
 std::vector<Result<Got>> SharedClient::get_all(const std::vector<std::string>& keys,
                                                const GetOptions& options) {
-    if (handle_->worker().is_this_thread())
-        return std::vector<Result<Got>>(keys.size(), blocks_itself());
-    Awaited<Got> awaited(keys.size());
-    for (std::size_t at = 0; at < keys.size(); ++at)
-        get_async(keys[at], options, awaited.receiver(at));
-    return awaited.wait();
+    return handle_->wait_for_each<Got>(
+        keys, [&](const std::string& key, auto done) { get_async(key, options, std::move(done)); });
+}
+
+std::vector<Result<Stored>> SharedClient::put_all(const KeyValues& pairs,
+                                                  const PutOptions& options) {
+    return handle_->wait_for_each<Stored>(pairs, [&](const auto& pair, auto done) {
+        put_async(pair.first, pair.second, options, std::move(done));
+    });
+}
+
+std::vector<Result<Stored>> SharedClient::del_all(const std::vector<std::string>& keys,
+                                                  const DelOptions& options) {
+    return handle_->wait_for_each<Stored>(
+        keys, [&](const std::string& key, auto done) { del_async(key, options, std::move(done)); });
+}
+
+RequestId SharedClient::touch_async(std::string key, std::chrono::milliseconds ttl,
+                                    const TouchOptions& options,
+                                    std::function<void(Result<bool>)> done) {
+    const std::size_t bytes = key.size();
+    return handle_->submit(
+        bytes, options, std::move(done),
+        [key = std::move(key), ttl](Client& client, const auto& given, auto finish) mutable {
+            client.touch_async(std::move(key), ttl, given, std::move(finish));
+        });
+}
+
+Result<bool> SharedClient::touch(std::string_view key, std::chrono::milliseconds ttl,
+                                 const TouchOptions& options) {
+    return handle_->wait_for<bool>(
+        [&](auto done) { touch_async(std::string(key), ttl, options, std::move(done)); });
 }
 
 Result<KeyPage> SharedClient::keys(const KeyQuery& query) {
@@ -328,8 +375,22 @@ Result<KeyPage> SharedClient::keys(const KeyQuery& query) {
 }
 
 Result<std::shared_ptr<const RingView>> SharedClient::cached_ring(bool refresh) {
-    return handle_->worker().with_lister(
-        [&](Client& client) { return client.cached_ring(refresh); });
+    return handle_->wait_for<std::shared_ptr<const RingView>>([&](const auto& done) {
+        const auto posted = ClientAccess::post(
+            *this, [=](Client& client) { client.parts()->with_ring(refresh, done); });
+        if (!posted) done(std::unexpected(posted.error()));
+    });
+}
+
+Result<void> ClientAccess::post(const SharedClient& client, std::function<void(Client&)> job) {
+    SharedClient::Worker& worker = client.handle_->worker();
+    if (worker.failure()) return std::unexpected(*worker.failure());
+    worker.post(std::move(job));
+    return {};
+}
+
+Result<void> ClientAccess::may_block(const SharedClient& client) {
+    return client.handle_->worker().is_this_thread() ? blocks_itself() : Result<void>();
 }
 
 }  // namespace dynamo

@@ -65,23 +65,26 @@ typedef enum dynamo_effect {
 } dynamo_effect;
 
 typedef enum dynamo_flag {
-    DYNAMO_BLIND = 1,        ///< put: an existing value becomes a sibling
-    DYNAMO_OVERWRITE = 2,    ///< put: replace siblings too
-    DYNAMO_IF_ABSENT = 4,    ///< put: fail with DYNAMO_EXISTS if there is a value
-    DYNAMO_SET = 8,          ///< add: the number replaces all that the key has
-    DYNAMO_PERSIST = 16,     ///< update: remove the TTL
-    DYNAMO_NO_WAIT = 32,     ///< lock: fail with DYNAMO_CONFLICT if it is held
-    DYNAMO_KEYS_ONLY = 64,   ///< scan: read no values
-    DYNAMO_CURRENT = 128,    ///< watch: begin with the state of every key
-    DYNAMO_NO_RESEND = 256,  ///< open: never resend a write whose outcome is unknown
+    DYNAMO_BLIND = 1,              ///< put: an existing value becomes a sibling
+    DYNAMO_OVERWRITE = 2,          ///< put: replace siblings too
+    DYNAMO_IF_ABSENT = 4,          ///< put: fail with DYNAMO_EXISTS if there is a value; see below
+    DYNAMO_SET = 8,                ///< add: the number replaces all that the key has
+    DYNAMO_PERSIST = 16,           ///< update, touch: remove the TTL
+    DYNAMO_NO_WAIT = 32,           ///< lock: fail with DYNAMO_CONFLICT if it is held
+    DYNAMO_KEYS_ONLY = 64,         ///< scan: read no values
+    DYNAMO_CURRENT = 128,          ///< watch: begin with the state of every key
+    DYNAMO_NO_RESEND = 256,        ///< open: never resend a write whose outcome is unknown
+    DYNAMO_LAST_WRITE_WINS = 512,  ///< require
+    DYNAMO_CONSISTENT = 1024,      ///< require
 } dynamo_flag;
 
-/// All zero, or NULL in its place: the defaults. A call ignores what it has no use for.
+/// All zero, or NULL in its place: the defaults. A call ignores what it has no use for, but
+/// fails with DYNAMO_BAD_REQUEST for a flag that this release does not know.
 typedef struct dynamo_options {
     uint32_t flags;
     uint16_t r;
     uint16_t w;
-    uint64_t timeout_ms;  ///< of a request; for a lock, of the wait for it
+    uint64_t timeout_ms;  ///< of the call; for a lock, of the wait for it
     uint64_t ttl_ms;
     const char* context;  ///< a write replaces what it covers; a watch continues at this token
     size_t context_size;
@@ -102,15 +105,31 @@ dynamo_future* dynamo_open(const char* seeds, const char* profile, const dynamo_
 /// Futures and cursors of the client go on working.
 void dynamo_close(dynamo_client* client);
 
+/// Fails with DYNAMO_REFUSED, and the command that sets the rule, unless all keys with the prefix
+/// are as the flag says.
+dynamo_future* dynamo_require(dynamo_client* client, const char* prefix, size_t prefix_size,
+                              const dynamo_options* options);
+
 /// Gives values and a context.
 dynamo_future* dynamo_get(dynamo_client* client, const char* key, size_t key_size,
                           const dynamo_options* options);
-/// Gives a context.
+/// Gives a context. DYNAMO_IF_ABSENT has one winner only on a strongly consistent key.
 dynamo_future* dynamo_put(dynamo_client* client, const char* key, size_t key_size,
                           const char* value, size_t value_size, const dynamo_options* options);
 /// Gives a context, and the number 1 if the key had a value.
 dynamo_future* dynamo_del(dynamo_client* client, const char* key, size_t key_size,
                           const dynamo_options* options);
+/// Sets the TTL of the options; gives the number 1 if the key has a value. It never undoes a
+/// concurrent write or delete.
+dynamo_future* dynamo_touch(dynamo_client* client, const char* key, size_t key_size,
+                            const dynamo_options* options);
+/// These start the requests for `count` keys side by side, and set a future for each.
+void dynamo_get_many(dynamo_client* client, const dynamo_bytes* keys, size_t count,
+                     const dynamo_options* options, dynamo_future** futures);
+void dynamo_put_many(dynamo_client* client, const dynamo_bytes* keys, const dynamo_bytes* values,
+                     size_t count, const dynamo_options* options, dynamo_future** futures);
+void dynamo_del_many(dynamo_client* client, const dynamo_bytes* keys, size_t count,
+                     const dynamo_options* options, dynamo_future** futures);
 /// Adds to a counter; gives its total as the number.
 dynamo_future* dynamo_add(dynamo_client* client, const char* key, size_t key_size, int64_t by,
                           const dynamo_options* options);
@@ -119,11 +138,19 @@ dynamo_future* dynamo_add(dynamo_client* client, const char* key, size_t key_siz
 dynamo_future* dynamo_compare_and_set(dynamo_client* client, const char* key, size_t key_size,
                                       const char* value, size_t value_size,
                                       const dynamo_options* options);
-/// Gives the new value. The function runs in another thread, perhaps several times, and never after
-/// dynamo_free() has returned.
+/// Gives the new value. The function may run several times, and never after dynamo_free() has
+/// returned. It runs in the thread that waits for the future without a time limit; if none does, in
+/// one of at most 32 threads of the library.
 dynamo_future* dynamo_update(dynamo_client* client, const char* key, size_t key_size,
                              dynamo_update_function* function, void* user,
                              const dynamo_options* options);
+/// The same for event loops, without a function. While dynamo_wants_value() is true of the future,
+/// it has the present values, and dynamo_update_with() returns the next future. To free it before
+/// that ends the update.
+dynamo_future* dynamo_update_begin(dynamo_client* client, const char* key, size_t key_size,
+                                   const dynamo_options* options);
+int dynamo_wants_value(dynamo_future* step);
+dynamo_future* dynamo_update_with(dynamo_future* step, const char* value, size_t value_size);
 
 /// Gives the fencing token as the number. The future holds and renews the lock until it is unlocked
 /// or freed.
@@ -147,7 +174,10 @@ void dynamo_cursor_close(dynamo_cursor* cursor);
 int dynamo_wait(dynamo_future* future, int64_t timeout_ms);
 /// Makes it fail soon with DYNAMO_CANCELLED, unless it has its answer.
 void dynamo_cancel(dynamo_future* future);
-/// A get, put, del or add goes on; all other calls are cancelled.
+/// Cancels it, and gives up its lock or its update also if it is ready. It does not wait for that.
+void dynamo_abandon(dynamo_future* future);
+/// A get, put, del, touch, add or compare-and-set goes on; all other calls are cancelled. It waits
+/// for the release of a lock that is not abandoned.
 void dynamo_free(dynamo_future* future);
 
 // These wait until the future is ready.
@@ -159,6 +189,9 @@ const char* dynamo_message(dynamo_future* future);
 size_t dynamo_count(dynamo_future* future);
 /// Empty for an index from dynamo_count() on.
 dynamo_bytes dynamo_value(dynamo_future* future, size_t index);
+/// When that value was written, in milliseconds since 1970, and the time that it has left, or 0.
+int64_t dynamo_timestamp_ms(dynamo_future* future, size_t index);
+int64_t dynamo_ttl_ms(dynamo_future* future, size_t index);
 dynamo_bytes dynamo_context(dynamo_future* future);
 dynamo_bytes dynamo_key(dynamo_future* future);
 dynamo_bytes dynamo_token(dynamo_future* future);
@@ -166,6 +199,10 @@ int64_t dynamo_number(dynamo_future* future);
 
 /// Returns "quorum_not_met" for DYNAMO_QUORUM_NOT_MET.
 const char* dynamo_code_name(dynamo_error code);
+/// Returns whether the same request can succeed later.
+int dynamo_is_retryable(dynamo_error code);
+/// Returns the release of the library, such as "0.12.0".
+const char* dynamo_version(void);
 
 /// Returns NULL if there is no memory or no descriptor. After a fork the child needs a new one.
 dynamo_queue* dynamo_queue_open(void);

@@ -3,6 +3,7 @@
 With $DYNAMO_LIBRARY it takes that libdynamo.so instead of compiling one.
 """
 import base64
+import contextlib
 import hashlib
 import os
 import re
@@ -27,6 +28,13 @@ def build_sdist(sdist_directory: str, config_settings: object = None) -> str:
     raise UnsupportedOperation("the source of this package is the whole repository")
 
 
+def announce(text: str) -> None:
+    """pip shows the output of a build only with -v, so this goes to the terminal too."""
+    print(text, flush=True)
+    with contextlib.suppress(OSError), open("/dev/tty", "w") as terminal:
+        print(f"\n  {text}", file=terminal)
+
+
 def library() -> bytes:
     if given := os.environ.get("DYNAMO_LIBRARY"):
         return Path(given).read_bytes()
@@ -35,6 +43,7 @@ def library() -> bytes:
         raise SystemExit(advice)
     with tempfile.TemporaryDirectory() as build:
         jobs = str(len(os.sched_getaffinity(0)))
+        announce("compiling libdynamo, which takes about three minutes on two cores")
         for words in (["-S", str(ROOT), "-B", build, "-DDYNAMO_LIBRARY_ONLY=ON",
                        "-DCMAKE_SHARED_LINKER_FLAGS=-s"],
                       ["--build", build, "--target", "dynamo_shared", "--parallel", jobs]):

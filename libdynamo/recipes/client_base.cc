@@ -1,7 +1,9 @@
 #include "dynamo/client_base.h"
 
-#include "dynamo/admin.h"
+#include "libdynamo/recipes/blocking_io.h"
+#include "libdynamo/recipes/key_kinds.h"
 #include "libdynamo/recipes/update.h"
+#include "libdynamo/text/rule_commands.h"
 
 namespace dynamo {
 
@@ -13,34 +15,40 @@ Result<std::optional<std::string>> ClientBase::value(std::string_view key,
     if (values.empty()) return std::nullopt;
     if (values.size() == 1) return values.front()->value;
     return fail(Code::conflict, "the key has " + std::to_string(values.size()) +
-                                    " siblings; read them with get(), or merge them with update()");
+                                    " siblings; read them with get(), or merge them with update()" +
+                                    siblings_advice(key));
+}
+
+Result<void> ClientBase::require(std::string_view prefix, Requirement needed) {
+    recipes::BlockingIo io(*this);
+    return recipes::require(io, std::string(prefix), needed).take();
 }
 
 Result<void> ClientBase::require_consistent(std::string_view key) {
-    // A key never stops being consistent, so only a no needs the newest ring.
-    for (const bool refresh : {false, true}) {
-        const auto ring = cached_ring(refresh);
-        if (!ring) return std::unexpected(ring.error());
-        if ((*ring)->is_consistent(key)) return {};
-    }
-    return fail(Code::refused,
-                "compare-and-set needs a strongly consistent key; make its prefix so with dyn-ring "
-                "prefix PREFIX --consistent");
+    recipes::BlockingIo io(*this);
+    return recipes::require_consistent(io, std::string(key)).take();
 }
 
 Result<Stored> ClientBase::compare_and_set(std::string_view key, std::string_view value,
                                            const ContextToken& seen, PutOptions options) {
-    if (const auto allowed = require_consistent(key); !allowed)
-        return std::unexpected(allowed.error());
-    options.mode = seen.empty() ? PutMode::observe : PutMode::context;
+    recipes::BlockingIo io(*this);
     options.context = seen;
-    options.if_absent = seen.empty();
-    return put(key, value, options);
+    return recipes::compare_and_set(io, std::string(key), std::string(value), options).take();
 }
 
 Result<Updated> ClientBase::update(const std::string& key, const UpdateFunction& function,
                                    const UpdateOptions& options) {
-    return recipes::Update(*this, function, options).run(key);
+    return update(key, function, options, {});
+}
+
+Result<Updated> ClientBase::update(const std::string& key, const UpdateFunction& function,
+                                   const UpdateOptions& options,
+                                   std::chrono::milliseconds timeout) {
+    if (timeout.count() < 0) return fail(Code::bad_request, "the timeout is negative");
+    recipes::BlockingIo io(*this);
+    recipes::Update::Function compute;
+    if (function) compute = [&](const auto& old) { return async::Task(function(old)); };
+    return recipes::Update(io, compute, options).run(key, timeout).take();
 }
 
 Scan ClientBase::scan(std::string prefix, const ScanOptions& options) {

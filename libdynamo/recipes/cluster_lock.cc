@@ -10,23 +10,33 @@ namespace {
 
 using std::chrono::milliseconds;
 
-/// Time between two reads of a client that waits.
+/// Time between two reads of a client that waits, if nothing wakes it.
 constexpr milliseconds pace{200};
 /// How often a lock is released or taken away before its holder gives up.
 constexpr int most_tries = 5;
 
+bool is_given_up(const async::Io& io, const ClusterLock::Waiting& waiting) {
+    return io.is_cancelled() || (waiting.is_cancelled && waiting.is_cancelled());
+}
+
 }  // namespace
 
-Result<ClusterLock::State> ClusterLock::read() {
-    const auto got = client_.get(key_, {.timeout = timeout_});
+Task<Result<Got>> ClusterLock::get() { return io_.get(key_, {.timeout = timeout_}); }
+
+Task<Result<Stored>> ClusterLock::remove(const ContextToken& context) {
+    return io_.del(key_, {.mode = PutMode::context, .context = context, .timeout = timeout_});
+}
+
+Task<Result<ClusterLock::State>> ClusterLock::read() {
+    const auto got = co_await get();
     if (!got) {
-        return std::unexpected(got.error());
+        co_return std::unexpected(got.error());
     }
     const Values values = got->values();
     if (values.size() > 1) {
-        return fail(Code::conflict,
-                    "several processes hold the lock, because a node runs an older release; "
-                    "upgrade it, then use --break");
+        co_return fail(Code::conflict,
+                       "several processes hold the lock, because a node runs an older release; "
+                       "upgrade it, then use --break");
     }
     State state{.holder = {}, .value = {}, .context = got->context};
     if (!values.empty()) {
@@ -36,7 +46,7 @@ Result<ClusterLock::State> ClusterLock::read() {
         state.token = version.counter;
         state.renewed_ms = version.wall_ms;
     }
-    return state;
+    co_return state;
 }
 
 bool ClusterLock::is_own(const State& state) const {
@@ -47,17 +57,35 @@ milliseconds ClusterLock::State::overdue() const {
     return milliseconds(wall_now_ms() - renewed_ms) - (holder ? holder->ttl : milliseconds(0));
 }
 
-Result<std::optional<Holder>> ClusterLock::take(const Holder& self, const Waiting& waiting) {
+Task<Result<std::optional<Holder>>> ClusterLock::take(Holder self, Waiting waiting) {
     const auto end = waiting.limit ? moment_now() + *waiting.limit : Moment::max();
+    // Only the first waiter of a client uses the cluster.
+    co_await io_.enter_queue(key_, Moment::max(), end);
+    Result<std::optional<Holder>> other =
+        fail(Code::cancelled, "the wait for the lock was cancelled");
+    if (!io_.is_cancelled()) {
+        // Each waiter alone may give up before it has watched a dead holder for its TTL.
+        if (const auto* const watched = std::any_cast<OthersLock>(&io_.queue_note)) {
+            other_ = *watched;
+        }
+        other = co_await contend(self, waiting, end);
+        io_.queue_note = other_;
+    }
+    io_.leave_queue();
+    co_return other;
+}
+
+Task<Result<std::optional<Holder>>> ClusterLock::contend(const Holder& self, const Waiting& waiting,
+                                                         Moment end) {
     bool has_told = !waiting.on_error;
     std::optional<std::string> watched;  // the value when the time was over
     for (;;) {
         const auto next = moment_now() + pace;
-        auto other = try_to_take(self);
+        auto other = co_await try_to_take(self);
         if (other && !*other) {
-            const auto prepared = prepare_renewals();
+            const auto prepared = co_await prepare_renewals();
             if (prepared) {
-                return other;
+                co_return other;
             }
             other = std::unexpected(prepared.error());
         }
@@ -69,54 +97,61 @@ Result<std::optional<Holder>> ClusterLock::take(const Holder& self, const Waitin
             watched = watched.value_or(last_seen_->value);
             goes_on = watched == last_seen_->value;
         }
-        if (!goes_on || (waiting.is_cancelled && waiting.is_cancelled())) {
+        if (goes_on && !is_given_up(io_, waiting)) {
+            const Moment left = (watched ? next : std::min(next, end)) - moment_now();
+            const Task<> pause = other ? io_.await_change(key_, left) : io_.sleep(left);
+            co_await pause;
+        }
+        if (goes_on && !is_given_up(io_, waiting)) {
+            continue;
+        }
+        if (sent_) {
             // The lock may stay taken until its TTL ends, so the error must not deny that.
-            if (sent_ && !release() && !other) {
+            const auto released = co_await release();
+            if (!released && !other) {
                 other.error() = after_doubt(std::move(other.error()), true);
             }
-            return other;
         }
-        sleep_for((watched ? next : std::min(next, end)) - moment_now());
-        if (waiting.is_cancelled && waiting.is_cancelled() && !sent_) {
-            return other;
-        }
+        co_return other;
     }
 }
 
-Result<std::optional<Holder>> ClusterLock::try_to_take(const Holder& self) {
+Task<Result<std::optional<Holder>>> ClusterLock::try_to_take(const Holder& self) {
     self_ = self;
     last_seen_.reset();
-    const auto before = read();
+    const auto before = co_await read();
     if (!before) {
-        return std::unexpected(before.error());
+        co_return std::unexpected(before.error());
     }
     // An earlier attempt may have succeeded although its outcome was unknown.
     if (!is_own(*before)) {
         if (before->holder && !other_.has_ended(before->value, before->holder->ttl, moment_now())) {
             last_seen_ = *before;
-            return before->holder;
+            co_return before->holder;
         }
-        if (const auto written = write(*before); !written) {
-            return std::unexpected(written.error());
+        const auto written = co_await write(*before);
+        if (!written) {
+            co_return std::unexpected(written.error());
         }
     }
-    const auto after = read();
+    const auto after = co_await read();
     if (!after) {
-        return std::unexpected(after.error());
+        co_return std::unexpected(after.error());
     }
     if (!is_own(*after)) {
         // The other client may have released the lock since.
-        return after->holder ? after->holder : Holder{};
+        const Holder other = after->holder.value_or(Holder{});
+        co_return other;
     }
     self_ = after->holder.value_or(self_);
     context_ = after->context;
     token_ = after->token;
-    return std::optional<Holder>();
+    co_return std::optional<Holder>();
 }
 
 /// Writes this process into the key. Success says only that the key shows the outcome.
-Result<void> ClusterLock::write(const State& before) {
-    PutOptions options;
+Task<Result<void>> ClusterLock::write(const State& before) {
+    PutOptions options{.timeout = timeout_};
     if (before.holder) {
         options.mode = PutMode::context;
         options.context = before.context;
@@ -124,92 +159,98 @@ Result<void> ClusterLock::write(const State& before) {
         options.if_absent = true;
     }
     const Moment sent = moment_now();
-    const auto stored = client_.put(key_, value_of(self_), options);
+    const auto stored = co_await io_.put(key_, value_of(self_), options);
     if (stored || stored.error().applied != Applied::no) {
         sent_ = sent_.value_or(sent);
-        return {};
+        co_return {};
     }
     const Code code = stored.error().code;
-    return code == Code::conflict || code == Code::exists ? Result<void>()
-                                                          : std::unexpected(stored.error());
+    co_return code == Code::conflict || code == Code::exists ? Result<void>()
+                                                             : std::unexpected(stored.error());
 }
 
-Result<void> ClusterLock::prepare_renewals() {
+Task<Result<void>> ClusterLock::prepare_renewals() {
+    // A burst of the program's own requests must not cost it the lock.
+    io_.is_urgent = true;
     lease_ = Lease(self_.ttl, sent_.value_or(Moment(0)));
     // A renewal that gets no answer must leave time for another one.
-    timeout_ = std::min(client_.options().timeout, self_.ttl / 6);
-    return moment_now() < lease_.renew_at() ? Result<void>() : renew();
+    timeout_ = std::min(io_.options().timeout, self_.ttl / 6);
+    return moment_now() < lease_.renew_at() ? Task(Result<void>()) : renew();
 }
 
-Result<void> ClusterLock::renew() {
+Task<Result<void>> ClusterLock::renew() {
     ++self_.count;
     const Moment sent = moment_now();
-    auto stored = client_.put(key_, value_of(self_),
-                              {.mode = PutMode::context, .context = context_, .timeout = timeout_});
+    const PutOptions options{.mode = PutMode::context, .context = context_, .timeout = timeout_};
+    auto stored = co_await io_.put(key_, value_of(self_), options);
     if (stored) {
         context_ = std::move(stored->context);
         lease_.renewed(sent);
-        return {};
+        co_return {};
     }
-    const auto now = read();
+    const auto now = co_await read();
     if (!now && now.error().code != Code::conflict) {
         lease_.not_renewed(moment_now());
-        return std::unexpected(stored.error());
+        co_return std::unexpected(stored.error());
     }
     if (!now || !is_own(*now)) {
         lease_.lost(moment_now());
-        return now ? fail(Code::conflict, now->holder ? text_of(*now->holder) + " has taken it"
-                                                      : "it was taken away")
-                   : std::unexpected(now.error());
+        co_return now ? fail(Code::conflict, now->holder ? text_of(*now->holder) + " has taken it"
+                                                         : "it was taken away")
+                      : std::unexpected(now.error());
     }
     context_ = now->context;
     if (now->holder->count == self_.count) {
         lease_.renewed(sent);
-        return {};
+        co_return {};
     }
     lease_.not_renewed(moment_now());
-    return std::unexpected(stored.error());
+    co_return std::unexpected(stored.error());
 }
 
-Result<void> ClusterLock::release() {
+Task<Result<void>> ClusterLock::release(Moment last_try) {
     bool is_in_doubt = false;
     for (int tries = 1;; ++tries) {
-        const auto now = read();
+        const auto now = co_await read();
         if (now && !is_own(*now)) {
-            return {};
+            was_taken_away_ = !is_in_doubt;
+            co_return {};
         }
-        const auto deleted = now ? client_.del(key_, {.mode = PutMode::context,
-                                                      .context = now->context,
-                                                      .timeout = timeout_})
-                                 : std::unexpected(now.error());
+        Result<Stored> deleted;
+        if (now) {
+            deleted = co_await remove(now->context);
+        } else {
+            deleted = std::unexpected(now.error());
+        }
         if (deleted) {
-            return {};
+            io_.announce(key_);
+            co_return {};
         }
-        if (tries == most_tries) {
-            return std::unexpected(after_doubt(deleted.error(), is_in_doubt));
+        if (tries == most_tries || moment_now() >= last_try) {
+            co_return std::unexpected(after_doubt(deleted.error(), is_in_doubt));
         }
         is_in_doubt = is_in_doubt || deleted.error().applied != Applied::no;
-        sleep_for(pace);
+        co_await io_.sleep(pace);
     }
 }
 
-Result<std::optional<Holder>> ClusterLock::take_away() {
+Task<Result<std::optional<Holder>>> ClusterLock::take_away() {
     for (int tries = 1;; ++tries) {
-        const auto got = client_.get(key_, {.timeout = timeout_});
+        const auto got = co_await get();
         if (!got) {
-            return std::unexpected(got.error());
+            co_return std::unexpected(got.error());
         }
         const Values values = got->values();
         if (values.empty()) {
-            return std::optional<Holder>();
+            co_return std::optional<Holder>();
         }
-        const auto deleted = client_.del(key_, {.mode = PutMode::context, .context = got->context});
+        const auto deleted = co_await remove(got->context);
         if (deleted) {
-            return holder_from(values.front()->value);
+            co_return holder_from(values.front()->value);
         }
         // It may have been renewed since.
         if (deleted.error().code != Code::conflict || tries == most_tries) {
-            return std::unexpected(deleted.error());
+            co_return std::unexpected(deleted.error());
         }
     }
 }

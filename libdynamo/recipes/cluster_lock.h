@@ -9,7 +9,7 @@
 // since. If the outcome of a write is unknown, the key shows it, because each acquisition has an id
 // of its own and each renewal a new count.
 //
-// Threads: one owner; every call blocks
+// Threads: that of the Io; one task at a time
 // Errors:  conflict: another client has the lock, or it was deleted; others as in error.h
 #pragma once
 
@@ -19,12 +19,14 @@
 #include <optional>
 #include <string>
 
-#include "dynamo/client_base.h"
+#include "libdynamo/async/io.h"
 #include "libdynamo/recipes/holder.h"
 #include "libdynamo/recipes/lease.h"
 #include "libdynamo/text/reserved_keys.h"
 
 namespace dynamo::recipes {
+
+using async::Task;
 
 /// All names of locks begin with this as keys.
 constexpr std::string_view lock_prefix = ".lock/";
@@ -39,9 +41,9 @@ inline constexpr std::string_view update_lock_prefix = ".lock/.update/";
 
 class ClusterLock {
   public:
-    /// The client must outlive it.
-    ClusterLock(ClientBase& client, const std::string& name)
-        : client_(client), key_(std::string(lock_prefix) + name) {}
+    /// The Io must outlive it.
+    ClusterLock(async::Io& io, const std::string& name)
+        : io_(io), key_(std::string(lock_prefix) + name) {}
 
     /// How the caller takes part in waiting.
     struct Waiting {
@@ -61,31 +63,41 @@ class ClusterLock {
         /// Returns for how long the renewal is overdue by this host's clock; negative if it is not.
         [[nodiscard]] std::chrono::milliseconds overdue() const;
     };
-    [[nodiscard]] Result<State> read();
+    Task<Result<State>> read();
     [[nodiscard]] bool is_own(const State& state) const;
 
     /// Waits for the lock, within its limit, or until it is cancelled. Returns the holder if
     /// another client still has the lock. A holder that seems dead is watched for one TTL even so,
     /// because clocks may differ.
-    [[nodiscard]] Result<std::optional<Holder>> take(const Holder& self, const Waiting& waiting);
+    Task<Result<std::optional<Holder>>> take(Holder self, Waiting waiting);
     /// One attempt, for a lock that is not renewed. `self` is the same in each.
-    [[nodiscard]] Result<std::optional<Holder>> try_to_take(const Holder& self);
+    Task<Result<std::optional<Holder>>> try_to_take(const Holder& self);
     /// Sends a renewal; lease() then says what follows.
-    [[nodiscard]] Result<void> renew();
+    Task<Result<void>> renew();
     /// Frees the lock, if it is still held by this process.
-    [[nodiscard]] Result<void> release();
+    Task<Result<void>> release(Moment last_try = Moment::max());
     /// Frees the lock, whoever holds it. Returns the holder, or none if the lock was free.
-    [[nodiscard]] Result<std::optional<Holder>> take_away();
+    Task<Result<std::optional<Holder>>> take_away();
 
+    /// Returns whether release() has found it in other hands, or free.
+    [[nodiscard]] bool was_taken_away() const { return was_taken_away_; }
+    /// Returns whether a write may have taken it.
+    [[nodiscard]] bool may_be_held() const { return sent_.has_value(); }
+    void set_timeout(std::chrono::milliseconds timeout) { timeout_ = timeout; }
     [[nodiscard]] const Lease& lease() const { return lease_; }
     /// The fencing token: it grows with every acquisition of this lock.
     [[nodiscard]] std::uint64_t token() const { return token_; }
 
   private:
-    [[nodiscard]] Result<void> write(const State& before);
-    [[nodiscard]] Result<void> prepare_renewals();
+    Task<Result<void>> write(const State& before);
+    Task<Result<void>> prepare_renewals();
+    Task<Result<std::optional<Holder>>> contend(const Holder& self, const Waiting& waiting,
+                                                Moment end);
+    Task<Result<Got>> get();
+    Task<Result<Stored>> remove(const ContextToken& context);
 
-    ClientBase& client_;
+    async::Io& io_;
+    bool was_taken_away_ = false;
     std::chrono::milliseconds timeout_{0};  ///< of a request; 0: that of the client
     std::string key_;
     Holder self_;

@@ -1,71 +1,68 @@
 #include "dynamo/lock.h"
 
-#include <algorithm>
-#include <condition_variable>
+#include <future>
 #include <mutex>
+#include <tuple>
 #include <utility>
+#include <vector>
 
-#include "dynamo/client.h"
-#include "libdynamo/os/threads.h"
-#include "libdynamo/recipes/cluster_lock.h"
+#include "libdynamo/os/thread_pool.h"
+#include "libdynamo/recipes/held_lock.h"
 
 namespace dynamo {
+namespace {
 
-/// Renews a lock until it is lost or released.
+auto identity_of(const ClientOptions& options) {
+    const ClientKeys keys = options.keys.value_or(ClientKeys{});
+    return std::tuple(options.seeds, options.cluster, options.timeout, options.routing,
+                      options.resend == Resend::off && !options.resend_unknown, options.program,
+                      options.zone, keys.own.secret_key, keys.daemons);
+}
+
+/// All locks with the same options share one client, as long as one of them exists.
+Result<std::shared_ptr<SharedClient>> client_for_locks(const ClientOptions& options) {
+    struct Clients {
+        std::mutex mutex;
+        std::vector<std::pair<decltype(identity_of(options)), std::weak_ptr<SharedClient>>> open;
+    };
+    Clients& clients = per_process([] { return Clients(); });
+    const std::scoped_lock guard(clients.mutex);
+    std::erase_if(clients.open, [](const auto& entry) { return entry.second.expired(); });
+    for (const auto& [identity, weak] : clients.open)
+        if (auto client = identity == identity_of(options) ? weak.lock() : nullptr) return client;
+    const auto opened = SharedClient::open(options);
+    if (!opened) return std::unexpected(opened.error());
+    auto client = std::make_shared<SharedClient>(*opened);
+    clients.open.emplace_back(identity_of(options), client);
+    return client;
+}
+
+}  // namespace
+
 struct Lock::Keeper {
-    Keeper(Client its_client, const std::string& name)
-        : client(std::move(its_client)), lock(client, name) {}
-
-    void renew_until_released() {
-        std::unique_lock guard(mutex);
-        while (!is_released && moment_now() < held_until) {
-            if (const Moment left = lock.lease().renew_at() - moment_now(); left > Moment(0)) {
-                // A suspended machine would go on waiting for the rest of the time.
-                released.wait_for(guard, std::min(left, Moment(1000)));
-                continue;
-            }
-            guard.unlock();
-            static_cast<void>(lock.renew());
-            guard.lock();
-            if (moment_now() < held_until) held_until = lock.lease().command_end().ask;
-        }
-    }
-
-    Client client;
-    recipes::ClusterLock lock;
+    std::shared_ptr<SharedClient> client;
+    std::shared_ptr<recipes::HeldLock> held = std::make_shared<recipes::HeldLock>();
     const unsigned generation = fork_generation();
-    std::mutex mutex;
-    std::condition_variable released;
-    bool is_released = false;
-    Moment held_until{0};
-    std::thread thread;
 };
 
 Result<Lock> Lock::acquire(const ClientOptions& client, const std::string& name,
                            const LockOptions& options) {
-    if (name.empty()) return fail(Code::bad_request, "the name of the lock is empty");
-    if (options.ttl < recipes::shortest_lock_ttl || options.ttl > std::chrono::hours(24))
-        return fail(Code::bad_request, "the TTL of a lock is from 1 s to 24 h");
-    auto opened = Client::open(client);
-    if (!opened) return std::unexpected(opened.error());
-    auto keeper = std::make_unique<Keeper>(std::move(*opened), name);
-    const bool has_limit = options.wait && *options.wait < std::chrono::years(1);
-    const auto other =
-        keeper->lock.take(recipes::this_process(client.program, options.ttl),
-                          {has_limit ? options.wait : std::nullopt, options.is_cancelled});
-    if ((!other || *other) && options.is_cancelled && options.is_cancelled())
-        return fail(Code::cancelled, "the wait for the lock was cancelled");
-    if (!other) return std::unexpected(other.error());
-    if (*other) return fail(Code::conflict, "the lock is held by " + text_of(**other));
-    keeper->held_until = keeper->lock.lease().command_end().ask;
-    const std::uint64_t token = keeper->lock.token();
-    auto thread = start_thread([&own = *keeper] { own.renew_until_released(); });
-    if (!thread) {
-        static_cast<void>(keeper->lock.release());
-        return std::unexpected(thread.error());
-    }
-    keeper->thread = std::move(*thread);
-    return Lock(std::move(keeper), token);
+    auto shared = client_for_locks(client);
+    if (!shared) return std::unexpected(shared.error());
+    // It ends the wait if the program's function throws.
+    Lock lock(std::make_unique<Keeper>(), 0);
+    lock.keeper_->client = *shared;
+    const auto promise = std::make_shared<std::promise<Result<std::uint64_t>>>();
+    auto acquired = promise->get_future();
+    lock.keeper_->held->acquire(**shared, name, options,
+                                [promise](const auto& token) { promise->set_value(token); });
+    const auto is_cancelled = [&] { return options.is_cancelled && options.is_cancelled(); };
+    while (acquired.wait_for(std::chrono::milliseconds(200)) != std::future_status::ready)
+        if (is_cancelled()) lock.keeper_->held->cancel();
+    const auto token = acquired.get();
+    if (!token) return std::unexpected(token.error());
+    lock.token_ = *token;
+    return lock;
 }
 
 Lock::Lock(std::unique_ptr<Keeper> keeper, std::uint64_t token)
@@ -81,33 +78,17 @@ Lock& Lock::operator=(Lock&& other) noexcept {
 
 Lock::~Lock() {
     static_cast<void>(release());
-    // Its thread and its mutex are the parent's.
+    // Its mutex is the parent's.
     if (keeper_ && keeper_->generation != fork_generation()) static_cast<void>(keeper_.release());
 }
 
 bool Lock::is_held() const {
-    if (!keeper_ || keeper_->generation != fork_generation()) return false;
-    const std::scoped_lock guard(keeper_->mutex);
-    return !keeper_->is_released && moment_now() < keeper_->held_until;
+    return keeper_ && keeper_->generation == fork_generation() && keeper_->held->is_held();
 }
 
 Result<void> Lock::release() {
     if (!keeper_ || keeper_->generation != fork_generation()) return {};
-    const bool was_held = is_held();
-    {
-        const std::scoped_lock guard(keeper_->mutex);
-        if (std::exchange(keeper_->is_released, true)) return {};
-    }
-    keeper_->released.notify_one();
-    keeper_->thread.join();
-    // It may have been taken away since the last renewal.
-    const auto state = keeper_->lock.read();
-    const bool is_lost = !was_held || (state && !keeper_->lock.is_own(*state));
-    auto released = keeper_->lock.release();
-    if (is_lost)
-        return fail(Code::conflict,
-                    "the lock was lost before it was released, so another holder may have had it");
-    return released;
+    return keeper_->held->release();
 }
 
 }  // namespace dynamo

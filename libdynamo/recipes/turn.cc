@@ -1,6 +1,7 @@
 #include "libdynamo/recipes/turn.h"
 
 #include <poll.h>
+#include <pthread.h>
 #include <sys/socket.h>
 #include <sys/un.h>
 #include <unistd.h>
@@ -8,6 +9,8 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
+#include <mutex>
+#include <set>
 #include <thread>
 #include <utility>
 
@@ -15,8 +18,6 @@
 
 namespace dynamo::recipes {
 namespace {
-
-using Clock = std::chrono::steady_clock;
 
 // Names per key. If an update exceeds the patience, the others continue with the next name and
 // twice the patience; after the last name updates no longer wait. The patience grows because on a
@@ -44,60 +45,82 @@ struct Name {
 
 int new_socket() { return ::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0); }
 
-enum class Outcome : std::uint8_t { over, not_connected, too_long, unknown };
+/// The turns of this process. A forked child closes them, or it would keep the names.
+struct HeldTurns {
+    /// Further updates go without one, so that thousands need no more descriptors.
+    static constexpr std::size_t max_size = 64;
+    std::mutex mutex;
+    std::set<int> sockets;
+};
 
-/// Waits until the process that holds the name releases it.
-Outcome watch(const Name& name, Clock::time_point end) {
-    const int watcher = new_socket();
-    if (watcher < 0) return Outcome::unknown;
-    auto outcome = Outcome::over;
-    if (::connect(watcher, name.get(), name.length) == 0) {
-        pollfd item{watcher, POLLIN, 0};
-        const auto left = std::chrono::ceil<std::chrono::milliseconds>(end - Clock::now()).count();
-        const int woken = ::poll(&item, 1, static_cast<int>(std::clamp(left, 0L, 3'600'000L)));
-        if (woken == 0) outcome = Outcome::too_long;
-    } else if (errno == EAGAIN || errno == ECONNREFUSED) {
-        // Too many processes wait already, or the name was taken or released just now.
-        std::this_thread::sleep_for(std::chrono::milliseconds(2));
-        outcome = Clock::now() < end ? Outcome::not_connected : Outcome::too_long;
-    } else {
-        outcome = Outcome::unknown;
-    }
-    ::close(watcher);
-    return outcome;
+HeldTurns& held_turns() {
+    static HeldTurns& held = *new HeldTurns;
+    [[maybe_unused]] static const int registered =
+        ::pthread_atfork([] { held.mutex.lock(); }, [] { held.mutex.unlock(); },
+                         [] {
+                             for (const int socket : std::exchange(held.sockets, {}))
+                                 ::close(socket);
+                             held.mutex.unlock();
+                         });
+    return held;
+}
+
+bool is_readable(int socket, Moment wait) {
+    pollfd item{socket, POLLIN, 0};
+    return ::poll(&item, 1, static_cast<int>(std::clamp(wait.count(), 0L, 3'600'000L))) > 0;
 }
 
 }  // namespace
 
-Turn Turn::wait_for(const std::string& key, std::chrono::milliseconds patience) {
-    patience = std::min<std::chrono::milliseconds>(patience, std::chrono::hours(24));
-    for (int number = 0; number < names; ++number, patience *= 2) {
-        const Name name(key, number);
-        auto until = Clock::now() + patience;
-        for (;;) {
-            const int own = new_socket();
-            if (own < 0) return Turn(-1);
-            if (::bind(own, name.get(), name.length) == 0 && ::listen(own, most_waiting) == 0)
-                return Turn(own);
-            const bool is_taken = errno == EADDRINUSE;
-            ::close(own);
-            if (!is_taken) return Turn(-1);
-            const Outcome outcome = watch(name, until);
-            if (outcome == Outcome::unknown) return Turn(-1);
-            if (outcome == Outcome::too_long) break;
-            // Each update ahead of this one gets the full time.
-            if (outcome == Outcome::over) until = Clock::now() + patience;
-        }
+std::optional<Turn> Turn::try_name(const std::string& key, int number) {
+    HeldTurns& held = held_turns();
+    const std::scoped_lock lock(held.mutex);
+    const Name name(key, number);
+    const int own = new_socket();
+    if (own < 0) return Turn();
+    const bool is_bound = ::bind(own, name.get(), name.length) == 0;
+    const bool is_taken = !is_bound && errno == EADDRINUSE;
+    if (is_bound && held.sockets.size() < HeldTurns::max_size && ::listen(own, most_waiting) == 0) {
+        held.sockets.insert(own);
+        return Turn(own);
     }
-    return Turn(-1);
+    ::close(own);
+    return is_taken ? std::nullopt : std::optional(Turn());
+}
+
+std::optional<Turn> Turn::Wait::step(Moment max_blocked) {
+    const Moment left = std::min(max_blocked, since_ + patience_ - moment_now());
+    const bool is_over = watcher_ && is_readable(watcher_->get(), left);
+    // Each update ahead of this one gets the full time.
+    if (is_over || moment_now() >= since_ + patience_) {
+        watcher_.reset();
+        since_ = moment_now();
+        number_ += is_over ? 0 : 1;
+        patience_ *= is_over ? 1 : 2;
+    }
+    if (watcher_) return std::nullopt;
+    if (number_ == names) return Turn();
+    if (auto turn = try_name(key_, number_)) return turn;
+    const Name name(key_, number_);
+    if (::connect(watcher_.emplace(new_socket()).get(), name.get(), name.length) == 0)
+        return std::nullopt;
+    if (errno != EAGAIN && errno != ECONNREFUSED) return Turn();
+    // Too many processes wait already, or the name was taken or released just now.
+    watcher_.reset();
+    std::this_thread::sleep_for(std::min(max_blocked, Moment(2)));
+    return std::nullopt;
 }
 
 Turn::Turn(Turn&& other) noexcept : socket_(std::exchange(other.socket_, -1)) {}
 
 Turn::~Turn() { end(); }
 
-void Turn::end() {
-    if (socket_ >= 0) ::close(std::exchange(socket_, -1));
+bool Turn::end() {
+    if (socket_ < 0) return false;
+    const int socket = std::exchange(socket_, -1);
+    HeldTurns& held = held_turns();
+    const std::scoped_lock lock(held.mutex);
+    return held.sockets.erase(socket) > 0 && is_readable(Descriptor(socket).get(), Moment(0));
 }
 
 }  // namespace dynamo::recipes

@@ -12,27 +12,46 @@
 // few names, and the rest wait for that one. So a turn saves work and guarantees nothing. Between
 // machines, and next to such an update, a lock decides (update.h).
 //
-// Threads: one owner; wait_for() blocks
+// Threads: one owner
 #pragma once
 
 #include <chrono>
+#include <optional>
 #include <string>
+
+#include "libdynamo/os/clocks.h"
+#include "libdynamo/os/descriptor.h"
 
 namespace dynamo::recipes {
 
 class Turn {
   public:
-    [[nodiscard]] static Turn wait_for(const std::string& key, std::chrono::milliseconds patience);
+    class Wait {
+      public:
+        Wait(std::string key, Moment patience) : key_(std::move(key)), patience_(patience) {}
+        /// Returns none while another update has the turn.
+        [[nodiscard]] std::optional<Turn> step(Moment max_blocked);
+
+      private:
+        std::string key_;
+        Moment patience_;
+        Moment since_ = moment_now();
+        int number_ = 0;
+        std::optional<Descriptor> watcher_;
+    };
+
+    Turn() = default;
     Turn(Turn&& other) noexcept;
     Turn& operator=(Turn&&) = delete;
     ~Turn();
 
-    /// Ends the turn; the next update can start.
-    void end();
+    /// Ends the turn; the next update can start. Returns whether one waits.
+    bool end();
 
   private:
+    [[nodiscard]] static std::optional<Turn> try_name(const std::string& key, int number);
     explicit Turn(int socket) : socket_(socket) {}
-    int socket_;  ///< below 0 if there is no turn, or it has ended
+    int socket_ = -1;  ///< below 0 if there is no turn, or it has ended
 };
 
 }  // namespace dynamo::recipes

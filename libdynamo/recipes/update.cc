@@ -1,14 +1,18 @@
 #include "libdynamo/recipes/update.h"
 
 #include <algorithm>
+#include <exception>
 #include <utility>
 
 #include "libdynamo/os/entropy.h"
 #include "libdynamo/recipes/doubt.h"
+#include "libdynamo/text/rule_commands.h"
 
 namespace dynamo::recipes {
 
 namespace {
+
+constexpr Moment turn_poll{2};
 
 auto live_dots(const Got& got) {
     std::vector<std::pair<std::uint64_t, std::uint64_t>> dots;
@@ -22,112 +26,162 @@ auto live_dots(const Got& got) {
 }
 
 /// The time is random, so that clients do not all try again at the same moment.
-void wait_a_moment(unsigned round) {
+Moment a_moment(unsigned round) {
     const unsigned longest = 10 * std::min(round, 10u);
-    sleep_for(std::chrono::milliseconds(5 + entropy_bits() % longest));
+    return Moment(5 + entropy_bits() % longest);
 }
 
 }  // namespace
 
-Result<Updated> Update::run(const std::string& key) {
-    key_ = key;
-    Turn turn = Turn::wait_for(key, settings_.patience);
-
-    // A very busy machine may need longer than one timeout to accept a connection. If no process
-    // listens, the error comes at once.
-    const auto begun = moment_now();
-    auto ring = client_.cached_ring();
-    while (!ring && moment_now() - begun >= client_.options().timeout / 2 &&
-           may_retry(ring.error())) {
-        ring = client_.cached_ring();
+Task<Result<Updated>> Update::run(std::string key, std::chrono::milliseconds timeout) {
+    key_ = std::move(key);
+    if (timeout.count() > 0 && timeout < std::chrono::years(1)) {
+        deadline_ = moment_now() + timeout;
+        io_.set_deadline(deadline_);
     }
-    if (!ring) {
-        return std::unexpected(ring.error());
+    Turn turn = co_await await_turn();
+    Result<Updated> updated;
+    std::exception_ptr thrown;  // by the function
+    try {
+        updated = co_await in_turn();
+    } catch (...) {
+        thrown = std::current_exception();
     }
-    ring_ = std::move(*ring);
-
-    auto updated = in_turn();
-    unlock();
-    turn.end();
+    io_.set_deadline(Moment::max());
+    // A lock that is not released ends after its TTL.
+    if (lock_ && lock_->may_be_held()) {
+        lock_->set_timeout(std::min(timeout, io_.options().timeout));
+        std::ignore = co_await lock_->release(deadline_);
+    }
+    if (turn.end() && io_.client() != nullptr) {
+        co_await io_.sleep(turn_poll);  // so that a busy process starves no other
+    }
+    io_.leave_queue();
+    if (thrown) {
+        std::rethrow_exception(thrown);
+    }
     if (!updated) {
-        return std::unexpected(after_doubt(updated.error(), doubted_.has_value()));
+        if (updated.error().code == Code::cancelled && moment_now() >= deadline_) {
+            updated = fail(Code::timed_out,
+                           "the update took longer than its timeout; nothing was written",
+                           updated.error().applied);
+        }
+        co_return std::unexpected(after_doubt(updated.error(), doubted_.has_value()));
     }
-    return updated->absent ? updated : confirmed(updated->context);
+    if (updated->absent) {
+        co_return updated;
+    }
+    // The value is stored, so the last read gets its time also if the call has none left.
+    deadline_ = std::max(deadline_, moment_now() + std::min(timeout, io_.options().timeout));
+    co_return co_await confirmed(updated->context);
+}
+
+Task<Turn> Update::await_turn() {
+    const Moment patience = std::min<Moment>(settings_.patience, std::chrono::hours(24));
+    const std::string queue = "update " + key_;
+    co_await io_.enter_queue(queue, patience, deadline_);
+    const bool may_block = io_.client() == nullptr;
+    for (Turn::Wait wait(key_, patience); !is_cancelled();) {
+        if (auto turn = wait.step(may_block ? deadline_ - moment_now() : Moment(0))) {
+            co_return std::move(*turn);
+        }
+        if (!may_block) {
+            co_await io_.sleep(turn_poll);
+        }
+    }
+    co_return Turn();
+}
+
+/// A very busy machine may need longer than one timeout to accept a connection. If no process
+/// listens, the error comes at once.
+Task<Result<void>> Update::learn_ring() {
+    for (const auto begun = moment_now(); !is_cancelled();) {
+        const auto ring = co_await io_.ring(false);
+        if (ring) {
+            ring_ = *ring;
+            co_return {};
+        }
+        if (moment_now() - begun < io_.options().timeout / 2 || !may_retry(ring.error())) {
+            co_return std::unexpected(ring.error());
+        }
+        co_await pause();
+    }
+    co_return fail(Code::cancelled, "the update was cancelled");
 }
 
 /// Goes on without the lock if it cannot be had: an ordinary key is always writeable.
-void Update::lock() {
+Task<> Update::lock() {
     const std::string name =
         std::string(update_lock_prefix.substr(lock_prefix.size())) + RingView::position_of(key_);
-    ClusterLock& lock = lock_.emplace(client_, name);
-    const Holder self = this_process(client_.options().program, settings_.patience);
+    ClusterLock& lock = lock_.emplace(io_, name);
+    const Holder self = this_process(io_.options().program, settings_.patience);
     unsigned failures = 0;
-    for (unsigned round = 1;; ++round) {
-        const auto other = lock.try_to_take(self);
+    for (unsigned round = 1; !is_cancelled(); ++round) {
+        lock.set_timeout(request_timeout());
+        const auto other = co_await lock.try_to_take(self);
         if ((other && !*other) || is_cancelled()) {
-            return;
+            break;
         }
         // Without a majority another attempt would only take as long again.
         if (!other &&
             (!is_retryable(other.error().code) || other.error().code == Code::too_few_nodes ||
              ++failures > settings_.retries)) {
             lock_.reset();
-            return;
+            break;
         }
-        wait_a_moment(round);
+        co_await io_.sleep(a_moment(round));
     }
+    co_return {};
 }
 
-/// A lock that is not released ends after its TTL.
-void Update::unlock() {
-    if (lock_) {
-        static_cast<void>(lock_->release());
-        lock_.reset();
-    }
-}
-
-void Update::pause() const {
+Task<> Update::pause() {
     constexpr std::chrono::milliseconds step{20};
     constexpr std::chrono::milliseconds longest{500};
-    sleep_for(std::min(step * (1u << std::min(retried_, 5u)), longest));
+    return io_.sleep(std::min(step * (1u << std::min(retried_, 5u)), longest));
 }
 
-/// Waits before a retry, if the request was certainly not applied and retries are left.
+std::chrono::milliseconds Update::request_timeout() const {
+    const Moment left = deadline_ - moment_now();
+    return left >= io_.options().timeout ? Moment(0) : std::max(left, Moment(1));
+}
+
+/// Counts a retry, if the request was certainly not applied and retries are left.
 bool Update::may_retry(const Error& error) {
     if (error.applied != Applied::no || !is_retryable(error.code) ||
-        retried_ >= settings_.retries) {
+        retried_ >= settings_.retries || moment_now() >= deadline_) {
         return false;
     }
     ++retried_;
-
-    pause();
     return true;
 }
 
-Result<Got> Update::read() {
+Task<Result<Got>> Update::read() {
     for (;;) {
-        auto got = client_.get(key_, {.r = settings_.r});
+        const GetOptions options{.r = settings_.r, .timeout = request_timeout()};
+        auto got = co_await io_.get(key_, options);
         if (got || !may_retry(got.error())) {
-            return got;
+            co_return got;
         }
+        co_await pause();
     }
 }
 
 /// Reads until the key has one value, or until siblings can be resolved. Another update may be
 /// about to replace them.
-Result<Got> Update::read_settled() {
+Task<Result<Got>> Update::read_settled() {
     for (;;) {
-        auto got = read();
+        auto got = co_await read();
         if (!got || got->values().size() <= 1 || settings_.resolve) {
-            return got;
+            co_return got;
         }
         if (retried_ >= settings_.retries) {
-            return fail(Code::conflict,
-                        std::to_string(got->values().size()) +
-                            " siblings, nothing was written; merge them with dyn-merge");
+            co_return fail(Code::conflict,
+                           std::to_string(got->values().size()) +
+                               " siblings, nothing was written; merge them with dyn-merge" +
+                               siblings_advice(key_));
         }
         ++retried_;
-        pause();
+        co_await pause();
     }
 }
 
@@ -148,37 +202,40 @@ Result<Update::Base> Update::base_of(const Got& got) const {
     return base;
 }
 
-Result<void> Update::compute_from(const Base& base) {
+Task<Result<void>> Update::compute_from(const Base& base) {
     if (!function_) {
         result_ = base.value;
         computed_ = base;
-        return {};
+        co_return {};
     }
-    auto result = function_(base.absent ? std::nullopt : std::optional(base.value));
+    const auto old = base.absent ? std::nullopt : std::optional(base.value);
+    auto result = co_await function_(old);
     if (!result) {
-        return std::unexpected(result.error());
+        co_return std::unexpected(result.error());
     }
 
     ++runs_;
     result_ = std::move(*result);
     computed_ = base;
-    return {};
+    co_return is_cancelled() ? fail(Code::cancelled, "the update was cancelled") : Result<void>();
 }
 
 PutOptions Update::options_for(const Got& got) const {
     return {.mode = PutMode::context,
             .context = got.context,
             .w = settings_.w,
-            .ttl = settings_.ttl.value_or(time_left(got.values()))};
+            .ttl = settings_.ttl.value_or(time_left(got.values())),
+            .timeout = request_timeout()};
 }
 
 /// Returns nothing if another client was first.
-Result<std::optional<ContextToken>> Update::compare_and_set(const Got& got) {
+Task<Result<std::optional<ContextToken>>> Update::compare_and_set(const Got& got) {
     std::optional<Error> unknown;
     for (;;) {
-        auto stored = client_.put(key_, result_, options_for(got));
+        const PutOptions options = options_for(got);
+        auto stored = co_await io_.put(key_, result_, options);
         if (stored) {
-            return std::move(stored->context);
+            co_return std::move(stored->context);
         }
         const Error& error = stored.error();
         // At most one put with this context succeeds, so it can be repeated. But a conflict may
@@ -186,50 +243,57 @@ Result<std::optional<ContextToken>> Update::compare_and_set(const Got& got) {
         if (error.applied != Applied::no && retried_++ < settings_.retries) {
             unknown = error;
         } else if (error.code == Code::conflict && !unknown) {
-            return std::nullopt;
+            co_return std::nullopt;
         } else if (error.code == Code::conflict || !may_retry(error)) {
-            return std::unexpected(unknown.value_or(error));
+            co_return std::unexpected(unknown.value_or(error));
+        } else {
+            co_await pause();
         }
     }
 }
 
 /// A put would make an ordinary value of it, and lose additions.
-Result<Updated> Update::expire_counter(const Got& got) {
+Task<Result<Updated>> Update::expire_counter(const Got& got) {
     const auto ttl = settings_.ttl.value_or(std::chrono::milliseconds(0));
     const bool expires = got.values().front()->ends_ms != 0;
     if (expires) {
-        return fail(Code::refused,
-                    "the expiry of a counter is fixed; start it anew with dyn-incr --set; nothing "
-                    "was written");
+        co_return fail(
+            Code::refused,
+            "the expiry of a counter is fixed; start it anew with dyn-incr --set; nothing "
+            "was written");
     }
     result_ = got.values().front()->value;
     if (ttl.count() > 0) {
-        if (const auto added = client_.add(key_, 0, {.w = settings_.w, .ttl = ttl}); !added) {
-            return std::unexpected(added.error());
+        const AddOptions options{.w = settings_.w, .ttl = ttl};
+        const auto added = co_await io_.add(key_, 0, options);
+        if (!added) {
+            co_return std::unexpected(added.error());
         }
     }
-    return Updated{false, result_, got.context, runs_};
+    co_return Updated{false, result_, got.context, runs_};
 }
 
 /// Stores the new value. Returns nothing if it was not stored and the caller should read the key
 /// again.
-Result<std::optional<ContextToken>> Update::put(const Got& got) {
-    auto stored = client_.put(key_, result_, options_for(got));
+Task<Result<std::optional<ContextToken>>> Update::put(const Got& got) {
+    const PutOptions options = options_for(got);
+    auto stored = co_await io_.put(key_, result_, options);
     if (stored) {
-        return std::move(stored->context);
+        co_return std::move(stored->context);
     }
     const Error& error = stored.error();
     if (may_retry(error)) {
-        return std::nullopt;
+        co_await pause();
+        co_return std::nullopt;
     }
     if (error.applied != Applied::no) {
         doubted_ = got;
     }
     if (error.code != Code::timed_out || retried_ >= settings_.retries) {
-        return std::unexpected(error);
+        co_return std::unexpected(error);
     }
     ++retried_;
-    return std::nullopt;
+    co_return std::nullopt;
 }
 
 /// The function must not run again: it may get its own result, or a value that was made of it.
@@ -244,85 +308,95 @@ Result<std::optional<Updated>> Update::settle_doubt(const Got& now) const {
     return Updated{false, result_, now.context, runs_};
 }
 
-Result<Updated> Update::in_turn() {
+Task<Result<Updated>> Update::in_turn() {
+    const auto learned = co_await learn_ring();
+    if (!learned) {
+        co_return std::unexpected(learned.error());
+    }
     const bool is_consistent = ring_->is_consistent(key_);
     bool needs_lock = !is_consistent;
     for (unsigned round = 1;; ++round) {
         if (is_cancelled()) {
-            return fail(Code::cancelled, "the update was cancelled");
+            co_return fail(Code::cancelled, "the update was cancelled");
         }
-        const auto got = read_settled();
+        const auto got = co_await read_settled();
         if (got && doubted_) {
             const auto settled = settle_doubt(*got);
             if (!settled) {
-                return std::unexpected(settled.error());
+                co_return std::unexpected(settled.error());
             }
             if (*settled) {
-                return **settled;
+                co_return **settled;
             }
         }
         const auto base = !got       ? std::unexpected(got.error())
                           : doubted_ ? *computed_
                                      : base_of(*got);
         if (!base) {
-            return std::unexpected(base.error());
+            co_return std::unexpected(base.error());
         }
         if (base->absent && (settings_.if_present || !function_)) {
-            return Updated{.absent = true, .value = {}, .context = {}};
+            co_return Updated{.absent = true, .value = {}, .context = {}};
         }
         if (got->is_counter && !function_) {
-            return expire_counter(*got);
+            co_return co_await expire_counter(*got);
         }
         // The first run comes before the lock, so that a slow or failing function blocks no others.
         if (computed_ != *base) {
-            if (const auto ran = compute_from(*base); !ran) {
-                return std::unexpected(ran.error());
+            const auto ran = co_await compute_from(*base);
+            if (!ran) {
+                co_return std::unexpected(ran.error());
             }
             if (!is_consistent && !needs_lock) {
                 continue;  // clients that take no lock may have written meanwhile
             }
         }
         if (std::exchange(needs_lock, false)) {
-            lock();
+            co_await lock();
             continue;
         }
-        const auto context = is_consistent ? compare_and_set(*got) : put(*got);
+        const auto writing = is_consistent ? compare_and_set(*got) : put(*got);
+        const auto context = co_await writing;
         if (!context) {
-            return std::unexpected(context.error());
+            co_return std::unexpected(context.error());
         }
         if (*context) {
-            return Updated{false, result_, **context, runs_};
+            co_return Updated{false, result_, **context, runs_};
         }
-        wait_a_moment(round);
+        co_await io_.sleep(a_moment(round));
     }
 }
 
 /// Checks whether another client wrote at the same time.
-Result<Updated> Update::confirmed(const ContextToken& context) {
+Task<Result<Updated>> Update::confirmed(const ContextToken& context) {
     Updated done{false, result_, context, runs_};
     if (ring_->shows_latest_only(key_) || ring_->is_consistent(key_)) {
-        return done;
+        co_return done;
     }
-    const auto after = read();
+    const auto after = co_await read();
     if (!after) {
         Error error = after.error();
         error.applied = Applied::yes;
         error.message += "; the update itself is stored, so read the key again";
-        return std::unexpected(error);
+        co_return std::unexpected(error);
     }
     const auto beside = std::ranges::count_if(after->versions, [&](const Version& version) {
-        return !version.tombstone && !ring_->covers(key_, context, version);
+        // A resend may have stored it twice.
+        return !version.tombstone && version.value != result_ &&
+               !ring_->covers(key_, context, version);
     });
     const bool mine_stands = std::ranges::any_of(after->versions, [&](const Version& version) {
         return !version.tombstone && ring_->covers(key_, context, version);
     });
     if (mine_stands && beside > 0) {
-        return fail(Code::conflict,
-                    "stored, but another client wrote at the same time, so the key has siblings; "
-                    "merge them with dyn-merge",
-                    Applied::yes);
+        co_return fail(
+            Code::conflict,
+            "stored, but another client wrote at the same time, so the key has siblings; "
+            "merge them with dyn-merge" +
+                siblings_advice(key_),
+            Applied::yes);
     }
-    return done;
+    co_return done;
 }
 
 }  // namespace dynamo::recipes

@@ -12,7 +12,7 @@
 // If the answer to the put is lost, the key shows whether it was stored. If it was not, the same
 // value is put again with the same context; if both arrive, readers see one value.
 //
-// Threads: one owner; blocks
+// Threads: that of the Io
 // Errors:  see run(): the error says whether the value was written
 #pragma once
 
@@ -29,18 +29,16 @@ namespace dynamo::recipes {
 
 class Update {
   public:
-    Update(ClientBase& client, const UpdateFunction& function, const UpdateOptions& settings)
-        : client_(client), function_(function), settings_(settings) {}
+    using Function = std::function<Task<Result<std::string>>(const std::optional<std::string>&)>;
 
-    /// The function may have thrown.
-    ~Update() { unlock(); }
-    Update(const Update&) = delete;
-    Update& operator=(const Update&) = delete;
+    Update(async::Io& io, Function function, const UpdateOptions& settings)
+        : io_(io), function_(std::move(function)), settings_(settings) {}
 
     /// Errors: conflict with Applied::no if there were siblings and nothing was written, or with
     /// Applied::yes if another client wrote at the same time and both values are now siblings.
     /// That of the function or the resolver, if nothing was written.
-    [[nodiscard]] Result<Updated> run(const std::string& key);
+    /// `timeout`: 0 is none.
+    Task<Result<Updated>> run(std::string key, std::chrono::milliseconds timeout);
 
   private:
     /// The result of a read, as input for the function.
@@ -50,28 +48,32 @@ class Update {
         bool operator==(const Base&) const = default;
     };
 
-    [[nodiscard]] Result<Got> read();
-    [[nodiscard]] Result<Got> read_settled();
+    Task<Result<Got>> read();
+    Task<Result<Got>> read_settled();
     [[nodiscard]] Result<Base> base_of(const Got& got) const;
-    [[nodiscard]] Result<void> compute_from(const Base& base);
-    void lock();
-    void unlock();
-    [[nodiscard]] Result<std::optional<ContextToken>> compare_and_set(const Got& got);
+    Task<Result<void>> compute_from(const Base& base);
+    Task<Turn> await_turn();
+    Task<Result<void>> learn_ring();
+    Task<> lock();
+    Task<Result<std::optional<ContextToken>>> compare_and_set(const Got& got);
     [[nodiscard]] PutOptions options_for(const Got& got) const;
-    [[nodiscard]] Result<Updated> expire_counter(const Got& got);
-    [[nodiscard]] Result<std::optional<ContextToken>> put(const Got& got);
+    Task<Result<Updated>> expire_counter(const Got& got);
+    Task<Result<std::optional<ContextToken>>> put(const Got& got);
     /// Returns nothing if the key is unchanged, so that the same value can be put again.
     [[nodiscard]] Result<std::optional<Updated>> settle_doubt(const Got& now) const;
-    [[nodiscard]] Result<Updated> in_turn();
-    [[nodiscard]] Result<Updated> confirmed(const ContextToken& context);
+    Task<Result<Updated>> in_turn();
+    Task<Result<Updated>> confirmed(const ContextToken& context);
     [[nodiscard]] bool may_retry(const Error& error);
-    void pause() const;
+    Task<> pause();
+    [[nodiscard]] std::chrono::milliseconds request_timeout() const;
     [[nodiscard]] bool is_cancelled() const {
-        return settings_.is_cancelled && settings_.is_cancelled();
+        return io_.is_cancelled() || moment_now() >= deadline_ ||
+               (settings_.is_cancelled && settings_.is_cancelled());
     }
 
-    ClientBase& client_;
-    const UpdateFunction& function_;
+    async::Io& io_;
+    Function function_;
+    Moment deadline_ = Moment::max();
     const UpdateOptions& settings_;
     std::string key_;
     std::shared_ptr<const RingView> ring_;

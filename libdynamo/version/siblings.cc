@@ -12,13 +12,18 @@ namespace dynamo {
 
 namespace {
 
+std::pair<WallMs, WallMs> touch_order(const Sibling& version) {
+    return {version.wall_ms, version.ends_ms == 0 ? INT64_MAX : version.ends_ms};
+}
+
 /// Returns whether merging the two gives exactly `newer`: it has seen all that the other has and
 /// more, and none of its versions was replaced there.
 bool replaces(const Object& newer, const Object& older) {
     return newer.clock.covers(older.clock) && newer.clock != older.clock &&
            std::ranges::none_of(newer.siblings, [&](const Sibling& sibling) {
-               return older.clock.covers(sibling.dot) &&
-                      !std::ranges::binary_search(older.siblings, sibling.dot, {}, &Sibling::dot);
+               if (!older.clock.covers(sibling.dot)) return false;
+               const auto same = std::ranges::find(older.siblings, sibling.dot, &Sibling::dot);
+               return same == older.siblings.end() || touch_order(*same) > touch_order(sibling);
            });
 }
 
@@ -70,6 +75,10 @@ bool merge(Object& into, const Object& from) {
             if (!into.clock.covers(theirs->dot)) merged.push_back(*theirs);
             ++theirs;
         } else {
+            if (touch_order(*theirs) > touch_order(*ours) && !contradicts(*ours, *theirs)) {
+                *ours = *theirs;
+                changed = true;
+            }
             merged.push_back(std::move(*ours));
             ++ours;
             ++theirs;
@@ -78,6 +87,17 @@ bool merge(Object& into, const Object& from) {
     into.siblings = std::move(merged);
     into.clock.join(from.clock);
     return changed;
+}
+
+void touch(Sibling& version, WallMs ends_ms) {
+    const auto before = touch_order(version);
+    version.ends_ms = ends_ms;
+    if (touch_order(version) < before) ++version.wall_ms;
+}
+
+bool contradicts(const Sibling& one, const Sibling& other) {
+    const bool are_values = !one.tombstone && !other.tombstone && !one.subtotal && !other.subtotal;
+    return are_values ? one.value != other.value : one != other;
 }
 
 std::vector<const Sibling*> live_values(const Object& object) {

@@ -6,7 +6,7 @@
 // A write that the clock covers and that is not a sibling was replaced, here or at another node,
 // and stays so: this keeps deleted data from coming back.
 //
-// A version may have an end, which is a part of it like its value and never changes. From then on
+// A version may have an end, which only touch() changes. From then on
 // readers see a tombstone in its place. The stored state stays as it is, so replicas stay equal,
 // until the tombstone collector removes the version from all of them.
 //
@@ -52,6 +52,12 @@ struct Object {
 /// Merges `from` into `into` (commutative, associative, idempotent): a sibling stays if both have
 /// it, or if the side that lacks it has not seen its dot. Returns true when `into` changed.
 bool merge(Object& into, const Object& from);
+
+/// Gives a value another end. Of two copies of one dot a merge keeps the one with the later time,
+/// then the later end. So a touch that shortens the life adds a millisecond to the time.
+void touch(Sibling& version, WallMs ends_ms);
+/// Returns whether two copies of one dot differ in more than touches can explain.
+[[nodiscard]] bool contradicts(const Sibling& one, const Sibling& other);
 
 /// Returns the versions that a reader gets: live siblings whose values differ, in dot order.
 /// Siblings with equal bytes count as one, so a write repeated after a timeout is no conflict.

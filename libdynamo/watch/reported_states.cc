@@ -27,8 +27,9 @@ std::uint64_t state_hash(const std::vector<wire::VersionReply>& versions) {
         if (version.tombstone) continue;
         dots += version.node + version.birth + ':';
         append_big_endian(dots, version.counter);
-        // A sum of additions keeps its dot.
-        append_big_endian(dots, checksum(version.value));
+        // A sum of additions keeps its dot, and so does a touch.
+        append_big_endian(dots,
+                          checksum(version.value) + static_cast<std::uint64_t>(version.ends_ms));
     }
     return dots.empty() ? 0 : checksum(dots);
 }

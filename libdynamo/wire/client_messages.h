@@ -210,6 +210,22 @@ struct SetCounterRequest : AddRequest {
 };
 struct SetCounterReply : AddReply {};
 
+/// Gives the values of a key another expiry. They keep their dots, so whatever replaces them still
+/// does.
+struct TouchRequest {
+    Bytes key;
+    std::uint64_t ttl_ms = 0;  ///< 0: none, or that of the prefix
+    std::uint32_t w = 0;
+    bool trace = false;
+    static constexpr Traits traits{.changes = Traits::Changes::records, .repeatable = false};
+    static constexpr std::string_view op = "touch";
+    static constexpr auto fields(auto&& use) {
+        return use(bin("key", &TouchRequest::key), field("ttl_ms", &TouchRequest::ttl_ms),
+                   field("w", &TouchRequest::w), field("trace", &TouchRequest::trace));
+    }
+};
+struct TouchReply : PutReply {};
+
 /// A delete is a put of a tombstone. With PutMode::observe it replaces all siblings that it saw; if
 /// it saw no live value, it writes nothing and answers `existed` false.
 struct DelRequest {
@@ -472,12 +488,13 @@ using ClientRequest =
           TreeRequest, RootsRequest, StateRequest, MergeRequest, RepairRequest, ThrottleRequest,
           FlushRequest, ScrubRequest, CheckRequest, GcRequest, JobRequest, JobsRequest,
           DrainRequest, KeyJobRequest, TimedPutRequest, AddRequest, WatchRequest, StoredKeysRequest,
-          LostRequest, AcceptLossRequest, SetCounterRequest, RangeRequest>;
+          LostRequest, AcceptLossRequest, SetCounterRequest, RangeRequest, TouchRequest>;
 using ClientReply =
     OneOf<ErrorReply, HelloReply, GetReply, PutReply, DelReply, RingReply, StatsReply, StatusReply,
           StageReply, PlanReply, CommitReply, PeekReply, KeysReply, TreeNodesReply, RootsReply,
           StateReply, MergeReply, RepairReply, ThrottleReply, FlushReply, ScrubReply, CheckReply,
           GcReply, JobReply, JobsReply, DrainReply, KeyJobReply, TimedPutReply, AddReply,
-          WatchReply, StoredKeysReply, LostReply, AcceptLossReply, SetCounterReply, RangeReply>;
+          WatchReply, StoredKeysReply, LostReply, AcceptLossReply, SetCounterReply, RangeReply,
+          TouchReply>;
 
 }  // namespace dynamo::wire

@@ -25,13 +25,13 @@ template struct OneOf<HelloRequest, GetRequest, PutRequest, DelRequest, RingRequ
                       RepairRequest, ThrottleRequest, FlushRequest, ScrubRequest, CheckRequest,
                       GcRequest, JobRequest, JobsRequest, DrainRequest, KeyJobRequest,
                       TimedPutRequest, AddRequest, WatchRequest, StoredKeysRequest, LostRequest,
-                      AcceptLossRequest, SetCounterRequest, RangeRequest>;
-template struct OneOf<ErrorReply, HelloReply, GetReply, PutReply, DelReply, RingReply, StatsReply,
-                      StatusReply, StageReply, PlanReply, CommitReply, PeekReply, KeysReply,
-                      TreeNodesReply, RootsReply, StateReply, MergeReply, RepairReply,
-                      ThrottleReply, FlushReply, ScrubReply, CheckReply, GcReply, JobReply,
-                      JobsReply, DrainReply, KeyJobReply, TimedPutReply, AddReply, WatchReply,
-                      StoredKeysReply, LostReply, AcceptLossReply, SetCounterReply, RangeReply>;
+                      AcceptLossRequest, SetCounterRequest, RangeRequest, TouchRequest>;
+template struct OneOf<
+    ErrorReply, HelloReply, GetReply, PutReply, DelReply, RingReply, StatsReply, StatusReply,
+    StageReply, PlanReply, CommitReply, PeekReply, KeysReply, TreeNodesReply, RootsReply,
+    StateReply, MergeReply, RepairReply, ThrottleReply, FlushReply, ScrubReply, CheckReply, GcReply,
+    JobReply, JobsReply, DrainReply, KeyJobReply, TimedPutReply, AddReply, WatchReply,
+    StoredKeysReply, LostReply, AcceptLossReply, SetCounterReply, RangeReply, TouchReply>;
 template struct OneOf<ReadRequest, ReadReply, WriteRequest, WriteReply, ForwardRequest,
                       ForwardReply, Ping, Pong, GossipDigest, GossipState, ExchangeOffer,
                       ExchangeReply, TreeOffer, TreeReply, FenceAsk, FenceReply, PurgeOffer,

@@ -48,8 +48,9 @@ enum class Stores : std::uint32_t {
     conditional = 5,  ///< writes on a condition (ConditionalWrite)
     deltas = 6,       ///< GossipSummary, GossipDelta and LossGroups
     attempts = 7,     ///< deadlines and resends (attempt.h); registers that list recent calls
+    touches = 8,      ///< one dot with several expiries (version/siblings.h)
 };
-inline constexpr Stores newest_stored = Stores::attempts;
+inline constexpr Stores newest_stored = Stores::touches;
 [[nodiscard]] Bytes encode(const Object& object);
 /// Returns whether releases that know only format 1 cannot read the object.
 [[nodiscard]] bool needs_longer_format(const Object& object);

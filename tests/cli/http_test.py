@@ -39,10 +39,10 @@ def resolved(node):
 class Gateway(Tools):
     daemon_options = ("--partitions", "8", "--durability", "os")
 
-    def serve(self, *words):
+    def serve(self, *words, stderr=None):
         self.server = self.enterContext(subprocess.Popen(
             ["dyn-http", *(() if "--listen" in words else ("--listen", "127.0.0.1:0")), *words],
-            env=self.environment, cwd=self.scratch, stdout=subprocess.PIPE, text=True))
+            env=self.environment, cwd=self.scratch, stdout=subprocess.PIPE, stderr=stderr, text=True))
         self.addCleanup(self.server.terminate)
         self.url = self.server.stdout.readline().strip()
 
@@ -77,7 +77,7 @@ class Gateway(Tools):
         response.body = response.read()
         self.assertEqual(response.status, status, response.body)
         self.assertEqual(response.headers["X-Content-Type-Options"], "nosniff")
-        path = re.sub(r"^(/keys|/counters)/.*", r"\1/{key}", target.partition("?")[0])
+        path = re.sub(r"^(/keys|/counters|/touch)/.*", r"\1/{key}", target.partition("?")[0])
         answers = API["paths"].get(path, {}).get(method.lower(), {}).get("responses", {})
         promised = resolved(answers.get(str(status), {"$ref": "#/components/responses/Error"}))
         self.assertLessEqual({name for name in response.headers if name.startswith("Dynamo")},
@@ -108,13 +108,16 @@ class Http(Gateway):
 
     def test_curl_and_fetch_merge_siblings(self):
         self.serve()
-        [script] = re.findall(r"^(url=.*?)^\.Ed", (ROOT / "man/dyn-http.1").read_text(), re.S | re.M)
+        script = "".join(re.findall(r"^(url=.*?)^\.Ed", (ROOT / "man/dyn-http.1").read_text(), re.S | re.M))
         script = script.replace("\\e", "\\").replace("http://127.0.0.1:7080", self.url)
-        self.assertEqual(self.ok("bash", "-eo", "pipefail", "-c", script), b"milk,tea")
+        self.assertEqual(self.ok("bash", "-eo", "pipefail", "-c", script), b"annamilk,tea")
         self.assertEqual(self.ok("node", "--input-type=module", "-e", FETCH, self.url), b"300 milk,tea\n")
         self.ask(204, "PUT", "/keys/node?blind", b"jam")
-        self.ask(300, "GET", "/keys/node")
-        self.ask(409, "PUT", "/keys/node", b"x")
+        cure = "dyn-ring prefix node --last-write-wins"
+        self.assertIn(cure, self.ask(300, "GET", "/keys/node").headers["Dynamo-Advice"])
+        self.assertIn(cure, self.ask(409, "GET", "/keys/node?resolve=fail").body.decode())
+        self.assertIn(cure, self.ask(409, "PUT", "/keys/node", b"x").body.decode())
+        self.assertEqual(self.ask(200, "GET", "/keys/node?resolve=newest").body, b"jam")
         self.ask(204, "PUT", "/keys/node?overwrite", b"x")
 
     def test_conditions_hold_on_consistent_keys_only(self):
@@ -129,7 +132,7 @@ class Http(Gateway):
 
     def test_the_description_has_all_paths_methods_and_parameters(self):
         self.serve()
-        paths = re.findall(r" (/[\w/]*)", json.loads(self.ask(400, "GET", "/nothing").body)["message"])
+        paths = re.findall(r" (/[\w/.]*)", json.loads(self.ask(400, "GET", "/nothing").body)["message"])
         self.assertEqual({path.replace("KEY", "{key}") for path in paths}, set(API["paths"]))
         for path, methods in API["paths"].items():
             target = path.replace("{key}", "k")
@@ -149,8 +152,10 @@ class Http(Gateway):
             self.ask(403, "GET", "/keys/none", **headers)
         for host in ("GATEWAY:1", "localhost", "[::1]:7080"):
             self.ask(404, "GET", "/keys/none", Host=host)
-        for method, target in (("PUT", "/keys/k"), ("DELETE", "/keys/k"), ("POST", "/counters/k")):
+        for method, target in (("PUT", "/keys/k"), ("DELETE", "/keys/k"), ("POST", "/counters/k"),
+                               ("POST", "/touch/k?ttl=1s")):
             self.ask(403, method, target)
+        self.ask(403, "POST", "/batch", '[{"op": "delete", "key": "k"}]')
 
     def test_a_unix_socket_is_taken_over_after_a_kill(self):
         self.serve("--listen", "./socket")
@@ -178,18 +183,80 @@ class Http(Gateway):
 
     def test_slow_callers_and_those_that_leave_are_dropped(self):
         self.ok("dyn-bench", "load", "--prefix", "big:", "--keys", "40", "--value-size", "500KiB")
-        self.serve("--caller-timeout", "2s")
-        threads = pathlib.Path(f"/proc/{self.server.pid}/task")
-        self.ask(404, "GET", "/keys/none")
-        before = len(list(threads.iterdir()))
+        log = pathlib.Path(self.scratch, "log")
+        self.serve("--caller-timeout", "2s", "--log-requests", stderr=self.enterContext(log.open("w")))
         idle, stalled = self.raw(), self.open("GET", "/keys?prefix=big:&values")
         for target in ("/watch", "/keys/none", "/health", "/keys?values") * 5:
             with self.raw() as leaving:
                 leaving.sendall(f"GET {target} HTTP/1.1\r\nHost: localhost\r\n\r\n".encode())
         self.assertEqual(idle.recv(1), b"")
-        self.eventually(lambda: len(list(threads.iterdir())) == before, "all streams have ended")
+        self.eventually(lambda: log.read_text().count(" GET /") == 21, "all streams have ended")
+        self.assertRegex(log.read_text(), r"127.0.0.1 GET /keys\?prefix=big:&values 200 \d+ [\d.]+ms cut\n")
         self.assertRaises((http.client.IncompleteRead, ConnectionError), stalled.read)
         self.assertEqual(len(self.ask(200, "GET", "/keys?prefix=big:&values").body.splitlines()), 40)
+
+
+class HttpStandard(Gateway):
+    nodes = 1
+
+    def answer_to(self, request):
+        with self.raw() as connection, connection.makefile("rb") as answer:
+            connection.sendall(request)
+            return answer.read()
+
+    def test_a_batch_has_a_line_for_each_item(self):
+        self.serve()
+        items = [{"op": "put", "key": "b", "value_b64": "/w==", "ttl": 60}, {"op": "touch", "key": "b", "ttl": "9h"},
+                 {"key": "b"}, {"op": "delete", "key": "b"}, {"op": "touch", "key": "b", "ttl": 1}, {"key": "k" * 2000}]
+        lines = list(map(json.loads, self.ask(200, "POST", "/batch", json.dumps(items)).body.splitlines()))
+        self.assertEqual([line.get("existed") for line in lines], [False, True, None, True, False, None])
+        self.assertGreater(lines[2]["ttl"], 3600)
+        self.assertEqual(lines[5]["error"]["code"], "too_large")
+        self.ask(400, "POST", "/batch", json.dumps([items[0], {"key": "b", "tll": 1}]))
+        self.ask(404, "POST", "/touch/b?persist")
+        self.ask(400, "POST", "/touch/b")
+        self.assertEqual(json.load(self.open("GET", "/openapi.json")), API)
+
+    def test_headers_are_obeyed_or_refused(self):
+        self.serve()
+        self.ask(204, "PUT", "/keys/h", b"0123456789")
+        for status, name, value in ((415, "Content-Encoding", "gzip"), (400, "Content-Range", "bytes 0-0/10"),
+                                    (417, "Expect", "more"), (400, "X-HTTP-Method-Override", "GET"),
+                                    (400, "If-Unmodified-Since", "Sat, 29 Oct 1994 19:43:31 GMT")):
+            self.ask(status, "PUT", "/keys/h", b"x", **{name: value})
+        for status, rest in ((400, b"Content-Length: 1\r\nContent-Length: 2\r\n\r\nxx"),
+                             (400, b"Content-Length: 5\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n"),
+                             (501, b"Transfer-Encoding: gzip, chunked\r\n\r\n0\r\n\r\n"),
+                             (400, b"Transfer-Encoding: chunked\r\n\r\n1;" + b"x" * 3_000_000),
+                             (413, b"Content-Length: 9000000\r\nExpect: 100-continue\r\n\r\n"),
+                             (413, b"Content-Length: 9000000\r\n\r\n" + b"x" * 9_000_000)):
+            self.assertEqual(int(self.answer_to(b"PUT /keys/h HTTP/1.1\r\nHost: localhost\r\n" + rest)[9:12]), status)
+        for wanted, part in (("2-3", b"23"), ("-2", b"89"), ("7-99", b"789")):
+            self.assertEqual(self.ask(206, "GET", "/keys/h", Range=f"bytes={wanted}").body, part)
+        self.ask(416, "GET", "/keys/h", Range="bytes=10-")
+        listing = self.answer_to(b"GET /keys?prefix=h HTTP/1.0\r\nHost: localhost\r\nConnection: keep-alive\r\n\r\n")
+        self.assertTrue(listing.endswith(b'\r\n\r\n{"key":"h"}\n'), listing)
+
+    def test_watches_take_no_threads(self):
+        self.serve()
+        watches = [self.open("GET", "/watch?prefix=w") for _ in range(300)]
+        self.assertEqual(watches[0].headers["X-Accel-Buffering"], "no")
+        self.ask(200, "GET", "/health")
+        self.assertLess(len(list(pathlib.Path(f"/proc/{self.server.pid}/task").iterdir())), 20)
+        self.ask(204, "PUT", "/keys/w", b"v")
+        for watch in watches:
+            self.assertEqual(next(line for line in map(json.loads, watch) if "key" in line)["value"], "v")
+        self.assertIn(b"token", self.ask(200, "GET", "/watch?timeout=10ms").body)
+
+    def test_a_stop_cuts_no_answer(self):
+        self.serve()
+        for byte in b"abcdefg":
+            self.ask(204, "PUT", "/keys/large?blind", bytes([byte]) * 1_000_000)
+        response = self.open("GET", "/keys/large")
+        self.server.terminate()
+        self.eventually(lambda: self.tool("curl", self.url + "/keys/none").returncode == 7, "it has stopped listening")
+        self.assertEqual(len(json.load(response)), 7)
+        self.assertEqual(self.server.wait(60), 0)
 
 
 class HttpFailures(Gateway):

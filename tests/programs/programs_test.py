@@ -20,7 +20,8 @@ BUILD = BIN.parent
 LIBRARY = BUILD / "libdynamo/libdynamo.so"
 INCLUDE = ROOT / "libdynamo/include"
 LINK = [f"-I{INCLUDE}", str(LIBRARY), f"-Wl,-rpath,{LIBRARY.parent}", "-Wall", "-Werror"]
-PYTHON_PRINTS = "b'hello'\nb'milk,tea'\nb'milk,tea,jam'\n5\n[b'job:1']\nb'job:1'\n100\n"
+PYTHON_PRINTS = ("b'anna'\nb'bob' True\nb'eve' False\n"
+                 "b'milk,tea'\nb'milk,tea,jam'\n5\n[b'job:1']\nb'job:1'\n100\n")
 
 
 def code_in(page):
@@ -42,6 +43,7 @@ class Programs(Tools):
         cls.environment |= {"PYTHONPATH": str(ROOT / "libdynamo/python"), "DYNAMO_LIBRARY": str(LIBRARY),
                             "PYTHONDONTWRITEBYTECODE": "1"}
         cls.tool("dyn-ring", "prefix", "seat:", "--consistent").check_returncode()
+        cls.shell("dyn-ring prefix session: --last-write-wins && dyn-ring commit --wait").check_returncode()
 
     def write(self, name, text):
         pathlib.Path(self.scratch, name).write_text(text)
@@ -86,8 +88,8 @@ class Manuals(Programs):
                 return failed;
             }}""")
         self.ok("g++", "-std=c++23", "pieces.cc", *LINK, "-o", "pieces")
-        self.assertEqual(self.ok("./pieces"), b"cart:7: milk\n")
-        self.assertEqual(self.ok("dyn-get", "cart:7"), b"milk\ntea\n")
+        self.assertEqual(self.ok("./pieces"), b"session:7: anna\n")
+        self.assertEqual(self.ok("dyn-get", "cart:7"), b"tea\n")
         self.assertEqual(self.ok("./pieces", self.environment["DYN_SEEDS"]), b"hello\n")
         self.assertEqual(self.reports_a_wrong_address("./pieces").count("\n"), len(pieces))
         self.reports_a_wrong_address("./pieces", "{}")
@@ -141,7 +143,7 @@ class Interface(unittest.TestCase):
 
     def test_of_c_is_the_released_one(self):
         header = (INCLUDE / "dynamo.h").read_text()
-        self.stub("released", (ROOT / "tests/release/dynamo_1.h.txt").read_text())
+        released = self.stub("released", (ROOT / "tests/release/dynamo_1.h.txt").read_text())
         functions = self.stub("present", header)
         compared = self.run_in_scratch("abidiff", "--no-added-syms", "released", "present")
         self.assertEqual(compared.returncode, 0, compared.stdout)
@@ -150,7 +152,7 @@ class Interface(unittest.TestCase):
             self.stub("broken", header.replace(old, new))
             self.assertNotEqual(self.run_in_scratch("abidiff", "--no-added-syms", "released", "broken").returncode, 0)
         self.assertEqual({name for name in self.symbols("-D", LIBRARY) if name.startswith("dynamo_")},
-                         {f"{name}@@DYNAMO_1" for name in functions})
+                         {f"{name}@@DYNAMO_{1 if name in released else 2}" for name in functions})
 
     def test_of_c_has_the_codes_of_cpp(self):
         codes = re.findall(r"^    (\w+) = (\d+),", (INCLUDE / "dynamo/error.h").read_text(), re.M)

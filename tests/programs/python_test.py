@@ -4,12 +4,17 @@
     usage: python_test.py BIN [TEST...]
 """
 import asyncio
+import contextvars
 import os
+import pydoc
 import signal
 import subprocess
 import sys
+import time
 import unittest
+import warnings
 from concurrent.futures import ThreadPoolExecutor
+from datetime import timedelta
 
 from programs_test import LIBRARY, ROOT, Programs
 
@@ -47,6 +52,126 @@ class Python(Programs):
         self.assertRaises(dynamo.Conflict, self.client.compare_and_set, "seat:1", "bob", None)
         self.client.close()
         self.assertRaises(ValueError, self.client.get, "k")
+
+    def test_the_command_in_an_error_cures_it(self):
+        for value in "ab":
+            self.client.put("my $cache:1", value, blind=True)
+        commands = set()
+        for call in (lambda: self.client.value("my $cache:1"), lambda: self.client.put("my $cache:1", "c"),
+                     lambda: self.client.update("my $cache:1", bytes),
+                     lambda: self.client.require("my $cache:", last_write_wins=True)):
+            with self.assertRaises(dynamo.Error) as caught:
+                call()
+            self.assertFalse(caught.exception.retryable)
+            commands.add("dyn-ring" + str(caught.exception).partition("dyn-ring")[2])
+        [command] = commands
+        self.assertIn(command.encode(), self.tool("dyn-get", "my $cache:1").stderr)
+        self.ok("sh", "-c", command)
+        self.client.require("my $cache:", last_write_wins=True)
+        self.assertIn(self.client.value("my $cache:1"), (b"a", b"b"))
+        self.client.put("my $cache:1", "c")
+
+    def test_if_absent_warns_unless_it_has_one_winner(self):
+        with warnings.catch_warnings(record=True) as said:
+            warnings.simplefilter("always")
+            self.client.put("seat:only", "v", if_absent=True)
+            self.assertEqual(said, [])
+            self.client.put("name:only", "v", if_absent=True)
+        self.assertEqual([(one.filename, "name: --consistent" in str(one.message)) for one in said], [(__file__, True)])
+
+    def test_a_touch_reaches_a_dead_node_a_watch_and_a_dump(self):
+        keys = ["touched", "session:touched", "seat:touched"]
+        self.client.put_many(dict.fromkeys(keys, "v"), ttl=timedelta(hours=1))
+        self.ok("dyn-dump", "-o", "before.dump")
+        watch = self.client.watch("touched", current=True, timeout=60)
+        next(watch)
+        self.ok("dyn-cluster", "kill", "n3")
+        self.assertTrue(all(self.client.touch(key, timedelta(days=1)) for key in keys))
+        self.assertTrue(any(change.versions[0].ttl > 3600 for change in watch))
+        self.ok("dyn-cluster", "restart", "n3", "--wait", "60s")
+        self.eventually(lambda: self.tool("dyn-merkle-diff", "n1", "n3").returncode == 0, "equal replicas")
+        self.assertEqual(self.exits(1, "dyn-merkle-diff", "@before.dump").count(b"touched"), 3)
+        self.ok("dyn-dump", "-o", "after.dump", "--since", "before.dump")
+        self.assertNotIn(b"touched", self.tool("dyn-merkle-diff", "@after.dump").stdout)
+        self.ok("dyn-load", "before.dump")
+        for got in self.client.get_many(keys):
+            [version] = got.versions
+            self.assertGreater(version.ttl, 3600)
+            self.assertAlmostEqual(version.timestamp, time.time(), delta=3600)
+        self.assertEqual(self.client.delete_many([*keys, "none"]), 3)
+
+    def test_waits_time_out(self):
+        watch = self.client.watch("slow", timeout=0.01)
+        for call in (lambda: next(watch),
+                     lambda: self.client.update("slow", lambda old: time.sleep(0.2) or "v", timeout=0.1)):
+            with self.assertRaises(dynamo.Error) as caught:
+                call()
+            self.assertEqual((caught.exception.code, caught.exception.retryable), ("timed_out", True))
+        self.assertIsNone(self.client.value("slow"))
+
+    def test_help_shows_public_types(self):
+        self.assertNotRegex(pydoc.render_doc(dynamo.Client), r"dynamo\._|Generator")
+        self.assertIn(dynamo.__version__.encode(), self.ok("dyn-get", "--version"))
+
+    def test_a_function_runs_in_its_callers_thread_or_task(self):
+        user = contextvars.ContextVar("user")
+        user.set("anna")
+        self.assertEqual(self.client.update("who", lambda old: user.get()), b"anna")
+
+        async def main():
+            client = dynamo.AsyncClient(self.environment["DYN_SEEDS"], timeout=20)
+
+            async def greet(old):
+                return user.get().encode() + await client.value("who")
+            return await client.update("greeted", greet)
+        self.assertEqual(asyncio.run(main()), b"annaanna")
+
+    def test_a_cancelled_task_keeps_no_lock(self):
+        async def main():
+            client, tasks = dynamo.AsyncClient(self.environment["DYN_SEEDS"], timeout=20), []
+
+            async def hold():
+                async with client.lock("cancelled", ttl=3600):
+                    await asyncio.Event().wait()
+            for pause in range(20):
+                tasks.append(asyncio.create_task(hold()))
+                await asyncio.sleep(0)
+                time.sleep(pause / 2000)
+                tasks[-1].cancel()
+                async with client.lock("cancelled", wait=60) as lock:
+                    self.assertTrue(lock.held)
+        asyncio.run(main())
+
+    def test_impatient_waiters_together_outlast_a_dead_holder(self):
+        self.ok(sys.executable, "-c", "import dynamo, os\nwith dynamo.Client().lock('dead', ttl=2): os._exit(0)")
+
+        async def main():
+            client, taken = dynamo.AsyncClient(self.environment["DYN_SEEDS"]), asyncio.Event()
+
+            async def take():
+                async with client.lock("dead"):
+                    taken.set()
+            waiters = []
+            while not taken.is_set() and len(waiters) < 600:
+                waiters.append(asyncio.create_task(take()))
+                await asyncio.sleep(0.1)
+                for waiter in waiters[:-5]:
+                    waiter.cancel()
+            return taken.is_set()
+        self.assertTrue(asyncio.run(main()))
+
+    def test_a_finalizer_can_use_a_client(self):
+        self.ok(sys.executable, "-c", """if True:
+            import dynamo, gc
+            class Owner:
+                def __init__(self, client):
+                    self.client, self.cycle = client, self
+                def __del__(self):
+                    self.client.add("finalized")
+            Owner(dynamo.Client())
+            gc.collect()
+            at_exit = Owner(dynamo.Client())""")
+        self.assertEqual(self.client.value("finalized"), b"2")
 
     def test_threads_update_and_lock(self):
         def count(_):

@@ -105,7 +105,7 @@ Seen Ledger::read(const Bytes& key, const Object& object) {
         }
         const Write& write = writes(key)[*number];
         if (write.value != sibling.value || write.tombstone != sibling.tombstone ||
-            write.ends_ms != sibling.ends_ms)
+            (write.ends_ms != sibling.ends_ms && !touched_.contains(key)))
             verdict_.fail(rule::invented, key,
                           "one dot names two values: " + show(key, *number) + " and \"" +
                               sibling.value + "\"");

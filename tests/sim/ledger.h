@@ -17,6 +17,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -147,6 +148,7 @@ class Ledger {
         std::uint64_t clocks_compacted = 0;
     };
     [[nodiscard]] const Counts& counts() const { return counts_; }
+    void allow_touches(const Bytes& key) { touched_.insert(key); }
 
   private:
     struct Key {
@@ -176,6 +178,7 @@ class Ledger {
     std::map<Bytes, Intent> intents_;
     std::map<Bytes, bool> ruled_out_;
     Counts counts_;
+    std::set<Bytes> touched_;
 };
 
 }  // namespace dynamo::sim

@@ -45,7 +45,7 @@ Result<wire::HelloReply> answer(const NodeView& node, const wire::HelloRequest&)
     reply.server = "dynamod " + options.version;
     reply.features = {"batch",       "forward", "jobs",  "keys",   "lost",        "merge",
                       "observe",     "peek",    "range", "repair", "replication", "rules",
-                      "set_counter", "trace",   "tree",  "watch"};
+                      "set_counter", "touch",   "trace", "tree",   "watch"};
     if (!node.runtime.who_lacks(wire::Stores::attempts))
         reply.features.emplace_back(wire::resend_feature);
     std::ranges::sort(reply.features);

@@ -165,6 +165,16 @@ void Coordinator::on(const Origin& origin, wire::SetCounterRequest request, Dura
     write(origin, std::move(request), timeout);
 }
 
+void Coordinator::on(const Origin& origin, wire::TouchRequest request, Duration timeout) {
+    const NodeRuntime& runtime = services_.runtime;
+    if (const NodeId* const behind = runtime.who_lacks(wire::Stores::touches))
+        return services_.answer(
+            origin, Error{Code::refused, runtime.name_of(*behind) +
+                                             " runs an older release, which has no touch; "
+                                             "upgrade it first; nothing was written"});
+    write(origin, std::move(request), timeout);
+}
+
 void Coordinator::on(const Origin& origin, wire::DelRequest request, Duration timeout) {
     write(origin, std::move(request), timeout);
 }
@@ -334,6 +344,8 @@ void Coordinator::on(const NodeId& from, std::uint64_t its_run,
         on(origin, std::move(*addition), timeout);
     else if (auto* total = std::get_if<wire::SetCounterRequest>(&*body))
         on(origin, std::move(*total), timeout);
+    else if (auto* touch_request = std::get_if<wire::TouchRequest>(&*body))
+        on(origin, std::move(*touch_request), timeout);
     else if (auto* del_request = std::get_if<wire::DelRequest>(&*body))
         on(origin, std::move(*del_request), timeout);
     else if (auto* merge_request = std::get_if<wire::MergeRequest>(&*body))

@@ -35,6 +35,7 @@ class Coordinator {
     void on(const Origin& origin, wire::TimedPutRequest request, Duration timeout);
     void on(const Origin& origin, wire::AddRequest request, Duration timeout);
     void on(const Origin& origin, wire::SetCounterRequest request, Duration timeout);
+    void on(const Origin& origin, wire::TouchRequest request, Duration timeout);
     void on(const Origin& origin, wire::DelRequest request, Duration timeout);
     void on(const Origin& origin, wire::StateRequest request, Duration timeout);
     void on(const Origin& origin, wire::MergeRequest request, Duration timeout);

@@ -61,6 +61,14 @@ WriteIntent::WriteIntent(wire::SetCounterRequest&& request, const Position& its_
     overwrite = true;
 }
 
+WriteIntent::WriteIntent(wire::TouchRequest&& request, const Position& its_position)
+    : kind(Kind::touch),
+      key(std::move(request.key)),
+      position(its_position),
+      w(request.w),
+      trace(request.trace),
+      ttl_ms(request.ttl_ms) {}
+
 WriteIntent::WriteIntent(wire::DelRequest&& request, const Position& its_position)
     : kind(Kind::remove),
       key(std::move(request.key)),
@@ -85,6 +93,7 @@ std::string_view WriteIntent::op() const {
     return kind == Kind::put      ? wire::PutRequest::op
            : kind == Kind::remove ? wire::DelRequest::op
            : kind == Kind::merge  ? wire::MergeRequest::op
+           : kind == Kind::touch  ? wire::TouchRequest::op
            : sets_counter()       ? wire::SetCounterRequest::op
                                   : wire::AddRequest::op;
 }
@@ -112,6 +121,10 @@ Result<void> check_fields(const wire::AddRequest& request) {
         return fail(Code::bad_request, "the amount must be within +/-" +
                                            std::to_string(max_subtotal) + "; nothing was written");
     return {};
+}
+
+Result<void> check_fields(const wire::TouchRequest& request) {
+    return check_fields(wire::AddRequest{.ttl_ms = request.ttl_ms});
 }
 
 Result<void> check_fields(const wire::DelRequest& request) {

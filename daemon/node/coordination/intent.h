@@ -20,7 +20,7 @@
 namespace dynamo {
 
 struct WriteIntent {
-    enum class Kind : std::uint8_t { put, remove, merge, add };
+    enum class Kind : std::uint8_t { put, remove, merge, add, touch };
     Kind kind = Kind::put;
     Bytes key;
     Position position;        ///< of the key
@@ -39,6 +39,7 @@ struct WriteIntent {
     WriteIntent(wire::TimedPutRequest&& request, const Position& its_position);
     WriteIntent(wire::AddRequest&& request, const Position& its_position);
     WriteIntent(wire::SetCounterRequest&& request, const Position& its_position);
+    WriteIntent(wire::TouchRequest&& request, const Position& its_position);
     WriteIntent(wire::DelRequest&& request, const Position& its_position);
     WriteIntent(wire::MergeRequest&& request, const Position& its_position);
 
@@ -46,8 +47,11 @@ struct WriteIntent {
     [[nodiscard]] std::string_view op() const;
     /// Returns whether it does something else if the key is absent.
     [[nodiscard]] bool depends_on_absence() const {
-        return if_absent || (kind == Kind::remove && mode == PutMode::observe);
+        return if_absent || kind == Kind::touch ||
+               (kind == Kind::remove && mode == PutMode::observe);
     }
+    /// Returns whether it makes a version with a new dot.
+    [[nodiscard]] bool mints() const { return kind != Kind::merge && kind != Kind::touch; }
     /// Returns whether it is an addition that starts from 0.
     [[nodiscard]] bool sets_counter() const { return kind == Kind::add && overwrite; }
     /// Returns the TTL that makes all attempts of a call expire together.
@@ -61,6 +65,7 @@ struct WriteIntent {
 [[nodiscard]] Result<void> check_fields(const wire::PutRequest& request);
 [[nodiscard]] Result<void> check_fields(const wire::TimedPutRequest& request);
 [[nodiscard]] Result<void> check_fields(const wire::AddRequest& request);
+[[nodiscard]] Result<void> check_fields(const wire::TouchRequest& request);
 [[nodiscard]] Result<void> check_fields(const wire::DelRequest& request);
 [[nodiscard]] inline Result<void> check_fields(const wire::MergeRequest&) { return {}; }
 

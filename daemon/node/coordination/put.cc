@@ -6,6 +6,7 @@
 #include "daemon/node/coordination/write_rules.h"
 #include "daemon/node/local/given_state.h"
 #include "daemon/node/local/shown.h"
+#include "libdynamo/text/rule_commands.h"
 #include "libdynamo/version/context.h"
 #include "libdynamo/version/counter.h"
 #include "libdynamo/wire/state_codec.h"
@@ -176,6 +177,7 @@ void Put::decide(const Object& seen, bool enough) {
     const bool is_unknown =
         round_ ? round_->is_unknown() : !existed_ && services_.runtime.losses.is_lost(partition_);
     if (is_unknown && intent_.depends_on_absence()) return give_up(lost_key_error(partition_));
+    if (intent_.kind == WriteIntent::Kind::touch) return touch_values(seen, enough);
     const auto is_own = [&](const Sibling& version) { return may_be_own(version); };
     const bool finds_own =
         origin_.attempt.is_resend() && values <= 1 && std::ranges::any_of(seen.siblings, is_own);
@@ -189,25 +191,62 @@ void Put::decide(const Object& seen, bool enough) {
         return give_up({Code::conflict,
                         "the key has " + std::to_string(values) +
                             " differing values; nothing was written; merge them (dyn-merge), put "
-                            "with a context, or overwrite them all"});
+                            "with a context, or overwrite them all" +
+                            siblings_advice(intent_.key)});
     // The tombstone of an earlier attempt may be on fewer than W nodes, so it is written again.
     if (finds_own) existed_ = !intent_.if_absent;
-    if (intent_.kind == WriteIntent::Kind::remove && !existed_) {
-        // Other nodes may hold a value, so it is not certain that there is none.
-        if (!enough) return give_up(too_few_read());
-        replied_ = finished_ = true;
-        end_trace();
-        Context context{services_.runtime.cluster, intent_.position, seen.clock,
-                        round_ ? round_->first_owner() : services_.runtime.self()};
-        return services_.answer(
-            origin_, wire::DelReply{services_.token_of(std::move(context)), false, trace_.take()});
-    }
+    // A touch may be on its way to a value that has just expired.
+    const bool may_return = enough && !has_counter(seen) && first_end(seen) != 0;
+    if (intent_.kind == WriteIntent::Kind::remove && !existed_ && !may_return)
+        return reply_absent(seen, enough);
     if (has_counter(seen)) {
         const auto context = take_counter(seen);
         return context ? write(*context) : give_up(context.error());
     }
     // A copy, because `seen` may be the stored record, which is about to change.
     write(Clock(seen.clock));
+}
+
+void Put::reply_absent(const Object& seen, bool enough) {
+    // Other nodes may hold a value, so it is not certain that there is none.
+    if (!enough) return give_up(too_few_read());
+    replied_ = finished_ = true;
+    end_trace();
+    Context context{services_.runtime.cluster, intent_.position, seen.clock,
+                    round_ ? round_->first_owner() : services_.runtime.self()};
+    Bytes token = services_.token_of(std::move(context));
+    if (intent_.kind == WriteIntent::Kind::touch)
+        return services_.answer(origin_, wire::PutReply{{}, false, trace_.take()});
+    services_.answer(origin_, wire::DelReply{std::move(token), false, trace_.take()});
+}
+
+/// Its reply has no context, because the client has not seen the values.
+void Put::touch_values(const Object& seen, bool enough) {
+    const NodeRuntime& runtime = services_.runtime;
+    if (!existed_) return reply_absent(seen, enough);
+    // Tombstone GC would not see a touch that is only in hints.
+    if (!runtime.routes.serves(runtime.self(), partition_))
+        return give_up({Code::too_few_nodes, "no owner of the key answers; nothing was written"});
+    object_ = seen;
+    // A touch that shortens the life beats concurrent ones, which skew or a resend must not cause.
+    const WallMs slack_ms =
+        std::min(ClusterTime::tolerance_ms, static_cast<WallMs>(intent_.ttl_ms / 10));
+    const WallMs ends_ms =
+        intent_.ttl_ms == 0 ? 0 : runtime.expiry_after(intent_.ttl_left(origin_.attempt));
+    const Sibling* const only = runtime.last_write_wins(intent_.key) ? newest(object_) : nullptr;
+    for (Sibling& version : object_.siblings) {
+        if (version.tombstone || (version.ends_ms != 0 && version.ends_ms <= runtime.time()))
+            continue;
+        if (version.subtotal)
+            return give_up({Code::refused,
+                            "the expiry of a counter is set by an addition, and then fixed; "
+                            "nothing was written"});
+        const bool is_close = ends_ms < version.ends_ms && version.ends_ms <= ends_ms + slack_ms;
+        if (!is_close && (only == nullptr || only == &version)) touch(version, ends_ms);
+    }
+    intent_.value = wire::encode(object_);
+    if (round_) intent_.fence = round_->stamp() + 1 + runtime.losses.fence_offset(partition_);
+    write({});
 }
 
 void Put::write(const Clock& context) {
@@ -220,7 +259,7 @@ void Put::write(const Clock& context) {
     // The rules may have changed while other nodes were asked.
     if (const auto open = check_ordinary(runtime, intent_.key); !open) return give_up(open.error());
     if (ReservedDots::Reserved* const reserved = services_.objects.reserved().find(slot().row);
-        reserved != nullptr && intent_.kind != WriteIntent::Kind::merge) {
+        reserved != nullptr && intent_.mints()) {
         reserved->waiting.push_back(id_);
         given_ = Clock(context);
         phase_ = Phase::waiting;
@@ -239,8 +278,7 @@ void Put::write(const Clock& context) {
 
     stamp_ = intent_.fence == 0 ? runtime.fence.number()
                                 : intent_.fence - 1 - runtime.losses.fence_offset(partition_);
-    const auto stored =
-        intent_.kind == WriteIntent::Kind::merge ? merge(slot()) : mint(slot(), context);
+    const auto stored = intent_.mints() ? mint(slot(), context) : merge(slot());
     if (!stored) return give_up(stored.error());
     if (intent_.kind != WriteIntent::Kind::merge || changed_)
         services_.objects.note_change(intent_.key);
@@ -538,6 +576,10 @@ void Put::on_undone(const Error& error) {
     const auto is_undone = [&](const ActivePreferenceList::Place& place) {
         if (place.asked != services_.runtime.self()) return false;
         const auto held = services_.objects.read(own_slot(place));
+        if (held && !intent_.mints()) {
+            Object stored = (*held)->object;
+            if (dynamo::merge(stored, object_)) return true;
+        }
         return !held || !(*held)->object.clock.covers(object_.clock);
     };
     if (std::ranges::none_of(preference_list_.places(), is_undone)) return;

@@ -96,6 +96,8 @@ class Put final : public Operation {
     void advance_observing();
     [[nodiscard]] Error too_few_read() const;
     void decide(const Object& seen, bool enough);
+    void reply_absent(const Object& seen, bool enough);
+    void touch_values(const Object& seen, bool enough);
     void write(const Clock& context);
     [[nodiscard]] Result<void> mint(const RecordLocation& slot, const Clock& given);
     [[nodiscard]] Result<void> merge(const RecordLocation& slot);

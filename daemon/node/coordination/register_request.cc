@@ -125,6 +125,10 @@ Result<std::optional<Object>> RegisterRequest::next(const Found& found, std::uin
         case WriteIntent::Kind::put:
             sibling.value = intent_->value;
             break;
+        case WriteIntent::Kind::touch:
+            if (!live) return std::nullopt;
+            sibling.value = live->value;
+            break;
         case WriteIntent::Kind::remove:
             if (!live) return std::nullopt;
             sibling.tombstone = true;
@@ -243,6 +247,8 @@ wire::ClientReply RegisterRequest::reply(const OperationServices& services, cons
             return wire::MergeReply{changed_};
         case WriteIntent::Kind::add:
             return wire::AddReply{total_, std::move(trace)};
+        case WriteIntent::Kind::touch:
+            return wire::PutReply{{}, existed_, std::move(trace)};
         case WriteIntent::Kind::put:
             break;
     }

@@ -10,7 +10,8 @@ Result<void> apply_rules(const NodeRuntime& runtime, WriteIntent& intent) {
     if (auto open = check_ordinary(runtime, intent.key); !open) return open;
     const bool adds = intent.kind == WriteIntent::Kind::add;
     const PrefixRule* const rule = runtime.rule_of(intent.key);
-    if (rule && intent.ttl_ms == 0 && (adds || intent.kind == WriteIntent::Kind::put))
+    if (rule && intent.ttl_ms == 0 &&
+        (adds || intent.kind == WriteIntent::Kind::put || intent.kind == WriteIntent::Kind::touch))
         intent.ttl_ms = rule->ttl_ms;
     const NodeId* const behind =
         intent.ttl_ms > 0 || adds ? runtime.who_lacks(wire::Stores::ends) : nullptr;

@@ -7,6 +7,7 @@
 #include "daemon/node/local/shown.h"
 #include "daemon/node/local/subtotals.h"
 #include "libdynamo/base/check.h"
+#include "libdynamo/text/rule_commands.h"
 #include "libdynamo/version/counter.h"
 #include "libdynamo/wire/state_codec.h"
 
@@ -49,7 +50,7 @@ BytesView stored_key(const RecordLocation& slot, Bytes& room) {
 bool names_another(const Object& here, const Object& there) {
     return std::ranges::any_of(there.siblings, [&](const Sibling& given) {
         const auto held = std::ranges::lower_bound(here.siblings, given.dot, {}, &Sibling::dot);
-        return held != here.siblings.end() && held->dot == given.dot && *held != given;
+        return held != here.siblings.end() && held->dot == given.dot && contradicts(*held, given);
     });
 }
 
@@ -415,7 +416,8 @@ Result<LocalStore::Written> LocalStore::write(const RecordLocation& slot, const 
     if (grows_past_limits(before, Size(record.object), runtime_.options))
         return fail(Code::object_full, "one more sibling would make the object too large (" +
                                            std::to_string(before.siblings) +
-                                           " siblings); read it, merge, and put with the context");
+                                           " siblings); read it, merge, and put with the context" +
+                                           (counts ? "" : siblings_advice(slot.key())));
     // The paper truncates clocks at ten entries; here they are only counted (section 4.4).
     if (record.object.clock.size() > 10 && entries_before <= 10)
         runtime_.counters.add("versions.large_clocks");

@@ -300,7 +300,9 @@ void Session::take_reply(EndpointIndex index, wire::Reply&& reply, Instant now) 
     attempts_.erase(found);
     Request& request = requests_.at(ticket);
     std::erase(request.sent, reply.id);
-    endpoints_[index].distance.add(now - attempt.sent_at, now);
+    // A long poll would make a node seem distant to the other requests of its client.
+    if (attempt.op != wire::WatchRequest::op)
+        endpoints_[index].distance.add(now - attempt.sent_at, now);
     if (attempt.op == wire::HelloRequest::op) on_greeting(attempt, reply.body, now);
     if (auto* got = std::get_if<wire::GetReply>(&reply.body);
         got && request.reads && OwnerReads::is_copy(*got)) {

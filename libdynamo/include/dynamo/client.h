@@ -58,6 +58,17 @@ class Client : public ClientBase {
     [[nodiscard]] Result<Stored> del(std::string_view key, const DelOptions& options = {}) override;
     [[nodiscard]] std::vector<Result<Got>> get_all(const std::vector<std::string>& keys,
                                                    const GetOptions& options = {}) override;
+    /// Side by side, as get_all(); each key succeeds or fails by itself.
+    [[nodiscard]] std::vector<Result<Stored>> put_all(const KeyValues& pairs,
+                                                      const PutOptions& options = {});
+    [[nodiscard]] std::vector<Result<Stored>> del_all(const std::vector<std::string>& keys,
+                                                      const DelOptions& options = {});
+
+    /// Gives the key's values a new TTL, and returns whether it has any. 0: they are kept, or get
+    /// the TTL of their prefix. It never undoes a concurrent write or delete. Returns refused for
+    /// an ordinary counter.
+    [[nodiscard]] Result<bool> touch(std::string_view key, std::chrono::milliseconds ttl,
+                                     const TouchOptions& options = {});
 
     /// Adds to a counter; an absent one counts as 0. Additions from any number of clients are all
     /// counted, and a get returns the total as text. Returns refused if the key has a value that is
@@ -103,6 +114,8 @@ class Client : public ClientBase {
                    std::function<void(Result<Stored>)> done);
     void add_async(std::string key, std::int64_t by, const AddOptions& options,
                    std::function<void(Result<Added>)> done);
+    void touch_async(std::string key, std::chrono::milliseconds ttl, const TouchOptions& options,
+                     std::function<void(Result<bool>)> done);
     void set_counter_async(std::string key, std::int64_t total, const AddOptions& options,
                            std::function<void(Result<Added>)> done);
 
@@ -133,6 +146,7 @@ class Client : public ClientBase {
 
   private:
     friend class Admin;
+    friend struct ClientAccess;
     friend class Comparison;
     friend class SharedClient;
     friend class TreeReader;

@@ -53,6 +53,16 @@ struct Updated {
     unsigned runs = 0;  ///< how often the function ran
 };
 
+/// The kind of key that a program needs; one of the two. Consistent keys never have siblings, so
+/// they do for both.
+struct Requirement {
+    bool last_write_wins = false;
+    bool consistent = false;
+};
+
+/// Keys and their values.
+using KeyValues = std::vector<std::pair<std::string, std::string>>;
+
 class ClientBase {
   public:
     virtual ~ClientBase() = default;
@@ -78,6 +88,9 @@ class ClientBase {
     [[nodiscard]] Result<std::optional<std::string>> value(std::string_view key,
                                                            const GetOptions& options = {});
 
+    /// Returns refused, with the command that sets the rule, unless all keys with the prefix are
+    /// so.
+    [[nodiscard]] Result<void> require(std::string_view prefix, Requirement needed);
     /// Returns refused unless the key is strongly consistent.
     [[nodiscard]] Result<void> require_consistent(std::string_view key);
     /// Stores the value if the key has not changed since the read that returned `seen`; else
@@ -92,6 +105,10 @@ class ClientBase {
     /// that both values are siblings.
     [[nodiscard]] Result<Updated> update(const std::string& key, const UpdateFunction& function,
                                          const UpdateOptions& options = {});
+    /// Returns timed_out if it has not written by then. The function is not interrupted.
+    [[nodiscard]] Result<Updated> update(const std::string& key, const UpdateFunction& function,
+                                         const UpdateOptions& options,
+                                         std::chrono::milliseconds timeout);
 
     /// Returns the keys with this prefix and their values. The client must outlive the scan.
     [[nodiscard]] Scan scan(std::string prefix, const ScanOptions& options = {});

@@ -3,9 +3,9 @@
 //     auto lock = dynamo::Lock::acquire(options, "backup");
 //     if (lock) write_backup(lock->token());
 //
-// A thread renews it over connections of its own. If its process dies or is cut off, another one
-// gets it after the TTL. A holder may be paused for longer than that at any moment, so what the
-// lock protects should refuse a token that is lower than one it has seen.
+// One thread renews all locks that have the same client options. If its process dies or is cut off,
+// another one gets it after the TTL. A holder may be paused for longer than that at any moment, so
+// what the lock protects should refuse a token that is lower than one it has seen.
 //
 // Threads: token() and is_held() are thread-safe. After a fork the lock belongs to the parent
 // Errors:  conflict, with the holder, if it was not free in time; cancelled; others as in error.h

@@ -58,7 +58,9 @@ struct PutOptions {
     unsigned w = 0;             ///< 0: the cluster's W
     unsigned observe_r = 0;     ///< observing: number of clocks to gather; 0: the cluster's R
     bool overwrite = false;     ///< observing: replace differing siblings too
-    bool if_absent = false;  ///< observing: fail with `exists` when there is a value (best effort)
+    /// Observing: fail with `exists` when there is a value. Unless the key is strongly consistent,
+    /// several writers at once can all succeed.
+    bool if_absent = false;
     bool trace = false;
     /// The value counts as deleted after this time; 0: it is kept.
     std::chrono::milliseconds ttl{0};
@@ -77,6 +79,10 @@ struct AddOptions {
     bool trace = false;
     /// Unless the counter has an end already: it ends after this time; 0: never.
     std::chrono::milliseconds ttl{0};
+    std::chrono::milliseconds timeout{0};  ///< as in GetOptions
+};
+struct TouchOptions {
+    unsigned w = 0;                        ///< 0: the cluster's W
     std::chrono::milliseconds timeout{0};  ///< as in GetOptions
 };
 /// Which keys to list. A listing goes through the partitions in order, and through each by

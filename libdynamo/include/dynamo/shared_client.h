@@ -4,7 +4,7 @@
 //     std::jthread other([&] { (void)client->put("cart:7", "milk"); });
 //
 // One thread of its own sends the requests of all others in common messages. It has one connection
-// to each node, and a second one for listings and the ring. Copies are handles of the same client.
+// to each node, and a second one for listings. Copies are handles of the same client.
 // When the last one ends, requests in flight are cancelled. After a fork the child gets a new
 // thread and new connections; requests in flight belong to the parent.
 //
@@ -38,6 +38,12 @@ class SharedClient : public ClientBase {
                                     const AddOptions& options = {}) override;
     [[nodiscard]] Result<Added> set_counter(std::string_view key, std::int64_t total,
                                             const AddOptions& options = {});
+    [[nodiscard]] Result<bool> touch(std::string_view key, std::chrono::milliseconds ttl,
+                                     const TouchOptions& options = {});
+    [[nodiscard]] std::vector<Result<Stored>> put_all(const KeyValues& pairs,
+                                                      const PutOptions& options = {});
+    [[nodiscard]] std::vector<Result<Stored>> del_all(const std::vector<std::string>& keys,
+                                                      const DelOptions& options = {});
     [[nodiscard]] Result<KeyPage> keys(const KeyQuery& query) override;
     [[nodiscard]] std::vector<Result<Got>> get_all(const std::vector<std::string>& keys,
                                                    const GetOptions& options = {}) override;
@@ -54,12 +60,15 @@ class SharedClient : public ClientBase {
                         std::function<void(Result<Stored>)> done);
     RequestId add_async(std::string key, std::int64_t by, const AddOptions& options,
                         std::function<void(Result<Added>)> done);
+    RequestId touch_async(std::string key, std::chrono::milliseconds ttl,
+                          const TouchOptions& options, std::function<void(Result<bool>)> done);
     RequestId set_counter_async(std::string key, std::int64_t total, const AddOptions& options,
                                 std::function<void(Result<Added>)> done);
     /// Ends the request with cancelled, unless it has ended.
     void cancel(RequestId request);
 
   private:
+    friend struct ClientAccess;
     class Worker;
     class Handle;
     explicit SharedClient(std::shared_ptr<Handle> handle) : handle_(std::move(handle)) {}

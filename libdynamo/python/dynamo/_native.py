@@ -4,13 +4,12 @@ import os
 from collections.abc import Callable
 from ctypes import POINTER, c_char_p, c_int, c_int64, c_size_t, c_void_p
 from pathlib import Path
-from typing import Any, Generic, Literal, TypeVar
+from typing import Any, Literal
 
-T = TypeVar("T")
 Applied = Literal["no", "maybe", "yes"]
 APPLIED: tuple[Applied, ...] = ("no", "maybe", "yes")
 BLIND, OVERWRITE, IF_ABSENT, SET, PERSIST, NO_WAIT, KEYS_ONLY, CURRENT = (1 << n for n in range(8))
-NO_RESEND = 1 << 8
+NO_RESEND, LAST_WRITE_WINS, CONSISTENT = (1 << n for n in range(8, 11))
 
 
 class Error(Exception):
@@ -23,6 +22,11 @@ class Error(Exception):
 
     def __str__(self) -> str:
         return str(self.args[0])
+
+    @property
+    def retryable(self) -> bool:
+        """Whether the same request can succeed later. Look at `applied` before you repeat it."""
+        return self.code in RETRYABLE
 
 
 class Conflict(Error):
@@ -40,9 +44,6 @@ class Options(ctypes.Structure):
                 ("reserved", ctypes.c_uint64 * 4)]
 
 
-UpdateFunction = ctypes.CFUNCTYPE(c_int, c_void_p, POINTER(Bytes), c_size_t, POINTER(Bytes))
-
-
 def load() -> ctypes.CDLL:
     own = Path(__file__).with_name("libdynamo.so")
     name = os.environ.get("DYNAMO_LIBRARY") or (str(own) if own.exists() else "libdynamo.so.2")
@@ -50,37 +51,43 @@ def load() -> ctypes.CDLL:
         library = ctypes.CDLL(name)
     except OSError as error:
         raise ImportError(f"{error}; install the packages libzmq5, libmd0 and libxxhash0, "
-                          "and libdynamo2 unless this package came from a wheel") from None
+                          "and libdynamo2 unless this package came from a wheel; "
+                          "or set DYNAMO_LIBRARY to a libdynamo.so") from None
     handle, options, out = c_void_p, POINTER(Options), POINTER(c_void_p)
     keyed = [handle, c_char_p, c_size_t]
     signatures: list[tuple[str, Any, list[Any]]] = [
         ("open", handle, [c_char_p, c_char_p, options, out]),
-        ("get del lock", handle, [*keyed, options]),
+        ("get del lock touch require update_begin", handle, [*keyed, options]),
         ("put compare_and_set", handle, [*keyed, c_char_p, c_size_t, options]),
         ("add", handle, [*keyed, c_int64, options]),
-        ("update", handle, [*keyed, UpdateFunction, c_void_p, options]),
+        ("update_with", handle, keyed),
         ("scan watch", handle, [*keyed, options, out]),
         ("unlock next queue_take", handle, [handle]),
-        ("close cursor_close cancel free queue_close", None, [handle]),
-        ("is_held code applied queue_fd", c_int, [handle]),
+        ("close cursor_close abandon free queue_close", None, [handle]),
+        ("is_held wants_value code applied queue_fd", c_int, [handle]),
         ("wait", c_int, [handle, c_int64]),
         ("message", c_char_p, [handle]),
         ("count", c_size_t, [handle]),
         ("value", Bytes, [handle, c_size_t]),
         ("context key token", Bytes, [handle]),
         ("number", c_int64, [handle]),
+        ("timestamp_ms ttl_ms", c_int64, [handle, c_size_t]),
+        ("is_retryable", c_int, [c_int]),
+        ("version", c_char_p, []),
         ("code_name", c_char_p, [c_int]),
         ("queue_open", handle, []),
         ("notify", None, [handle, handle]),
     ]
     for names, result, arguments in signatures:
         for one in names.split():
-            function = getattr(library, f"dynamo_{one}")
+            if (function := getattr(library, f"dynamo_{one}", None)) is None:
+                raise ImportError(f"{name} is older than this package; upgrade it")
             function.restype, function.argtypes = result, arguments
     return library
 
 
 lib = load()
+RETRYABLE = {lib.dynamo_code_name(code).decode() for code in range(64) if lib.dynamo_is_retryable(code)}
 
 
 def copy(found: Bytes) -> bytes:
@@ -96,33 +103,54 @@ class Handle:
         self.free = free
 
     def __del__(self) -> None:
-        self.free(self._as_parameter_.value)
+        # Another finalizer may still come by.
+        pointer, self._as_parameter_.value = self._as_parameter_.value, None
+        self.free(pointer)
 
 
-class Call(Generic[T]):
-    """A future of the library, and what makes its result."""
-    __slots__ = ("future", "read", "raised", "kept", "free")
+class Call:
+    """A future of the library. Only its memory waits for the garbage collector."""
+    __slots__ = ("future", "free")
 
-    def __init__(self, future: int | None, read: Callable[["Call[T]"], T]) -> None:
+    def __init__(self, future: int | None) -> None:
         self.future = future
-        self.read = read
-        self.raised: list[BaseException] | None = None  # by a function of the program
-        self.kept: object = None  # what the library may use until the future is freed
         self.free = lib.dynamo_free  # the module may be gone when the interpreter ends
 
     def __del__(self) -> None:
-        self.free(self.future)
+        future, self.future = self.future, None
+        self.free(future)
 
-    def result(self) -> T:
+    def abandon(self) -> None:
+        lib.dynamo_abandon(self.future)
+
+    def checked(self) -> int | None:
+        """Returns the future, or raises its error."""
         if code := lib.dynamo_code(self.future):
-            applied = APPLIED[lib.dynamo_applied(self.future)]
-            # The function's own exception would hide that an earlier run may have been stored.
-            if self.raised and applied == "no":
-                raise self.raised.pop()
             name = lib.dynamo_code_name(code).decode()
-            error = (Conflict if name in ("conflict", "exists") else Error)(
-                lib.dynamo_message(self.future).decode(errors="replace"), name, applied)
-            if self.raised:
-                raise error from self.raised.pop()
-            raise error
-        return self.read(self)
+            raise (Conflict if name in ("conflict", "exists") else Error)(
+                lib.dynamo_message(self.future).decode(errors="replace"), name,
+                APPLIED[lib.dynamo_applied(self.future)])
+        return self.future
+
+
+class Waiters:
+    """The tasks or greenlets of one event loop that wait for futures, over one descriptor."""
+
+    def __init__(self) -> None:
+        if (pointer := lib.dynamo_queue_open()) is None:
+            raise Error("this process has too many open files; raise its limit (ulimit -n)",
+                        "unreachable")
+        self.queue = Handle(pointer, lib.dynamo_queue_close)
+        self.descriptor: int = lib.dynamo_queue_fd(self.queue)
+        self.waiting: dict[int | None, Callable[[], object]] = {}
+
+    def add(self, call: Call, wake: Callable[[], object]) -> None:
+        if call.future in self.waiting:
+            raise RuntimeError("another task waits for the next item of this cursor")
+        self.waiting[call.future] = wake
+        lib.dynamo_notify(call.future, self.queue)
+
+    def wake(self) -> None:
+        while future := lib.dynamo_queue_take(self.queue):
+            if (wake := self.waiting.get(future)) is not None:
+                wake()

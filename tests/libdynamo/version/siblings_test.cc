@@ -53,6 +53,26 @@ RC_GTEST_PROP(merge, is_commutative, ()) {
               merged(object(world, 1), object(world, 0)));
 }
 
+RC_GTEST_PROP(touch, keeps_the_laws_of_merge_and_brings_no_version_back, ()) {
+    const World world = any_world();
+    const auto touched = [](Object state) {
+        for (Sibling& version : state.siblings)
+            for (int n = *rc::gen::inRange(0, 3); n > 0 && !version.tombstone; --n)
+                touch(version, *rc::gen::element<WallMs>(0, 10, 20));
+        return state;
+    };
+    const Object a = touched(object(world, 0));
+    const Object b = touched(object(world, 1));
+    const Object c = touched(object(world, 2));
+    const Object later = touched(a);
+    RC_ASSERT(merged(a, later) == later);
+    RC_ASSERT(merged(a, b) == merged(b, a));
+    RC_ASSERT(merged(merged(a, b), c) == merged(a, merged(b, c)));
+    RC_ASSERT(std::ranges::equal(merged(a, b).siblings,
+                                 merged(object(world, 0), object(world, 1)).siblings, {},
+                                 &Sibling::dot, &Sibling::dot));
+}
+
 RC_GTEST_PROP(merge, is_associative, ()) {
     const World world = any_world();
     const Object& a = object(world, 0);

@@ -90,7 +90,8 @@ std::vector<ClientRequest> client_requests() {
         StoredKeysRequest{"cart:", true, "row-1"}, LostRequest{"row-1"},
         AcceptLossRequest{{{17, 1'700'000'000'000}}},
         SetCounterRequest{{"visits", 42, 2, 60000, true}},
-        RangeRequest{"cart:", true, "cart:7", "cart:9", 100});
+        RangeRequest{"cart:", true, "cart:7", "cart:9", 100},
+        TouchRequest{"session:7", 60000, 2, true});
 }
 Pace sample_pace() { return {4u << 20, true, false, 1800, 2400}; }
 
@@ -162,7 +163,8 @@ std::vector<ClientReply> client_replies() {
         StoredKeysReply{{"cart:7"}, "row-2"},
         LostReply{{{17, 1'700'000'000'000}}, {"cart:7"}, "row-2"},
         AcceptLossReply{{{17, 1'700'000'000'000}}}, SetCounterReply{{42, get_reply().trace}},
-        RangeReply{{{{"row-1", Bytes(16, '\x55'), 2, true}}, "cart:8"}, {0, 17}, true});
+        RangeReply{{{{"row-1", Bytes(16, '\x55'), 2, true}}, "cart:8"}, {0, 17}, true},
+        TouchReply{{"context", true, {}}});
 }
 
 RegisterValue sample_register() { return {{18, 5, 77}, {{17, 4, 76}}, encode(sample_object())}; }

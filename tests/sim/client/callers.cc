@@ -147,6 +147,7 @@ void Callers::call_once(Caller& caller, Random& random) {
     const std::uint64_t drawn = draw_call(world_.setup.call_mix, random);
     if (drawn < 30) return put(caller, ordinary, random);
     if (drawn < 36) return remove(caller, ordinary);
+    if (drawn < 40) return touch(caller, ordinary);
     if (drawn < 46) return static_cast<void>(get(caller, ordinary));
     if (drawn < 52) return update(caller, Bytes(unledgered_prefix) + "list");
     if (drawn < 62) {
@@ -204,6 +205,14 @@ void Callers::put(Caller& caller, const Bytes& key, Random& random) {
     if (is_in_ledger(key) && call.was_refused()) world_.ledger.rule_out(call.value);
 }
 
+/// The ledger checks that it brings back nothing, and that the replicas become equal.
+void Callers::touch(Caller& caller, const Bytes& key) {
+    // A shorter life moves the time by which the ledger picks the last write.
+    const bool expires = !world_.setup.has(Fault::clock) && !world_.setup.last_write_wins;
+    world_.ledger.allow_touches(key);
+    static_cast<void>(caller.client.touch(key, expires ? long_ttl : milliseconds(0)));
+}
+
 void Callers::remove(Caller& caller, const Bytes& key) {
     Call& call = begin_call(caller, Kind::remove, key);
     if (const auto stored = caller.client.del(key); end_call(call, stored))
@@ -252,16 +261,17 @@ void Callers::update(Caller& caller, const Bytes& key) {
 }
 
 void Callers::lock(Caller& caller) {
-    recipes::ClusterLock lock(caller.client, Bytes(lock_name));
+    const auto io = async::io_of(caller.client);
+    recipes::ClusterLock lock(*io, Bytes(lock_name));
     Call& call = begin_call(caller, Kind::lock, Bytes(lock_prefix) + Bytes(lock_name));
     const recipes::Holder holder = recipes::this_process("sim", seconds(2));
-    auto other =
-        lock.take(holder, {milliseconds(300), [] { return Host::current().is_stopping(); }});
+    auto other = wait_for(
+        *io, lock.take(holder, {milliseconds(300), [] { return Host::current().is_stopping(); }}));
     if (other && *other) other = fail(Code::conflict, "the lock is held");
     if (!end_call(call, other)) return;
     call.round = lock.token();
     world_.marks.hit(Mark::lock_taken);
-    static_cast<void>(lock.release());
+    static_cast<void>(wait_for(*io, lock.release()));
 }
 
 void Callers::watch(const Bytes& prefix) {

@@ -45,6 +45,7 @@ class Callers {
 
     void call_at_random(unsigned number);
     void call_once(Caller& caller, Random& random);
+    void touch(Caller& caller, const Bytes& key);
     Call& begin_call(const Caller& caller, Call::Kind kind, Bytes key);
     template <typename T>
     bool end_call(Call& call, const Result<T>& result);

@@ -58,13 +58,15 @@ void Channel::wake_on(int /*descriptor*/) {}
 std::vector<pollfd> Channel::awaited(Duration& /*longest*/) { return {}; }
 
 /// Each program has a machine of its own.
-recipes::Turn recipes::Turn::wait_for(const std::string& /*key*/,
-                                      std::chrono::milliseconds /*patience*/) {
-    return Turn(-1);
+std::optional<recipes::Turn> recipes::Turn::Wait::step(Moment /*max_blocked*/) {
+    return try_name(key_, number_++);
+}
+std::optional<recipes::Turn> recipes::Turn::try_name(const std::string& /*key*/, int /*number*/) {
+    return Turn();
 }
 recipes::Turn::Turn(Turn&& other) noexcept : socket_(other.socket_) {}
 recipes::Turn::~Turn() { end(); }
-void recipes::Turn::end() { socket_ = -1; }
+bool recipes::Turn::end() { return std::exchange(socket_, -1) >= 0; }
 // NOLINTEND(readability-convert-member-functions-to-static)
 
 Instant steady_now() { return Host::current().now(); }

@@ -1,0 +1,74 @@
+// One connection of a caller, which is served one request at a time.
+//
+//     reading ─► answering ─► sending ─► reading
+//                                └─► lingering: drops what still comes, so that no reset destroys
+//                                the answer
+//
+// Threads: the server's
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "cli/http/parser.h"
+#include "cli/http/server.h"
+
+struct bufferevent;
+
+namespace dynamo::cli::http {
+
+class Connection {
+  public:
+    using Clock = std::chrono::steady_clock;
+    struct Owner {
+        std::function<void(Request)> on_request;
+        std::function<void()> on_last_answer;  ///< once, before on_closed
+        std::function<void()> on_closed;       ///< it may be destroyed after this event
+    };
+
+    Connection(bufferevent* events, std::string peer, const Limits& limits, Owner owner);
+    Connection(const Connection&) = delete;
+    Connection& operator=(const Connection&) = delete;
+    ~Connection() = default;
+
+    // As in Reply.
+    void send(const Response& response);
+    void write(const std::string& lines, std::function<void(bool)> sent);
+    void on_unwanted(std::function<void()> cancel) { cancel_ = std::move(cancel); }
+
+    /// `is_crowded`: too many connections linger.
+    void tick(Clock::time_point now, bool is_crowded);
+
+  private:
+    enum class State : std::uint8_t { reading, answering, sending, lingering, closed };
+    void read();
+    void on_sent();
+    void on_event(short what);
+    void close();
+    void cancel_stream();
+    void add(std::string_view bytes);
+    void add_head(const Response& response, const std::string& framing);
+    void add_lines(const std::string& lines);
+    void log(bool is_whole);
+
+    std::unique_ptr<bufferevent, void (*)(bufferevent*)> events_;
+    std::string peer_;
+    const Limits& limits_;
+    Owner owner_;
+    State state_ = State::reading;
+    Clock::time_point deadline_;  ///< max() while the caller waits for the server
+    bool has_sent_all_ = false;   ///< the caller; it may still read
+    // Of the present request.
+    RequestParser parser_;
+    Clock::time_point begun_ = Clock::now();
+    std::string method_;
+    int status_ = 0;
+    std::uint64_t body_bytes_ = 0;
+    std::function<void(bool)> sent_;
+    std::function<void()> cancel_;
+};
+
+}  // namespace dynamo::cli::http
