@@ -215,8 +215,10 @@ void RegisterOperation::on_refusal(const NodeId& from) {
 void RegisterOperation::rest() {
     phase_ = Phase::resting;
     const Instant now = services_.runtime.now.instant;
-    const Duration took = std::max(now - began_, shortest_rest);
-    const auto longest = took * (1 << std::min(attempts_, most_doublings));
+    // A pause of a node says nothing about a rival, and all changes of the key wait for this one.
+    const Duration stall = services_.runtime.options.replica_timeout;
+    const Duration took = std::max(now - began_ < stall ? now - began_ : stall / 8, shortest_rest);
+    const auto longest = std::min(took * (1 << std::min(attempts_, most_doublings)), 4 * stall);
     rests_until_ = now + took / 2 +
                    Duration(static_cast<Duration::rep>(services_.runtime.random.below(
                        static_cast<std::uint64_t>(longest.count()))));

@@ -10,6 +10,9 @@ namespace {
 constexpr std::size_t call_bytes = 32;
 /// Each change writes the whole list.
 constexpr std::size_t max_calls = 256;
+/// A client with a long timeout resends later. A short list can wait for that.
+constexpr std::size_t few_calls = 64;
+constexpr std::chrono::milliseconds few_kept_for{15'000};
 
 WallMs began_at(BytesView calls, std::size_t offset) {
     return static_cast<WallMs>(big_endian_at(calls, offset + 8));
@@ -39,7 +42,9 @@ void trim_calls(wire::RegisterValue& value, WallMs now) {
     std::size_t at = 0;
     for (; at + call_bytes <= calls.size(); at += call_bytes) {
         const bool has_space = calls.size() - at < max_calls * call_bytes;
-        if (has_space && began_at(calls, at) >= now - calls_kept_for.count()) break;
+        const bool are_few = calls.size() - at < few_calls * call_bytes;
+        const auto kept_for = are_few ? few_kept_for : calls_kept_for;
+        if (has_space && began_at(calls, at) >= now - kept_for.count()) break;
         value.forgotten_ms = std::max(value.forgotten_ms, began_at(calls, at));
     }
     value.calls.erase(0, at);

@@ -8,7 +8,7 @@
 // dropped. Otherwise its outcome is unknown. All attempts of a call name the same beginning, so a
 // wrong clock makes outcomes unknown, but none wrong.
 //
-// Shape:   four big-endian numbers for each call; those of the last `calls_kept_for`, at most 256
+// Shape:   four big-endian numbers for each call; at most 256, for `calls_kept_for` or longer
 // Threads: thread-safe
 #pragma once
 

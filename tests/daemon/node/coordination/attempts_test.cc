@@ -141,6 +141,15 @@ TEST_F(Attempts, stay_unknown_when_the_register_has_forgotten_their_time) {
     EXPECT_EQ(rig_.get(0, seat_), "new");
 }
 
+TEST_F(Attempts, of_a_client_with_a_long_timeout_are_recognized) {
+    const wire::Attempt attempt = first();
+    ASSERT_EQ(outcome(call(0, wire::AddRequest{seat_}, attempt)), "ok");
+    rig_.pass(seconds(8));
+    ASSERT_EQ(outcome(call(0, wire::AddRequest{seat_}, first())), "ok");
+    EXPECT_EQ(outcome(call(1, wire::AddRequest{seat_}, again(attempt))), "ok");
+    EXPECT_EQ(rig_.get(0, seat_), "2");
+}
+
 TEST_F(Attempts, that_lose_a_resend_are_never_applied) {
     (void)rig_.put(0, seat_, "taken");
     const wire::PutRequest create{.key = seat_, .value = "taken", .if_absent = true};

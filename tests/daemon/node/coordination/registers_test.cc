@@ -88,6 +88,28 @@ TEST(registers, one_of_those_that_create_a_key_at_once_succeeds) {
     for (std::size_t node = 0; node < 3; ++node) EXPECT_EQ(rig.get(node, lock), winner);
 }
 
+TEST(registers, a_stall_does_not_lengthen_the_backoff) {
+    TestCluster rig;
+    const std::size_t node = rig.owners(lock).front();
+    std::map<std::size_t, wire::RegisterReply> held;
+    rig.filter = [&](std::size_t from, std::size_t, const wire::PeerMessage& message) {
+        const auto* const reply = std::get_if<wire::RegisterReply>(&message);
+        if (reply) held[from] = *reply;
+        return !reply;
+    };
+    const std::size_t request = rig.ask(node, PutRequest{.key = lock, .value = "v"});
+    rig.pass(500ms);
+    rig.filter = nullptr;
+    for (auto& [from, reply] : held) {
+        reply.granted = false;
+        rig.deliver(from, node, reply);
+    }
+    ASSERT_FALSE(rig.answer(request));
+    rig.pass(150ms);
+    ASSERT_TRUE(rig.answer(request));
+    EXPECT_EQ(rig.get(node, lock), "v");
+}
+
 TEST(registers, a_context_wins_only_if_nobody_has_changed_the_key_since) {
     TestCluster rig;
     const Bytes first = context_of(create(rig, 0, "a"));
