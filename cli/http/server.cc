@@ -67,7 +67,7 @@ class Server {
     Result<void> run(const Listener& listener);
 
   private:
-    void on_accept(int socket, std::string peer);
+    void on_accept(int socket, const std::string& peer);
     void on_wakeup();
     void on_tick();
 
@@ -114,7 +114,7 @@ Result<void> Server::run(const Listener& listener) {
     return {};
 }
 
-void Server::on_accept(int socket, std::string peer) {
+void Server::on_accept(int socket, const std::string& peer) {
     bufferevent* const events = bufferevent_socket_new(base_.get(), socket, BEV_OPT_CLOSE_ON_FREE);
     if (events == nullptr) {
         ::close(socket);
@@ -133,7 +133,7 @@ void Server::on_accept(int socket, std::string peer) {
         [this, places] { served_ -= places; },
         [this, id] { mailbox_->post(id, [this, id](Connection*) { connections_.erase(id); }); }};
     Connection& connection =
-        connections_.try_emplace(id, events, std::move(peer), limits_, owner).first->second;
+        connections_.try_emplace(id, events, peer, limits_, owner).first->second;
     if (places == 0) {
         connection.send(error_response(
             {Code::busy,

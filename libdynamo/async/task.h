@@ -60,7 +60,7 @@ class [[nodiscard]] Task {
 };
 
 template <typename T>
-class Task<T>::promise_type {
+class Task<T>::promise_type {  // NOLINT(readability-identifier-naming)
   public:
     Task get_return_object() { return task_; }
     std::suspend_never initial_suspend() noexcept { return {}; }
