@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "libdynamo/os/entropy.h"
 #include "libdynamo/recipes/doubt.h"
 
 namespace dynamo::recipes {
@@ -12,6 +13,8 @@ using std::chrono::milliseconds;
 
 /// Time between two reads of a client that waits, if nothing wakes it.
 constexpr milliseconds pace{200};
+/// A release wakes all waiting processes. If they wrote at once, their ballots would duel.
+constexpr unsigned max_jitter_ms = 24;
 /// How often a lock is released or taken away before its holder gives up.
 constexpr int most_tries = 5;
 
@@ -102,6 +105,9 @@ Task<Result<std::optional<Holder>>> ClusterLock::contend(const Holder& self, con
             const Task<> pause = other ? io_.await_change(key_, left) : io_.sleep(left);
             co_await pause;
         }
+        if (goes_on && has_rivals_ && !is_given_up(io_, waiting)) {
+            co_await io_.sleep(Moment(entropy_bits() % max_jitter_ms));
+        }
         if (goes_on && !is_given_up(io_, waiting)) {
             continue;
         }
@@ -139,6 +145,7 @@ Task<Result<std::optional<Holder>>> ClusterLock::try_to_take(const Holder& self)
         co_return std::unexpected(after.error());
     }
     if (!is_own(*after)) {
+        has_rivals_ = true;
         // The other client may have released the lock since.
         const Holder other = after->holder.value_or(Holder{});
         co_return other;

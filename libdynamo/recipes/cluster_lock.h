@@ -97,6 +97,7 @@ class ClusterLock {
     Task<Result<Stored>> remove(const ContextToken& context);
 
     async::Io& io_;
+    bool has_rivals_ = false;  ///< another client was first at a free lock
     bool was_taken_away_ = false;
     std::chrono::milliseconds timeout_{0};  ///< of a request; 0: that of the client
     std::string key_;
