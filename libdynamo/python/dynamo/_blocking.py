@@ -27,7 +27,7 @@ def gevent_hub() -> Any:
 
 def wait_in_hub(hub: Any, call: Call, timeout: float | None) -> None:
     pid, waiters, watcher = getattr(hub, "dynamo_waiters", (0, None, None))
-    if waiters is None or pid != os.getpid():
+    if waiters is None or watcher is None or pid != os.getpid():
         if watcher is not None:
             watcher.close()
         waiters = Waiters()
