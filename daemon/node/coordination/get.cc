@@ -189,6 +189,10 @@ void Get::advance() {
         return give_up({Code::storage,
                         "the copies of all owners are damaged or being rebuilt; try again, or see "
                         "dyn-repair status"});
+    if (!replied_ && round_->hopeless() && round_->answered() > 0 && !round_->has_heard_a_copy())
+        return give_up(
+            {Code::quorum_not_met,
+             "no node with a copy of the key's partition could answer; see dyn-ring status"});
     if (!replied_ && round_->hopeless())
         return give_up(
             {Code::quorum_not_met, "only " + std::to_string(round_->answered()) +

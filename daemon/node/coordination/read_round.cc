@@ -84,6 +84,14 @@ void ReadRound::replace(ActivePreferenceList::Place& place, ActivePreferenceList
     ask(place);
 }
 
+/// A new owner that has not copied the partition yet knows as little as a fallback.
+bool ReadRound::has_copy(const NodeId& owner) const {
+    const Routes& routes = services_.runtime.routes;
+    const auto& lists = routes.lists(slot_.partition);
+    return lists.empty() || std::ranges::count(lists.front().owners, owner) > 0 ||
+           routes.is_synced(owner, slot_.partition);
+}
+
 void ReadRound::take(const NodeId& from, BytesView state, Bytes mark, std::uint64_t stamp) {
     ActivePreferenceList::Place* place = preference_list_.place_of(from);
     if (!place) return;
@@ -109,7 +117,7 @@ void ReadRound::take(const NodeId& from, BytesView state, Bytes mark, std::uint6
     }
     trace_.add(from, empty ? "read answered: nothing" : "read answered");
     place->settled = true;
-    owner_answered_ = owner_answered_ || is_owner || !empty;
+    owner_answered_ = owner_answered_ || !empty || (is_owner && has_copy(from));
     quorum_.count(place->owner);
     if (is_owner) answers_.emplace_back(from, std::move(mark));
 }

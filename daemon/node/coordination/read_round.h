@@ -41,6 +41,7 @@ class ReadRound {
     void on_silence(bool give_up);
 
     [[nodiscard]] bool met() const;
+    [[nodiscard]] bool has_heard_a_copy() const { return owner_answered_; }
     /// Returns whether R cannot be reached any more, not even with late answers.
     [[nodiscard]] bool hopeless() const;
     [[nodiscard]] bool all_settled() const { return preference_list_.all_settled(); }
@@ -78,6 +79,7 @@ class ReadRound {
     void repair();
 
   private:
+    [[nodiscard]] bool has_copy(const NodeId& owner) const;
     void ask(ActivePreferenceList::Place& place);
     /// `mark` identifies the state; the bytes may be missing if they were merged before.
     void take(const NodeId& from, BytesView state, Bytes mark, std::uint64_t stamp);
