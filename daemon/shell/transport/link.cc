@@ -17,6 +17,8 @@ constexpr auto longest_peer_silence = std::chrono::seconds(3);
 constexpr auto peer_look_interval = std::chrono::milliseconds(250);
 /// Time between two lookups of a name whose host does not answer.
 constexpr auto lookup_interval = std::chrono::seconds(2);
+/// The same while it is connected.
+constexpr auto lookup_interval_if_connected = std::chrono::seconds(10);
 
 constexpr std::string_view nobody = "no daemon listens for peers there";
 constexpr std::string_view silent = "the host does not answer";
@@ -59,12 +61,13 @@ bool Link::take_addresses() {
     // Name servers often return the same addresses in another order.
     const bool is_news =
         !lookup->hosts.empty() && !std::ranges::is_permutation(lookup->hosts, hosts_);
+    const bool has_moved = is_news && std::ranges::count(lookup->hosts, host_) == 0;
     if (is_news) hosts_ = lookup->hosts;
     if (hosts_.empty()) {
         lose(unknown);
         return true;
     }
-    if (is_news && state_ != State::connected) connect_anew();
+    if (has_moved || (is_news && state_ != State::connected)) connect_anew();
     return false;
 }
 
@@ -102,6 +105,7 @@ void Link::connect_to(const std::string& host) {
     close_watched(socket_, monitor_);
     try {
         open(host);
+        host_ = host;
         state_ = State::connecting;
     } catch (const zmq::error_t&) {
         // The next frame that is sent tries again.
@@ -155,6 +159,10 @@ void Link::add_to(Poll& poll) {
 bool Link::send(wire::Frames frames) {
     last_used_ = Clock::now();
     if (is_refused() && last_used_ - refused_at_ > fresh) connect_anew();
+    // An outdated answer may have led to another daemon, which has taken over the peer's address.
+    if (host_ != address_.host &&
+        last_used_ > next_lookup_ + (lookup_interval_if_connected - lookup_interval))
+        look_up();
     const auto bytes = wire_bytes(frames, options_.keys != nullptr);
     if (waiting_bytes_ + in_socket() + bytes > options_.memory) {
         ++counters_.dropped;

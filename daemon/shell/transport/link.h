@@ -12,10 +12,11 @@
 // the link connects again at once, and reports "refused" only if that attempt is refused.
 //
 // A name may have several addresses: all are tried, the last good one first. They are looked up
-// again whenever the peer is lost. With keys, the peer has to prove that it has one of those that
-// Access names for peers: they are tried in turn, the last good one first. If a peer was unplugged,
-// missing acknowledgements show that within seconds. The kernel alone would repeat its packets more
-// and more slowly for a quarter of an hour, and stay that slow when the cable is connected again.
+// again whenever the peer is lost, and every ten seconds of use. With keys, the peer has to prove
+// that it has one of those that Access names for peers: they are tried in turn, the last good one
+// first. If a peer was unplugged, missing acknowledgements show that within seconds. The kernel
+// alone would repeat its packets more and more slowly for a quarter of an hour, and stay that slow
+// when the cable is connected again.
 //
 // Threads: one owner at a time
 // Errors:  every error shows as "not connected"; trouble() returns the reason
@@ -109,6 +110,7 @@ class Link {
     LinkCounters& counters_;
 
     std::vector<std::string> hosts_;  // numeric
+    std::string host_;                // of the present socket
     std::size_t next_host_ = 0;       // the first one not tried since connect_anew()
     std::size_t good_offer_ = 0;      // the one that worked last
     std::string offer_;               // of the present socket
