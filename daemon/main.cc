@@ -183,6 +183,10 @@ void announce(const Config& config, const DataDirectory& directory,
 
 /// Sets `restarts` if it ends because of damage that the next start repairs.
 Result<void> serve(const Config& config, int signals, Log& log, bool& restarts) {
+    // First, so that a wrong option leaves nothing behind.
+    std::optional<Access> access;
+    const auto keys = keys_of(config, access);
+    if (!keys) return std::unexpected(keys.error());
     auto directory = DataDirectory::open(config.data_directory);
     if (!directory) return std::unexpected(directory.error());
     auto ring = directory->load_ring();
@@ -207,9 +211,6 @@ Result<void> serve(const Config& config, int signals, Log& log, bool& restarts) 
                                config.set_aside_limit, now_of_system().wall_ms);
     if (!storage) return std::unexpected(storage.error());
 
-    std::optional<Access> access;
-    const auto keys = keys_of(config, access);
-    if (!keys) return std::unexpected(keys.error());
     auto transport = Transport::open(
         {.listen = config.listen,
          .listen_peer = config.listen_peer,
@@ -263,15 +264,25 @@ Result<void> serve(const Config& config, int signals, Log& log, bool& restarts) 
     return ended;
 }
 
+int check_config(const Config& config) {
+    std::fputs(to_toml(config).c_str(), stdout);
+    std::fflush(stdout);
+    std::optional<Access> access;
+    const auto keys = keys_of(config, access);
+    const auto checked =
+        keys ? DataDirectory::check(config.data_directory) : std::unexpected(keys.error());
+    if (checked) return 0;
+    fmt::print(stderr, "dynamod: {}\n", checked.error().message);
+    return exit_code_of(checked.error().code);
+}
+
 int run(const std::vector<std::string>& arguments) {
     const auto line = read_command_line(arguments, Environment::of_process());
     std::fputs(line.out.c_str(), stdout);
     std::fputs(line.err.c_str(), stderr);
     if (!line.config) return line.exit;
-    if (line.config->check_only) {
-        std::fputs(to_toml(*line.config).c_str(), stdout);
-        return 0;
-    }
+    if (line.config->check_only) return check_config(*line.config);
+
     umask(077);
     raise_descriptor_limit();
     const auto signals = take_signals();

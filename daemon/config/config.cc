@@ -41,7 +41,9 @@ constexpr std::array<Command, 5> commands = {
      {"instance", "NUMBER",
       "Run as this node of several on the machine: derives its ports, data directory, name and "
       "zone from those in --config"},
-     {"check-config", "", "Print the options in force, in the format of such a file, and exit"},
+     {"check-config", "",
+      "Print the options in force, in the format of such a file, check the files that they name, "
+      "and exit"},
      {"help", "", "Print this text and exit"},
      {"version", "", "Print the version and exit"}}};
 

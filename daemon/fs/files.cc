@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "daemon/fs/descriptors.h"
+#include "daemon/fs/hidden_cause.h"
 
 namespace dynamo {
 namespace {
@@ -25,9 +26,9 @@ Result<struct statvfs> measure(const std::filesystem::path& directory) {
 
 Error system_error(std::string_view doing, const std::filesystem::path& path, int number) {
     const bool full = number == ENOSPC || number == EDQUOT;
-    return {full ? Code::storage_full : Code::storage, "cannot " + std::string(doing) + " " +
-                                                           path.string() + ": " +
-                                                           std::generic_category().message(number)};
+    return {full ? Code::storage_full : Code::storage,
+            "cannot " + std::string(doing) + " " + path.string() + ": " +
+                std::generic_category().message(number) + hidden_cause(path, number)};
 }
 
 Result<void> prepare_directory(const std::filesystem::path& directory) {

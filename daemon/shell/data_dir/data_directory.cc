@@ -21,7 +21,7 @@ namespace dynamo {
 namespace {
 
 constexpr unsigned identity_format = 1;
-constexpr unsigned ring_format = 1;
+constexpr unsigned ring_format = 2;
 constexpr unsigned vote_format = 1;
 /// A ring with thousands of partitions and members fits in here twice. The copies are replaced one
 /// after the other, so that is enough for a new ring and a second copy that was missing.
@@ -85,6 +85,9 @@ Newer compare_votes(BytesView first, BytesView second) {
                : Newer::first;
 }
 
+/// Old releases read the ring before the format of the shard, and would call it damaged.
+unsigned format_of(const RingState& ring) { return wire::has_replication(ring) ? ring_format : 1; }
+
 /// For content that matches its checksum and cannot be decoded.
 Error damaged(const MirroredFile& file) {
     return {Code::corrupt, file.path().string() + " is damaged, or a newer dynamod wrote it"};
@@ -139,6 +142,12 @@ DataDirectory::DataDirectory(const std::filesystem::path& directory)
       identity_(directory / "identity", identity_format, {directory, ballast_bytes}),
       ring_(directory / "ring", ring_format, {directory, ballast_bytes}),
       vote_(directory / "vote", vote_format, {directory, ballast_bytes}) {}
+
+Result<void> DataDirectory::check(const std::filesystem::path& directory) {
+    if (::access(directory.c_str(), F_OK) != 0 && errno == ENOENT) return {};
+    const auto ready = prepare_directory(directory);
+    return ready ? refuse_foreign(directory) : ready;
+}
 
 Result<DataDirectory> DataDirectory::open(const std::filesystem::path& directory) {
     DataDirectory data(directory);
@@ -229,13 +238,15 @@ Result<std::optional<RingState>> DataDirectory::load_ring() {
     auto ring = wire::decode_ring(**content);
     if (!ring) return with_advice(damaged(ring_), ring_advice);
     if (const auto repaired = repair(ring_); !repaired) return std::unexpected(repaired.error());
+    // scrub() repeats it if it fails.
+    if (ring_.format() != format_of(*ring)) (void)ring_.save(**content, format_of(*ring));
     const auto& members = ring->head().members;
     is_only_voter_ = members.size() == 1 && members.front().id == node_;
     return std::move(*ring);
 }
 
 Result<void> DataDirectory::save_ring(const RingState& ring) {
-    if (auto saved = ring_.save(wire::encode(ring)); !saved) return saved;
+    if (auto saved = ring_.save(wire::encode(ring), format_of(ring)); !saved) return saved;
     if (had_ring_) return {};
     // From now on a missing ring is a loss, and not a first start.
     had_ring_ = true;

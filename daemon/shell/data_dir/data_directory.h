@@ -35,6 +35,8 @@ class DataDirectory {
   public:
     /// Creates the directory and the identity if they are missing, and takes the lock.
     [[nodiscard]] static Result<DataDirectory> open(const std::filesystem::path& directory);
+    /// Returns why open() would refuse the directory, if that exists. Changes nothing.
+    [[nodiscard]] static Result<void> check(const std::filesystem::path& directory);
 
     [[nodiscard]] const NodeId& node() const { return node_; }
     /// Returns whether the identity was created by this start.

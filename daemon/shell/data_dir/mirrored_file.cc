@@ -85,11 +85,11 @@ bool was_other_version(const Copy& damaged, const Copy& intact) {
 
 }  // namespace
 
-MirroredFile::MirroredFile(const std::filesystem::path& path, unsigned format, Ballast ballast)
+MirroredFile::MirroredFile(const std::filesystem::path& path, unsigned max_format, Ballast ballast)
     : first_(path),
       second_(path.string() + ".copy"),
       title_("dynamo-" + path.filename().string()),
-      format_(format),
+      max_format_(max_format),
       ballast_(std::move(ballast)) {}
 
 bool MirroredFile::has_second_copy() const {
@@ -98,16 +98,19 @@ bool MirroredFile::has_second_copy() const {
 }
 
 Result<std::optional<Bytes>> MirroredFile::load(Compare compare) {
-    file_.clear();
-    const Copy first = read_copy(first_, title_, format_);
-    const Copy second = read_copy(second_, title_, format_);
+    format_ = 0;
+    // It is not damaged, and may be the newer one: an operator has copied it here as root.
+    if (::faccessat(AT_FDCWD, first_.c_str(), R_OK, AT_EACCESS) != 0 && errno == EACCES)
+        return std::unexpected(system_error("read", first_, EACCES));
+    const Copy first = read_copy(first_, title_, max_format_);
+    const Copy second = read_copy(second_, title_, max_format_);
     if (first.is_missing && second.is_missing) return std::nullopt;
     for (const auto& [copy, other] : {std::pair(&first, &second), std::pair(&second, &first)})
-        if (has_newer_format(*copy, *other, format_))
+        if (has_newer_format(*copy, *other, max_format_))
             return fail(Code::storage,
                         fmt::format("{} has format {}, and this dynamod knows formats up to {}; "
                                     "start the newer dynamod that wrote it",
-                                    copy->name, copy->format, format_));
+                                    copy->name, copy->format, max_format_));
     if (!first.is_intact() && (!second.is_intact() || was_other_version(first, second)))
         return fail(Code::corrupt,
                     fmt::format("{} {}, and {} {}", first.name, first.fault, second.name,
@@ -121,12 +124,19 @@ Result<std::optional<Bytes>> MirroredFile::load(Compare compare) {
                                 "(remove that one)",
                                 first.name, second.name));
     const Copy& newest = newer == Newer::first ? first : second;
-    file_ = newest.file;
+    format_ = newest.format;
+    content_ = newest.content;
     return newest.content;
 }
 
-Result<void> MirroredFile::save(BytesView content) {
-    file_ = fmt::format("{} {} {}\n{}", title_, format_, checksum_text(content), content);
+Bytes MirroredFile::file_at(const std::filesystem::path& path) const {
+    return fmt::format("{} {} {}\n{}", title_, path == first_ ? format_ : 1,
+                       checksum_text(content_), content_);
+}
+
+Result<void> MirroredFile::save(BytesView content, unsigned format) {
+    format_ = format;
+    content_ = content;
     auto saved = write(first_);
     if (saved && !write(second_)) saved = remove_second_copy();
     if (saved) ballast_.lay();
@@ -134,10 +144,10 @@ Result<void> MirroredFile::save(BytesView content) {
 }
 
 Result<void> MirroredFile::scrub(std::vector<Damage>& found) {
-    if (file_.empty()) return {};
+    if (format_ == 0) return {};
     for (const auto* path : {&first_, &second_}) {
-        const Copy copy = read_copy(*path, title_, format_);
-        if (copy.file == file_) continue;
+        const Copy copy = read_copy(*path, title_, max_format_);
+        if (copy.file == file_at(*path)) continue;
         const auto what =
             fmt::format("{} {}", copy.name, copy.is_intact() ? "is out of date" : copy.fault);
         const auto written = write(*path);
@@ -154,10 +164,10 @@ Result<void> MirroredFile::scrub(std::vector<Damage>& found) {
 }
 
 Result<void> MirroredFile::write(const std::filesystem::path& path) {
-    auto written = replace_file(path, file_);
+    auto written = replace_file(path, file_at(path));
     // These files cannot wait until there is free space, and they change rarely.
     if (!written && written.error().code == Code::storage_full && ballast_.release())
-        written = replace_file(path, file_);
+        written = replace_file(path, file_at(path));
     return written;
 }
 

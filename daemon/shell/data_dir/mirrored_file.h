@@ -7,6 +7,9 @@
 // newer unless NAME has lost a write. The owner acts on new content only when no older content is
 // left in either file.
 //
+// Only NAME gets a higher format. Releases without copies then refuse it as newer. Later ones fall
+// back on NAME.copy, and start if they can read the content.
+//
 // Threads: one owner at a time
 // Errors:  corrupt (no copy can be trusted), storage (a newer format, a failed write), storage_full
 #pragma once
@@ -36,31 +39,34 @@ class MirroredFile {
     };
 
     /// `ballast` is released if the disk is full.
-    MirroredFile(const std::filesystem::path& path, unsigned format, Ballast ballast);
+    MirroredFile(const std::filesystem::path& path, unsigned max_format, Ballast ballast);
 
     /// Returns the content of the newest intact copy; nothing if both files are missing. Call
     /// scrub() before acting on it.
     [[nodiscard]] Result<std::optional<Bytes>> load(Compare compare);
     /// Returns when the content is on disk. A second copy that cannot be written is removed, and
     /// left to scrub().
-    [[nodiscard]] Result<void> save(BytesView content);
+    [[nodiscard]] Result<void> save(BytesView content, unsigned format = 1);
     /// Reads both copies from the disk, and rewrites those that differ from what was loaded or
     /// saved. Fails if NAME cannot be rewritten, or NAME.copy can neither be rewritten nor removed.
     [[nodiscard]] Result<void> scrub(std::vector<Damage>& found);
 
     [[nodiscard]] const std::filesystem::path& path() const { return first_; }
+    [[nodiscard]] unsigned format() const { return format_; }
     [[nodiscard]] bool has_second_copy() const;
 
   private:
+    [[nodiscard]] Bytes file_at(const std::filesystem::path& path) const;
     [[nodiscard]] Result<void> write(const std::filesystem::path& path);
     [[nodiscard]] Result<void> remove_second_copy() const;
 
     std::filesystem::path first_;
     std::filesystem::path second_;
     std::string title_;
-    unsigned format_;
+    unsigned max_format_;
     Ballast ballast_;
-    Bytes file_;  // what both files should hold; empty: nothing was loaded or saved
+    unsigned format_ = 0;  // of NAME; 0: nothing was loaded or saved
+    Bytes content_;
 };
 
 }  // namespace dynamo

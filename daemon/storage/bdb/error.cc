@@ -4,6 +4,8 @@
 
 #include <cerrno>
 
+#include "daemon/fs/hidden_cause.h"
+
 namespace dynamo {
 namespace {
 
@@ -57,8 +59,10 @@ std::string advice_for(Code code, int number, bool panicked) {
 
 Error bdb_error(int code, bool panicked, std::string_view doing, const std::string& place) {
     const Code meaning = code_of(code, panicked);
+    const std::string cause = hidden_cause(place, code);
     return {meaning, "cannot " + std::string(doing) + " in " + place + ": " +
-                         DbEnv::strerror(code) + advice_for(meaning, code, panicked)};
+                         DbEnv::strerror(code) +
+                         (cause.empty() ? advice_for(meaning, code, panicked) : cause)};
 }
 
 }  // namespace dynamo

@@ -1,0 +1,16 @@
+// Finds what the text of an errno does not say: that a disk has space but no inodes, or that a file
+// belongs to another user.
+//
+// Threads: any
+#pragma once
+
+#include <filesystem>
+#include <string>
+
+namespace dynamo {
+
+/// Returns the cause and the next step, beginning with "; ", or nothing. `path`: the file that has
+/// failed, which need not exist, or its directory.
+[[nodiscard]] std::string hidden_cause(const std::filesystem::path& path, int error_number);
+
+}  // namespace dynamo
