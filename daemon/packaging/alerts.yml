@@ -23,9 +23,10 @@ groups:
           summary: 'there are no statistics of any node'
           next: 'run dyn-stats --all --format prom by hand, where the collector runs it'
       - alert: DynamoDiskNearlyFull
+        # The second line is for daemons that do not report the size of their disk.
         expr: >-
-          dynamo_storage_free_bytes
-          < 0.1 * (dynamo_storage_free_bytes + dynamo_storage_stored_bytes)
+          dynamo_storage_free_bytes < 0.1 * (dynamo_storage_disk_bytes
+          or dynamo_storage_free_bytes + dynamo_storage_stored_bytes)
         for: 10m
         labels: {severity: warning}
         annotations:
