@@ -99,6 +99,8 @@ void Node::on_client(ClientHandle client, wire::Request&& request, Now now) {
                 parts.answer(origin, parts.announcer.stage(body));
             else if constexpr (std::is_same_v<Request, wire::PlanRequest>)
                 parts.answer(origin, parts.membership.plan());
+            else if constexpr (std::is_same_v<Request, wire::CreateRequest>)
+                parts.answer(origin, parts.membership.create_on_request());
             else if constexpr (std::is_same_v<Request, wire::CommitRequest>)
                 parts.vote.commit({client, request.id}, body, timeout);
             else if constexpr (std::is_same_v<Request, wire::JobRequest>)

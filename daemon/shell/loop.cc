@@ -364,8 +364,8 @@ void Loop::serve(const Received& from, std::variant<wire::Request, wire::Rejecte
     // Samples name keys.
     const std::uint32_t sample_ms =
         stats != nullptr && from.limit == nullptr ? stats->sample_ms : 0;
+    if (from.limit != nullptr) from.limit->confine(asked.body);
     node_.on_client(from.sender, std::move(asked), now);
-    if (from.limit != nullptr) hide_keys(*from.limit, before);
     auto& replies = node_.outbox().clients;
     for (std::size_t at = before; at < replies.size(); ++at) {
         if (auto* const status = std::get_if<wire::StatusReply>(&replies[at].reply.body))
@@ -391,12 +391,6 @@ void Loop::add_keys(const Messages& messages) {
 void Loop::expect_keys() {
     if (keys_.size() > 1) node_.expect(keys_);
     keys_.clear();
-}
-
-/// The node answers lists of keys at once, so they are among the replies since `first`.
-void Loop::hide_keys(const KeyLimit& limit, std::size_t first) {
-    auto& replies = node_.outbox().clients;
-    for (std::size_t at = first; at < replies.size(); ++at) limit.hide(replies[at].reply.body);
 }
 
 void Loop::reject(ClientHandle client, const wire::Rejected& rejected) {

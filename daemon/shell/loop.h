@@ -102,7 +102,6 @@ class Loop final : private NodeRoundIo {
     void add_keys(const Messages& messages);
     /// Tells the node about the keys that were added since the last call.
     void expect_keys();
-    void hide_keys(const KeyLimit& limit, std::size_t first);
     /// Adds what only the transport knows of key pairs.
     void add_keys_in_use(wire::StatusReply& status) const;
     void reject(ClientHandle client, const wire::Rejected& rejected);

@@ -4,6 +4,7 @@
 
 #include "libdynamo/admin/cached_ring.h"
 #include "libdynamo/admin/ring_view.h"
+#include "libdynamo/admin/upkeep_ask.h"
 #include "libdynamo/base/address.h"
 #include "libdynamo/client/channel/clock.h"
 #include "libdynamo/client/parts.h"
@@ -209,6 +210,8 @@ Result<Admin> Admin::open(ClientOptions options) {
     return Admin(std::move(*client));
 }
 
+const ClientOptions& Admin::options() const { return client_.options(); }
+
 Result<Hello> Admin::hello() {
     auto reply = reply_as<wire::HelloReply>(
         client_.parts()->ask(wire::HelloRequest{client_.parts()->options.program}));
@@ -238,6 +241,31 @@ Result<RingView> Admin::ring_at(const std::string& address) {
         client_.parts()->ask(wire::RingRequest{.rules = true, .replication = true}, *exact));
     if (!state) return std::unexpected(state.error());
     return view_of(*state);
+}
+
+Result<RingWithLists> Admin::ring_with_lists(const std::string& address) {
+    const auto exact = address.empty() ? address : canonical(address);
+    if (!exact) return std::unexpected(exact.error());
+    const auto state = to_state(
+        address.empty()
+            ? client_.parts()->ask_for_ring()
+            : client_.parts()->ask(wire::RingRequest{.rules = true, .replication = true}, *exact));
+    if (!state) return std::unexpected(state.error());
+    RingWithLists found{view_of(*state), {}};
+    for (const MovingPartition& moving : found.ring.moving)
+        for (const OwnerList& list :
+             live_lists(*state, static_cast<std::uint16_t>(moving.partition))) {
+            QuorumList& shown = found.lists[moving.partition].emplace_back();
+            for (const NodeId& owner : list.owners) shown.owners.push_back(to_hex(owner.bytes()));
+            shown.quorums = {list.replication.copies, list.replication.read_quorum,
+                             list.replication.write_quorum};
+        }
+    return found;
+}
+
+Result<void> Admin::create_cluster_at(const std::string& address) {
+    const auto reply = Upkeep::ask<wire::CreateReply>(*this, address, wire::CreateRequest{});
+    return reply ? Result<void>() : std::unexpected(reply.error());
 }
 
 Result<std::string> Admin::saved_ring() {

@@ -10,11 +10,16 @@
 #include "libdynamo/client/channel/clock.h"
 #include "libdynamo/client/parts.h"
 #include "libdynamo/ring/transition.h"
+#include "libdynamo/text/prefix_end.h"
 #include "libdynamo/text/reserved_keys.h"
 #include "libdynamo/version/siblings.h"
 #include "libdynamo/wire/state_codec.h"
 
 namespace dynamo {
+
+struct Listing : KeyQuery {
+    bool is_reversed = false;
+};
 
 /// The start of a page: "PARTITION:ROW", with the row in hexadecimal digits.
 struct ListingPlace {
@@ -44,16 +49,18 @@ std::string to_text(const ListingPlace& place) {
 }
 
 /// Ends a cursor, so that it cannot skip the keys of another listing. Older releases have none.
-std::string cursor_tag(const KeyQuery& query, const RingState& ring) {
+std::string cursor_tag(const Listing& query, const RingState& ring) {
     Bytes tag;
     append_big_endian(tag,
                       checksum(Bytes(ring.cluster.bytes()) + (query.sorted ? "" : query.prefix),
-                               query.partition ? 1 : 0),
+                               query.is_reversed ? 2
+                               : query.partition ? 1
+                                                 : 0),
                       4);
     return "." + to_hex(tag);
 }
 
-Result<ListingPlace> place_of(const KeyQuery& query, unsigned partitions) {
+Result<ListingPlace> place_of(const Listing& query, unsigned partitions) {
     ListingPlace place{query.partition.value_or(0), {}};
     if (!query.cursor.empty()) {
         const char* end = query.cursor.data() + query.cursor.size();
@@ -81,19 +88,24 @@ BytesView sort_key(const wire::KeyRow& said, bool sorted) {
     return BytesView(said.row).substr(sorted ? position_bytes : 0);
 }
 
-/// Merges the owners' pages. From the smallest `next` on, some owners have not listed their rows
+/// Merges the owners' pages. From the earliest `next` on, some owners have not listed their rows
 /// yet, so these rows are left to the next page.
-std::vector<Row> joined(std::vector<wire::KeysReply>& pages, bool sorted, Bytes& next) {
+std::vector<Row> joined(std::vector<wire::KeysReply>& pages, const Listing& query, Bytes& next) {
+    const bool sorted = query.sorted;
+    const auto is_before = [&query](BytesView one, BytesView other) {
+        return query.is_reversed ? one > other : one < other;
+    };
     for (const auto& page : pages)
-        if (!page.next.empty() && (next.empty() || page.next < next)) next = page.next;
+        if (!page.next.empty() && (next.empty() || is_before(page.next, next))) next = page.next;
     const auto key_of = [sorted](const Row& row) { return sort_key(*row.said, sorted); };
     std::vector<Row> all;
     for (auto& page : pages)
         for (auto& said : page.rows)
             // A valid daemon sends no row without a key.
-            if (said.row.size() > position_bytes && (next.empty() || sort_key(said, sorted) < next))
+            if (said.row.size() > position_bytes &&
+                (next.empty() || is_before(sort_key(said, sorted), next)))
                 all.push_back({&said, said.digest.empty() ? 0U : 1U});
-    std::ranges::stable_sort(all, {}, key_of);
+    std::ranges::stable_sort(all, is_before, key_of);
     std::vector<Row> rows;
     for (const Row& one : all) {
         if (rows.empty() || rows.back().said->row != one.said->row) {
@@ -150,23 +162,31 @@ Result<void> Client::Parts::learn_ring() {
     return {};
 }
 
-Result<KeyPage> Client::keys(const KeyQuery& asked) {
-    const auto kept = this->parts();
-    Parts& parts = *kept;
-    KeyQuery query = asked;
+Result<KeyPage> Client::keys(const KeyQuery& query) { return parts()->keys({query}); }
+
+Result<KeyPage> Client::keys_reversed(const KeyQuery& query) {
+    Listing listing{query, true};
+    listing.sorted = true;
+    return parts()->keys(listing);
+}
+
+Result<KeyPage> Client::Parts::keys(const Listing& asked) {
+    const auto kept = shared_from_this();
+    Listing query = asked;
     query.cursor.resize(std::min(query.cursor.find('.'), query.cursor.size()));
-    const bool is_new = !parts.ring || (query.cursor.empty() && query.tree_level == 0);
-    auto page = parts.list(query, is_new);
+    const bool is_new = !ring || (query.cursor.empty() && query.tree_level == 0);
+    auto page = list(query, is_new);
     // Owners refuse a partition that they have handed over since.
     if (!page && page.error().code == Code::quorum_not_met &&
-        (!is_new || !parts.ring_routes.moving().empty()))
-        page = parts.list(query, true);
+        (!is_new || !ring_routes.moving().empty()))
+        page = list(query, true);
     if (page) {
-        const std::string tag = cursor_tag(query, *parts.ring);
+        const std::string tag = cursor_tag(query, *ring);
         if (asked.cursor != query.cursor && asked.cursor != query.cursor + tag)
-            return fail(Code::bad_request, "'" + asked.cursor +
-                                               "' is not a cursor of this listing; give it the "
-                                               "cluster, prefix and partition of the first page");
+            return fail(Code::bad_request,
+                        "'" + asked.cursor +
+                            "' is not a cursor of this listing; give it the "
+                            "cluster, prefix, partition and order of the first page");
         if (!page->cursor.empty()) page->cursor += tag;
     }
     // Decided here, so that one owner that knows of the loss is not outvoted by the others.
@@ -174,13 +194,12 @@ Result<KeyPage> Client::keys(const KeyQuery& asked) {
     const std::string which =
         query.sorted
             ? "a partition"
-            : "partition " +
-                  std::to_string(place_of(query, parts.ring_routes.partitions())->partition);
+            : "partition " + std::to_string(place_of(query, ring_routes.partitions())->partition);
     return fail(Code::lost, "keys may be missing: " + which +
                                 " has lost data on too many nodes; see dyn-repair lost");
 }
 
-Result<KeyPage> Client::Parts::list(const KeyQuery& query, bool learns_ring) {
+Result<KeyPage> Client::Parts::list(const Listing& query, bool learns_ring) {
     if (learns_ring)
         if (const auto learned = learn_ring(); !learned) return std::unexpected(learned.error());
     if (query.sorted) return list_sorted(query);
@@ -195,11 +214,11 @@ Result<KeyPage> Client::Parts::list(const KeyQuery& query, bool learns_ring) {
 }
 
 /// What is not plainly whole is left to the partitions: they can say where it is not.
-std::optional<Result<KeyPage>> Client::Parts::list_by_index(const KeyQuery& query,
+std::optional<Result<KeyPage>> Client::Parts::list_by_index(const Listing& query,
                                                             const ListingPlace& place) {
     Bytes first;
     append_big_endian(first, place.partition * (UINT64_MAX / ring_routes.partitions() + 1));
-    Listed listed = ask_range(query, std::max(first, place.row));
+    Listed listed = ask_range(query, std::max(first, place.row), query.to);
     if (listed.is_partial || std::ranges::any_of(listed.pages, &wire::KeysReply::lost))
         return std::nullopt;
     Bytes next;
@@ -209,7 +228,7 @@ std::optional<Result<KeyPage>> Client::Parts::list_by_index(const KeyQuery& quer
     return page;
 }
 
-Result<KeyPage> Client::Parts::list_sorted(const KeyQuery& query) {
+Result<KeyPage> Client::Parts::list_sorted(const Listing& query) {
     if (query.partition || !query.node.empty())
         return fail(Code::bad_request, "a sorted listing is of all partitions and nodes");
     Bytes first;
@@ -218,8 +237,10 @@ Result<KeyPage> Client::Parts::list_sorted(const KeyQuery& query) {
         return fail(Code::bad_request, "'" + query.cursor + "' is not a cursor of this listing");
     if (first > std::max(query.prefix, query.from) && !first.starts_with(query.prefix))
         return fail(Code::bad_request, "'" + query.cursor + "' is a cursor of another prefix");
-    first = std::max(first, query.from);
-    Listed listed = ask_range(query, first);
+    Listed listed = query.is_reversed
+                        ? ask_range(query, query.from,
+                                    first.empty() ? query.to : lower_end(first + '\0', query.to))
+                        : ask_range(query, std::max(first, query.from), query.to);
     if (listed.is_partial && listed.is_building) {
         // An empty page lets the caller stop.
         const Instant until = steady_now() + while_index_is_built;
@@ -233,7 +254,7 @@ Result<KeyPage> Client::Parts::list_sorted(const KeyQuery& query) {
     return page;
 }
 
-Listed Client::Parts::ask_range(const KeyQuery& query, const Bytes& first) {
+Listed Client::Parts::ask_range(const Listing& query, const Bytes& first, const Bytes& end) {
     std::vector<std::vector<Listers>> listers;
     std::set<std::string> all;
     std::size_t spare = SIZE_MAX;
@@ -247,8 +268,10 @@ Listed Client::Parts::ask_range(const KeyQuery& query, const Bytes& first) {
     const std::size_t limit = std::clamp(query.limit, 1U, most_keys);
     const std::size_t share =
         limit * ring_routes.replication().copies / std::max<std::size_t>(all.size(), 1) + 8;
-    const wire::RangeRequest request{query.prefix, query.sorted, first, query.to,
-                                     static_cast<std::uint32_t>(std::min(limit, share))};
+    const wire::RangeRequest range{query.prefix, query.sorted, first, end,
+                                   static_cast<std::uint32_t>(std::min(limit, share))};
+    const auto request =
+        query.is_reversed ? wire::ClientRequest(wire::ReverseRangeRequest{range}) : range;
     Listed listed;
     listed.is_range = true;
     listed.owners.resize(ring_routes.partitions());
@@ -256,7 +279,10 @@ Listed Client::Parts::ask_range(const KeyQuery& query, const Bytes& first) {
     Error last{Code::busy, "copies are being rebuilt; try again, or see dyn-repair status"};
     for (auto& completion : ask_enough({all.begin(), all.end()}, request, all.size() - spare)) {
         const std::string address = completion.address;
-        auto reply = reply_as<wire::RangeReply>(std::move(completion));
+        auto reply =
+            query.is_reversed
+                ? Result<wire::RangeReply>(reply_as<wire::ReverseRangeReply>(std::move(completion)))
+                : reply_as<wire::RangeReply>(std::move(completion));
         if (!reply) {
             last = reply.error();
             if (last.code == Code::timed_out || last.code == Code::unreachable)
@@ -291,7 +317,7 @@ Listed Client::Parts::ask_range(const KeyQuery& query, const Bytes& first) {
     return listed;
 }
 
-Result<KeyPage> Client::Parts::list_partition(const KeyQuery& query, const ListingPlace& place) {
+Result<KeyPage> Client::Parts::list_partition(const Listing& query, const ListingPlace& place) {
     const auto partition = static_cast<std::uint16_t>(place.partition);
     const auto lists = query.node.empty() ? listers_of(ring_routes, partition)
                                           : std::vector<Listers>{{{query.node}, 1}};
@@ -365,11 +391,11 @@ Result<KeyPage> Client::Parts::list_partition(const KeyQuery& query, const Listi
     return page;
 }
 
-Result<KeyPage> Client::Parts::to_page(const KeyQuery& query, Listed& listed, Bytes& next) {
+Result<KeyPage> Client::Parts::to_page(const Listing& query, Listed& listed, Bytes& next) {
     KeyPage page;
     page.lost = std::ranges::any_of(listed.pages, &wire::KeysReply::lost);
     page.partial = listed.is_partial;
-    std::vector<Row> rows = joined(listed.pages, query.sorted, next);
+    std::vector<Row> rows = joined(listed.pages, query, next);
     if (const unsigned limit = std::clamp(query.limit, 1U, most_keys);
         listed.is_range && rows.size() > limit) {
         next = sort_key(*rows[limit].said, query.sorted);

@@ -28,6 +28,7 @@ namespace dynamo {
 class ClientIo;
 class SharedClient;
 struct Listed;
+struct Listing;
 struct ListingPlace;
 
 struct Client::Parts : std::enable_shared_from_this<Parts> {
@@ -90,15 +91,16 @@ struct Client::Parts : std::enable_shared_from_this<Parts> {
 
     /// Asks for the ring, for calls that need it whatever the routing is.
     [[nodiscard]] Result<void> learn_ring();
-    [[nodiscard]] Result<KeyPage> list(const KeyQuery& query, bool learns_ring);
-    [[nodiscard]] Result<KeyPage> list_partition(const KeyQuery& query, const ListingPlace& place);
+    [[nodiscard]] Result<KeyPage> keys(const Listing& asked);
+    [[nodiscard]] Result<KeyPage> list(const Listing& query, bool learns_ring);
+    [[nodiscard]] Result<KeyPage> list_partition(const Listing& query, const ListingPlace& place);
     /// Asks each node once. Returns nothing if the partitions have to be listed one by one.
-    [[nodiscard]] std::optional<Result<KeyPage>> list_by_index(const KeyQuery& query,
+    [[nodiscard]] std::optional<Result<KeyPage>> list_by_index(const Listing& query,
                                                                const ListingPlace& place);
-    [[nodiscard]] Result<KeyPage> list_sorted(const KeyQuery& query);
-    [[nodiscard]] Listed ask_range(const KeyQuery& query, const Bytes& first);
+    [[nodiscard]] Result<KeyPage> list_sorted(const Listing& query);
+    [[nodiscard]] Listed ask_range(const Listing& query, const Bytes& first, const Bytes& end);
     /// Merges the owners' pages, and sets `next` to the row or key at which the next page begins.
-    [[nodiscard]] Result<KeyPage> to_page(const KeyQuery& query, Listed& listed, Bytes& next);
+    [[nodiscard]] Result<KeyPage> to_page(const Listing& query, Listed& listed, Bytes& next);
     /// Reads the keys at these places, on which owners differ, and corrects their entries. Sets
     /// `lost` if one of them is lost.
     [[nodiscard]] Result<void> settle(std::vector<KeyInfo>& keys,

@@ -336,6 +336,9 @@ struct KeysRequest {
     std::uint32_t node = 0;
     bool allow_lost = false;  ///< list what is left of a lost partition instead of failing
     Bytes states_from;        ///< the node with this id adds the states to its rows
+    /// Not sent: for a limited client the daemon sets the prefixes within `prefix` that it may see,
+    /// sorted, and none within another. Empty: all of `prefix`.
+    std::vector<Bytes> visible = {};
     static constexpr std::string_view op = "keys";
     static constexpr auto fields(auto&& use) {
         return use(field("partition", &KeysRequest::partition), bin("first", &KeysRequest::first),
@@ -373,10 +376,11 @@ struct KeysReply {
 /// its index of keys.
 struct RangeRequest {
     Bytes prefix;
-    bool sorted = false;      ///< in the order of keys; otherwise in that of rows
-    Bytes first;              ///< the key or the row to start at
-    Bytes last;               ///< only keys before this one; empty: no bound
-    std::uint32_t limit = 0;  ///< as in KeysRequest
+    bool sorted = false;              ///< in the order of keys; otherwise in that of rows
+    Bytes first;                      ///< the key or the row to start at
+    Bytes last;                       ///< only keys before this one; empty: no bound
+    std::uint32_t limit = 0;          ///< as in KeysRequest
+    std::vector<Bytes> visible = {};  ///< as in KeysRequest
     static constexpr std::string_view op = "range";
     static constexpr auto fields(auto&& use) {
         return use(bin("prefix", &RangeRequest::prefix), field("sorted", &RangeRequest::sorted),
@@ -398,6 +402,12 @@ struct RangeReply : KeysReply {
         });
     }
 };
+
+/// The same range, always sorted, from its last key down. `next` is the highest key that is left.
+struct ReverseRangeRequest : RangeRequest {
+    static constexpr std::string_view op = "reverse_range";
+};
+struct ReverseRangeReply : RangeReply {};
 
 /// Returns hashes from this one node's Merkle tree of a partition that it owns (paper section 4.7).
 /// Equal hashes mean equal records under that node of the tree, on any two members of a cluster.
@@ -488,13 +498,14 @@ using ClientRequest =
           TreeRequest, RootsRequest, StateRequest, MergeRequest, RepairRequest, ThrottleRequest,
           FlushRequest, ScrubRequest, CheckRequest, GcRequest, JobRequest, JobsRequest,
           DrainRequest, KeyJobRequest, TimedPutRequest, AddRequest, WatchRequest, StoredKeysRequest,
-          LostRequest, AcceptLossRequest, SetCounterRequest, RangeRequest, TouchRequest>;
+          LostRequest, AcceptLossRequest, SetCounterRequest, RangeRequest, TouchRequest,
+          ReverseRangeRequest, CreateRequest>;
 using ClientReply =
     OneOf<ErrorReply, HelloReply, GetReply, PutReply, DelReply, RingReply, StatsReply, StatusReply,
           StageReply, PlanReply, CommitReply, PeekReply, KeysReply, TreeNodesReply, RootsReply,
           StateReply, MergeReply, RepairReply, ThrottleReply, FlushReply, ScrubReply, CheckReply,
           GcReply, JobReply, JobsReply, DrainReply, KeyJobReply, TimedPutReply, AddReply,
           WatchReply, StoredKeysReply, LostReply, AcceptLossReply, SetCounterReply, RangeReply,
-          TouchReply>;
+          TouchReply, ReverseRangeReply, CreateReply>;
 
 }  // namespace dynamo::wire

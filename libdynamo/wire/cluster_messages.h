@@ -211,4 +211,12 @@ struct CommitReply {
     static constexpr auto fields(auto&& use) { return use(field("ring", &CommitReply::ring)); }
 };
 
+/// Makes a waiting daemon create a cluster. One that has a ring keeps it.
+struct CreateRequest {
+    static constexpr Traits traits{.for_any_node = true, .by_admins = true};
+    static constexpr std::string_view op = "create";
+    static constexpr auto fields(auto&& use) { return use(); }
+};
+struct CreateReply : CommitReply {};
+
 }  // namespace dynamo::wire

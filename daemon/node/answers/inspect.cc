@@ -40,6 +40,14 @@ Result<void> scan_for(const NodeView& node, const wire::KeysRequest& request, co
     return {};
 }
 
+/// Returns the shortest beginning of a row that is after `position`, and has no byte of its key.
+/// Empty if the row has that position.
+BytesView boundary_before(BytesView row, BytesView position) {
+    const auto [own, other] = std::ranges::mismatch(row, position);
+    return other == position.end() ? BytesView()
+                                   : row.substr(0, static_cast<std::size_t>(own - row.begin()) + 1);
+}
+
 }  // namespace
 
 Result<void> holds(const NodeView& node, std::uint16_t partition) {
@@ -115,16 +123,22 @@ Result<wire::KeysReply> answer(const NodeView& node, const wire::KeysRequest& re
     wire::KeysReply reply;
     std::size_t examined = 0;
     std::size_t octets = 0;  // read from storage
+    Bytes last_position;
     const auto visit = [&](BytesView row, BytesView record) {
         if (!range.last.empty() && row >= range.last) return false;
-        if (examined == rows_examined || reply.rows.size() == limit || octets > bytes_examined) {
-            reply.next = Bytes(row);
-            return false;
+        const BytesView key = row.substr(std::min(position_bytes, row.size()));
+        const bool is_visible = request.visible.empty() ||
+                                std::ranges::any_of(request.visible, [key](const Bytes& prefix) {
+                                    return key.starts_with(prefix);
+                                });
+        if (examined >= rows_examined || reply.rows.size() == limit || octets > bytes_examined) {
+            reply.next = is_visible ? row : boundary_before(row, last_position);
+            if (!reply.next.empty()) return false;
         }
         ++examined;
         octets += row.size() + record.size();
-        const BytesView key = row.substr(std::min(position_bytes, row.size()));
-        if (!key.starts_with(request.prefix)) return true;
+        last_position = row.substr(0, position_bytes);
+        if (!is_visible || !key.starts_with(request.prefix)) return true;
         wire::KeyRow& listed = reply.rows.emplace_back(row_of(node.runtime, row, record));
         if (request.states_from.empty() || listed.digest.empty()) return true;
         // It would not count for a read of the state.

@@ -6,6 +6,7 @@
 
 #include "daemon/node/answers/inspect.h"
 #include "daemon/node/local/local_stores.h"
+#include "libdynamo/text/prefix_end.h"
 
 namespace dynamo {
 namespace {
@@ -13,35 +14,42 @@ namespace {
 /// Each page in the order of rows hashes and sorts all keys with the prefix.
 constexpr std::size_t max_rows_sorted = 16384;
 
+enum class Order : std::uint8_t { rows, keys, keys_reversed };
+
 /// Returns the first keys of the range, or its rows; one more than `limit` if there are so many.
 /// Nothing if the rows are too many.
 std::optional<std::vector<Bytes>> candidates(const NodeView& node,
-                                             const wire::RangeRequest& request, std::size_t limit) {
+                                             const wire::RangeRequest& request, Order order,
+                                             std::size_t limit) {
     std::vector<Bytes> all;
-    for (LocalStore* const store : node.stores.all()) {
-        if (!request.sorted) {
-            auto rows =
-                store->index().rows_with(request.prefix, node.runtime.share_of(max_rows_sorted));
-            if (!rows) return std::nullopt;
-            std::move(std::ranges::lower_bound(*rows, request.first), rows->end(),
-                      std::back_inserter(all));
-            continue;
+    for (const Bytes& prefix :
+         request.visible.empty() ? std::vector{request.prefix} : request.visible)
+        for (LocalStore* const store : node.stores.all()) {
+            if (order == Order::rows) {
+                auto rows =
+                    store->index().rows_with(prefix, node.runtime.share_of(max_rows_sorted));
+                if (!rows) return std::nullopt;
+                std::move(std::ranges::lower_bound(*rows, request.first), rows->end(),
+                          std::back_inserter(all));
+                continue;
+            }
+            const Bytes& first = std::max(prefix, request.first);
+            const Bytes last = lower_end(prefix_end(prefix), request.last);
+            const auto take = [&, enough = all.size() + limit + 1](BytesView key) {
+                if (key < first || (!last.empty() && key >= last)) return false;
+                all.emplace_back(key);
+                return all.size() < enough;
+            };
+            const SortedKeys& keys = *store->index().want();
+            order == Order::keys ? keys.scan(first, take) : keys.scan_reverse(last, take);
         }
-        const std::size_t end = all.size() + limit + 1;
-        store->index().want()->scan(std::max(request.prefix, request.first), [&](BytesView key) {
-            if (!key.starts_with(request.prefix) || (!request.last.empty() && key >= request.last))
-                return false;
-            all.emplace_back(key);
-            return all.size() < end;
-        });
-    }
     std::ranges::sort(all);
+    if (order == Order::keys_reversed) std::ranges::reverse(all);
     return all;
 }
 
-}  // namespace
-
-Result<wire::RangeReply> answer(const NodeView& node, const wire::RangeRequest& request) {
+Result<wire::RangeReply> list_range(const NodeView& node, const wire::RangeRequest& request,
+                                    Order order) {
     const NodeRuntime& runtime = node.runtime;
     wire::RangeReply reply;
     bool is_indexed = true;
@@ -51,7 +59,7 @@ Result<wire::RangeReply> answer(const NodeView& node, const wire::RangeRequest& 
     }
     if (!is_indexed) return reply;
     const std::size_t limit = rows_of_page(request.limit);
-    const auto found = candidates(node, request, limit);
+    const auto found = candidates(node, request, order, limit);
     if (!found) return reply;
 
     std::vector<std::pair<std::uint16_t, wire::KeyRow>> listed;
@@ -62,7 +70,7 @@ Result<wire::RangeReply> answer(const NodeView& node, const wire::RangeRequest& 
             reply.next = one;
             break;
         }
-        const BytesView key = BytesView(one).substr(request.sorted ? 0 : position_bytes);
+        const BytesView key = BytesView(one).substr(order == Order::rows ? position_bytes : 0);
         const RecordLocation slot = RecordLocation::of(runtime.routes, key);
         LocalStore& store = node.stores.of(slot.partition);
         const auto record = store.storage().get(slot.table(), slot.row);
@@ -84,6 +92,19 @@ Result<wire::RangeReply> answer(const NodeView& node, const wire::RangeRequest& 
         if (std::ranges::binary_search(reply.partitions, partition))
             reply.rows.push_back(std::move(row));
     return reply;
+}
+
+}  // namespace
+
+Result<wire::RangeReply> answer(const NodeView& node, const wire::RangeRequest& request) {
+    return list_range(node, request, request.sorted ? Order::keys : Order::rows);
+}
+
+Result<wire::ReverseRangeReply> answer(const NodeView& node,
+                                       const wire::ReverseRangeRequest& request) {
+    auto reply = list_range(node, request, Order::keys_reversed);
+    if (!reply) return std::unexpected(reply.error());
+    return wire::ReverseRangeReply{std::move(*reply)};
 }
 
 }  // namespace dynamo

@@ -10,5 +10,7 @@ namespace dynamo {
 
 [[nodiscard]] Result<wire::RangeReply> answer(const NodeView& node,
                                               const wire::RangeRequest& request);
+[[nodiscard]] Result<wire::ReverseRangeReply> answer(const NodeView& node,
+                                                     const wire::ReverseRangeRequest& request);
 
 }  // namespace dynamo

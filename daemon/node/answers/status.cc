@@ -43,9 +43,10 @@ Result<wire::HelloReply> answer(const NodeView& node, const wire::HelloRequest&)
     const Member& self = options.self;
     wire::HelloReply reply;
     reply.server = "dynamod " + options.version;
-    reply.features = {"batch",       "forward", "jobs",  "keys",   "lost",        "merge",
-                      "observe",     "peek",    "range", "repair", "replication", "rules",
-                      "set_counter", "touch",   "trace", "tree",   "watch"};
+    reply.features = {"batch",       "forward", "jobs",        "keys",         "lost",
+                      "merge",       "observe", "peek",        "range",        "repair",
+                      "replication", "rules",   "set_counter", "touch",        "trace",
+                      "tree",        "watch",   "create",      "reverse_range"};
     if (!node.runtime.who_lacks(wire::Stores::attempts))
         reply.features.emplace_back(wire::resend_feature);
     std::ranges::sort(reply.features);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <iterator>
 #include <utility>
+#include <vector>
 
 namespace dynamo {
 namespace {
@@ -126,6 +127,18 @@ void SortedKeys::scan(BytesView first, const std::function<bool(BytesView)>& vis
     for (auto block = std::prev(blocks_.upper_bound(first)); block != blocks_.end(); ++block)
         for (BlockReader at{block->second}; at.next(key);)
             if (key >= first && !visit(key)) return;
+}
+
+void SortedKeys::scan_reverse(BytesView end, const std::function<bool(BytesView)>& visit) const {
+    Bytes key;
+    for (auto block = end.empty() ? blocks_.end() : blocks_.lower_bound(end);
+         block != blocks_.begin();) {
+        // Front coding can only be read forwards.
+        std::vector<Bytes> keys;
+        for (BlockReader at{(--block)->second}; at.next(key) && (end.empty() || key < end);)
+            keys.push_back(key);
+        if (!std::all_of(keys.rbegin(), keys.rend(), std::cref(visit))) return;
+    }
 }
 
 std::size_t SortedKeys::bytes() const { return encoded_bytes_ + blocks_.size() * block_overhead; }

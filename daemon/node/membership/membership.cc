@@ -88,6 +88,16 @@ void Membership::create() {
                  "created cluster " + ring_->settings.name + " (" + ring_->cluster.brief() + ")");
 }
 
+Result<wire::CreateReply> Membership::create_on_request() {
+    if (!ring_) {
+        if (identity_.is_looked_for()) return fail(Code::refused, waits_for());
+        if (is_listening()) return fail(Code::busy, waits_for());
+        if (const auto all = seeds_.check_all_wait(); !all) return std::unexpected(all.error());
+        create();
+    }
+    return wire::CreateReply{{ring_->head().number}};
+}
+
 bool Membership::joined() const { return ring_ && names(*ring_, runtime_.self()); }
 
 std::string Membership::waits_for() const {

@@ -61,6 +61,8 @@ class Membership {
     }
     /// Returns whether the ring was replaced by that of another line since the last call.
     [[nodiscard]] bool take_replaced() { return std::exchange(is_replaced_, false); }
+    /// Creates a cluster, unless one may exist that this node is meant for.
+    [[nodiscard]] Result<wire::CreateReply> create_on_request();
     /// A question of this node to a seed arrived at this node itself.
     void heard_itself(const wire::Ping& question);
 

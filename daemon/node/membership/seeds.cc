@@ -65,15 +65,21 @@ std::string Seeds::silent_text(const Seed& seed) const {
                   "for peers (default 7101)");
 }
 
+Result<void> Seeds::check_all_wait() const {
+    if (const auto seed = std::ranges::find_if(seeds_, &Seed::is_member); seed != seeds_.end())
+        return fail(Code::refused, "its seed " + seed->address + " belongs to a cluster");
+    if (const auto seed = std::ranges::find_if_not(seeds_, &Seed::answers); seed != seeds_.end())
+        return fail(Code::busy, silent_text(*seed));
+    return {};
+}
+
 std::string Seeds::waits_for() const {
     const std::string join = "on a member: dyn-ring join " + runtime_.options.self.client_address;
     if (std::ranges::any_of(seeds_, [](const Seed& s) { return s.answers && s.is_member; }))
         return "it has not been joined to a cluster yet; " + join;
     if (std::ranges::any_of(seeds_, &Seed::answers))
-        return "it waits for a cluster, and so do its seeds: no member exists yet. A daemon "
-               "without "
-               "other seeds creates the cluster within seconds of its start; if there is none, "
-               "start one once without --seeds. Then join the others: dyn-ring join ADDRESS...";
+        return "it waits for a cluster, and so do its seeds: no member exists yet; form it with "
+               "dyn-ring apply ADDRESS...";
     for (const Seed& seed : seeds_)
         if (seed.unanswered > most_unanswered)
             return "it waits for a cluster, and " + silent_text(seed);

@@ -32,6 +32,8 @@ class Seeds {
     void forget(const wire::Ping& question);
     /// Returns what a node that has not joined waits for, and what to do about it.
     [[nodiscard]] std::string waits_for() const;
+    /// Returns refused if a seed belongs to a cluster, and busy while one may.
+    [[nodiscard]] Result<void> check_all_wait() const;
 
   private:
     struct Seed {

@@ -80,9 +80,12 @@ bool KeyLimit::may_read(BytesView key) const { return begins_with_any(key, read_
 bool KeyLimit::may_write(BytesView key) const { return begins_with_any(key, written_); }
 
 /// A list with a shorter prefix than the client's shows the client's part of it.
-bool KeyLimit::may_list(BytesView prefix) const {
-    return may_read(prefix) ||
-           std::ranges::any_of(read_, [&](const Bytes& own) { return own.starts_with(prefix); });
+std::vector<Bytes> KeyLimit::visible_within(const Bytes& prefix) const {
+    if (may_read(prefix)) return {prefix};
+    std::vector<Bytes> visible;
+    for (const Bytes& own : std::set(read_.begin(), read_.end()))
+        if (own.starts_with(prefix) && !begins_with_any(own, visible)) visible.push_back(own);
+    return visible;
 }
 
 Error KeyLimit::refusal(const std::string& may_not, std::string_view advice) const {
@@ -99,14 +102,10 @@ std::optional<Error> KeyLimit::refuses(const wire::ClientRequest& request) const
     const wire::Traits traits = wire::traits_of(request);
     return std::visit(
         [&]<typename Request>(const Request& body) -> std::optional<Error> {
-            if constexpr (std::is_same_v<Request, wire::KeysRequest>) {
-                if (may_list(body.prefix)) return std::nullopt;
-                return refusal("list keys that begin with " + quote(body.prefix), add_a_prefix);
-            } else if constexpr (std::is_same_v<Request, wire::RangeRequest>) {
-                if (may_read(body.prefix)) return std::nullopt;
+            if constexpr (requires { body.visible; }) {
+                if (!visible_within(body.prefix).empty()) return std::nullopt;
                 return refusal("list keys that begin with " + quote(body.prefix), add_a_prefix);
             } else if constexpr (std::is_same_v<Request, wire::WatchRequest>) {
-                // The reply may come later, so hide() does not see it.
                 const std::vector<Bytes>& keys = body.keys;
                 const auto other = std::ranges::find_if_not(
                     keys, [this](const Bytes& key) { return may_read(key); });
@@ -127,11 +126,12 @@ std::optional<Error> KeyLimit::refuses(const wire::ClientRequest& request) const
         request);
 }
 
-void KeyLimit::hide(wire::ClientReply& reply) const {
-    if (auto* const list = std::get_if<wire::KeysReply>(&reply))
-        std::erase_if(list->rows, [&](const wire::KeyRow& row) {
-            return !may_read(BytesView(row.row).substr(std::min(position_bytes, row.row.size())));
-        });
+void KeyLimit::confine(wire::ClientRequest& request) const {
+    std::visit(
+        [&](auto& body) {
+            if constexpr (requires { body.visible; }) body.visible = visible_within(body.prefix);
+        },
+        request);
 }
 
 }  // namespace dynamo

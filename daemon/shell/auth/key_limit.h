@@ -29,15 +29,15 @@ class KeyLimit {
 
     /// Returns why the client may not send this request, or nothing.
     [[nodiscard]] std::optional<Error> refuses(const wire::ClientRequest& request) const;
-    /// Takes keys that the client may not read out of a list of keys.
-    void hide(wire::ClientReply& reply) const;
+    /// Restricts a listing that refuses() has let pass to the keys that the client may read.
+    void confine(wire::ClientRequest& request) const;
     /// Returns a text that is equal for equal prefixes, in whatever order they were written.
     [[nodiscard]] std::string text() const;
 
   private:
     [[nodiscard]] bool may_read(BytesView key) const;
     [[nodiscard]] bool may_write(BytesView key) const;
-    [[nodiscard]] bool may_list(BytesView prefix) const;
+    [[nodiscard]] std::vector<Bytes> visible_within(const Bytes& prefix) const;
     /// `may_not`, `advice`: "read 'k'", "ask an administrator".
     [[nodiscard]] Error refusal(const std::string& may_not, std::string_view advice) const;
 

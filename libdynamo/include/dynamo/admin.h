@@ -118,6 +118,19 @@ struct RingView {
     [[nodiscard]] bool is_consistent(std::string_view key) const;
 };
 
+/// One list of owners of a moving partition. A request needs its quorum in each list.
+struct QuorumList {
+    std::vector<std::string> owners;  ///< ids
+    Quorums quorums;
+};
+/// By moving partition, the oldest list first.
+using QuorumLists = std::map<unsigned, std::vector<QuorumList>>;
+
+struct RingWithLists {
+    RingView ring;
+    QuorumLists lists;
+};
+
 struct PeerView {
     std::string id;
     bool suspected = false;
@@ -241,11 +254,15 @@ class Admin {
     Admin& operator=(Admin&&) noexcept;
     ~Admin();
 
+    [[nodiscard]] const ClientOptions& options() const;
+
     /// Asks the first seed that answers, or exactly `address`.
     [[nodiscard]] Result<Hello> hello();
     [[nodiscard]] Result<Hello> hello_at(const std::string& address);
     [[nodiscard]] Result<RingView> ring();
     [[nodiscard]] Result<RingView> ring_at(const std::string& address);
+    /// Asks exactly `address`, or any node if that is empty.
+    [[nodiscard]] Result<RingWithLists> ring_with_lists(const std::string& address = {});
     /// Returns the ring with its history, in bytes that simulate() reads.
     [[nodiscard]] Result<std::string> saved_ring();
     /// Returns an earlier version of the ring: its members, and the owners of each partition.
@@ -322,6 +339,11 @@ class Admin {
                                                  unsigned partitions, std::uint64_t page);
     /// Returns its shares of all jobs that it knows, the latest first.
     [[nodiscard]] Result<std::vector<JobShare>> jobs_at(const std::string& address);
+
+    /// Makes a waiting daemon create a cluster; a member keeps its own. Returns refused if the
+    /// daemon knows of a cluster, and busy until all its seeds have answered it. Callers that run
+    /// at the same time must ask the same daemon.
+    [[nodiscard]] Result<void> create_cluster_at(const std::string& address);
 
     /// Properties that a join sets instead of the ones that the node reports.
     struct JoinOptions {

@@ -98,6 +98,8 @@ class Client : public ClientBase {
     /// its hint was delivered. Returns bad_request for an invalid cursor, and lost for a lost
     /// partition without KeyQuery::allow_lost.
     [[nodiscard]] Result<KeyPage> keys(const KeyQuery& query) override;
+    /// The keys of a sorted listing, in descending order. All nodes need release 0.13.
+    [[nodiscard]] Result<KeyPage> keys_reversed(const KeyQuery& query);
 
     [[nodiscard]] Result<std::shared_ptr<const RingView>> cached_ring(
         bool refresh = false) override;

@@ -91,7 +91,8 @@ std::vector<ClientRequest> client_requests() {
         AcceptLossRequest{{{17, 1'700'000'000'000}}},
         SetCounterRequest{{"visits", 42, 2, 60000, true}},
         RangeRequest{"cart:", true, "cart:7", "cart:9", 100},
-        TouchRequest{"session:7", 60000, 2, true});
+        TouchRequest{"session:7", 60000, 2, true},
+        ReverseRangeRequest{{"cart:", true, "cart:7", "cart:9", 100}}, CreateRequest{});
 }
 Pace sample_pace() { return {4u << 20, true, false, 1800, 2400}; }
 
@@ -164,7 +165,8 @@ std::vector<ClientReply> client_replies() {
         LostReply{{{17, 1'700'000'000'000}}, {"cart:7"}, "row-2"},
         AcceptLossReply{{{17, 1'700'000'000'000}}}, SetCounterReply{{42, get_reply().trace}},
         RangeReply{{{{"row-1", Bytes(16, '\x55'), 2, true}}, "cart:8"}, {0, 17}, true},
-        TouchReply{{"context", true, {}}});
+        TouchReply{{"context", true, {}}}, ReverseRangeReply{{{{}, "cart:7"}, {3, 17}}},
+        CreateReply{{1}});
 }
 
 RegisterValue sample_register() { return {{18, 5, 77}, {{17, 4, 76}}, encode(sample_object())}; }

@@ -72,15 +72,11 @@ TEST(key_limit, shows_the_part_of_a_list_that_may_be_read) {
         EXPECT_EQ(reason(limit, wire::KeysRequest{0, {}, prefix}), "allowed") << prefix;
     EXPECT_TRUE(reason(limit, wire::KeysRequest{0, {}, "user/"})
                     .starts_with("this client may not list keys that begin with 'user/'"));
-    const auto row = [](const Bytes& key) { return wire::KeyRow{Bytes(8, '\0') + key}; };
-    wire::ClientReply reply =
-        wire::KeysReply{{row("cart/1"), row("user/1"), row("catalog/2"), {"short"}}, "next"};
-    limit.hide(reply);
-    const auto& list = std::get<wire::KeysReply>(reply);
-    ASSERT_EQ(list.rows.size(), 2u);
-    EXPECT_EQ(list.rows[0].row, row("cart/1").row);
-    EXPECT_EQ(list.rows[1].row, row("catalog/2").row);
-    EXPECT_EQ(list.next, "next");
+    EXPECT_EQ(reason(limit, wire::RangeRequest{}), "allowed");
+    EXPECT_NE(reason(limit, wire::ReverseRangeRequest{{"user/"}}), "allowed");
+    wire::ClientRequest request = wire::KeysRequest{0, {}, "c"};
+    limit_of({"keys=cb/1", "reads=cb/", "reads=ca/", "keys=d"}).confine(request);
+    EXPECT_EQ(std::get<wire::KeysRequest>(request).visible, (std::vector<Bytes>{"ca/", "cb/"}));
 }
 
 TEST(key_limit, allows_a_watch_of_nothing_but_the_clients_keys) {
