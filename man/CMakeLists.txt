@@ -1,9 +1,5 @@
 # The target `html` writes the manual as linked pages to html/ in the build folder.
-find_program(MANDOC mandoc)
-if(NOT MANDOC)
-    return()
-endif()
-
+# mandoc is looked for only then: people install it after their first build.
 set(folder ${CMAKE_BINARY_DIR}/html)
 file(GLOB pages CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *.[1-8])
 # mandoc takes the first form for pages in its working directory, the second for all others.
@@ -12,7 +8,7 @@ set(outputs)
 foreach(page ${pages})
     add_custom_command(OUTPUT ${folder}/${page}.html
                        COMMAND ${CMAKE_COMMAND} -E make_directory ${folder}
-                       COMMAND ${MANDOC} -T html -I os=Dynamo -O toc,style=style.css,man=${links} ${page}
+                       COMMAND mandoc -T html -I os=Dynamo -O toc,style=style.css,man=${links} ${page}
                                > ${folder}/${page}.html
                        DEPENDS ${page}
                        WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}
