@@ -73,11 +73,10 @@ set(docgen_places ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} ${CMAKE_CURRENT_SOURCE_DIR}/
 set(DYNAMO_DOCGEN_PLACES ${docgen_places} PARENT_SCOPE)
 add_custom_target(docs COMMAND dyn-docgen ${docgen_places} DEPENDS dyn dyn-bench dyn-http VERBATIM)
 
-install(FILES ${PROJECT_SOURCE_DIR}/man/dyn.1 DESTINATION ${CMAKE_INSTALL_MANDIR}/man1 COMPONENT tools)
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/man/ DESTINATION ${CMAKE_INSTALL_MANDIR}/man7 COMPONENT tools
         FILES_MATCHING PATTERN "*.7")
 # Each shell looks a completion up by the name of the command.
-foreach(tool ${DYNAMO_TOOLS})
+foreach(tool dyn ${DYNAMO_TOOLS})
     install(FILES ${PROJECT_SOURCE_DIR}/man/${tool}.1 DESTINATION ${CMAKE_INSTALL_MANDIR}/man1
             COMPONENT tools)
     install(FILES ${CMAKE_CURRENT_SOURCE_DIR}/../completions/dyn.bash RENAME ${tool}

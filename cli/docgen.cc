@@ -109,7 +109,7 @@ void update_list(Run& run, const std::string& file, const std::string& prefix) {
     const auto from = at == 0 ? 0 : at + 1;
     std::string after = *before;
     after.replace(from, after.find('\n', from) - from,
-                  fmt::format("{}{}", prefix, fmt::join(run.tools, " ")));
+                  fmt::format("{}{} dyn", prefix, fmt::join(run.tools, " ")));
     put_back(run, path, *before, after);
 }
 

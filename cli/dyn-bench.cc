@@ -103,6 +103,17 @@ void BenchTool::build(App& app) {
     options_.declare_mix(run);
     options_.declare_length(run);
     options_.declare_outcome(run);
+    run.modes().define("--reads 100 without --load", [this] {
+        return options_.settings.reads_percent == 100 && !options_.load_first;
+    });
+    run.modes().define("another --put-mode", [this] {
+        return options_.settings.put_mode != PutMode::observe && !options_.load_first;
+    });
+    run.modes().only_with({"--distribution zipf"}, Elsewhere::refused, {"--theta"});
+    run.modes().not_with({"--reads 100"}, Elsewhere::warned, {"--put-mode"});
+    run.modes().not_with({"--reads 100 without --load"}, Elsewhere::warned,
+                         {"-w", "--no-resend", "--resend-unknown", "--observe-r"});
+    run.modes().not_with({"another --put-mode"}, Elsewhere::warned, {"--observe-r"});
     run.action([this] {
         const int exit = this->run();
         hgrm_.reset();
@@ -115,9 +126,15 @@ void BenchTool::build(App& app) {
     options_.declare_keys(app);
     options_.declare_requests(app);
     common_.declare(app, {.formats = {"human", "json"}, .writes = true});
+    app.modes().only_with({"canary", "--verify"}, Elsewhere::warned, {"--settle"});
+    app.modes().not_with({"load"}, Elsewhere::warned, {"-r"});
 }
 
 Result<void> BenchTool::check_limits(const Settings& settings) {
+    if (settings.clients < options_.settings.clients) {
+        reporter().warn(fmt::format("--clients: only {} run, one for each operation in flight",
+                                    settings.clients));
+    }
     if (settings.verify && settings.sizes.least < Values::header_bytes) {
         return fail(
             Code::bad_request,
@@ -184,7 +201,7 @@ int BenchTool::run() {
     if (options_.load_first) {
         const Measured loaded = measure(**bench, {.kind = Phase::Kind::load});
         if (loaded.tally.failed() > 0) {
-            reporter().remark(fmt::format("{} keys were not loaded", loaded.tally.failed()));
+            reporter().warn(fmt::format("{} keys were not loaded", loaded.tally.failed()));
         }
     }
     Plan plan{.warm_up = options_.warm_up, .length = options_.length, .count = options_.count};
@@ -193,6 +210,9 @@ int BenchTool::run() {
     }
     BenchReport report{"run", settings, measure(**bench, plan), options_.targets};
     report.interrupted = interrupted();
+    if (report.interrupted && !common_.json()) {
+        reporter().warn("interrupted; the report is of the time until then");
+    }
     if (settings.verify) {
         auto verification = verify_all(**bench);
         if (!verification) {

@@ -151,6 +151,9 @@ void ClusterTool::build(App& app) {
                    return {};
                });
     common_.declare(app, {.formats = {"human", "json", "tsv"}, .network = false});
+    app.modes().only_with({"start", "add", "restart", "pause", "stop"}, Elsewhere::warned,
+                          {"--wait"});
+    app.modes().only_with({"env", "list", "add"}, Elsewhere::warned, {"--format tsv"});
 }
 
 void ClusterTool::build_node_verbs(App& app) {
@@ -253,12 +256,15 @@ int ClusterTool::start() {
         const std::size_t there = cluster.state().nodes.size();
         const std::string where = cluster.directory().path();
         const bool other_zones = zones_ != 0 && zones_ != cluster.state().zones;
-        if (!operands_.empty() || other_zones || (keys_ && local_profile(where).empty())) {
+        const bool other_port = base_port_ && *base_port_ != cluster.state().base_port;
+        if (!operands_.empty() || other_zones || other_port ||
+            (keys_ && local_profile(where).empty())) {
             return reporter.error(
                 Error{Code::refused, fmt::format("{} holds a cluster already", where)}, {},
                 fmt::format("start it without {}, or remove it with dyn-cluster clean",
                             !operands_.empty() ? "daemon options"
                             : other_zones      ? "--zones"
+                            : other_port       ? "--base-port"
                                                : "--keys"));
         }
         if (nodes_ && there != nodes) {

@@ -15,6 +15,7 @@
 #include "cli/common/io/interrupt.h"
 #include "cli/common/io/terminal.h"
 #include "cli/common/kv/key_list.h"
+#include "cli/common/tool/only_seed.h"
 #include "cli/common/tool/options.h"
 #include "cli/common/tool/spec.h"
 
@@ -90,7 +91,7 @@ void DelTool::build(App& app) {
     write_.declare_batch(app,
                          "delete a list of keys from stdin (-) or a file, one per line. Each item "
                          "that fails is printed as a JSON line",
-                         {"--context", "--print-context"});
+                         ListKind::keys);
     app.option(
            {.letter = "",
             .name = "--prefix",
@@ -98,38 +99,41 @@ void DelTool::build(App& app) {
                 "delete every key with this prefix; each key that fails is printed as a JSON line",
             .value = "P"},
            prefix_)
-        .excludes = {"--batch", "--context", "--print-context", "--if-present", "--trace"};
-    app.flag(
-        {.letter = "",
-         .name = "--dry-run",
-         .help = "with --prefix or --batch: print the keys that have a value, and delete nothing"},
-        dry_run_);
-    app.flag({.letter = "", .name = "--yes", .help = "with --prefix: confirm the deletion"}, yes_)
-        .excludes = {"--dry-run"};
-    common_.declare(app, {.formats = {"human", "json", "ndjson", "csv"},
-                          .format_help = "how to print; csv is for the list of --batch",
+        .excludes = {"--batch"};
+    app.flag({.letter = "",
+              .name = "--dry-run",
+              .help = "print the keys that have a value, and delete nothing"},
+             dry_run_);
+    app.flag({.letter = "", .name = "--yes", .help = "confirm the deletion"}, yes_).excludes = {
+        "--dry-run"};
+    common_.declare(app, {.formats = {"human", "json", "ndjson", "tsv", "csv"},
+                          .format_help = "how to print; tsv and csv are for the list of --batch",
                           .keys = true,
                           .lists = true,
                           .writes = true});
+    app.modes().define("KEY", [this] { return !write_.is_batch() && !prefix_; });
+    app.modes().only_with({"--prefix", "--batch"}, Elsewhere::refused, {"--dry-run"});
+    app.modes().only_with({"--prefix"}, Elsewhere::warned, {"--yes"});
+    // KEY may be a prefix without its option.
+    app.modes().not_with({"KEY"}, Elsewhere::refused, {"--yes"});
+    app.modes().only_with({"KEY"}, Elsewhere::warned, {"--if-present"});
+    app.modes().only_with({"--batch"}, Elsewhere::refused, {"--format tsv", "--format csv"});
+    app.modes().only_with({"--batch", "--dry-run"}, Elsewhere::refused, {"-0"});
+    app.modes().not_with({"--dry-run"}, Elsewhere::warned,
+                         {"-w", "--no-resend", "--resend-unknown"});
+    explain_only_seed(app, common_, [this] { return prefix_.has_value(); });
     app.action([this] { return run(); });
 }
 
 Result<void> DelTool::check_options() const {
-    if (const auto good = common_.check_csv(write_.is_batch()); !good) {
-        return good;
-    }
     if (write_.is_batch()) {
         return operands_.empty()
                    ? Result<void>{}
                    : fail(Code::bad_request, "a batch takes its keys from the list only");
     }
     if (prefix_) {
-        return operands_.empty() ? common_.check_lists(dry_run_)
+        return operands_.empty() ? Result<void>{}
                                  : fail(Code::bad_request, "--prefix and KEY exclude each other");
-    }
-    if (dry_run_ || yes_) {
-        return fail(Code::bad_request,
-                    "--dry-run goes with --prefix or --batch, and --yes with --prefix");
     }
     if (operands_.empty()) {
         return fail(Code::bad_request, "KEY is missing");
@@ -137,7 +141,7 @@ Result<void> DelTool::check_options() const {
     if (operands_.size() > 1 && write_.names_context()) {
         return fail(Code::bad_request, "--context goes with one KEY");
     }
-    return common_.check_lists(false);
+    return {};
 }
 
 int DelTool::run() {

@@ -20,6 +20,7 @@
 #include "cli/common/io/output_file.h"
 #include "cli/common/io/progress.h"
 #include "cli/common/kv/key_list.h"
+#include "cli/common/tool/only_seed.h"
 #include "cli/common/tool/options.h"
 #include "cli/common/tool/spec.h"
 #include "cli/dump/changed_ranges.h"
@@ -132,13 +133,11 @@ void DumpTool::build(App& app) {
                         "incremental itself, the dumps before it must be in its directory",
                 .value = "FILE"},
                since_);
-    app.flag(
-        {.letter = "",
-         .name = "--full",
-         .help =
-             "with --since or --into: also write the unchanged keys, so that the older dumps are "
-             "not needed any more"},
-        full_);
+    app.flag({.letter = "",
+              .name = "--full",
+              .help = "also write the unchanged keys, so that the older dumps are "
+                      "not needed any more"},
+             full_);
     build_repository(app);
     app.option({.letter = "",
                 .name = "--prefix",
@@ -159,6 +158,10 @@ void DumpTool::build(App& app) {
     common_.declare(
         app,
         {.formats = {"human", "json"}, .format_help = "how to print the summary", .keys = true});
+    app.modes().only_with({"--into"}, Elsewhere::refused, {"--full-every", "--keep"});
+    app.modes().only_with({"--since", "--into"}, Elsewhere::refused, {"--full"});
+    app.modes().not_with({"--full"}, Elsewhere::warned, {"--full-every"});
+    explain_only_seed(app, common_);
     app.action([this] { return run(); });
 }
 
@@ -170,19 +173,18 @@ void DumpTool::build_repository(App& app) {
                 .value = "DIR"},
                into_)
         .excludes = {"--output", "--since"};
-    app.option(
-        {.letter = "",
-         .name = "--full-every",
-         .help = "with --into: begin a new chain when the last full dump is this old; default: 7d",
-         .value = "TIME"},
-        [this](const std::string& text) -> Result<void> {
-            const auto time = duration_from_text(text, std::chrono::days(3650));
-            full_every_ = time.value_or(std::chrono::milliseconds(0));
-            return time ? Result<void>() : std::unexpected(time.error());
-        });
+    app.option({.letter = "",
+                .name = "--full-every",
+                .help = "begin a new chain when the last full dump is this old; default: 7d",
+                .value = "TIME"},
+               [this](const std::string& text) -> Result<void> {
+                   const auto time = duration_from_text(text, std::chrono::days(3650));
+                   full_every_ = time.value_or(std::chrono::milliseconds(0));
+                   return time ? Result<void>() : std::unexpected(time.error());
+               });
     app.count({.letter = "",
                .name = "--keep",
-               .help = "with --into: remove older chains once this many newer ones have verified; "
+               .help = "remove older chains once this many newer ones have verified; "
                        "default: remove none",
                .value = "N"},
               keep_);
@@ -531,16 +533,9 @@ Result<void> DumpTool::check_options() const {
         return into_->empty() ? fail(Code::bad_request, "--into: the name is empty")
                               : Result<void>();
     }
-    if (full_every_ || keep_ != 0) {
-        return fail(Code::bad_request, "--full-every and --keep go with --into");
-    }
     if (output_ == "-" && ::isatty(STDOUT_FILENO) == 1) {
         return fail(Code::bad_request,
                     "a dump is binary; redirect it to a file or a pipe, or use -o");
-    }
-    if (full_ && since_.empty()) {
-        return fail(Code::bad_request,
-                    "--full goes with --since or --into; every other dump is full");
     }
     return {};
 }

@@ -16,9 +16,10 @@
 #include "cli/common/kv/key_io.h"
 #include "cli/common/kv/key_list.h"
 #include "cli/common/kv/pair_line.h"
-#include "cli/common/lists/csv.h"
+#include "cli/common/tool/only_seed.h"
 #include "cli/common/tool/options.h"
 #include "cli/common/tool/spec.h"
+#include "cli/get/dropped_fields.h"
 #include "cli/get/look.h"
 #include "cli/get/show.h"
 #include "cli/get/to_directory.h"
@@ -48,13 +49,13 @@ class GetTool {
     int run();
     int run_batch();
     int run_prefix();
-    [[nodiscard]] Result<bool> print_page(Client& client, const KeyPage& page) const;
+    [[nodiscard]] Result<bool> print_page(Client& client, const KeyPage& page);
     int get_keys(const std::vector<std::string>& keys);
     int take(const std::string& key, const Got& got);
     int wait_for(const std::string& key);
     [[nodiscard]] Result<void> prepare_context();
     [[nodiscard]] Result<void> check_options() const;
-    [[nodiscard]] Outcome outcome_of(const std::string& key, const Got& got) const;
+    [[nodiscard]] Outcome outcome_of(const std::string& key, const Got& got);
     [[nodiscard]] Outcome failure_of(const Line& line, const std::string& key,
                                      const Error& error) const;
 
@@ -69,6 +70,8 @@ class GetTool {
     std::optional<std::string> batch_;
     std::optional<std::string> prefix_;
     std::string to_directory_;
+    TableColumns columns_;
+    DroppedFields dropped_;
     unsigned in_flight_ = default_in_flight;
 };
 
@@ -126,9 +129,33 @@ void GetTool::build(App& app) {
     build_choices(app);
     build_looks(app);
     build_batch(app);
-    common_.declare(
-        app, {.formats = {"human", "json", "ndjson", "tsv", "csv"}, .keys = true, .lists = true});
-    app.action([this] { return run(); });
+    common_.declare(app, {.formats = {"human", "json", "ndjson", "tsv", "csv"},
+                          .keys = true,
+                          .lists = true,
+                          .bom = true});
+    app.modes().define("KEY", [this] { return !batch_ && !prefix_; });
+    app.modes().define("JSON output", [this] {
+        return (!batch_ && common_.json()) || (prefix_ && !common_.in_cells());
+    });
+    app.modes().only_with({"KEY"}, Elsewhere::refused,
+                          {"--context", "--all", "--sibling-dir", "--resolve", "--stat", "--ttl",
+                           "--replicas", "--where", "--trace", "--wait-until"});
+    app.modes().only_with({"--wait-until"}, Elsewhere::refused, {"--wait-for"});
+    app.modes().only_with({"--prefix"}, Elsewhere::refused, {"--to-dir"});
+    app.modes().not_with({"--stat", "--replicas", "--where", "--to-dir"}, Elsewhere::refused,
+                         {"--format csv"});
+    app.modes().not_with({"--to-dir"}, Elsewhere::warned, {"--format tsv"});
+    app.modes().not_with({"--stat"}, Elsewhere::warned, {"--all"});
+    app.modes().not_with({"--replicas", "--where", "--wait-until"}, Elsewhere::warned,
+                         {"--in-flight"});
+    app.modes().not_with({"--stat", "--replicas", "--where", "--to-dir", "JSON output"},
+                         Elsewhere::warned, {"-0"});
+    explain_only_seed(app, common_, [this] { return prefix_ || replicas_; });
+    app.action([this] {
+        const int exit = run();
+        dropped_.warn(common_.reporter());
+        return exit;
+    });
 }
 
 /// Declares the options that select what is printed.
@@ -157,8 +184,7 @@ void GetTool::build_choices(App& app) {
               .name = "--ttl",
               .help = "print the seconds until the value expires instead; -1 if it never does"},
              show_.ttl)
-        .excludes = {"--all",      "--sibling-dir", "--resolve", "--stat",
-                     "--replicas", "--where",       "--batch",   "--prefix"};
+        .excludes = {"--all", "--sibling-dir", "--resolve", "--stat", "--replicas", "--where"};
 }
 
 /// Declares the options for replicas, traces and waiting.
@@ -206,19 +232,17 @@ void GetTool::build_batch(App& app) {
                         "per line, in the same order; with --format tsv or csv, print key and "
                         "value of each key with one value",
                 .value = "-|@FILE"},
-               batch_)
-        .excludes = {"--all",      "--sibling-dir", "--resolve", "--stat",      "--context",
-                     "--replicas", "--where",       "--trace",   "--wait-until"};
+               batch_);
+    declare_columns(app, ListKind::keys, columns_);
     app.option({.letter = "",
                 .name = "--prefix",
                 .help = "read every key with this prefix, and print them as --batch does",
                 .value = "P"},
                prefix_)
-        .excludes = {"--all",      "--sibling-dir", "--resolve", "--stat",       "--context",
-                     "--replicas", "--where",       "--trace",   "--wait-until", "--batch"};
+        .excludes = {"--batch"};
     app.option({.letter = "",
                 .name = "--to-dir",
-                .help = "with --prefix: write each value to a file below this directory, whose "
+                .help = "write each value to a file below this directory, whose "
                         "name is the rest of the key. dyn-load --from-dir is the way back",
                 .value = "DIR"},
                to_directory_);
@@ -230,7 +254,7 @@ int GetTool::run() {
     if (const auto good = check_options(); !good) {
         return reporter.usage(good.error());
     }
-    if (common_.format() == Format::csv && !write_data(csv_line({"key", "value"}))) {
+    if (common_.format() == Format::csv && !write_data(common_.csv_titles({"key", "value"}))) {
         return exits::server;
     }
     if (batch_) {
@@ -257,22 +281,10 @@ int GetTool::run() {
 }
 
 Result<void> GetTool::check_options() const {
-    if (const auto good =
-            common_.check_csv(!show_.stat && !replicas_ && !where_ && to_directory_.empty());
-        !good) {
-        return good;
-    }
-    if (wait_.limit && wait_.what.empty()) {
-        return fail(Code::bad_request, "--wait-for goes with --wait-until");
-    }
     if (batch_) {
         return operands_.empty()
                    ? Result<void>{}
                    : fail(Code::bad_request, "a batch takes its keys from the list only");
-    }
-    if (!to_directory_.empty() && !prefix_) {
-        return fail(Code::bad_request,
-                    "--to-dir goes with --prefix; write --prefix '' for all keys");
     }
     if (prefix_) {
         return operands_.empty() ? Result<void>{}
@@ -354,6 +366,9 @@ int GetTool::take(const std::string& key, const Got& got) {
             return common_.reporter().error(written.error());
         }
     }
+    if (common_.in_cells() && !show_.stat && !show_.ttl) {
+        dropped_.count(got);
+    }
     return Show(common_, show_).key(key, got);
 }
 
@@ -377,7 +392,11 @@ int GetTool::wait_for(const std::string& key) {
 }
 
 int GetTool::run_batch() {
-    Batch batch(common_, {.source = *batch_, .in_flight = in_flight_, .verb = "read"});
+    Batch batch(common_, {.source = *batch_,
+                          .in_flight = in_flight_,
+                          .verb = "read",
+                          .columns = columns_,
+                          .omits_absent = common_.in_cells()});
     return batch.run([this](Client& client, const Line& line, const Batch::Finish& finish) {
         const auto key = key_of(common_, line);
         if (!key) {
@@ -391,7 +410,7 @@ int GetTool::run_batch() {
 }
 
 /// Returns whether all were read; an error if standard output cannot be written.
-Result<bool> GetTool::print_page(Client& client, const KeyPage& page) const {
+Result<bool> GetTool::print_page(Client& client, const KeyPage& page) {
     std::vector<std::string> keys;
     for (const KeyInfo& info : page.keys) {
         if (info.values > 0) {
@@ -453,7 +472,7 @@ int GetTool::run_prefix() {
     return pages.conclude(reporter, is_whole && pages.at_end() ? exits::done : exits::partial);
 }
 
-Outcome GetTool::outcome_of(const std::string& key, const Got& got) const {
+Outcome GetTool::outcome_of(const std::string& key, const Got& got) {
     const auto values = got.values();
     const bool conflict = values.size() > 1;
     if (!common_.in_cells()) {
@@ -473,6 +492,7 @@ Outcome GetTool::outcome_of(const std::string& key, const Got& got) const {
     if (values.empty()) {
         return {.absent = true};
     }
+    dropped_.count(got);
     const auto line = pair_line(common_, key, values.front()->value);
     return line ? Outcome{.line = *line, .is_whole = true} : failure_of({}, key, line.error());
 }

@@ -100,6 +100,10 @@ void HttpTool::build(App& app) {
          .help = "write a line for each request to standard error; it shows keys, but no values"},
         limits_.logs_requests);
     common_.declare(app, {.writes = true});
+    app.modes().define("a Unix socket", [this] { return place_.contains('/'); });
+    app.modes().only_with({"--listen"}, Elsewhere::warned, {"--allow-remote"});
+    app.modes().not_with({"a Unix socket"}, Elsewhere::warned, {"--allow-remote", "--allow-host"});
+    app.modes().not_with({"--read-only"}, Elsewhere::warned, resend_options());
     app.action([this] { return run(); });
 }
 

@@ -15,6 +15,7 @@
 #include "cli/common/kv/pair_line.h"
 #include "cli/common/kv/ttl.h"
 #include "cli/common/lists/json_item.h"
+#include "cli/common/lists/printed_lists.h"
 #include "cli/common/tool/options.h"
 #include "cli/common/tool/spec.h"
 #include "dynamo/admin.h"
@@ -36,7 +37,7 @@ Result<std::int64_t> amount_of(const Line& line, const nlohmann::json& object) {
     if (object.size() > 1 + object.count("ttl") && !object.contains("partition")) {
         return fail(Code::bad_request, "the item has no \"value\" with the amount");
     }
-    return whole_number(line.value.value_or("1"));
+    return whole_number(line.value && !is_listing_tail(*line.value) ? *line.value : "1");
 }
 
 Result<Addition> addition_of(const Line& line) {
@@ -77,6 +78,7 @@ class IncrTool {
     std::optional<std::chrono::milliseconds> ttl_;
     std::optional<std::string> batch_;
     std::optional<std::string> total_;
+    TableColumns columns_;
     unsigned in_flight_ = default_in_flight;
 };
 
@@ -90,7 +92,7 @@ Spec IncrTool::spec() {
             "every addition counts once. dyn-get prints the total, dyn-del removes the counter.",
         .build = [this](App& app) { build(app); },
         .examples = {{"dyn-incr visits", "Count one."},
-                     {"dyn-incr stock:7 -- -3", "Subtract three."},
+                     {"dyn-incr stock:7 -3", "Subtract three."},
                      {"dyn-incr --set 0 visits", "Start again at 0."},
                      {"test \"$(dyn-incr --ttl 1m \"calls:$user\")\" -le 100",
                       "Allow 100 calls a minute."},
@@ -104,10 +106,11 @@ Spec IncrTool::spec() {
 
 void IncrTool::build(App& app) {
     app.operands({.name = "KEY [N]",
-                  .help = "the counter, and what to add; write -- before a negative number",
+                  .help = "the counter, and what to add; a negative number subtracts",
                   .least = 0,
                   .most = 2,
-                  .keys = 1},
+                  .keys = 1,
+                  .takes_numbers = true},
                  operands_);
     declare_w(app, w_);
     declare_ttl(app, "; a counter that has an expiry keeps it, except with --set", ttl_);
@@ -116,23 +119,26 @@ void IncrTool::build(App& app) {
                 .name = "--set",
                 .help = "replace what the key has by a counter with this total",
                 .value = "N"},
-               total_)
-        .excludes = {"--batch"};
+               total_);
     app.option(
-           {.letter = "",
-            .name = "--batch",
-            .help =
-                "add to a list of counters from stdin (-) or a file: lines with KEY, or "
-                "with KEY TAB N, or JSON lines {\"key\", \"value\", \"ttl\"}. Each item that fails "
-                "is printed as a JSON line",
-            .value = "-|@FILE"},
-           batch_)
-        .excludes = {"--trace"};
+        {.letter = "",
+         .name = "--batch",
+         .help =
+             "add to a list of counters from stdin (-) or a file: lines with KEY, or "
+             "with KEY TAB N, or JSON lines {\"key\", \"value\", \"ttl\"}. Each item that fails "
+             "is printed as a JSON line",
+         .value = "-|@FILE"},
+        batch_);
+    declare_columns(app, ListKind::amounts, columns_);
     declare_in_flight(app, in_flight_);
-    common_.declare(app, {.formats = {"human", "json", "ndjson", "tsv"},
+    common_.declare(app, {.formats = {"human", "json", "ndjson", "tsv", "csv"},
                           .keys = true,
                           .lists = true,
                           .writes = true});
+    app.modes().define("KEY", [this] { return !batch_; });
+    app.modes().only_with({"KEY"}, Elsewhere::refused, {"--set", "--trace"});
+    app.modes().only_with({"--batch"}, Elsewhere::refused, {"--format csv", "-0"});
+    app.modes().only_with({"--batch"}, Elsewhere::warned, {"--in-flight"});
     app.action([this] { return run(); });
 }
 
@@ -150,9 +156,6 @@ int IncrTool::run() {
     }
     if (operands_.empty()) {
         return reporter.usage(Error{Code::bad_request, "KEY is missing"});
-    }
-    if (const auto good = common_.check_lists(false); !good) {
-        return reporter.usage(good.error());
     }
     if (total_ && operands_.size() > 1) {
         return reporter.usage(Error{Code::bad_request, "--set takes no N to add"});
@@ -200,9 +203,11 @@ int IncrTool::print(const std::string& key, const Added& added) const {
 }
 
 int IncrTool::run_batch() {
-    Batch batch(
-        common_,
-        {.source = *batch_, .in_flight = in_flight_, .verb = "added", .list = ListKind::pairs});
+    Batch batch(common_, {.source = *batch_,
+                          .in_flight = in_flight_,
+                          .verb = "added",
+                          .list = ListKind::amounts,
+                          .columns = columns_});
     std::optional<std::shared_ptr<const RingView>> ring;  // null: it cannot be had
     unsigned started = 0;
     return batch.run([&](Client& client, const Line& line, const Batch::Finish& finish) {

@@ -11,6 +11,7 @@
 #include "cli/common/io/terminal.h"
 #include "cli/common/kv/key_list.h"
 #include "cli/common/lists/csv.h"
+#include "cli/common/tool/only_seed.h"
 #include "cli/common/tool/options.h"
 #include "cli/common/tool/spec.h"
 #include "cli/keys/level.h"
@@ -50,6 +51,8 @@ class KeysTool {
     bool by_prefix_ = false;
     std::string delimiters_ = ":/";
     bool sorted_ = false;
+    bool reverse_ = false;
+    std::optional<std::string> after_;
     std::string from_;
     std::string to_;
     std::string delimiter_;
@@ -71,6 +74,7 @@ Spec KeysTool::spec() {
                      {"dyn-keys --from log/2026-03 --to log/2026-04",
                       "List a range of keys, sorted."},
                      {"dyn-keys --prefix log/ --delimiter /", "List one level, like a directory."},
+                     {"dyn-keys --prefix log/ --reverse --limit 10", "List the last ten keys."},
                      {"dyn-keys --largest 10", "Show the ten largest keys."},
                      {"dyn-keys --by-prefix", "Show which kinds of keys take the room."},
                      {"dyn-keys --limit 1000 --format ndjson >page.ndjson",
@@ -102,8 +106,7 @@ void KeysTool::build(App& app) {
               .help = "only deleted keys whose tombstones still exist"},
              tombstones_)
         .excludes = {"--conflicts-only"};
-    app.flag({.letter = "", .name = "--count", .help = "print only how many there are"}, count_)
-        .excludes = {"--cursor", "--limit"};
+    app.flag({.letter = "", .name = "--count", .help = "print only how many there are"}, count_);
     app.option({.letter = "",
                 .name = "--cursor",
                 .help = "continue an earlier listing with the same --prefix and --partition",
@@ -124,13 +127,39 @@ void KeysTool::build(App& app) {
               r_);
     build_order(app);
     build_sizes(app);
-    common_.declare(
-        app, {.formats = {"human", "json", "ndjson", "tsv", "csv"}, .keys = true, .lists = true});
+    common_.declare(app, {.formats = {"human", "json", "ndjson", "tsv", "csv"},
+                          .keys = true,
+                          .lists = true,
+                          .bom = true});
+    app.modes().define("a listing", [this] { return !count_ && largest_ == 0 && !by_prefix_; });
+    app.modes().define("a table of sizes", [this] {
+        return (largest_ > 0 || by_prefix_) && common_.format() == Format::human;
+    });
+    app.modes().only_with({"a listing"}, Elsewhere::refused, {"--cursor", "--limit", "--reverse"});
+    app.modes().only_with({"a listing"}, Elsewhere::warned, {"--sorted"});
+    app.modes().not_with({"--largest", "--by-prefix"}, Elsewhere::refused, {"--sorted"});
+    app.modes().only_with({"--by-prefix"}, Elsewhere::refused, {"--delimiters"});
+    app.modes().not_with({"--count"}, Elsewhere::refused, {"--format csv"});
+    app.modes().not_with({"--count", "--format json", "--format ndjson", "a table of sizes"},
+                         Elsewhere::warned, {"-0"});
+    explain_only_seed(app, common_);
     app.action([this] { return run(); });
 }
 
 void KeysTool::build_order(App& app) {
     app.flag({.letter = "", .name = "--sorted", .help = "in the order of the keys' bytes"}, sorted_)
+        .excludes = {"--partition"};
+    app.flag({.letter = "",
+              .name = "--reverse",
+              .help = "the same keys as --sorted, the last one first"},
+             reverse_)
+        .excludes = {"--partition"};
+    app.option({.letter = "",
+                .name = "--after",
+                .help = "only what follows this key in the listing, so with --reverse only lower "
+                        "keys; implies --sorted",
+                .value = "KEY"},
+               after_)
         .excludes = {"--partition"};
     app.option({.letter = "",
                 .name = "--from",
@@ -159,16 +188,16 @@ void KeysTool::build_sizes(App& app) {
                .help = "print only the N keys, or prefixes, with the most bytes of values",
                .value = "N"},
               largest_)
-        .excludes = {"--count", "--cursor", "--limit"};
+        .excludes = {"--count"};
     app.flag(
            {.letter = "",
             .name = "--by-prefix",
             .help = "print bytes and keys for each prefix up to the next delimiter after --prefix"},
            by_prefix_)
-        .excludes = {"--count", "--cursor", "--limit"};
+        .excludes = {"--count"};
     app.option({.letter = "",
                 .name = "--delimiters",
-                .help = "with --by-prefix: the characters that end a prefix; default: :/",
+                .help = "the characters that end a prefix; default: :/",
                 .value = "CHARS"},
                delimiters_);
 }
@@ -220,14 +249,15 @@ int KeysTool::finish(const KeyPages& pages) const {
         return exits::done;
     }
     if (!delimiter_.empty()) {
-        return common_.reporter().partial("interrupted; continue with --from and the last line");
+        return common_.reporter().partial("interrupted; continue with --after and the last line");
     }
     if (common_.json()) {
         const nlohmann::ordered_json object = {{"schema", common_.reporter().schema()},
                                                {"cursor", pages.cursor()}};
         static_cast<void>(write_out(dumped(object) + "\n"));
+    } else {
+        common_.reporter().partial(fmt::format("there is more: --cursor {}", pages.cursor()));
     }
-    common_.reporter().remark(fmt::format("there is more: --cursor {}", pages.cursor()));
     return interrupted() ? exits::partial : exits::done;
 }
 
@@ -242,7 +272,8 @@ int KeysTool::print_count(std::uint64_t count, bool is_whole) const {
 
 Result<KeyQuery> KeysTool::query() const {
     KeyQuery query{.partition = partition_, .cursor = cursor_, .r = r_};
-    query.sorted = sorted_ || !from_.empty() || !to_.empty() || !delimiter_.empty();
+    query.sorted =
+        sorted_ || reverse_ || after_ || !from_.empty() || !to_.empty() || !delimiter_.empty();
     for (const auto& [text, bytes] :
          {std::pair(&prefix_, &query.prefix), {&from_, &query.from}, {&to_, &query.to}}) {
         auto decoded = prefix_from_text(common_, *text);
@@ -259,9 +290,6 @@ Result<KeyQuery> KeysTool::query() const {
 
 int KeysTool::run() {
     const Reporter reporter = common_.reporter();
-    if (const auto good = common_.check_csv(!count_); !good) {
-        return reporter.usage(good.error());
-    }
     auto query = this->query();
     if (!query) {
         return reporter.error(query.error());
@@ -285,12 +313,22 @@ int KeysTool::list(Client& client, KeyQuery query, const std::string& delimiter)
     const bool adds_up = largest_ > 0 || by_prefix_;
     KeySizes sizes({largest_, by_prefix_, query.prefix.size(), delimiters_});
     if (!adds_up && common_.format() == Format::csv &&
-        !write_data(csv_line({"key", "siblings", "tombstone", "partition"}))) {
+        !write_data(common_.csv_titles({"key", "siblings", "tombstone", "partition"}))) {
         return exits::server;
     }
     catch_interrupt();
     KeyLevel level(query.prefix.size(), delimiter);
-    KeyPages pages(std::move(query), rate_);
+    auto after = prefix_from_text(common_, after_.value_or(""), "--after ");
+    if (!after) {
+        return reporter.error(after.error());
+    }
+    const bool is_inside = after->starts_with(query.prefix);
+    KeyPages pages(std::move(query), rate_, reverse_);
+    pages.skip_past(*after, false);
+    // What follows a group begins after all its keys.
+    if (is_inside && after->ends_with(delimiter)) {
+        static_cast<void>(level.take(*after));
+    }
     std::uint64_t counted = 0;
     std::size_t left = limit_ ? *limit_ : std::numeric_limits<std::size_t>::max();
     while (!pages.at_end() && left > 0 && !interrupted()) {
@@ -316,9 +354,7 @@ int KeysTool::list(Client& client, KeyQuery query, const std::string& delimiter)
                 left -= left > 0 ? 1 : 0;
             }
         }
-        if (auto next = level.next()) {
-            pages.skip_to(std::move(*next));
-        }
+        pages.skip_past(level.last_group(), true);
         if (!out.empty() && !write_data(out)) {
             return exits::server;
         }

@@ -21,6 +21,7 @@
 #include "cli/common/io/interrupt.h"
 #include "cli/common/io/terminal.h"
 #include "cli/common/kv/key_list.h"
+#include "cli/common/tool/only_seed.h"
 #include "cli/common/tool/options.h"
 #include "cli/common/tool/spec.h"
 #include "cli/load/arguments.h"
@@ -146,6 +147,10 @@ void LoadTool::build(App& app) {
                           .format_help = "how to print the summary",
                           .keys = true,
                           .lists = true});
+    app.modes().only_with({"--keys-from", "--dry-run"}, Elsewhere::warned, {"-0"});
+    app.modes().not_with({"--verify"}, Elsewhere::warned, network_options());
+    app.modes().not_with({"--verify"}, Elsewhere::warned, {"--key-encoding"});
+    explain_only_seed(app, common_, [this] { return !args_.verify; });
     app.action([this] { return run(); });
 }
 
@@ -373,7 +378,13 @@ int LoadTool::summarise(const ChainInput& input) const {
                 tail->unread_keys, tail->unread_partitions);
             return common_.reporter().partial(text);
         }
-        common_.reporter().remark(text);
+        const bool has_more = count_of(Loaded::kept) + count_of(Loaded::kept_away) > 0 ||
+                              (args_.verify && input.oldest_head().is_incremental());
+        has_more ? static_cast<void>(common_.reporter().partial(text))
+                 : common_.reporter().remark(text);
+    }
+    if (args_.verify && input.origin().is_limited) {
+        common_.reporter().warn("the dump has only the keys of a limited client");
     }
     if (failed_ > 0 || !whole || !missing.empty() || matches_none || is_orphaned_) {
         return exits::partial;

@@ -42,6 +42,7 @@ class LockTool {
     int run();
     [[nodiscard]] Result<void> take_words();
     int run_command();
+    [[nodiscard]] Result<void> check_nesting(Client& client) const;
     int hold(async::Io& io, ClusterLock& lock, Command& command);
     int report_end(const GuardReport& ending, const std::optional<Error>& failure) const;
     int show();
@@ -99,14 +100,22 @@ void LockTool::build(App& app) {
                  operands_);
     build_waiting(app);
     app.flag({.letter = "", .name = "--show", .help = "print who holds the lock"}, show_)
-        .excludes = {"--wait", "--nonblock", "--ttl", "--conflict-exit-code", "--break"};
+        .excludes = {"--break"};
     app.flag({.letter = "",
               .name = "--break",
               .help = "take the lock away from its holder, and print who that was; its command is "
                       "ended at the next renewal"},
-             break_)
-        .excludes = {"--wait", "--nonblock", "--ttl", "--conflict-exit-code"};
+             break_);
+    app.option(
+        {.letter = "-x", .name = "--exclusive", .help = "as for flock(1); every lock is exclusive"},
+        [](const std::string&) { return Result<void>(); });
     common_.declare(app, {.formats = {"human", "json", "ndjson"}, .writes = true});
+    app.modes().define("CMD", [this] { return !show_ && !break_; });
+    app.modes().only_with(
+        {"CMD"}, Elsewhere::refused,
+        {"--wait", "--nonblock", "--ttl", "--conflict-exit-code", "--command", "--exclusive"});
+    app.modes().only_with({"--wait", "--nonblock"}, Elsewhere::warned, {"--conflict-exit-code"});
+    app.modes().not_with({"--show"}, Elsewhere::warned, resend_options());
     app.action([this] { return run(); });
 }
 
@@ -204,6 +213,29 @@ int LockTool::run() {
     return show_ ? show() : break_ ? take_away() : run_command();
 }
 
+/// A command that waits without end for a lock under which it runs is a deadlock.
+Result<void> LockTool::check_nesting(Client& client) const {
+    const char* const outer = std::getenv("DYN_LOCKS");
+    const char* const innermost = std::getenv("DYN_LOCK_NAME");
+    if (wait_ || outer == nullptr || !std::string_view(outer).contains(" " + name_ + "=")) {
+        return {};
+    }
+    const auto state = ask_lock(client, name_, &ClusterLock::read);
+    if (!state || !state->holder ||
+        !std::string_view(outer).contains(fmt::format(" {}={} ", name_, state->token))) {
+        return {};
+    }
+    // A job may queue its successor in the background.
+    if (innermost != nullptr && innermost == name_) {
+        common_.reporter().warn(name_ +
+                                ": waiting for the lock under which this command was started");
+        return {};
+    }
+    return fail(Code::refused,
+                "an enclosing dyn-lock holds this lock, so waiting for it would deadlock; test "
+                "$DYN_LOCKS as dyn-lock(1) shows, or give --wait");
+}
+
 int LockTool::run_command() {
     const Reporter reporter = common_.reporter();
     if (const auto why = why_unrunnable(words_.front())) {
@@ -218,6 +250,9 @@ int LockTool::run_command() {
     auto client = common_.open_client();
     if (!client) {
         return reporter.error(client.error());
+    }
+    if (const auto checked = check_nesting(*client); !checked) {
+        return reporter.error(checked.error(), name_);
     }
     const auto io = async::io_of(*client);
     ClusterLock lock(*io, name_);

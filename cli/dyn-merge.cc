@@ -41,6 +41,7 @@ class MergeTool {
     unsigned w_ = 0;
     bool allow_empty_ = false;
     std::optional<std::string> batch_;
+    TableColumns columns_;
 };
 
 Spec MergeTool::spec() {
@@ -91,8 +92,13 @@ void MergeTool::build(App& app) {
                         "that fails is printed as a JSON line",
                 .value = "-|@FILE"},
                batch_);
-    common_.declare(
-        app, {.formats = {"human", "json", "ndjson"}, .keys = true, .lists = true, .writes = true});
+    declare_columns(app, ListKind::keys, columns_);
+    common_.declare(app, {.formats = {"human", "json", "ndjson", "tsv", "csv"},
+                          .format_help = "how to print; tsv and csv are for the list of --batch",
+                          .keys = true,
+                          .lists = true,
+                          .writes = true});
+    app.modes().only_with({"--batch"}, Elsewhere::refused, {"--format tsv", "--format csv", "-0"});
     app.action([this] { return run(); });
 }
 
@@ -109,9 +115,6 @@ int MergeTool::run() {
     }
     if (operands_.empty()) {
         return reporter.usage(Error{Code::bad_request, "KEY is missing"});
-    }
-    if (const auto good = common_.check_lists(false); !good) {
-        return reporter.usage(good.error());
     }
     const auto key = common_.key_from_text(operands_[0].text);
     if (!key) {
@@ -190,7 +193,8 @@ int MergeTool::finish(Client& client, const std::string& key, std::size_t siblin
 int MergeTool::run_batch() {
     // Only a few at a time: commands run one after the other, and values should be read shortly
     // before.
-    Batch batch(common_, {.source = *batch_, .in_flight = 16, .verb = "merged"});
+    Batch batch(common_,
+                {.source = *batch_, .in_flight = 16, .verb = "merged", .columns = columns_});
     return batch.run([&](Client& client, const Line& line, const Batch::Finish& finish) {
         const auto key = key_of(common_, line);
         if (!key) {

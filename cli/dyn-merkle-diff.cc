@@ -14,6 +14,7 @@
 #include "cli/common/cluster/pairs.h"
 #include "cli/common/io/interrupt.h"
 #include "cli/common/kv/key_list.h"
+#include "cli/common/tool/only_seed.h"
 #include "cli/common/tool/options.h"
 #include "cli/common/tool/spec.h"
 #include "cli/diff/file_sides.h"
@@ -101,11 +102,11 @@ Spec MerkleDiff::spec() {
                       "Later, print the keys that may have changed since."},
                      {"dyn-merkle-diff n1 n2 --verify-tree --summary",
                       "Rebuild the trees of both nodes, then count the differences."}},
-        .exits = with_failures(
-            {{exits::done, "no differences"},
-             {exits::no, "there are differences"},
-             {exits::partial,
-              "interrupted, or a partition is lost, so that keys may be missing on both sides"}}),
+        .exits = with_failures({{exits::done, "no differences"},
+                                {exits::no, "there are differences"},
+                                {exits::partial,
+                                 "interrupted, a dump is incomplete, or a partition is lost, so "
+                                 "that keys may be missing on both sides"}}),
     };
 }
 
@@ -172,6 +173,22 @@ void MerkleDiff::build_output(App& app) {
         .excludes = {"--summary", "--keys"};
     common_.declare(app,
                     {.formats = {"human", "json", "ndjson", "tsv"}, .keys = true, .lists = true});
+    app.modes().define("a file",
+                       [this] { return std::ranges::any_of(nodes_, is_file, &Operand::text); });
+    app.modes().define("two dumps", [this] {
+        return std::ranges::count_if(nodes_, is_file, &Operand::text) == 2;
+    });
+    app.modes().not_with({"a file"}, Elsewhere::refused, {"--all-replicas"});
+    app.modes().not_with({"a file"}, Elsewhere::warned, {"--settle"});
+    app.modes().not_with({"two dumps"}, Elsewhere::warned, network_options());
+    app.modes().not_with({"--keys"}, Elsewhere::warned,
+                         {"--format json", "--format ndjson", "--format tsv"});
+    app.modes().not_with({"--save"}, Elsewhere::warned, {"--format tsv", "--key-encoding"});
+    app.modes().define("JSON output", [this] { return common_.json() && !style_.keys; });
+    app.modes().not_with({"--summary", "--save", "JSON output"}, Elsewhere::warned, {"-0"});
+    explain_only_seed(app, common_, [this] {
+        return std::ranges::count_if(nodes_, is_file, &Operand::text) < 2;
+    });
 }
 
 Result<std::vector<Pair>> MerkleDiff::pairs(const RingView& ring) const {
@@ -311,7 +328,7 @@ int MerkleDiff::conclude(int exit) const {
 int MerkleDiff::run() {
     const Reporter reporter = common_.reporter();
     if (style_.values && common_.format() == Format::tsv) {
-        reporter.remark("--format tsv has no columns for --values; use human, json or ndjson");
+        reporter.warn("--format tsv has no columns for --values; use human, json or ndjson");
     }
     if (nodes_.empty() == other_cluster_.empty()) {
         return reporter.usage(Error{Code::bad_request, nodes_.empty()
@@ -325,10 +342,6 @@ int MerkleDiff::run() {
         return file_sides().save(save_);
     }
     if (std::ranges::any_of(nodes_, is_file, &Operand::text)) {
-        if (all_replicas_) {
-            return reporter.usage(
-                Error{Code::bad_request, "a dump or a saved tree has no replicas"});
-        }
         const int exit = file_sides().compare();
         return std::ranges::count_if(nodes_, is_file, &Operand::text) == 2 ? exit : conclude(exit);
     }
@@ -357,6 +370,10 @@ int MerkleDiff::run() {
     report_.print_summary();
     if (interrupted()) {
         return exits::partial;
+    }
+    if (in_flight_ > 0) {
+        reporter.warn(count_text(in_flight_, "key") +
+                      " changed meanwhile, and could not be compared");
     }
     if (!style_.keys || !common_.json()) {
         remark_cost();

@@ -53,11 +53,12 @@ Result<Item> item_without_value(std::string key, const nlohmann::json& object) {
     return std::unexpected(bytes_in(object, "value").error());
 }
 
-Result<Item> item_from_json(const std::string& text) {
+Result<Item> item_from_json(const std::string& text, Batch& batch) {
     const auto object = object_from(text);
     if (!object) {
         return std::unexpected(object.error());
     }
+    batch.note_unknown(unknown_fields(*object));
     auto key = bytes_in(*object, "key");
     if (!key) {
         return std::unexpected(key.error());
@@ -100,12 +101,17 @@ class PutTool {
     int run();
     int run_batch();
     [[nodiscard]] Result<std::string> read_value() const;
-    [[nodiscard]] Result<Item> item_from_line(const Line& line) const;
+    [[nodiscard]] Result<Item> item_from_line(const Line& line, Batch& batch) const;
     [[nodiscard]] bool is_foreign(const ContextToken& context);
     [[nodiscard]] PutOptions options_for(const Item& item);
     void put(Client& client, const std::string& key, std::string value, const PutOptions& options,
              std::function<void(Result<Stored>)> done) const;
     [[nodiscard]] PutOptions put_options() const;
+    [[nodiscard]] ListKind list_kind() const {
+        return common_.in_cells() || write_.batch_settings("").columns.are_given()
+                   ? ListKind::pairs
+                   : ListKind::objects;
+    }
 
     CommonOptions common_{"dyn-put"};
     WriteOptions write_;
@@ -137,6 +143,9 @@ Spec PutTool::spec() {
                       "Change a value; if any step fails, nothing is written."},
                      {"printf 'a\\tone\\nb\\ttwo\\n' | dyn-put --batch - --format tsv",
                       "Store many values, with hundreds of requests in flight."},
+                     {"printf 'Name,Team,Room\\nAnna,Sales,2.01\\n' | dyn-put --batch - "
+                      "--key-column Name --row-json",
+                      "Store each row of a table as a JSON object."},
                      {"dyn-put --ttl 30m session:4f2a alice", "Store a value for half an hour."},
                      {"dyn-put -- note -draft-", "Store a value that looks like an option."}},
         .exits = with_failures(
@@ -192,12 +201,19 @@ void PutTool::build(App& app) {
         "TAB VALUE; with --format csv, a spreadsheet with the columns key and value. Each item "
         "that "
         "fails is printed as a JSON line",
-        {"--context", "--print-context"});
+        ListKind::pairs);
     common_.declare(app, {.formats = {"human", "json", "ndjson", "tsv", "csv"},
                           .format_help = "how to print, and the input format of --batch",
                           .keys = true,
                           .lists = true,
                           .writes = true});
+    app.modes().define("KEY", [this] { return !write_.is_batch(); });
+    app.modes().define("a list of JSON objects",
+                       [this] { return write_.is_batch() && list_kind() == ListKind::objects; });
+    app.modes().only_with({"KEY"}, Elsewhere::warned, {"--allow-empty"});
+    app.modes().only_with({"--batch"}, Elsewhere::refused, {"--format csv", "-0"});
+    app.modes().only_with({"--batch"}, Elsewhere::warned, {"--in-flight"});
+    app.modes().not_with({"a list of JSON objects"}, Elsewhere::warned, {"--key-encoding"});
     app.action([this] { return run(); });
 }
 
@@ -235,18 +251,11 @@ Result<std::string> PutTool::read_value() const {
 
 int PutTool::run() {
     const Reporter reporter = common_.reporter();
-    if (const auto good = common_.check_csv(write_.is_batch()); !good) {
-        return reporter.usage(good.error());
-    }
     if (write_.is_batch()) {
         return run_batch();
     }
     if (operands_.empty()) {
         return reporter.usage(Error{Code::bad_request, "KEY is missing"});
-    }
-    // Check this before reading stdin: the user may have meant -0 as the value.
-    if (const auto good = write_.check_lists(common_); !good) {
-        return reporter.usage(good.error());
     }
     const auto key = common_.key_from_text(operands_[0].text);
     if (!key) {
@@ -287,9 +296,9 @@ void PutTool::put(Client& client, const std::string& key, std::string value,
     }
 }
 
-Result<Item> PutTool::item_from_line(const Line& line) const {
-    if (!common_.in_cells()) {
-        return item_from_json(line.text);
+Result<Item> PutTool::item_from_line(const Line& line, Batch& batch) const {
+    if (!common_.in_cells() && !line.is_row) {
+        return item_from_json(line.text, batch);
     }
     Line pair = as_pair(common_, line);
     if (!pair.value && !pair.wrong) {
@@ -321,7 +330,7 @@ bool PutTool::is_foreign(const ContextToken& context) {
 PutOptions PutTool::options_for(const Item& item) {
     PutOptions options = put_options();
     options.ttl = item.ttl.value_or(options.ttl);
-    if (last_wins_ || overwrite_) {
+    if (last_wins_ || overwrite_ || create_ || blind_) {
         return options;
     }
     if (item.context && is_foreign(*item.context)) {
@@ -339,10 +348,10 @@ int PutTool::run_batch() {
             Error{Code::bad_request, "a batch takes its keys from the list only"});
     }
     Batch::Settings settings = write_.batch_settings("stored");
-    settings.list = common_.in_cells() ? ListKind::pairs : ListKind::objects;
+    settings.list = list_kind();
     Batch batch(common_, std::move(settings));
     const int exit = batch.run([&](Client& client, const Line& line, const Batch::Finish& finish) {
-        auto item = item_from_line(line);
+        auto item = item_from_line(line, batch);
         if (!item) {
             finish(failed_item(line, "", item.error()));
             return;

@@ -15,7 +15,9 @@
 #include "cli/common/io/progress.h"
 #include "cli/common/io/terminal.h"
 #include "cli/common/kv/key_list.h"
+#include "cli/common/kv/list_audit.h"
 #include "cli/common/lists/lines.h"
+#include "cli/common/tool/only_seed.h"
 #include "cli/common/tool/options.h"
 #include "cli/common/tool/spec.h"
 #include "cli/repair/gc.h"
@@ -162,6 +164,13 @@ void RepairTool::build(App& app) {
     jobs_.declare_detach(run_verb);
     restraint_.declare(run_verb, "most keys to repair");
     common_.declare(run_verb, {.formats = {}, .keys = true, .lists = true, .network = false});
+    run_verb.modes().define("a --scope of keys", [this] {
+        return scope_.starts_with("key=") || scope_.starts_with("prefix=");
+    });
+    run_verb.modes().not_with({"--dry-run", "--keys-from"}, Elsewhere::refused, {"--detach"});
+    run_verb.modes().only_with({"--keys-from", "--dry-run"}, Elsewhere::warned, {"-0"});
+    run_verb.modes().only_with({"--keys-from", "--dry-run", "a --scope of keys"}, Elsewhere::warned,
+                               {"--key-encoding"});
     run_verb.action([this] { return conclude(run()); });
     jobs_.build(app);
     upkeep_.build(app);
@@ -171,6 +180,10 @@ void RepairTool::build(App& app) {
     salvage_.build(app);
     gc_.build(app);
     common_.declare(app, {.formats = {"human", "json", "ndjson", "tsv"}});
+    app.modes().not_with({"run", "wait", "pause", "resume", "cancel", "scrub", "salvage"},
+                         Elsewhere::warned, {"--format tsv"});
+    app.modes().not_with({"salvage"}, Elsewhere::warned, network_options());
+    explain_only_seed(app, common_);
 }
 
 void RepairTool::tell(const std::string& key) {
@@ -249,6 +262,7 @@ Result<void> RepairTool::repair_list(KeyRun& run, const RingView& ring) {
         return std::unexpected(reader.error());
     }
     std::vector<std::string> keys;
+    ListAudit audit;
     while (!reader->at_end() && !interrupted()) {
         const auto line = reader->next();
         if (!line) {
@@ -260,6 +274,7 @@ Result<void> RepairTool::repair_list(KeyRun& run, const RingView& ring) {
             }
             continue;
         }
+        audit.note(*line);
         auto key = listed_key(common_, *line);
         if (!key) {
             ++failed_;
@@ -275,6 +290,7 @@ Result<void> RepairTool::repair_list(KeyRun& run, const RingView& ring) {
             return done;
         }
     }
+    audit.conclude(common_.reporter());
     return repair_keys(run, ring, std::move(keys));
 }
 

@@ -9,12 +9,15 @@
 #include "cli/common/cluster/cluster_health.h"
 #include "cli/common/cluster/pace.h"
 #include "cli/common/cluster/print.h"
+#include "cli/common/tool/only_seed.h"
 #include "cli/common/tool/options.h"
 #include "cli/common/tool/spec.h"
+#include "cli/ring/apply.h"
 #include "cli/ring/commit.h"
 #include "cli/ring/drain.h"
 #include "cli/ring/look.h"
 #include "cli/ring/prefix.h"
+#include "cli/ring/probe.h"
 #include "cli/ring/staging.h"
 
 namespace dynamo::cli {
@@ -37,6 +40,8 @@ class RingTool {
     RingLook look_{common_};
     RingStaging staging_{common_};
     RingCommit commit_{common_};
+    RingApply apply_{common_};
+    RingProbe probe_{common_};
     RingDrain drain_{common_};
     RingPrefix prefix_{common_};
     Throttle throttle_{common_};
@@ -87,7 +92,8 @@ Spec RingTool::spec() {
         .exits = with_failures(
             {{exits::done, "done; check: healthy"},
              {exits::no,
-              "check: not healthy; cleanup: copies are left; rtt: a node did not answer; plan and "
+              "check: not healthy; probe: alive, but not ready; cleanup: copies are left; rtt: a "
+              "node did not answer; plan and "
               "commit: nothing is staged; rebalance: nothing would move; diff: the rings differ"},
              {exits::conflict,
               "the ring or the staged changes are not those of the plan; commit --wait: another "
@@ -108,6 +114,7 @@ void RingTool::build(App& app) {
         .action([this] { return status(); });
     app.verb("check", "exit 0 if the cluster is healthy, else print the reasons and exit 1")
         .action([this] { return check(); });
+    probe_.build(app);
     app.verb("cleanup",
              "exit 0 if no node holds copies that other nodes own now, else list those nodes and "
              "exit 1. The nodes deliver and drop such copies on their own")
@@ -121,9 +128,16 @@ void RingTool::build(App& app) {
     staging_.build(app);
     prefix_.build(app);
     commit_.build(app);
+    apply_.build(app);
     drain_.build(app);
     throttle_.build(app);
     common_.declare(app, {.formats = {"human", "json", "tsv"}, .keys = true});
+    app.modes().only_with({"where", "prefix"}, Elsewhere::warned, {"--key-encoding"});
+    app.modes().not_with({"check", "join", "leave", "remove", "replace", "set", "rebalance",
+                          "discard", "save", "wait", "drain", "undrain", "report"},
+                         Elsewhere::warned, {"--format tsv"});
+    app.modes().not_with({"apply"}, Elsewhere::warned, {"--seed"});
+    explain_only_seed(app, common_);
 }
 
 int RingTool::show_survey(const ClusterHealth& survey) const {
@@ -196,6 +210,9 @@ int RingTool::check() {
         }
     }
     const int printed = print(out);
+    if (const std::string progress = seen->progress_text(); !progress.empty()) {
+        common_.reporter().remark(progress);
+    }
     for (const std::string& note : seen->notes) {
         common_.reporter().remark(note);
     }

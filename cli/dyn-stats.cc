@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "cli/common/io/interrupt.h"
+#include "cli/common/tool/only_seed.h"
 #include "cli/common/tool/options.h"
 #include "cli/common/tool/spec.h"
 #include "cli/stats/print.h"
@@ -90,8 +91,11 @@ void StatsTool::build(App& app) {
             if (!interval) {
                 return std::unexpected(interval.error());
             }
-            // If both options are given, the interval of --watch applies.
-            interval_ = &chosen == &delta_ && watch_ ? interval_ : *interval;
+            constexpr std::chrono::seconds usual{1};
+            if (watch_ && interval_ != usual && *interval != usual && *interval != interval_) {
+                return fail(Code::bad_request, "--watch has another time; give only one");
+            }
+            interval_ = watch_ && *interval == usual ? interval_ : *interval;
             chosen = true;
             return {};
         };
@@ -113,6 +117,8 @@ void StatsTool::build(App& app) {
                 .fits = is_duration},
                every(delta_));
     common_.declare(app, {.formats = {"human", "json", "tsv", "prom"}});
+    app.modes().not_with({"--watch", "--delta"}, Elsewhere::refused, {"--format prom"});
+    explain_only_seed(app, common_);
     app.action([this] { return run(); });
 }
 
@@ -127,7 +133,10 @@ Result<std::vector<NodeStats>> StatsTool::ask(Admin& admin) const {
         if (!hello) {
             return std::unexpected(hello.error());
         }
-        nodes.push_back(stats_of(hello->node.name, hello->node.client_address));
+        // Its own address may be out of reach.
+        const auto& seeds = admin.options().seeds;
+        nodes.push_back(stats_of(hello->node.name,
+                                 seeds.size() == 1 ? seeds.front() : hello->node.client_address));
         return nodes;
     }
     if (node_ && node_->find(':') != std::string::npos) {
@@ -215,7 +224,7 @@ void StatsTool::report_silent(const Sample& sample) {
 }
 
 int StatsTool::watch(Admin& admin) {
-    catch_interrupt(Interrupt::is_its_end);
+    catch_interrupt(watch_ ? Interrupt::is_its_end : Interrupt::breaks_off);
     std::optional<Sample> before;
     auto next = std::chrono::steady_clock::now();
     do {
@@ -240,11 +249,6 @@ int StatsTool::watch(Admin& admin) {
 
 int StatsTool::run() {
     const Reporter reporter = common_.reporter();
-    if ((watch_ || delta_) && common_.format() == Format::prom) {
-        return reporter.usage(Error{
-            Code::bad_request,
-            "--format prom prints one sample; Prometheus computes differences and rates itself"});
-    }
     auto admin = common_.open_admin();
     if (!admin) {
         return reporter.error(admin.error());

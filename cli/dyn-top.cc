@@ -90,7 +90,8 @@ Result<Look> TopTool::look(Admin& admin) const {
     std::vector<std::string> addresses;
     for (const MemberReport& member : health->members) {
         if (member.status) {
-            addresses.push_back(member.node.client_address);
+            addresses.push_back(health->only_seed.empty() ? member.node.client_address
+                                                          : health->only_seed);
         }
     }
     auto stats = admin.all_stats_at(addresses);
@@ -252,12 +253,18 @@ int TopTool::run() {
     if (!before) {
         return reporter.error(before.error());
     }
-    catch_interrupt(Interrupt::is_its_end);
+    catch_interrupt(once_ ? Interrupt::breaks_off : Interrupt::is_its_end);
     auto next = std::chrono::steady_clock::now() + interval_;
     while (sleep_until(next)) {
         auto now = look(*admin);
         if (now) {
             const int shown = keys_ ? show_hot(*now) : show(*before, *now);
+            const auto sampled = std::ranges::count_if(
+                now->requests, [](const RequestSample& one) { return one.seconds > 0; });
+            if (keys_ && sampled < std::ssize(now->health.members)) {
+                reporter.warn(fmt::format("only {} of {} nodes were sampled; see dyn-ring check",
+                                          sampled, now->health.members.size()));
+            }
             if (once_ || shown != exits::done) {
                 return shown;
             }

@@ -7,6 +7,7 @@
 
 #include "cli/common/bulk/write_options.h"
 #include "cli/common/io/filter.h"
+#include "cli/common/io/terminal.h"
 #include "cli/common/kv/key_io.h"
 #include "cli/common/kv/ttl.h"
 #include "cli/common/tool/options.h"
@@ -112,6 +113,8 @@ void UpdateTool::build(App& app) {
               settings_.r);
     declare_w(app, settings_.w);
     common_.declare(app, {.formats = {"human", "json", "ndjson"}, .keys = true, .writes = true});
+    app.modes().define("CMD", [this] { return operands_.size() > 1; });
+    app.modes().only_with({"CMD"}, Elsewhere::warned, {"--if-present", "--allow-empty"});
     app.action([this] { return run(); });
 }
 
@@ -199,7 +202,7 @@ int UpdateTool::print(const std::string& key, const Updated& updated) const {
     } else if (print_) {
         out = updated.value;
     }
-    return out.empty() || write_out(out) ? exits::done : exits::server;
+    return out.empty() || write_value(out) ? exits::done : exits::server;
 }
 
 }  // namespace

@@ -15,6 +15,7 @@
 #include "cli/common/kv/key_io.h"
 #include "cli/common/kv/key_list.h"
 #include "cli/common/kv/pair_line.h"
+#include "cli/common/tool/only_seed.h"
 #include "cli/common/tool/options.h"
 #include "cli/common/tool/spec.h"
 #include "cli/watch/command.h"
@@ -39,6 +40,7 @@ class WatchTool {
     void build(App& app);
     void build_ends(App& app);
     int run();
+    [[nodiscard]] bool has_command() const;
     [[nodiscard]] Result<WatchQuery> query();
     int follow(Watch& watch, steady_clock::time_point end);
     [[nodiscard]] Result<void> take(const Change& change, const std::string& token);
@@ -134,6 +136,12 @@ void WatchTool::build(App& app) {
                command_.resolve);
     build_ends(app);
     common_.declare(app, {.formats = {"human", "json", "ndjson", "tsv"}, .keys = true});
+    app.modes().define("CMD", [this] { return has_command(); });
+    app.modes().only_with({"CMD"}, Elsewhere::refused, {"--resolve"});
+    app.modes().not_with({"--since"}, Elsewhere::warned, {"--current"});
+    app.modes().not_with({"CMD", "--print-token"}, Elsewhere::warned, {"--format tsv"});
+    app.modes().not_with({"--print-token"}, Elsewhere::warned,
+                         {"--format json", "--format ndjson"});
     app.action([this] { return run(); });
 }
 
@@ -160,6 +168,12 @@ void WatchTool::build_ends(App& app) {
              print_token_)
         .excludes = {"--since", "--resume", "--current", "--resolve",
                      "--once",  "--count",  "--wait-for"};
+}
+
+bool WatchTool::has_command() const {
+    return !operands_.empty() && operands_.back().literal &&
+           (prefix_ || !operands_.front().literal ||
+            std::ranges::count(operands_, "--", &Operand::text) > 0);
 }
 
 Result<WatchQuery> WatchTool::query() {
@@ -190,7 +204,8 @@ Result<WatchQuery> WatchTool::query() {
     const auto& resolve = command_.resolve;
     if (resolve &&
         (command_.words.empty() || (*resolve != "newest" && !resolve->starts_with("cmd:")))) {
-        return fail(Code::bad_request, "--resolve newest and --resolve cmd:CMD go with -- CMD");
+        return fail(Code::bad_request,
+                    "--resolve: write newest or cmd:CMD, and -- CMD after the keys");
     }
     if (prefix_) {
         auto prefix = prefix_from_text(common_, *prefix_);
@@ -222,6 +237,9 @@ int WatchTool::run() {
     catch_interrupt(once_ || most_ > 0 ? Interrupt::breaks_off : Interrupt::is_its_end);
     const auto end = limit_ ? steady_clock::now() + *limit_ : steady_clock::time_point::max();
     auto watch = Watch::open(common_.client_options(), *asked);
+    if (const auto reached = watch ? Result<void>() : check_members_reached(common_); !reached) {
+        return reporter.error(reached.error());
+    }
     for (Retries retries(reporter, end);
          !watch && !print_token_ && retries.wait_after(watch.error());) {
         watch = Watch::open(common_.client_options(), *asked);

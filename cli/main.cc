@@ -1,15 +1,24 @@
-// dyn: all tools in one program. The name by which it is run chooses the tool.
+// dyn: all tools in one program. The name by which it is run, or its first argument, chooses the
+// tool.
 #include <sys/auxv.h>
+#include <sys/wait.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <array>
+#include <cerrno>
+#include <cstdlib>
+#include <cstring>
 #include <filesystem>
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
+#include "cli/common/args/parse.h"
 #include "cli/common/io/exit.h"
 #include "cli/common/io/output.h"
+#include "libdynamo/text/release.h"
 
 namespace dynamo::cli {
 
@@ -22,14 +31,16 @@ namespace {
 
 struct Tool {
     std::string_view name;
-    Main* main;
+    Main* main;  ///< null: a program of its own, beside this one
 };
 
 constexpr std::array tools = {
+    Tool{"dyn-bench", nullptr},
     Tool{"dyn-cluster", cluster_main},
     Tool{"dyn-del", del_main},
     Tool{"dyn-dump", dump_main},
     Tool{"dyn-get", get_main},
+    Tool{"dyn-http", nullptr},
     Tool{"dyn-incr", incr_main},
     Tool{"dyn-keygen", keygen_main},
     Tool{"dyn-keys", keys_main},
@@ -51,10 +62,66 @@ const Tool* tool_at(std::filesystem::path path) {
     std::error_code no_link;
     while (!no_link) {
         const auto* const tool = std::ranges::find(tools, path.filename().native(), &Tool::name);
-        if (tool != tools.end()) return tool;
+        if (tool != tools.end() && tool->main != nullptr) return tool;
         path = path.parent_path() / std::filesystem::read_symlink(path, no_link);
     }
     return nullptr;
+}
+
+int start(const Tool& tool, std::span<char*> words) {
+    if (tool.main != nullptr) return tool.main(static_cast<int>(words.size()), words.data());
+    std::error_code unknown;
+    std::string program =
+        std::filesystem::read_symlink("/proc/self/exe", unknown).replace_filename(tool.name);
+    words.front() = program.data();
+    ::execv(program.c_str(), words.data());
+    write_error("dyn: cannot run " + program + ": " + std::strerror(errno) + "\n");
+    return exits::not_found;
+}
+
+/// Each tool describes itself.
+int print_help(std::span<char*> words) {
+    print(
+        "dyn: run one of the tools of a Dynamo cluster\n\n  dyn put cart:7 milk\n  dyn get "
+        "cart:7\n\n"
+        "Usage: dyn TOOL [ARGUMENT]...\n\nTools, also installed as dyn-TOOL:\n");
+    ::setenv("DYN_DOC", "brief", 1);
+    for (const Tool& tool : tools) {
+        const pid_t child = ::fork();
+        if (child == 0) ::_exit(start(tool, words));
+        ::waitpid(child, nullptr, 0);
+    }
+    return print("\nMore: dyn TOOL --help, man dyn\n");
+}
+
+int run_subcommand(std::span<char*> words) {
+    const bool completes = std::getenv("DYN_COMPLETE") != nullptr;
+    std::string help = "--help";
+    if (!completes && words.size() > 2 && words[1] == std::string_view("help")) {
+        std::shift_left(words.begin() + 1, words.end(), 1);
+        words.back() = help.data();
+    }
+    const std::string name = words.size() > 1 ? words[1] : "";
+    std::vector<std::string> names(tools.size());
+    std::ranges::transform(tools, names.begin(),
+                           [](const Tool& tool) { return tool.name.substr(4); });
+    if (completes && words.size() <= 2) {
+        for (const std::string& one : names)
+            if (one.starts_with(name)) print(one + "\t\n");
+        return exits::done;
+    }
+    if (const auto* const tool = std::ranges::find(tools, "dyn-" + name, &Tool::name);
+        tool != tools.end())
+        return start(*tool, words.subspan(1));
+    if (!completes && (name == "--help" || name == "-h" || name == "help"))
+        return print_help(words);
+    if (name == "--version") return print(std::string("dyn ") + release_text() + "\n");
+    const std::string near = nearest(name, names);
+    return Reporter("dyn", false)
+        .usage({Code::bad_request, name.empty() || name.starts_with('-')
+                                       ? "name a tool first, as in dyn get KEY"
+                                       : "unknown tool '" + name + "'"},
+               near.empty() ? "" : "did you mean " + near + "?");
 }
 
 int run_named_tool(int argc, char** argv) {
@@ -64,10 +131,7 @@ int run_named_tool(int argc, char** argv) {
     const Tool* tool = executed == nullptr ? nullptr : tool_at(executed);
     if (tool == nullptr && argc > 0) tool = tool_at(*argv);
     if (tool != nullptr) return tool->main(argc, argv);
-    std::string names;
-    for (const Tool& one : tools) names += " " + std::string(one.name);
-    write_error("dyn: run this program by the name of a tool, as dyn(1) describes:" + names + "\n");
-    return exits::usage;
+    return run_subcommand({argv, static_cast<std::size_t>(argc)});
 }
 
 }  // namespace

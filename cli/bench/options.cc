@@ -308,7 +308,7 @@ Settings BenchOptions::settled(const ClientOptions& client, bool canary) const {
         all.rate = all.rate.value_or(5);
         all.verify = true;
     }
-    all.in_flight = in_flight.value_or(all.rate ? 4096 : 64);
+    all.in_flight = in_flight.value_or(all.rate ? 4096 : std::max(64U, all.clients));
     // A canary key has only one operation in flight, so that each get must return the put before
     // it.
     const auto most =

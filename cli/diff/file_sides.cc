@@ -87,11 +87,16 @@ Result<ChainInput> FileSides::open_dump(const std::string& side, Source source) 
     return paths ? ChainInput::open(*paths) : std::unexpected(paths.error());
 }
 
-void FileSides::remark_incomplete(const ChainInput& input) const {
-    if (input.tail() && !input.tail()->complete()) {
-        common_.reporter().remark(
-            "the dump is incomplete: some keys could not be read when it was made");
+int FileSides::conclude(const ChainInput& input, int exit) const {
+    if (input.origin().is_limited) {
+        common_.reporter().warn("the dump has only the keys of a limited client");
     }
+    if (input.tail() && !input.tail()->complete()) {
+        common_.reporter().warn(
+            "the dump is incomplete: some keys could not be read when it was made");
+        return exit == exits::done ? exits::partial : exit;
+    }
+    return exit;
 }
 
 void FileSides::compare_rules(const std::array<std::string, 2>& names,
@@ -100,7 +105,7 @@ void FileSides::compare_rules(const std::array<std::string, 2>& names,
     if (wanted_.style.values && first && second) {
         report_.tell_rules(names, {*first, *second}, scope.prefix);
     } else if (wanted_.style.values) {
-        common_.reporter().remark(names[first ? 1 : 0] + " has no rules to compare");
+        common_.reporter().warn(names[first ? 1 : 0] + " has no rules to compare");
     }
 }
 
@@ -127,8 +132,7 @@ int FileSides::run_dump(CommonOptions::Operator& with, Source source) {
     const int exit = is_file(wanted_.sides[0])
                          ? run_sides(dump, cluster, *scope, {dump_name(file()), other})
                          : run_sides(cluster, dump, *scope, {other, dump_name(file())});
-    remark_incomplete(*input);
-    return exit;
+    return conclude(*input, exit);
 }
 
 int FileSides::run_two_dumps() {
@@ -165,9 +169,9 @@ int FileSides::run_two_dumps() {
     compare_rules(names, head.settings, inputs[1].head().settings, *scope);
     DumpSide first(inputs[0], *scope);
     DumpSide second(inputs[1], *scope);
-    const int exit = run_sides(first, second, *scope, names);
+    int exit = run_sides(first, second, *scope, names);
     for (const ChainInput& input : inputs) {
-        remark_incomplete(input);
+        exit = conclude(input, exit);
     }
     return exit;
 }
@@ -250,7 +254,7 @@ void FileSides::remark_tree(const TreeSide& side) const {
         time_text(side.head().wall_ms), side.node().name, report_.keys(),
         report_.keys() == 1 ? "key" : "keys", cost.leaves_empty, bytes_text(cost.octets)));
     if (cost.not_owned > 0) {
-        common_.reporter().remark(
+        common_.reporter().warn(
             fmt::format("{} of the saved trees are of partitions that {} "
                         "does not own",
                         cost.not_owned, side.node().name));

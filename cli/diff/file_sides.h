@@ -55,7 +55,7 @@ class FileSides {
     void compare_rules(const std::array<std::string, 2>& names,
                        const std::optional<DumpSettings>& first,
                        const std::optional<DumpSettings>& second, const SideScope& scope);
-    void remark_incomplete(const ChainInput& input) const;
+    [[nodiscard]] int conclude(const ChainInput& input, int exit) const;
     [[nodiscard]] int run_dump(CommonOptions::Operator& with, Source source);
     [[nodiscard]] int run_tree(CommonOptions::Operator& with, Source source);
     void remark_tree(const TreeSide& side) const;

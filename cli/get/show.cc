@@ -122,7 +122,7 @@ int Show::values(const std::string& key, const Values& values) const {
     if (common_.in_cells()) {
         return lines(key, {*value});
     }
-    return print_data(common_.nul() ? *value + '\0' : *value);
+    return write_value(common_.nul() ? *value + '\0' : *value) ? exits::done : exits::server;
 }
 
 /// Prints each value on its own line.

@@ -3,7 +3,6 @@
 // Threads: value type
 #pragma once
 
-#include <optional>
 #include <string>
 #include <utility>
 
@@ -29,15 +28,8 @@ class KeyLevel {
     /// Returns whether take() has just made this of a longer key, or of the beginning itself.
     [[nodiscard]] bool is_group(const std::string& key) const { return key == last_; }
 
-    /// Returns a key after all that have the last beginning, and before all later ones.
-    [[nodiscard]] std::optional<std::string> next() const {
-        std::string key = last_.substr(0, last_.find_last_not_of('\xff') + 1);
-        if (key.empty()) {
-            return std::nullopt;
-        }
-        key.back() = static_cast<char>(static_cast<unsigned char>(key.back()) + 1);
-        return key;
-    }
+    /// Returns the beginning that was taken last; empty if there was none.
+    [[nodiscard]] const std::string& last_group() const { return last_; }
 
   private:
     std::size_t prefix_bytes_;

@@ -35,8 +35,8 @@ std::string KeySizes::text(const CommonOptions& common) const {
     Table table = counts ? Table({{"BYTES", true}, {"KEYS", true}, {"PREFIX"}})
                          : Table({{"BYTES", true}, {"KEY"}});
     std::string out = common.format() != Format::csv ? ""
-                      : counts                       ? csv_line({"bytes", "keys", title})
-                                                     : csv_line({"bytes", title});
+                      : counts                       ? common.csv_titles({"bytes", "keys", title})
+                                                     : common.csv_titles({"bytes", title});
     for (const Row& row :
          rows | std::views::take(wanted_.largest == 0 ? rows.size() : wanted_.largest)) {
         const std::string bytes = std::to_string(row.bytes);

@@ -65,7 +65,7 @@ void Load::report_left_out() {
     for (const std::string& path : walk_.take_left_out()) {
         ++left_out_;
         progress_.clear();
-        common_.reporter().remark(
+        common_.reporter().warn(
             fmt::format("{}: left out, because it is not a regular file", printable(path)));
     }
 }

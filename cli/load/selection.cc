@@ -6,6 +6,7 @@
 
 #include "cli/common/io/interrupt.h"
 #include "cli/common/kv/key_list.h"
+#include "cli/common/kv/list_audit.h"
 #include "cli/common/lists/lines.h"
 
 namespace dynamo::cli {
@@ -34,6 +35,7 @@ Result<void> Selection::read_keys(const CommonOptions& common, const std::string
         return std::unexpected(reader.error());
     }
     keys_.emplace();
+    ListAudit audit;
     while (!reader->at_end() && !interrupted()) {
         const auto line = reader->next();
         if (!line) {
@@ -42,6 +44,7 @@ Result<void> Selection::read_keys(const CommonOptions& common, const std::string
             }
             continue;
         }
+        audit.note(*line);
         auto key = listed_key(common, *line);
         if (!key) {
             return fail(Code::bad_request,
@@ -51,6 +54,7 @@ Result<void> Selection::read_keys(const CommonOptions& common, const std::string
             keys_->insert(std::move(*key));
         }
     }
+    audit.conclude(common.reporter());
     return {};
 }
 

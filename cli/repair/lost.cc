@@ -28,9 +28,14 @@ void Lost::build(App& app) {
                   .name = "--keys",
                   .help = "print only the lost keys that are still known by name"},
                  only_keys_);
-    command.flag({.letter = "", .name = "--yes", .help = "with accept: confirm it"}, yes_)
-        .excludes = {"--keys"};
+    command.flag({.letter = "", .name = "--yes", .help = "confirm it"}, yes_);
     common_.declare(command, {.formats = {}, .keys = true, .lists = true, .network = false});
+    command.modes().define("accept", [this] { return !operands_.empty(); });
+    command.modes().only_with({"accept"}, Elsewhere::refused, {"--yes"});
+    command.modes().not_with({"accept"}, Elsewhere::refused, {"--keys"});
+    command.modes().not_with({"accept", "--keys"}, Elsewhere::warned, {"--format tsv"});
+    command.modes().not_with({"accept", "--format json", "--format ndjson"}, Elsewhere::warned,
+                             {"-0", "--key-encoding"});
     command.action([this] { return run(); });
 }
 
@@ -41,9 +46,6 @@ int Lost::run() {
         return reporter.usage(
             {Code::bad_request, fmt::format("there is no 'lost {}'; write lost or lost accept",
                                             operands_.front().text)});
-    }
-    if (accepts ? only_keys_ : yes_) {
-        return reporter.usage({Code::bad_request, "--yes goes with accept, and --keys does not"});
     }
     auto with = common_.open_with_ring();
     if (!with) {

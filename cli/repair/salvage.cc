@@ -36,6 +36,7 @@ void SalvageCommand::build(App& app) {
                  "file, and is then kept as FILE.incomplete; -: standard output",
          .value = "FILE"},
         output_);
+    command.after_run([](int) {});  // no node is asked
     command.action([this] { return run(); });
 }
 

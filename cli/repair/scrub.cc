@@ -54,7 +54,21 @@ void Scrub::build(App& app) {
                      .help = "compare the trees with new ones built from the records, and print "
                              "those that were wrong"},
                     check_);
+    trees_verb.modes().only_with({"--check"}, Elsewhere::warned, {"--format tsv"});
     trees_verb.action([this] { return trees(); });
+}
+
+Result<std::vector<NodeInfo>> Scrub::chosen_nodes(const RingView& ring) const {
+    auto nodes = nodes_chosen(ring, node_);
+    if (nodes && partition_ && *partition_ >= ring.partitions) {
+        return fail(Code::bad_request, fmt::format("there is no partition {}; the ring has {}",
+                                                   *partition_, ring.partitions));
+    }
+    if (nodes && partition_ && nodes->size() == 1 && partitions_of(ring, nodes->front()).empty()) {
+        return fail(Code::bad_request,
+                    fmt::format("{} does not own partition {}", nodes->front().name, *partition_));
+    }
+    return nodes;
 }
 
 std::vector<unsigned> Scrub::partitions_of(const RingView& ring, const NodeInfo& node) const {
@@ -163,8 +177,8 @@ bool Scrub::read(Admin& admin, const RingView& ring, Stretch& stretch) {
         if (!slice) {
             progress_.clear();
             if (stretch.place.files && slice.error().code == Code::unknown_op) {
-                common_.reporter().remark(stretch.node.name +
-                                          " runs an older release, so only its records are read");
+                common_.reporter().warn(stretch.node.name +
+                                        " runs an older release, so only its records are read");
                 return true;
             }
             const std::string what = stretch.place.files ? "files"
@@ -254,14 +268,9 @@ int Scrub::scrub() {
     if (!with) {
         return common_.reporter().error(with.error());
     }
-    const auto nodes = nodes_chosen(with->ring, node_);
+    const auto nodes = chosen_nodes(with->ring);
     if (!nodes) {
         return common_.reporter().usage(nodes.error());
-    }
-    if (partition_ && *partition_ >= with->ring.partitions) {
-        return common_.reporter().usage(
-            Error{Code::bad_request, fmt::format("there is no partition {}; the ring has {}",
-                                                 *partition_, with->ring.partitions)});
     }
     catch_interrupt();
     std::vector<Stretch> all;
@@ -348,14 +357,9 @@ int Scrub::trees() {
     if (!with) {
         return common_.reporter().error(with.error());
     }
-    const auto nodes = nodes_chosen(with->ring, node_);
+    const auto nodes = chosen_nodes(with->ring);
     if (!nodes) {
         return common_.reporter().usage(nodes.error());
-    }
-    if (partition_ && *partition_ >= with->ring.partitions) {
-        return common_.reporter().usage(
-            Error{Code::bad_request, fmt::format("there is no partition {}; the ring has {}",
-                                                 *partition_, with->ring.partitions)});
     }
     catch_interrupt();
     for (const NodeInfo& node : *nodes) {

@@ -45,6 +45,7 @@ class Scrub {
     [[nodiscard]] std::uint64_t wait_for_repair(Admin& admin, const RingView& ring,
                                                 std::vector<Stretch> damaged);
     [[nodiscard]] int report(std::uint64_t left, std::size_t lost);
+    [[nodiscard]] Result<std::vector<NodeInfo>> chosen_nodes(const RingView& ring) const;
     [[nodiscard]] std::vector<unsigned> partitions_of(const RingView& ring,
                                                       const NodeInfo& node) const;
     /// Makes the node build the trees of some partitions. Returns false if it could not.

@@ -97,6 +97,9 @@ void Upkeep::build(App& app) {
                        .help = "time limit of flush; default: 60s",
                        .value = "TIME"},
                       patience_);
+    hints_verb.modes().define("flush", [this] { return what_.front().text == "flush"; });
+    hints_verb.modes().only_with({"flush"}, Elsewhere::refused, {"--wait"});
+    hints_verb.modes().not_with({"flush"}, Elsewhere::warned, {"--format tsv"});
     hints_verb.action([this] { return hints(); });
 }
 

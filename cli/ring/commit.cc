@@ -7,7 +7,9 @@
 #include <chrono>
 #include <nlohmann/json.hpp>
 
+#include "cli/common/bulk/losses.h"
 #include "cli/common/cluster/pace.h"
+#include "cli/common/cluster/print.h"
 #include "cli/common/cluster/transfers.h"
 #include "cli/common/cluster/wait.h"
 #include "cli/common/io/files.h"
@@ -131,7 +133,7 @@ void RingCommit::build_plan(App& app) {
                 saved_);
     plan.option({.letter = "",
                  .name = "--join",
-                 .help = "with --simulate: add a node, which need not exist; may be repeated",
+                 .help = "add a node, which need not exist; may be repeated",
                  .value = "NAME[,ZONE[,WEIGHT]]",
                  .repeated = true},
                 [this](const std::string& text) -> Result<void> {
@@ -144,13 +146,16 @@ void RingCommit::build_plan(App& app) {
                 });
     plan.option({.letter = "",
                  .name = "--leave",
-                 .help = "with --simulate: remove a member; may be repeated",
+                 .help = "remove a member; may be repeated",
                  .value = "NODE",
                  .repeated = true},
                 [this](const std::string& text) -> Result<void> {
                     what_if_.leave.push_back(text);
                     return {};
                 });
+    plan.modes().only_with({"--simulate"}, Elsewhere::refused, {"--join", "--leave"});
+    plan.modes().not_with({"--simulate"}, Elsewhere::warned, network_options());
+    plan.modes().not_with({"--output -"}, Elsewhere::refused, {"--format human", "--format tsv"});
     plan.action([this] { return this->plan(); });
     App& save = app.verb("save", "write the ring to a file for plan --simulate");
     save.operands({.name = "FILE", .help = "the file to write", .least = 1, .most = 1}, operands_);
@@ -235,11 +240,6 @@ int RingCommit::plan() {
     if (saved_) {
         return simulated();
     }
-    if (!what_if_.join.empty() || !what_if_.leave.empty()) {
-        return reporter.usage(
-            Error{Code::bad_request, "--join and --leave of plan need --simulate"},
-            "stage real changes with dyn-ring join and dyn-ring leave");
-    }
     auto admin = common_.open_admin();
     if (!admin) {
         return reporter.error(admin.error());
@@ -268,6 +268,13 @@ int RingCommit::show_plan(const Plan& plan, const Estimate& costs) const {
         return print(json);
     }
     if (common_.format() == Format::tsv) {
+        // It has no column for them.
+        for (const std::string& note : costs.notes) {
+            common_.reporter().warn(note);
+        }
+        if (is_doubtful(plan, costs)) {
+            common_.reporter().warn("a check of this plan has failed; see it without --format tsv");
+        }
         return print(plan_tsv(plan, costs));
     }
     return print(plan_text(plan, costs) +
@@ -340,7 +347,7 @@ int RingCommit::commit() {
     }
     const int exit = make(*admin, (*plan)->id, &costs.down);
     if (exit == exits::done && (*plan)->losses) {
-        reporter.remark("keys that are not found now read as lost; next: dyn-repair lost");
+        reporter.warn("keys that are not found now read as lost; next: dyn-repair lost");
     }
     return exit;
 }
@@ -366,7 +373,7 @@ void RingCommit::warn(const Estimate& costs) const {
     std::string text = down_text(costs);
     if (!text.empty()) {
         text.pop_back();
-        common_.reporter().remark(text);
+        common_.reporter().partial(text);
     }
 }
 
@@ -452,17 +459,24 @@ int RingCommit::transfers() {
         return reporter.error(seen.error());
     }
     const auto rows = transfers_of(*admin, *seen);
+    if (seen->lost > 0) {
+        reporter.warn(lost_text(seen->lost) + ": keys may be missing; see dyn-repair lost");
+    }
     if (common_.json()) {
-        return print(dumped(transfers_json(seen->ring, rows)) + "\n");
+        auto object = transfers_json(seen->ring, rows);
+        put_verdict(object, *seen);
+        return print(dumped(object) + "\n");
     }
     if (common_.format() == Format::tsv) {
         return print(transfers_table(rows).tsv());
     }
-    if (rows.empty()) {
+    const int exit = rows.empty() ? exits::done : print(transfers_table(rows).text());
+    if (const std::string progress = seen->progress_text(); seen->moving > 0) {
+        reporter.remark(seen->moving_text() + (progress.empty() ? "" : "; " + progress));
+    } else if (rows.empty()) {
         reporter.remark("nothing moves");
-        return exits::done;
     }
-    return print(transfers_table(rows).text());
+    return exit;
 }
 
 }  // namespace dynamo::cli

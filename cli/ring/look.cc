@@ -10,10 +10,10 @@
 
 #include "cli/common/cluster/cluster_health.h"
 #include "cli/common/cluster/print.h"
-#include "cli/common/cluster/reasons.h"
 #include "cli/common/io/files.h"
 #include "cli/common/io/output.h"
 #include "cli/common/io/terminal.h"
+#include "cli/common/tool/only_seed.h"
 #include "cli/ring/difference.h"
 #include "cli/ring/report.h"
 #include "cli/ring/round_trip.h"
@@ -58,6 +58,7 @@ void RingLook::build(App& app) {
                  .value = "FILE"},
                 svg_)
         .excludes = {"--partition", "--node"};
+    show.modes().not_with({"--svg"}, Elsewhere::warned, {"--format tsv"});
     show.action([this] { return this->show(); });
     app.verb("members",
              "print the members, their addresses, and since which ring they belong to it")
@@ -108,8 +109,8 @@ int RingLook::show() {
     if (svg_) {
         auto prompt = common_.open_prompt_admin();
         const auto seen = prompt ? survey(*prompt) : std::unexpected(prompt.error());
-        const auto written = seen ? write_file(*svg_, ring_svg(seen->ring, down_members(*seen)))
-                                  : std::unexpected(seen.error());
+        const auto written =
+            seen ? write_file(*svg_, ring_svg(*seen)) : std::unexpected(seen.error());
         return written ? exits::done : common_.reporter().error(written.error());
     }
     const auto ring = admin->ring();
@@ -195,6 +196,9 @@ int RingLook::round_trips() {
             all = false;
             reporter.error(*trips.error, trips.node.name);
         }
+    }
+    if (const auto reached = all ? Result<void>() : check_members_reached(common_); !reached) {
+        reporter.warn(reached.error().message);
     }
     return printed == exits::done && !all ? exits::no : printed;
 }

@@ -118,6 +118,27 @@ void note_zone_loss(const RingView& after, Notes& notes) {
     }
 }
 
+/// Any node can be a fallback, so only the number of nodes limits what a quorum survives.
+void note_spare_nodes(const RingView& ring, Notes& notes) {
+    const std::size_t nodes = ring.nodes.size();
+    if (ring.copies > nodes) {
+        notes.push_back(
+            fmt::format("N={} exceeds the {}, so a key has fewer copies until more nodes join",
+                        ring.copies, count_text(nodes, "node")));
+    }
+    const bool reads = ring.read_quorum >= nodes;
+    const bool writes = ring.write_quorum >= nodes;
+    if (nodes > 1 && (reads || writes)) {
+        notes.push_back(
+            fmt::format("{} leaves none of the {} nodes to spare: {} fail while any node is down, "
+                        "also for a restart",
+                        quorums_text(ring.quorums()), nodes,
+                        !writes ? "reads"
+                        : reads ? "reads and writes"
+                                : "writes"));
+    }
+}
+
 void note_voters(const ClusterHealth& before, const Plan& plan, Notes& notes) {
     Notes missing;
     for (const MemberReport& member : before.members) {
@@ -139,11 +160,13 @@ void note_voters(const ClusterHealth& before, const Plan& plan, Notes& notes) {
 }  // namespace
 
 std::vector<std::string> size_notes(const RingView& ring) {
+    Notes notes;
+    note_spare_nodes(ring, notes);
     // With fewer for each node, one partition more or less is over a tenth of its load.
     constexpr std::size_t min_per_node = 10;
     const std::size_t nodes = ring.nodes.size();
     if (std::size_t{ring.partitions} * ring.copies >= min_per_node * nodes) {
-        return {};
+        return notes;
     }
     std::vector<std::size_t> owned(nodes);
     for (const std::vector<unsigned>& owners : ring.owners) {
@@ -153,14 +176,15 @@ std::vector<std::string> size_notes(const RingView& ring) {
     }
     const auto [least, most] = std::ranges::minmax(owned);
     if (least == most) {
-        return {};
+        return notes;
     }
     const std::size_t better =
         std::clamp<std::size_t>(std::bit_ceil(min_per_node * nodes), 256, 16384);
-    return {
+    notes.push_back(
         fmt::format("{} partitions are too few to balance {} nodes: a node holds from {} to {}; a "
                     "new cluster can have --partitions {}, see SIZING in dynamo-operations(7)",
-                    ring.partitions, nodes, least, most, better)};
+                    ring.partitions, nodes, least, most, better));
+    return notes;
 }
 
 std::vector<std::string> plan_notes(const ClusterHealth& before, const Plan& plan) {
@@ -236,7 +260,7 @@ std::string losses_text(const Plan::Losses& losses, const std::vector<std::strin
     return fmt::format("{}\n{}\n{}{}\n", line("no copy is left", losses.without_copy),
                        line("acknowledged writes may be missing", losses.without_writes),
                        line("consistent keys lose their majority", losses.without_majority),
-                       keys.empty() ? "" : ", with " + names_text(shown));
+                       keys.empty() ? "" : ", with at least " + names_text(shown));
 }
 
 }  // namespace dynamo::cli

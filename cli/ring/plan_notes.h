@@ -14,7 +14,8 @@ namespace dynamo::cli {
 /// Returns one sentence each.
 [[nodiscard]] std::vector<std::string> plan_notes(const ClusterHealth& before, const Plan& plan);
 
-/// Returns the notes that need no cluster: whether it has too few partitions for its nodes.
+/// Returns the notes that need no cluster: whether it has too few nodes for its quorums, or too few
+/// partitions for its nodes.
 [[nodiscard]] std::vector<std::string> size_notes(const RingView& ring);
 
 /// Returns the members that are staged as lost, and live again.

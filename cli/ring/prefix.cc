@@ -99,6 +99,9 @@ void RingPrefix::build(App& app) {
               remove_);
     verb.option({.letter = "", .name = "--note", .help = "kept with the change", .value = "TEXT"},
                 note_);
+    verb.modes().define("PREFIX", [this] { return !operands_.empty(); });
+    verb.modes().only_with({"PREFIX"}, Elsewhere::warned, {"--note"});
+    verb.modes().not_with({"PREFIX"}, Elsewhere::warned, {"--format tsv"});
     verb.action([this] { return run(); });
 }
 
@@ -139,7 +142,7 @@ int RingPrefix::list(const RingView& ring) const {
     const bool plain = common_.format() == Format::tsv;
     Table table({{"PREFIX"}, {"TTL", true}, {"LAST-WRITE-WINS"}, {"CONSISTENCY"}});
     for (const PrefixRule& rule : ring.rules) {
-        table.add({rule.prefix.empty() && !plain ? "''" : printable(rule.prefix),
+        table.add({rule.prefix.empty() && !plain ? "''" : printable(common_.key_text(rule.prefix)),
                    plain              ? std::to_string(rule.ttl_ms)
                    : rule.ttl_ms == 0 ? "-"
                                       : ttl_text(rule.ttl_ms),

@@ -5,7 +5,6 @@
 #include <algorithm>
 
 #include "cli/common/cluster/print.h"
-#include "cli/common/cluster/reasons.h"
 #include "cli/common/io/output.h"
 #include "cli/ring/html.h"
 #include "cli/ring/svg.h"
@@ -89,7 +88,10 @@ std::string problems(const ClusterHealth& health) {
     std::string out = fmt::format("<section class=\"verdict {}\">\n<h2>{}</h2>\n",
                                   health.word() == "changing" ? "planned" : "bad",
                                   html_text(verdict_text(health)));
-    out += health.effect.empty() ? "<ol>\n" : "<p>" + html_text(health.effect) + "</p>\n<ol>\n";
+    for (const std::string& text : {health.effect, health.progress_text()}) {
+        out += text.empty() ? "" : "<p>" + html_text(text) + "</p>\n";
+    }
+    out += "<ol>\n";
     for (std::size_t at = 0; at < health.reasons.size(); ++at) {
         out += fmt::format("<li><strong>{}</strong><br>\nnext: {}</li>\n",
                            html_text(health.reasons[at]), html_step(health.next[at]));
@@ -174,15 +176,14 @@ std::string nodes(const ClusterHealth& health) {
 }
 
 std::string picture(const ClusterHealth& health) {
-    const std::vector<bool> is_down = down_members(health);
     std::string key;
-    for (const auto& [look, text] : ring_key(health.ring, is_down)) {
+    for (const auto& [look, text] : ring_key(health)) {
         key += swatch_of(look) + html_text(text) + "<br>\n";
     }
     return fmt::format(
         "<section>\n<h2>Ring</h2>\n<figure>\n{}<figcaption>{}Each spoke is a partition, each ring "
         "one of its copies.</figcaption>\n</figure>\n</section>\n",
-        ring_figure(health.ring, is_down), key);
+        ring_figure(health), key);
 }
 
 std::string history(const RingView& ring) {

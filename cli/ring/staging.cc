@@ -11,6 +11,7 @@
 #include "cli/common/cluster/cluster_health.h"
 #include "cli/common/cluster/print.h"
 #include "cli/common/io/output.h"
+#include "cli/common/tool/only_seed.h"
 
 namespace dynamo::cli {
 namespace {
@@ -160,9 +161,10 @@ void RingStaging::declare_lost(App& verb) {
               lost_);
     verb.flag({.letter = "",
                .name = "--without-majority",
-               .help = "with --lost, when half of the members or more are gone: the commit needs "
+               .help = "when half of the members or more are gone: the commit needs "
                        "all other members instead of a majority. Acknowledged writes may be lost"},
               without_majority_);
+    verb.modes().only_with({"--lost"}, Elsewhere::refused, {"--without-majority"});
 }
 
 void RingStaging::build_replication(App& app) {
@@ -184,6 +186,10 @@ void RingStaging::build_replication(App& app) {
                 .value = "W"},
                quorums_.write_quorum);
     declare_note(verb);
+    verb.modes().only_with({"--copies", "--read-quorum", "--write-quorum"}, Elsewhere::warned,
+                           {"--note"});
+    verb.modes().not_with({"--copies", "--read-quorum", "--write-quorum"}, Elsewhere::warned,
+                          {"--format tsv"});
     verb.action([this] { return replication(); });
 }
 
@@ -199,6 +205,10 @@ std::optional<int> RingStaging::refused_loss(Admin& admin,
     const auto seen = survey(admin);
     if (!seen) {
         return reporter.error(seen.error());
+    }
+    if (!seen->only_seed.empty()) {
+        return reporter.error(
+            Error{Code::refused, "whether a member is gone cannot be seen from here"});
     }
     if (const auto refused = refused_as_heard(reporter, *seen, nodes)) {
         return refused;
@@ -286,7 +296,10 @@ int RingStaging::leave() {
             return reporter.error(
                 Error{Code::refused, name.text + " does not answer, so it cannot hand over",
                       node->client_address},
-                {}, fmt::format("start it first, or do without it: dyn-ring remove {}", name.text));
+                {},
+                check_members_reached(common_)
+                    ? "start it first, or do without it: dyn-ring remove " + name.text
+                    : "");
         }
         steps.push_back(leaving(with->admin, *node, Admin::Leaving::hands_over));
     }
@@ -295,9 +308,6 @@ int RingStaging::leave() {
 
 int RingStaging::remove() {
     const Reporter reporter = common_.reporter();
-    if (without_majority_ && !lost_) {
-        return reporter.usage(Error{Code::bad_request, "--without-majority goes with --lost"});
-    }
     auto with = common_.open_with_ring();
     if (!with) {
         return reporter.error(with.error());
@@ -330,9 +340,6 @@ int RingStaging::remove() {
 
 int RingStaging::replace() {
     const Reporter reporter = common_.reporter();
-    if (without_majority_ && !lost_) {
-        return reporter.usage(Error{Code::bad_request, "--without-majority goes with --lost"});
-    }
     if (operands_.size() % 2 != 0) {
         return reporter.usage(
             Error{Code::bad_request, "no HOST:PORT follows " + operands_.back().text});

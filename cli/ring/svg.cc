@@ -12,7 +12,7 @@
 #include <tuple>
 #include <vector>
 
-#include "cli/common/cluster/reasons.h"
+#include "cli/common/cluster/availability.h"
 #include "cli/common/io/output.h"
 #include "cli/ring/show.h"
 #include "libdynamo/text/words.h"
@@ -71,21 +71,24 @@ struct Spoke {
     };
     unsigned partition = 0;
     unsigned live = 0;
+    bool is_lost = false;
     bool moves = false;
     std::vector<Copy> copies;  ///< from the outside
     std::string order;
 };
 
 /// Returns them clockwise.
-std::vector<Spoke> spokes_of(const RingView& ring, const std::vector<bool>& is_down) {
+std::vector<Spoke> spokes_of(const ClusterHealth& health) {
+    const RingView& ring = health.ring;
     const Groups groups = groups_of(ring);
-    const std::vector<unsigned> live = live_copies(ring, is_down);
+    const auto available = availability_of(health);
     std::vector<Spoke> spokes;
     for (unsigned partition = 0; partition < ring.owners.size(); ++partition) {
         const auto moving =
             std::ranges::lower_bound(ring.moving, partition, {}, &MovingPartition::partition);
         Spoke spoke{partition,
-                    live[partition],
+                    available[partition].live_copies,
+                    health.lost_partitions.contains(partition),
                     moving != ring.moving.end() && moving->partition == partition,
                     {},
                     {}};
@@ -94,12 +97,13 @@ std::vector<Spoke> spokes_of(const RingView& ring, const std::vector<bool>& is_d
             const std::string& name = ring.nodes[owner].name;
             const bool arrives = spoke.moves && std::ranges::count(moving->waiting, name) > 0 &&
                                  std::ranges::count(moving->from, name) == 0;
-            const bool down = owner < is_down.size() && is_down[owner];
+            const bool down = !health.is_up(health.members[owner]);
             spoke.copies.push_back(
                 {fmt::format("g{}{}", has_colours(groups) ? groups.of_node[owner] : 0,
-                             down      ? " away"
-                             : arrives ? " arrives"
-                                       : ""),
+                             down            ? " away"
+                             : spoke.is_lost ? " none"
+                             : arrives       ? " arrives"
+                                             : ""),
                  rank});
         }
         std::ranges::stable_sort(spoke.copies, {}, &Spoke::Copy::look);
@@ -109,7 +113,7 @@ std::vector<Spoke> spokes_of(const RingView& ring, const std::vector<bool>& is_d
         spokes.push_back(std::move(spoke));
     }
     std::ranges::stable_sort(spokes, {}, [](const Spoke& spoke) {
-        return std::tuple(spoke.live, !spoke.moves, std::string_view(spoke.order));
+        return std::tuple(!spoke.is_lost, spoke.live, !spoke.moves, std::string_view(spoke.order));
     });
     return spokes;
 }
@@ -196,8 +200,9 @@ std::string band(const std::vector<Spoke>& spokes, double radius,
     return out;
 }
 
-std::string rings(const RingView& ring, const std::vector<bool>& is_down) {
-    const std::vector<Spoke> spokes = spokes_of(ring, is_down);
+std::string rings(const ClusterHealth& health) {
+    const RingView& ring = health.ring;
+    const std::vector<Spoke> spokes = spokes_of(health);
     const std::size_t layers = spokes.empty() ? 0 : spokes.front().copies.size();
     std::string out;
     for (std::size_t layer = 0; layer < layers; ++layer) {
@@ -207,7 +212,9 @@ std::string rings(const RingView& ring, const std::vector<bool>& is_down) {
     }
     return out +
            band(spokes, outer + 14,
-                [&](const Spoke& spoke) { return risk_of(spoke.live, layers); }) +
+                [&](const Spoke& spoke) {
+                    return spoke.is_lost ? "none" : risk_of(spoke.live, layers);
+                }) +
            band(spokes, outer + 32, [](const Spoke& spoke) { return spoke.moves ? "moves" : ""; });
 }
 
@@ -221,8 +228,9 @@ std::string words_in_the_middle(const RingView& ring) {
 }
 
 /// Returns the names of a group's nodes below `y`, and moves that past them.
-std::string node_names(const RingView& ring, const std::vector<bool>& is_down, const Groups& groups,
-                       std::size_t which, double& y) {
+std::string node_names(const ClusterHealth& health, const Groups& groups, std::size_t which,
+                       double& y) {
+    const RingView& ring = health.ring;
     constexpr double letter = 8.5;
     constexpr double left = legend_x + 30;
     std::string out;
@@ -238,7 +246,7 @@ std::string node_names(const RingView& ring, const std::vector<bool>& is_down, c
             y += row_height * 0.8;
         }
         out += fmt::format("<text class=\"small{}\" x=\"{:.0f}\" y=\"{:.0f}\">{}</text>\n",
-                           node < is_down.size() && is_down[node] ? " gone" : "", x, y,
+                           !health.is_up(health.members[node]) ? " gone" : "", x, y,
                            xml_escaped(name));
         x += room;
     }
@@ -246,9 +254,10 @@ std::string node_names(const RingView& ring, const std::vector<bool>& is_down, c
 }
 
 /// `y`: where it ends.
-std::string legend(const RingView& ring, const std::vector<bool>& is_down, double& y) {
+std::string legend(const ClusterHealth& health, double& y) {
+    const RingView& ring = health.ring;
     const Groups groups = groups_of(ring);
-    const auto rows = ring_key(ring, is_down);
+    const auto rows = ring_key(health);
     const std::size_t first_group = rows.size() - groups.names.size();
     std::string out;
     for (std::size_t at = 0; at < rows.size(); ++at) {
@@ -257,7 +266,7 @@ std::string legend(const RingView& ring, const std::vector<bool>& is_down, doubl
             "<rect class=\"{}\" x=\"{}\" y=\"{:.0f}\" width=\"18\" height=\"18\" rx=\"4\"/><text "
             "x=\"{}\" y=\"{:.0f}\">{}</text>\n",
             rows[at].first, legend_x, y - 14, legend_x + 30, y, xml_escaped(rows[at].second));
-        out += at < first_group ? "" : node_names(ring, is_down, groups, at - first_group, y);
+        out += at < first_group ? "" : node_names(health, groups, at - first_group, y);
     }
     y += 2 * row_height;
     return out + fmt::format(
@@ -275,8 +284,9 @@ std::string style(const RingView& ring) {
            ring_colours(ring, "#fff") + "</style>\n";
 }
 
-std::string description(const RingView& ring, const std::vector<bool>& is_down) {
-    const auto rows = ring_key(ring, is_down);
+std::string description(const ClusterHealth& health) {
+    const RingView& ring = health.ring;
+    const auto rows = ring_key(health);
     return xml_escaped(fmt::format("Version {} of the ring. {}.", ring.number,
                                    fmt::join(std::views::values(rows), ". ")));
 }
@@ -302,11 +312,20 @@ std::string xml_escaped(std::string_view text) {
     return out;
 }
 
-std::vector<std::pair<std::string, std::string>> ring_key(const RingView& ring,
-                                                          const std::vector<bool>& is_down) {
+std::vector<std::pair<std::string, std::string>> ring_key(const ClusterHealth& health) {
+    const RingView& ring = health.ring;
     const std::size_t copies = ring.owners.empty() ? 0 : ring.owners.front().size();
-    const std::vector<unsigned> live = live_copies(ring, is_down);
+    std::vector<unsigned> live;
+    for (const Spoke& spoke : spokes_of(health)) {
+        if (!spoke.is_lost) {
+            live.push_back(spoke.live);
+        }
+    }
     std::vector<std::pair<std::string, std::string>> rows;
+    if (health.lost > 0) {
+        rows.emplace_back("none",
+                          count_text(health.lost, "partition") + ": lost, keys may be missing");
+    }
     for (unsigned up = 0; up <= copies; ++up) {
         if (const auto count = static_cast<std::size_t>(std::ranges::count(live, up)); count > 0) {
             rows.emplace_back(
@@ -314,11 +333,11 @@ std::vector<std::pair<std::string, std::string>> ring_key(const RingView& ring,
                 fmt::format("{}: {} of {} copies up", count_text(count, "partition"), up, copies));
         }
     }
-    if (!ring.moving.empty()) {
-        rows.emplace_back("moves", count_text(ring.moving.size(), "partition") + ": moving");
+    if (health.moving > 0) {
+        rows.emplace_back("moves", count_text(health.moving, "partition") + ": moving");
         rows.emplace_back("g0 arrives", "a copy that is on its way");
     }
-    if (std::ranges::count(is_down, true) > 0) {
+    if (!std::ranges::all_of(health.members, std::bind_front(&ClusterHealth::is_up, &health))) {
         rows.emplace_back("away", "a copy on a node that is down");
     }
     const Groups groups = groups_of(ring);
@@ -330,7 +349,7 @@ std::vector<std::pair<std::string, std::string>> ring_key(const RingView& ring,
         for (std::size_t node = 0; node < ring.nodes.size(); ++node) {
             if (groups.of_node[node] == which) {
                 ++nodes;
-                up += node < is_down.size() && is_down[node] ? 0 : 1;
+                up += health.is_up(health.members[node]) ? 1 : 0;
                 share += share_of(owned[node], ring);
             }
         }
@@ -365,28 +384,30 @@ std::string ring_colours(const RingView& ring, std::string_view background) {
                      background);
 }
 
-std::string ring_figure(const RingView& ring, const std::vector<bool>& is_down) {
+std::string ring_figure(const ClusterHealth& health) {
+    const RingView& ring = health.ring;
     constexpr double room = outer + 45;  // for the bands
     return fmt::format(
                "<svg viewBox=\"{0} {0} {1} {1}\" role=\"img\" aria-labelledby=\"ring-title\">\n"
                "<title id=\"ring-title\">{2}</title>\n",
-               centre - room, 2 * room, description(ring, is_down)) +
-           rings(ring, is_down) + words_in_the_middle(ring) + "</svg>\n";
+               centre - room, 2 * room, description(health)) +
+           rings(health) + words_in_the_middle(ring) + "</svg>\n";
 }
 
-std::string ring_svg(const RingView& ring, const std::vector<bool>& is_down) {
+std::string ring_svg(const ClusterHealth& health) {
+    const RingView& ring = health.ring;
     double bottom = row_height;
-    const std::string key = legend(ring, is_down, bottom);
+    const std::string key = legend(health, bottom);
     const double height = std::ceil(std::max(least_height, bottom + 2 * row_height));
     std::string out = fmt::format(
         "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n"
         "<svg xmlns=\"http://www.w3.org/2000/svg\" viewBox=\"0 0 {0} {1}\" width=\"{0}\" "
         "height=\"{1}\" role=\"img\" aria-labelledby=\"title desc\">\n"
         "<title id=\"title\">The ring of cluster {2}</title>\n<desc id=\"desc\">{3}</desc>\n",
-        width, height, xml_escaped(ring.cluster), description(ring, is_down));
+        width, height, xml_escaped(ring.cluster), description(health));
     out += style(ring);
     out += fmt::format("<rect width=\"{}\" height=\"{}\" fill=\"#fff\"/>\n", width, height);
-    return out + rings(ring, is_down) + words_in_the_middle(ring) + key + "</svg>\n";
+    return out + rings(health) + words_in_the_middle(ring) + key + "</svg>\n";
 }
 
 }  // namespace dynamo::cli

@@ -12,19 +12,18 @@
 #include <utility>
 #include <vector>
 
-#include "dynamo/admin.h"
+#include "cli/common/cluster/cluster_health.h"
 
 namespace dynamo::cli {
 
-/// `is_down`: by the index of the node; empty: none is.
-[[nodiscard]] std::string ring_svg(const RingView& ring, const std::vector<bool>& is_down = {});
+[[nodiscard]] std::string ring_svg(const ClusterHealth& health);
 
 /// Returns the circle alone, an element for a page that has ring_colours() and its own style for
 /// the classes head, small and mid.
-[[nodiscard]] std::string ring_figure(const RingView& ring, const std::vector<bool>& is_down);
+[[nodiscard]] std::string ring_figure(const ClusterHealth& health);
 /// Returns the rows that explain the figure: a CSS class with a colour, and a text.
 [[nodiscard]] std::vector<std::pair<std::string, std::string>> ring_key(
-    const RingView& ring, const std::vector<bool>& is_down);
+    const ClusterHealth& health);
 /// Returns CSS rules: the colours of the figure, and of each node as .n0, .n1, ...
 [[nodiscard]] std::string ring_colours(const RingView& ring, std::string_view background);
 

@@ -161,6 +161,9 @@ std::string top_screen(const ClusterHealth& health, std::int64_t wall_ms,
         text += fmt::format("{} more nodes; dyn-top --once prints all\n", all - shown.size());
     }
     text += health.effect.empty() ? "" : wrapped(health.effect, size.columns);
+    if (const std::string progress = health.progress_text(); !progress.empty()) {
+        text += wrapped(progress, size.columns);
+    }
     for (std::size_t at = 0; at < health.reasons.size(); ++at) {
         text += wrapped("! " + health.reasons[at], size.columns) +
                 wrapped("  " + health.next[at], size.columns);

@@ -133,7 +133,13 @@ void App::take_operands(std::vector<Operand> operands) {
     }
 }
 
-int App::run() const { return run_ ? run_() : 0; }
+int App::run() const {
+    const int exit = run_ ? run_() : 0;
+    if (const auto& told = after_run_ || !parent_ ? after_run_ : parent_->after_run_) {
+        told(exit);
+    }
+    return exit;
+}
 
 Result<std::uint64_t> number_from_text(const std::string& text, std::uint64_t most) {
     const bool digits =

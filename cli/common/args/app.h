@@ -19,6 +19,7 @@
 #include <string>
 #include <vector>
 
+#include "cli/common/args/modes.h"
 #include "dynamo/error.h"
 #include "libdynamo/text/units.h"
 
@@ -74,6 +75,8 @@ struct OperandText {
     std::function<Candidates()> complete = {};  ///< for the other words
     /// The command works differently without the last operand, so a `--` at the end is not ignored.
     bool last_is_optional = false;
+    /// A negative number is an operand, and no option.
+    bool takes_numbers = false;
 };
 
 class App {
@@ -103,6 +106,13 @@ class App {
     /// Sets the function that runs the command and returns the exit code.
     void action(std::function<int()> run);
 
+    /// Sets a function that is told the exit code. A subcommand without one uses that of the root.
+    void after_run(std::function<void(int)> told) { after_run_ = std::move(told); }
+
+    /// The rules of a subcommand may name options of the root.
+    [[nodiscard]] Modes& modes() { return modes_; }
+    [[nodiscard]] const Modes& modes() const { return modes_; }
+
     // For the code that reads the tree.
     [[nodiscard]] const std::string& name() const { return name_; }
     [[nodiscard]] const std::string& brief() const { return brief_; }
@@ -131,6 +141,8 @@ class App {
     std::optional<OperandText> operands_;
     std::vector<Operand>* operand_target_ = nullptr;
     std::function<int()> run_;
+    std::function<void(int)> after_run_;
+    Modes modes_;
 };
 
 /// The largest time limit of a wait. In milliseconds it fits the int of poll(2).

@@ -74,7 +74,7 @@ class Resolver {
                 out_.ends_with_dashes = next_ == words_.size();
             } else if (word.starts_with("--")) {
                 taken = take_long(word);
-            } else if (word.size() > 1 && word.starts_with("-")) {
+            } else if (word.size() > 1 && word.starts_with("-") && !is_number(word)) {
                 taken = take_letters(word);
             } else {
                 taken = take_operand(word);
@@ -87,6 +87,12 @@ class Resolver {
     }
 
   private:
+    [[nodiscard]] bool is_number(const std::string& word) const {
+        const auto& operand = out_.command->operand_text();
+        return operand && operand->takes_numbers && word != "-0" &&
+               word.find_first_not_of("0123456789.,", 1) == std::string::npos;
+    }
+
     Result<void> take_long(const std::string& word) {
         const auto equals = word.find('=');
         const std::string name = word.substr(0, equals);
@@ -232,8 +238,8 @@ void mirror(CLI::App& to, App& from, std::vector<Mirror>& mirrors) {
 /// Errors name `source`: the option, or the variable that replaces it.
 Result<void> set_option(const Option& option, const std::string& value, const std::string& source) {
     // An empty prefix stands for all keys, an empty cursor for the start, and so on.
-    constexpr std::array<std::string_view, 4> may_be_empty = {"--prefix", "--cursor", "--note",
-                                                              "--zone"};
+    constexpr std::array<std::string_view, 5> may_be_empty = {"--after", "--prefix", "--cursor",
+                                                              "--note", "--zone"};
     if (value.empty() && !option.text.value.empty() &&
         std::ranges::find(may_be_empty, option.display()) == may_be_empty.end()) {
         return fail(
@@ -307,6 +313,29 @@ Result<void> hand_out_operands(const Mirror& made, bool ends_with_dashes) {
     return {};
 }
 
+/// Only what was typed counts: the environment and profiles are meant for all commands.
+Result<void> check_modes(const std::vector<Mirror>& mirrors, Parsed& parsed) {
+    std::set<std::string> given = {parsed.command->name()};
+    for (const Mirror& made : mirrors) {
+        for (const auto& [option, typed] : made.options) {
+            if (typed->count() > 0) {
+                given.insert({option->display(),
+                              option->display() + " " + typed->results().back().substr(1)});
+            }
+        }
+    }
+    for (const App* app : {parsed.command->parent(), &std::as_const(*parsed.command)}) {
+        if (app == nullptr) {
+            continue;
+        }
+        app->modes().add_selected(given);
+        if (auto checked = app->modes().check(given, parsed.warnings); !checked) {
+            return checked;
+        }
+    }
+    return {};
+}
+
 /// Returns the message of CLI11 without our marks.
 std::string sentence_of(const CLI::ParseError& error) {
     std::string text = error.what();
@@ -341,7 +370,7 @@ Result<Parsed> parse(App& root, const std::vector<std::string>& words) {
     if (!resolved) {
         return std::unexpected(resolved.error());
     }
-    const Parsed parsed{resolved->command, resolved->help, resolved->version};
+    Parsed parsed{resolved->command, resolved->help, resolved->version};
     if (parsed.help || parsed.version) {
         return parsed;
     }
@@ -372,7 +401,8 @@ Result<Parsed> parse(App& root, const std::vector<std::string>& words) {
             }
         }
     }
-    return parsed;
+    const auto checked = check_modes(mirrors, parsed);
+    return checked ? Result<Parsed>(parsed) : std::unexpected(checked.error());
 }
 
 }  // namespace dynamo::cli

@@ -21,6 +21,7 @@ struct Parsed {
     App* command = nullptr;
     bool help = false;
     bool version = false;
+    std::map<std::string, std::string> warnings = {};  ///< by option
 };
 
 [[nodiscard]] Result<Parsed> parse(App& root, const std::vector<std::string>& words);

@@ -8,6 +8,8 @@
 
 #include "cli/common/io/interrupt.h"
 #include "cli/common/io/terminal.h"
+#include "cli/common/kv/key_list.h"
+#include "cli/common/lists/printed_lists.h"
 
 namespace dynamo::cli {
 namespace {
@@ -37,7 +39,69 @@ void declare_in_flight(App& app, unsigned& target) {
               target, most);
 }
 
-void Batch::begin(Client& client, const Line& line, const Start& start) {
+void declare_columns(App& app, ListKind list, TableColumns& columns) {
+    app.option({.letter = "",
+                .name = "--key-column",
+                .help = "the list is a CSV or TSV table, with the keys in the column of this "
+                        "title, or number from 1",
+                .value = "COLUMN"},
+               columns.key);
+    if (list != ListKind::keys) {
+        app.option({.letter = "",
+                    .name = "--value-column",
+                    .help = "the column with the values",
+                    .value = "COLUMN"},
+                   columns.value);
+    }
+    if (list == ListKind::pairs) {
+        app.flag({.letter = "",
+                  .name = "--row-json",
+                  .help = "the value is the whole row: a JSON object with a string for each title"},
+                 columns.row_as_json)
+            .excludes = {"--value-column"};
+    }
+    app.flag({.letter = "",
+              .name = "--header",
+              .help = "the first row has titles, although no column is named by its title"},
+             columns.has_header);
+    const Modes::Names all = {"--key-column", "--value-column", "--row-json", "--header"};
+    app.modes().only_with({"--batch"}, Elsewhere::refused, all);
+    app.modes().not_with(all, Elsewhere::refused, {"-0"});
+}
+
+ListFormat Batch::list_format() const {
+    return {.is_csv = common_.format() == Format::csv,
+            .is_tsv = common_.format() == Format::tsv && !settings_.omits_absent,
+            .columns = settings_.columns};
+}
+
+Result<void> Batch::audit(const LineReader& reader) const {
+    const Reporter reporter = common_.reporter();
+    if (const std::string remark = reader.remark(); !remark.empty()) {
+        reporter.warn(remark);
+    }
+    if (reader.lacks_header()) {
+        reporter.remark("the first row was an item too; if it has titles, give --header");
+    }
+    auto audited = audit_.conclude(
+        reporter, settings_.list == ListKind::keys && absent_ == done_ && failed_ == 0);
+    if (audited && settings_.omits_absent && absent_ > 0) {
+        reporter.warn("this format has no line for " + count_text(absent_, "absent key"));
+    }
+    return audited;
+}
+
+void Batch::begin(Client& client, Line& line, const Start& start) {
+    if (settings_.list == ListKind::keys && common_.nul() && common_.format() == Format::tsv) {
+        line.text.resize(without_listing_tail(line.text).size());
+        if (list_format().is_tsv) {
+            line = as_pair(common_, std::move(line));
+        }
+    }
+    audit_.note(line);
+    if (settings_.list == ListKind::pairs && settings_.columns.are_given() && !line.text.empty()) {
+        audit_.note_key(line.text);
+    }
     last_line_ = line.number;
     start(client, line, requests_.begin(line.text.size() + (line.value ? line.value->size() : 0)));
 }
@@ -69,7 +133,7 @@ void Batch::print_finished() {
 Result<void> Batch::pump(Client& client, LineReader& reader, const Start& start) {
     using std::chrono::milliseconds;
     while (requests_.has_room()) {
-        const auto line = reader.next();
+        auto line = reader.next();
         if (!line) {
             break;
         }
@@ -94,12 +158,8 @@ Result<void> Batch::pump(Client& client, LineReader& reader, const Start& start)
 }
 
 int Batch::run(const Start& start) {
-    if (common_.format() == Format::csv) {
-        settings_.list =
-            settings_.list == ListKind::pairs ? ListKind::csv_pairs : ListKind::csv_keys;
-    }
-    auto reader =
-        LineReader::open(settings_.source, common_.separator(), longest_line, settings_.list);
+    auto reader = LineReader::open(settings_.source, common_.separator(), longest_line,
+                                   settings_.list, list_format());
     if (!reader) {
         return common_.reporter().error(reader.error(), "--batch");
     }
@@ -135,8 +195,8 @@ int Batch::run(const Start& start) {
             return exit;
         }
     }
-    if (const std::string remark = reader->remark(); !remark.empty()) {
-        common_.reporter().remark(remark);
+    if (const auto audited = audit(*reader); !audited) {
+        return common_.reporter().error(audited.error(), "--batch");
     }
     const std::chrono::duration<double> seconds = std::chrono::steady_clock::now() - begun;
     const int exit = summarise(seconds.count(), interrupted());

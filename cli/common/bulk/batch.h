@@ -14,6 +14,7 @@
 
 #include "cli/common/bulk/requests.h"
 #include "cli/common/io/progress.h"
+#include "cli/common/kv/list_audit.h"
 #include "cli/common/lists/lines.h"
 #include "cli/common/tool/options.h"
 
@@ -39,6 +40,9 @@ constexpr unsigned default_in_flight = 256;
 /// Declares --in-flight.
 void declare_in_flight(App& app, unsigned& target);
 
+/// Declares --key-column and the other options for a table in --batch.
+void declare_columns(App& app, ListKind list, TableColumns& columns);
+
 class Batch {
   public:
     struct Settings {
@@ -46,6 +50,9 @@ class Batch {
         unsigned in_flight = default_in_flight;
         std::string verb;  ///< for the summary: "stored"
         ListKind list = ListKind::keys;
+        TableColumns columns = {};
+        /// --format is that of the output, which has no line for an absent key.
+        bool omits_absent = false;
     };
     using Finish = Requests<Outcome>::Finish;
     /// Starts an item; `finish` is called once, now or later by the client.
@@ -62,8 +69,12 @@ class Batch {
         requests_.in_turn(key, finish, std::move(send));
     }
 
+    void note_unknown(const std::vector<std::string>& fields) { audit_.note_unknown(fields); }
+
   private:
-    void begin(Client& client, const Line& line, const Start& start);
+    [[nodiscard]] ListFormat list_format() const;
+    [[nodiscard]] Result<void> audit(const LineReader& reader) const;
+    void begin(Client& client, Line& line, const Start& start);
     void print_finished();
     void count(const Outcome& outcome);
     [[nodiscard]] Result<void> pump(Client& client, LineReader& reader, const Start& start);
@@ -72,6 +83,7 @@ class Batch {
     const CommonOptions& common_;
     Settings settings_;
     Requests<Outcome> requests_;
+    ListAudit audit_;
     Progress progress_{"keys"};
     std::uint64_t done_ = 0;
     std::uint64_t failed_ = 0;

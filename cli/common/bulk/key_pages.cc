@@ -6,6 +6,7 @@
 #include "cli/common/bulk/losses.h"
 #include "cli/common/io/interrupt.h"
 #include "cli/common/kv/key_list.h"
+#include "libdynamo/text/prefix_end.h"
 
 namespace dynamo::cli {
 namespace {
@@ -14,7 +15,16 @@ constexpr std::size_t largest_page = 1000;
 
 }  // namespace
 
-KeyPages::KeyPages(KeyQuery query, unsigned rate) : query_(std::move(query)), limit_(rate) {}
+KeyPages::KeyPages(KeyQuery query, unsigned rate, bool is_reversed)
+    : query_(std::move(query)), limit_(rate), is_reversed_(is_reversed) {}
+
+void KeyPages::skip_past(const std::string& key, bool is_prefix) {
+    if (is_reversed_) {
+        query_.to = lower_end(query_.to, key);
+    } else if (!key.empty()) {
+        query_.from = std::max(query_.from, is_prefix ? prefix_end(key) : key + '\0');
+    }
+}
 
 void KeyPages::turn_to(KeyQuery query) {
     query_ = std::move(query);
@@ -26,7 +36,7 @@ Result<KeyPage> KeyPages::next(Client& client, std::size_t most) {
     query_.limit = static_cast<unsigned>(std::min(most, limit_.at_once(largest_page)));
     query_.allow_lost = true;
     const auto begun = RateLimit::Clock::now();
-    auto page = client.keys(query_);
+    auto page = is_reversed_ ? client.keys_reversed(query_) : client.keys(query_);
     if (!page) {
         return page;
     }

@@ -16,15 +16,16 @@ namespace dynamo::cli {
 class KeyPages {
   public:
     /// `rate`: most keys per second; 0: no limit.
-    KeyPages(KeyQuery query, unsigned rate);
+    KeyPages(KeyQuery query, unsigned rate, bool is_reversed = false);
 
     /// Also lists the locks of dyn-update, as a comparison of all records needs it.
     void show_hidden() { shows_hidden_ = true; }
     /// Starts another listing at the same rate.
     void turn_to(KeyQuery query);
 
-    /// A sorted listing goes on with this key, unless it is past it.
-    void skip_to(std::string key) { query_.from = std::move(key); }
+    /// A sorted listing goes on behind this key, or behind all keys with this prefix, unless it is
+    /// empty.
+    void skip_past(const std::string& key, bool is_prefix);
 
     /// Returns the next page with at most `most` keys (a few more if replicas differ), and waits if
     /// the rate requires it. A page can be empty.
@@ -39,6 +40,7 @@ class KeyPages {
   private:
     KeyQuery query_;
     RateLimit limit_;
+    bool is_reversed_;
     bool ended_ = false;
     bool lost_ = false;
     bool partial_ = false;

@@ -31,12 +31,10 @@ void WriteOptions::declare(App& app) {
     declare_trace(app, trace_);
 }
 
-void WriteOptions::declare_batch(App& app, const std::string& help,
-                                 const std::vector<std::string>& excludes) {
-    Option& batch =
-        app.option({.letter = "", .name = "--batch", .help = help, .value = "-|@FILE"}, batch_);
-    batch.excludes = excludes;
-    batch.excludes.emplace_back("--trace");
+void WriteOptions::declare_batch(App& app, const std::string& help, ListKind list) {
+    app.option({.letter = "", .name = "--batch", .help = help, .value = "-|@FILE"}, batch_);
+    declare_columns(app, list, columns_);
+    app.modes().only_with({"KEY"}, Elsewhere::refused, {"--context", "--print-context", "--trace"});
     declare_in_flight(app, in_flight_);
 }
 
@@ -86,12 +84,8 @@ int WriteOptions::finish(const CommonOptions& common, const std::string& key,
     return out.empty() || write_out(out) ? exits::done : exits::server;
 }
 
-Result<void> WriteOptions::check_lists(const CommonOptions& common) const {
-    return common.check_lists(is_batch());
-}
-
 Batch::Settings WriteOptions::batch_settings(const std::string& verb) const {
-    return {.source = *batch_, .in_flight = in_flight_, .verb = verb};
+    return {.source = *batch_, .in_flight = in_flight_, .verb = verb, .columns = columns_};
 }
 
 }  // namespace dynamo::cli

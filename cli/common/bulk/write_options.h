@@ -20,7 +20,7 @@ void declare_w(App& app, unsigned& w);
 class WriteOptions {
   public:
     void declare(App& app);
-    void declare_batch(App& app, const std::string& help, const std::vector<std::string>& excludes);
+    void declare_batch(App& app, const std::string& help, ListKind list);
 
     /// Reads the context file or token, if one was given. Call it after reading stdin: an earlier
     /// dyn-get in the pipe has written its file by then.
@@ -37,9 +37,6 @@ class WriteOptions {
                              const Stored& stored) const;
 
     [[nodiscard]] unsigned in_flight() const { return in_flight_; }
-    /// Returns bad_request if -0 was given without a list.
-    [[nodiscard]] Result<void> check_lists(const CommonOptions& common) const;
-
     [[nodiscard]] bool is_batch() const { return batch_.has_value(); }
     [[nodiscard]] Batch::Settings batch_settings(const std::string& verb) const;
 
@@ -50,6 +47,7 @@ class WriteOptions {
     bool print_context_ = false;
     bool trace_ = false;
     std::optional<std::string> batch_;
+    TableColumns columns_;
     unsigned in_flight_ = default_in_flight;
 };
 

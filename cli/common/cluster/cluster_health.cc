@@ -33,7 +33,8 @@ void count_shares(const RingView& ring, std::vector<MemberReport>& members) {
 }
 
 /// What the members say of each other: the shortest silence counts.
-void note_silences(std::vector<MemberReport>& members, std::vector<MemberReport>& leaving) {
+void note_silences(std::vector<MemberReport>& members, std::vector<MemberReport>& leaving,
+                   bool has_one_witness) {
     std::map<std::string, std::int64_t> shortest;
     std::map<std::string, std::string> by;
     for (const MemberReport& member : members) {
@@ -44,7 +45,7 @@ void note_silences(std::vector<MemberReport>& members, std::vector<MemberReport>
             if (peer.silent_ms >= 0) {
                 const auto [at, first] = shortest.try_emplace(peer.id, peer.silent_ms);
                 at->second = std::min(at->second, peer.silent_ms);
-                if (!peer.suspected && peer.silent_ms < heard_lately_ms) {
+                if (!peer.suspected && (has_one_witness || peer.silent_ms < heard_lately_ms)) {
                     by.try_emplace(peer.id, member.node.name);
                 }
             }
@@ -67,71 +68,6 @@ std::uint64_t open_vote_of(const ClusterHealth& survey) {
                member.status->ring == survey.newest_ring;
     });
     return is_open ? survey.newest_ring + 1 : 0;
-}
-
-std::uint64_t number_in(const Admin::Stats& stats, const std::string& name) {
-    const auto found = stats.find(name);
-    return found == stats.end() ? 0 : static_cast<std::uint64_t>(found->second);
-}
-
-Work work_of(const Admin::Stats& stats) {
-    return {
-        .rebuilding = static_cast<unsigned>(number_in(stats, "partitions.rebuilding")),
-        .leaving = static_cast<unsigned>(number_in(stats, "partitions.leaving")),
-        .offers = number_in(stats, "exchange.offers") + number_in(stats, "exchange.tree_offers"),
-        .comparisons = number_in(stats, "exchange.passes") + number_in(stats, "exchange.abandoned"),
-        .hints = number_in(stats, "hints.held"),
-        .held_at = number_in(stats, "background.fixed"),
-        .lost = static_cast<unsigned>(number_in(stats, "partitions.lost")),
-        .moving = static_cast<unsigned>(number_in(stats, "partitions.moving"))};
-}
-
-/// Members, and where they are asked.
-struct Places {
-    std::vector<std::string> ids;
-    std::vector<std::string> addresses;
-};
-
-/// Members may answer elsewhere than the ring says: at each other's addresses, at the seed's, or
-/// where other members have found them.
-void look_elsewhere(Admin& admin, Places& places, std::vector<Result<NodeStatus>>& reports) {
-    std::map<std::string, std::pair<std::string, NodeStatus>> answered;
-    std::map<std::string, std::string> found;
-    const auto ask = [&](const std::vector<std::string>& addresses,
-                         const std::vector<Result<NodeStatus>>& statuses) {
-        for (std::size_t at = 0; at < addresses.size(); ++at) {
-            if (!statuses[at]) {
-                continue;
-            }
-            answered.try_emplace(statuses[at]->node.id, addresses[at], *statuses[at]);
-            for (const PeerView& peer : statuses[at]->peers) {
-                if (!peer.client_address.empty()) {
-                    found.try_emplace(peer.id, peer.client_address);
-                }
-            }
-        }
-    };
-    ask(places.addresses, reports);
-    const auto is_missing = [&](const std::string& id) { return !answered.contains(id); };
-    if (std::ranges::none_of(places.ids, is_missing) && found.empty()) {
-        return;
-    }
-    if (const auto seed = admin.hello(); seed && is_missing(seed->node.id)) {
-        const std::vector<std::string> address{seed->node.client_address};
-        ask(address, admin.statuses_at(address));
-    }
-    std::vector<std::string> others;
-    for (const std::string& id : places.ids) {
-        if (is_missing(id) && found.contains(id)) {
-            others.push_back(found.at(id));
-        }
-    }
-    ask(others, admin.statuses_at(others));
-    for (std::size_t at = 0; at < places.ids.size(); ++at) {
-        if (const auto report = answered.find(places.ids[at]); report != answered.end()) {
-            std::tie(places.addresses[at], reports[at]) = report->second;
-        }
-    }
 }
 
 }  // namespace
@@ -223,11 +159,54 @@ std::string ClusterHealth::verdict() const {
             parts.push_back(reasons[at]);
         }
     }
+    if (std::string text = progress_text(); !text.empty()) {
+        parts.push_back(std::move(text));
+    }
     if (!effect.empty()) {
         parts.insert(is_outage ? parts.begin() : parts.end(), effect);
     }
     parts.insert(parts.end(), notes.begin(), notes.end());
     return fmt::format("{}: {}", word(), fmt::join(parts, "; "));
+}
+
+std::optional<ClusterHealth::Progress> ClusterHealth::progress(std::int64_t now_ms) const {
+    if (ring.moving.empty() || ring.history.empty()) {
+        return std::nullopt;
+    }
+    unsigned left = 0;
+    for (const auto& [partition, of_partition] : lists) {
+        const auto& waiting =
+            std::ranges::lower_bound(ring.moving, partition, {}, &MovingPartition::partition)
+                ->waiting;
+        left += static_cast<unsigned>(std::ranges::count_if(
+            ring.owners[partition], [&, &oldest = of_partition.front()](unsigned owner) {
+                return std::ranges::count(waiting, ring.nodes[owner].name) > 0 &&
+                       std::ranges::count(oldest.owners, ring.nodes[owner].id) == 0;
+            }));
+    }
+    const unsigned total = std::max(left, ring.history.back().moves);
+    Progress made{total - left, total, {}};
+    const std::int64_t elapsed_ms = now_ms - ring.history.back().wall_ms;
+    if (made.done > 0 && left > 0 && elapsed_ms > 0 && word() == "changing") {
+        made.left_ms = elapsed_ms * left / made.done;
+    }
+    return total > 0 ? std::optional(made) : std::nullopt;
+}
+
+std::string ClusterHealth::progress_text() const {
+    const auto made = progress(wall_now_ms());
+    return !made ? ""
+                 : fmt::format("{} of {} copies have moved ({}%){}", made->done, made->total,
+                               100 * made->done / made->total,
+                               made->left_ms
+                                   ? ", about " +
+                                         age_text(std::max<std::int64_t>(*made->left_ms, 1000)) +
+                                         " left"
+                                   : "");
+}
+
+std::string ClusterHealth::moving_text() const {
+    return moving == 1 ? "1 partition is moving" : fmt::format("{} partitions are moving", moving);
 }
 
 /// Keys are spread evenly, so the partitions that were counted stand for the others.
@@ -253,8 +232,11 @@ ClusterHealth::Data ClusterHealth::data() const {
 }
 
 ClusterHealth assess_health(RingView ring, std::vector<Result<NodeStatus>> reports,
-                            const std::vector<Work>& work) {
+                            const std::vector<Work>& work, QuorumLists lists,
+                            std::string only_seed) {
     ClusterHealth survey;
+    survey.lists = std::move(lists);
+    survey.only_seed = std::move(only_seed);
     survey.ring = std::move(ring);
     survey.newest_ring = survey.ring.number;
     survey.moving = survey.ring.moving.size();
@@ -280,47 +262,9 @@ ClusterHealth assess_health(RingView ring, std::vector<Result<NodeStatus>> repor
     }
     survey.open_vote = open_vote_of(survey);
     count_shares(survey.ring, survey.members);
-    note_silences(survey.members, survey.leaving);
+    note_silences(survey.members, survey.leaving, !survey.only_seed.empty());
     add_reasons(survey);
     return survey;
-}
-
-Result<ClusterHealth> survey(Admin& admin) {
-    auto ring = admin.ring();
-    if (!ring) {
-        return std::unexpected(ring.error());
-    }
-    Places places;
-    for (const auto* nodes : {&ring->nodes, &ring->leaving}) {
-        for (const NodeInfo& node : *nodes) {
-            places.ids.push_back(node.id);
-            places.addresses.push_back(node.client_address);
-        }
-    }
-    auto reports = admin.statuses_at(places.addresses);
-    look_elsewhere(admin, places, reports);
-    // A node that has just been silent is not asked again.
-    std::vector<std::string> there;
-    for (std::size_t at = 0; at < reports.size(); ++at) {
-        if (reports[at]) {
-            there.push_back(places.addresses[at]);
-        }
-    }
-    const auto stats = admin.all_stats_at(there);
-    std::vector<Work> work;
-    std::vector<Counted> counted;
-    auto next = stats.begin();
-    for (const auto& report : reports) {
-        // Of one that does not answer any more nothing is known.
-        const Admin::Stats known = report ? (next++)->value_or(Admin::Stats()) : Admin::Stats();
-        work.push_back(work_of(known));
-        counted.push_back({number_in(known, "trees.complete"), number_in(known, "trees.records")});
-    }
-    auto health = assess_health(std::move(*ring), std::move(reports), work);
-    for (std::size_t at = 0; at < health.members.size(); ++at) {
-        health.members[at].counted = counted[at];
-    }
-    return health;
 }
 
 }  // namespace dynamo::cli

@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -70,13 +71,17 @@ struct MemberReport {
 
 struct ClusterHealth {
     RingView ring;
+    QuorumLists lists;
+    /// Set if no member answers at its own address: the seed through which one does.
+    std::string only_seed;
+    std::set<unsigned> lost_partitions;
     std::vector<MemberReport> members;  ///< in the order of ring.nodes
     std::vector<MemberReport> leaving;  ///< in the order of ring.leaving
     std::uint64_t newest_ring = 0;      ///< that any member knows
     std::uint64_t open_vote = 0;        ///< on the ring of that number; 0: there is none
     unsigned lost = 0;                  ///< partitions with a loss that is not accepted
     /// Partitions that move, for the member that has heard the least: it still needs their old
-    /// owners. `ring` is what one member knows.
+    /// owners. survey() takes `ring` from that member.
     std::size_t moving = 0;
     std::vector<std::string> reasons;  ///< why it is degraded; none: healthy
     /// For each reason, what to do about it. A command in it begins with dyn- and ends before a
@@ -103,6 +108,21 @@ struct ClusterHealth {
         std::uint64_t bytes = 0;  ///< all copies, on the disks of these members
     };
     [[nodiscard]] Data data() const;
+    /// How far the last change of the ring has come, in copies of partitions.
+    struct Progress {
+        unsigned done = 0;
+        unsigned total = 0;
+        std::optional<std::int64_t> left_ms;  ///< at the pace so far; none while it may be blocked
+    };
+    [[nodiscard]] std::optional<Progress> progress(std::int64_t now_ms) const;
+    /// Returns "12 of 48 copies have moved (25%), about 3m left"; empty if none moves.
+    [[nodiscard]] std::string progress_text() const;
+    /// Returns "3 partitions are moving".
+    [[nodiscard]] std::string moving_text() const;
+
+    [[nodiscard]] bool is_up(const MemberReport& node) const {
+        return only_seed.empty() ? node.answers() : node.lives();
+    }
     [[nodiscard]] bool healthy() const { return reasons.empty(); }
     /// Whether more than half of the members live, as a change of the ring needs it.
     [[nodiscard]] bool has_majority() const;
@@ -119,6 +139,7 @@ struct ClusterHealth {
 /// The survey of what was reported, in the order of the ring's nodes and then of those who leave:
 /// fills shares, silences and reasons in. `work` is in the same order; of who is missing, none.
 [[nodiscard]] ClusterHealth assess_health(RingView ring, std::vector<Result<NodeStatus>> reports,
-                                          const std::vector<Work>& work = {});
+                                          const std::vector<Work>& work = {},
+                                          QuorumLists lists = {}, std::string only_seed = {});
 
 }  // namespace dynamo::cli

@@ -224,6 +224,12 @@ void put_verdict(nlohmann::ordered_json& object, const ClusterHealth& survey) {
     object["effect"] = survey.effect;
     object["outage"] = survey.is_outage;
     object["notes"] = survey.notes;
+    if (const auto made = survey.progress(wall_now_ms())) {
+        object["progress"] = {{"done", made->done}, {"total", made->total}, {"left_ms", nullptr}};
+        if (made->left_ms) {
+            object["progress"]["left_ms"] = *made->left_ms;
+        }
+    }
 }
 
 std::string status_tsv(const ClusterHealth& survey) { return status_table(survey, true).tsv(); }

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "cli/common/bulk/losses.h"
+#include "cli/common/cluster/availability.h"
 #include "cli/common/io/output.h"
 
 namespace dynamo::cli {
@@ -110,6 +111,28 @@ void add_silent(ClusterHealth& survey) {
     }
 }
 
+/// From outside the cluster's network, silence says nothing about a member.
+void add_unreached(ClusterHealth& survey) {
+    const std::string seed = names_text(names_of(members_that(survey, &MemberReport::answers)));
+    const std::string reached = fmt::format("only {} can be reached from here, through the seed {}",
+                                            seed, survey.only_seed);
+    const std::string next = fmt::format("run this command where {} can be reached",
+                                         survey.members.front().node.client_address);
+    const Names heard = names_of(members_that(
+        survey, [](const MemberReport& member) { return member.lives() && !member.answers(); }));
+    const Names unheard = names_of(members_that(survey, std::not_fn(&MemberReport::lives)));
+    if (heard.empty()) {
+        survey.notes.push_back(reached + " and not at its address in the ring");
+    } else {
+        survey.add_reason(
+            fmt::format("{}; it hears {}, whose health is unknown", reached, names_text(heard)),
+            next);
+    }
+    if (!unheard.empty()) {
+        survey.add_reason(fmt::format("{} does not hear {}", seed, names_text(unheard)), next);
+    }
+}
+
 /// What answers at a member's address is another node.
 void add_stranger(ClusterHealth& survey, const MemberReport& member) {
     survey.add_reason(
@@ -132,9 +155,19 @@ void add_lost_majority(ClusterHealth& survey) {
                     fmt::join(gone, " ")));
 }
 
+void add_missing(ClusterHealth& survey) {
+    add_silent(survey);
+    for (const MemberReport* const member : members_that(survey, &MemberReport::is_stranger)) {
+        add_stranger(survey, *member);
+    }
+    if (!survey.has_majority()) {
+        add_lost_majority(survey);
+    }
+}
+
 void add_former(ClusterHealth& survey, const MemberReport& former) {
     const std::string& name = former.node.name;
-    if (former.leaving_state() == "leaving") {
+    if (survey.is_up(former)) {
         survey.add_reason(name + " has left and hands over what it holds", "dyn-ring wait",
                           Cause::planned);
     } else {
@@ -283,6 +316,9 @@ void add_unheard(ClusterHealth& survey) {
     Troubles deaf_to;
     Troubles refusals;
     for (const MemberReport* const member : members_that(survey, &MemberReport::answers)) {
+        // In the first seconds after its start, a node suspects nobody yet.
+        const bool hears_nobody = std::ranges::all_of(
+            member->status->peers, [](const PeerView& peer) { return peer.silent_ms < 0; });
         for (const PeerView& peer : member->status->peers) {
             const auto other = std::ranges::find(
                 survey.members, peer.id, [](const MemberReport& one) { return one.node.id; });
@@ -292,7 +328,7 @@ void add_unheard(ClusterHealth& survey) {
             if (peer.refuses_key) {
                 refusals[member->node.name].insert(other->node.name);
                 refusals[other->node.name].insert(member->node.name);
-            } else if (peer.suspected) {
+            } else if (peer.suspected || hears_nobody) {
                 deaf_to[other->node.name].insert(member->node.name);
             }
         }
@@ -350,106 +386,14 @@ void add_hints(ClusterHealth& survey) {
         survey.healthy() ? Cause::fault : Cause::follows);
 }
 
-// ----------------------------------------------------------------------------------- the effect
-
-/// A read needs one owner and R nodes, a write W nodes: fallbacks stand in for the others.
-void add_effect(ClusterHealth& survey) {
-    const RingView& ring = survey.ring;
-    const std::size_t up = members_that(survey, &MemberReport::answers).size();
-    const std::size_t writable = members_that(survey, [](const MemberReport& member) {
-                                     return member.answers() && !member.status->writes_refused;
-                                 }).size();
-    const std::vector<unsigned> copies = live_copies(ring, down_members(survey));
-    if (copies.empty() || (writable == survey.members.size() && survey.word() != "changing")) {
-        return;
-    }
-    const std::size_t owners = ring.owners.front().size();
-    const auto without_copy = static_cast<std::size_t>(std::ranges::count(copies, 0U));
-    const auto without_majority =
-        std::ranges::count_if(ring.owners, [&](const std::vector<unsigned>& list) {
-            return 2 * static_cast<std::size_t>(std::ranges::count_if(
-                           list,
-                           [&](unsigned owner) { return survey.members[owner].answers(); })) <=
-                   list.size();
-        });
-    Names parts;
-    if (without_copy > 0) {
-        parts.push_back(
-            fmt::format("{} of {} partitions cannot be read", without_copy, copies.size()));
-    }
-    if (up < std::min<std::size_t>(ring.read_quorum, owners)) {
-        parts.push_back(fmt::format("reads fail without -r {}", std::max<std::size_t>(up, 1)));
-    }
-    if (writable < std::min<std::size_t>(ring.write_quorum, owners)) {
-        parts.push_back(writable == 0 ? "writes fail"
-                                      : fmt::format("writes fail without -w {}", writable));
-    }
-    if (without_majority > 0) {
-        parts.push_back(fmt::format("locks and consistent keys fail in {} of {} partitions",
-                                    without_majority, copies.size()));
-    }
-    const unsigned least = std::ranges::min(copies);
-    const std::string left =
-        fmt::format("with {}{} of {} copies", least == std::ranges::max(copies) ? "" : "at least ",
-                    least, owners);
-    survey.is_outage = !parts.empty();
-    if (parts.size() == 1 && without_majority > 0 && survey.lost == 0) {
-        parts.push_back("other keys can be read and written, " + left);
-    } else if (parts.empty() && survey.lost == 0) {
-        parts.push_back("all keys can be read and written" + (least < owners ? ", " + left : ""));
-    }
-    survey.effect = fmt::format("{}", fmt::join(parts, "; "));
-}
-
 }  // namespace
-
-std::vector<bool> down_members(const ClusterHealth& survey) {
-    std::vector<bool> is_down;
-    is_down.reserve(survey.members.size());
-    for (const MemberReport& member : survey.members) {
-        is_down.push_back(!member.answers());
-    }
-    return is_down;
-}
-
-std::vector<unsigned> live_copies(const RingView& ring, const std::vector<bool>& is_down) {
-    const auto is_up = [&](std::size_t node) { return node >= is_down.size() || !is_down[node]; };
-    std::vector<unsigned> copies;
-    copies.reserve(ring.owners.size());
-    for (const std::vector<unsigned>& owners : ring.owners) {
-        copies.push_back(static_cast<unsigned>(std::ranges::count_if(owners, is_up)));
-    }
-    std::set<std::string> live;
-    for (std::size_t node = 0; node < ring.nodes.size(); ++node) {
-        if (is_up(node)) {
-            live.insert(ring.nodes[node].name);
-        }
-    }
-    for (const NodeInfo& former : ring.leaving) {
-        live.insert(former.name);
-    }
-    for (const MovingPartition& moving : ring.moving) {
-        std::set<std::string> holders(moving.from.begin(), moving.from.end());
-        holders.insert(moving.complete.begin(), moving.complete.end());
-        std::erase_if(holders, [&](const std::string& name) { return !live.contains(name); });
-        copies[moving.partition] =
-            static_cast<unsigned>(std::min(holders.size(), ring.owners[moving.partition].size()));
-    }
-    return copies;
-}
 
 void add_reasons(ClusterHealth& survey) {
     if (survey.lost > 0) {
         survey.add_reason(lost_text(survey.lost) + ": keys may be missing", "dyn-repair lost");
     }
     // Nodes that are gone come first: most of the rest follows from that.
-    add_silent(survey);
-    for (const MemberReport* const member : members_that(survey, &MemberReport::is_stranger)) {
-        add_stranger(survey, *member);
-    }
-    if (!survey.has_majority()) {
-        add_lost_majority(survey);
-    }
+    survey.only_seed.empty() ? add_missing(survey) : add_unreached(survey);
     add_states(survey);
     add_unheard(survey);
     for (const MemberReport* const member : members_that(survey, &MemberReport::answers)) {
@@ -467,10 +411,7 @@ void add_reasons(ClusterHealth& survey) {
                           "it ends when most members answer: dyn-ring wait", Cause::planned);
     }
     if (survey.moving > 0) {
-        survey.add_reason(survey.moving == 1
-                              ? "1 partition is moving"
-                              : fmt::format("{} partitions are moving", survey.moving),
-                          "dyn-ring wait", Cause::planned);
+        survey.add_reason(survey.moving_text(), "dyn-ring wait", Cause::planned);
     }
     for (const MemberReport& former : survey.leaving) {
         add_former(survey, former);

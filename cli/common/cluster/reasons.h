@@ -13,10 +13,4 @@ namespace dynamo::cli {
 /// Fills in the reasons, the effect and the notes from the reports of the members.
 void add_reasons(ClusterHealth& survey);
 
-/// Returns for each partition how many nodes that answer have a complete copy. `is_down`: by the
-/// index of the node; empty: none is.
-[[nodiscard]] std::vector<unsigned> live_copies(const RingView& ring,
-                                                const std::vector<bool>& is_down);
-[[nodiscard]] std::vector<bool> down_members(const ClusterHealth& survey);
-
 }  // namespace dynamo::cli

@@ -27,7 +27,7 @@ const MemberReport* find(const ClusterHealth& survey, const std::string& name) {
 
 bool answers(const ClusterHealth& survey, const std::string& name) {
     const MemberReport* const report = find(survey, name);
-    return report != nullptr && report->status && !report->is_stranger();
+    return report != nullptr && survey.is_up(*report);
 }
 
 /// Returns why a node cannot receive data; empty if it can.
@@ -35,7 +35,8 @@ std::string why_not(const ClusterHealth& survey, const std::string& name) {
     if (!answers(survey, name)) {
         return name + " does not answer";
     }
-    return find(survey, name)->status->writes_refused ? "the disk of " + name + " is full" : "";
+    const auto& status = find(survey, name)->status;
+    return status && status->writes_refused ? "the disk of " + name + " is full" : "";
 }
 
 std::string blocker_of_gain(const ClusterHealth& survey, const std::string& node,
@@ -52,7 +53,7 @@ std::string blocker_of_gain(const ClusterHealth& survey, const std::string& node
 }
 
 std::string blocker_of_leave(const ClusterHealth& survey, const MemberReport& former) {
-    if (former.leaving_state() != "leaving") {
+    if (!survey.is_up(former)) {
         return former.node.name + " does not answer";
     }
     // Every new owner of its partitions has to confirm, and any member can be one.
@@ -151,7 +152,7 @@ std::vector<TransferRow> transfers_of(Admin& admin, const ClusterHealth& survey)
     }
     for (TransferRow& row : rows) {
         const MemberReport* const report = row.goes_on ? find(survey, row.node) : nullptr;
-        if (report == nullptr) {
+        if (report == nullptr || !survey.only_seed.empty()) {
             continue;
         }
         if (const auto upkeep = admin.upkeep_at(report->node.client_address, false)) {

@@ -74,9 +74,8 @@ bool is_at_rest(const ClusterHealth& survey, std::uint64_t ring) {
     return survey.ring.number >= newest && survey.open_vote == 0 && survey.moving == 0 &&
            std::ranges::none_of(survey.members,
                                 [&](const MemberReport& one) { return is_behind(one, newest); }) &&
-           std::ranges::none_of(survey.leaving, [](const MemberReport& former) {
-               return former.leaving_state() == "leaving";
-           });
+           std::ranges::none_of(survey.leaving,
+                                [&](const MemberReport& former) { return survey.is_up(former); });
 }
 
 std::vector<std::string> obstacles_of(const ClusterHealth& survey, std::vector<TransferRow> rows,

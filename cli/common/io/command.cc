@@ -31,15 +31,13 @@ volatile std::sig_atomic_t terminal_signal = 0;  ///< the last signal that the t
 // NOLINTEND(cppcoreguidelines-avoid-non-const-global-variables)
 
 void pass_on(int signal, siginfo_t* info, void* /*context*/) {
+    const int error = errno;
+    Order order{.signal = signal, .token = 0, .end = {}};
     if (info->si_code == SI_KERNEL) {
         terminal_signal = signal;
-        // The command has got it too. But a terminal that closes tells only the session's leader.
-        if (signal != SIGHUP || ::getsid(0) != ::getpid()) {
-            return;
-        }
+        // Our whole group has got it. But a terminal that closes tells only the session's leader.
+        order.from_terminal = signal != SIGHUP || ::getsid(0) != ::getpid();
     }
-    const int error = errno;
-    const Order order{.signal = signal, .token = 0, .end = {}};
     ::send(guard_socket, &order, sizeof order, MSG_NOSIGNAL);
     errno = error;
 }
@@ -183,8 +181,7 @@ std::optional<GuardReport> Command::wait_until(Moment time) {
 
 void end_like(const GuardReport& ending) {
     if (ending.signal != 0 && ending.signal == terminal_signal) {
-        std::signal(ending.signal, SIG_DFL);
-        std::raise(ending.signal);
+        die_by(ending.signal);
     }
 }
 

@@ -78,6 +78,16 @@ void Descendants::kill() {
     }
 }
 
+void Descendants::signal_other_groups(int signal, pid_t group) {
+    for (const pid_t process : processes_below(true)) {
+        if (::getpgid(process) != group) {
+            send(process, signal);
+            // It is stopped if it has tried to read the terminal.
+            send(process, SIGCONT);
+        }
+    }
+}
+
 void Descendants::send(pid_t process, int signal) {
     if (::kill(process, signal) != 0 && errno == EPERM && !std::exchange(has_complained_, true)) {
         write_error(

@@ -18,6 +18,9 @@ class Descendants {
     void terminate();
     /// Sends SIGKILL. Call it again until no child is left: one may have forked meanwhile.
     void kill();
+    /// Sends a signal of the terminal to those that have left its process group, as timeout(1)
+    /// does.
+    void signal_other_groups(int signal, pid_t group);
 
   private:
     void send(pid_t process, int signal);

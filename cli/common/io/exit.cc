@@ -124,9 +124,7 @@ int Reporter::no(const std::string& text) const {
 }
 
 int Reporter::partial(const std::string& text) const {
-    if (!json_) {
-        write_error(fmt::format("{}: {}\n", program_, text));
-    }
+    json_ ? warn(text) : write_error(fmt::format("{}: {}\n", program_, text));
     return exits::partial;
 }
 

@@ -44,6 +44,7 @@ class Guard {
     const GuardedCommand& command_;
     int deaths_ = -1;  ///< readable after a child has ended
     Descendants descendants_;
+    pid_t tool_group_ = ::getpgrp();
     pid_t child_ = 0;  ///< the command; 0: not started
     CommandEnd end_;
     GuardReport ending_;
@@ -112,6 +113,8 @@ void Guard::hear() {
         }
         socket_ = -1;
         end_.ask = Moment(0);
+    } else if (order.from_terminal) {
+        descendants_.signal_other_groups(order.signal, tool_group_);
     } else if (order.signal != 0) {
         if (!has_ended_) {
             has_got_term_ = has_got_term_ || order.signal == SIGTERM;
@@ -168,6 +171,12 @@ void Guard::become(std::uint64_t token) const {
         ::dup2(command_.output, STDOUT_FILENO);
     }
     if (!command_.lock.empty()) {
+        const char* const outer = std::getenv("DYN_LOCKS");
+        ::setenv("DYN_LOCKS",
+                 fmt::format("{}{}={} ", outer != nullptr && *outer != '\0' ? outer : " ",
+                             command_.lock, token)
+                     .c_str(),
+                 1);
         ::setenv("DYN_LOCK_NAME", command_.lock.c_str(), 1);
         ::setenv("DYN_LOCK_TOKEN", std::to_string(token).c_str(), 1);
     }

@@ -26,6 +26,7 @@ struct Order {
     int signal = 0;           ///< for the command; 0: the rest of the order counts
     std::uint64_t token = 0;  ///< of the first order
     CommandEnd end;
+    bool from_terminal = false;  ///< the process group of the tool has got `signal` already
 };
 
 /// What the guard sends when the command has ended.

@@ -1,6 +1,7 @@
 #include "cli/common/io/interrupt.h"
 
 #include <poll.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <csignal>
@@ -33,8 +34,7 @@ void on_interrupt(int signal, siginfo_t* info, void* /*context*/) {
         from_terminal = info->si_code == SI_KERNEL ? 1 : 0;
         seen = signal;
     } else if (now.tv_sec - first_time.tv_sec >= 1) {
-        ::signal(signal, SIG_DFL);
-        ::raise(signal);
+        die_by(signal);
     }
 }
 
@@ -59,6 +59,24 @@ void restore_inherited_signals() {
         ::signal(signal, is_ignored_by_caller(signal) ? SIG_IGN : SIG_DFL);
     }
     ::sigprocmask(SIG_SETMASK, &blocked_by_caller, nullptr);
+}
+
+void obey_signals_as_init() {
+    for (const int signal : {SIGINT, SIGTERM, SIGHUP}) {
+        if (::getpid() == 1 && !is_ignored_by_caller(signal)) {
+            ::signal(signal, die_by);
+        }
+    }
+}
+
+void die_by(int signal) {
+    sigset_t only;
+    ::sigemptyset(&only);
+    ::sigaddset(&only, signal);
+    ::signal(signal, SIG_DFL);
+    ::pthread_sigmask(SIG_UNBLOCK, &only, nullptr);
+    ::raise(signal);
+    ::_exit(128 + signal);
 }
 
 void catch_interrupt(Interrupt what_it_means) {
@@ -98,8 +116,7 @@ void end_by_signal() {
     if (signal == 0 || (meaning == Interrupt::is_its_end && from_terminal == 0)) {
         return;
     }
-    ::signal(signal, SIG_DFL);
-    ::raise(signal);
+    die_by(signal);
 }
 
 }  // namespace dynamo::cli

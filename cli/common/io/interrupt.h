@@ -26,6 +26,12 @@ void note_inherited_signals();
 /// Gives this process the signals of the caller again, as a command expects them.
 void restore_inherited_signals();
 
+/// Lets Ctrl-C, SIGTERM and SIGHUP end the tool also as process 1 of a container, for which the
+/// kernel drops signals without a handler.
+void obey_signals_as_init();
+/// Ends the process by this signal; process 1 exits with 128 + `signal`.
+[[noreturn]] void die_by(int signal);
+
 /// Records Ctrl-C, SIGTERM and SIGHUP from now on.
 void catch_interrupt(Interrupt what_it_means = Interrupt::breaks_off);
 /// Whether to stop: a signal has arrived, or the output is lost.

@@ -37,4 +37,9 @@ bool write_data(std::string_view bytes) {
     return is_terminal ? write_out(for_terminal(bytes)) : write_out(bytes);
 }
 
+bool write_value(std::string_view value) {
+    return write_data(value) &&
+           (value.ends_with('\n') || ::isatty(STDOUT_FILENO) != 1 || write_out("\n"));
+}
+
 }  // namespace dynamo::cli

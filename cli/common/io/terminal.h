@@ -11,6 +11,8 @@ namespace dynamo::cli {
 
 /// Writes to stdout: unchanged, but on a terminal through for_terminal().
 bool write_data(std::string_view bytes);
+/// The same for a value that stands alone: on a terminal its last line is ended.
+bool write_value(std::string_view value);
 
 /// Keeps line ends and TABs; shows other control characters and bytes that are not UTF-8 as \xNN.
 [[nodiscard]] std::string for_terminal(std::string_view bytes);

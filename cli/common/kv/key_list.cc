@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "cli/common/lists/json_item.h"
+#include "cli/common/lists/printed_lists.h"
 #include "cli/common/lists/text_finder.h"
 #include "libdynamo/text/text_decoder.h"
 
@@ -43,7 +44,9 @@ bool is_plain_line(std::string_view key) {
     return key.find_first_of("\r\n") == std::string_view::npos && !key.starts_with('"') &&
            key.find_first_not_of(" \t") != std::string_view::npos && !key.starts_with(mark) &&
            !TextDecoder::would_turn(key) && json_start(key, false) == JsonStart::no &&
-           key_object(key).kind == KeyObject::Kind::none;
+           key_object(key).kind == KeyObject::Kind::none &&
+           has_printed_titles(key, true) == false && without_listing_tail(key) == key &&
+           !opens_quoted_cell(key);
 }
 
 std::string key_line(const CommonOptions& common, std::string_view key) {
@@ -88,7 +91,7 @@ Result<std::string> prefix_from_text(const CommonOptions& common, const std::str
         return {};
     }
     if (keys_are_raw(common) && text.ends_with('*')) {
-        common.reporter().remark(fmt::format(
+        common.reporter().warn(fmt::format(
             "the * is taken literally; for all keys with this prefix write {}'{}'", option,
             printable(std::string_view(text).substr(0, text.find_last_not_of('*') + 1))));
     }

@@ -8,6 +8,7 @@
 
 #include "cli/common/io/output.h"
 #include "cli/common/lists/csv.h"
+#include "cli/common/lists/json_item.h"
 
 namespace dynamo::cli {
 namespace {
@@ -16,22 +17,6 @@ constexpr std::string_view delimiters = ",;\t";
 
 std::string delimiter_name(char delimiter) {
     return delimiter == '\t' ? "TAB" : std::string(1, delimiter);
-}
-
-/// Returns a title as it is compared: in lower case, without outer spaces.
-std::string title(std::string_view cell) {
-    const auto begin = std::min(cell.find_first_not_of(' '), cell.size());
-    std::string text(cell.substr(begin, cell.find_last_not_of(' ') + 1 - begin));
-    std::ranges::transform(text, text.begin(), [](char c) {
-        return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-    });
-    return text;
-}
-
-std::size_t column_of(const CsvRow& row, std::string_view name) {
-    const auto& cells = row.cells();
-    const auto found = std::ranges::find(cells, name, title);
-    return static_cast<std::size_t>(found - cells.begin());
 }
 
 /// Removes the empty cells that a spreadsheet may write at the end of a row.
@@ -51,11 +36,6 @@ bool CsvFinder::is_in_quotes() const {
     return std::ranges::any_of(open_, [](const CsvRow& row) { return row.is_in_quotes(); });
 }
 
-bool CsvFinder::is_header(const CsvRow& row) const {
-    const auto count = row.cells().size();
-    return column_of(row, "key") < count && (!pairs_ || column_of(row, "value") < count);
-}
-
 /// Chooses the reading of a row from those with each delimiter.
 std::optional<CsvRow> CsvFinder::chosen(std::vector<CsvRow> rows) {
     const CsvRow first = rows.front();
@@ -71,10 +51,14 @@ std::optional<CsvRow> CsvFinder::chosen(std::vector<CsvRow> rows) {
     if (std::ranges::any_of(rows, [this](const CsvRow& row) { return is_header(row); })) {
         std::erase_if(rows, [this](const CsvRow& row) { return !is_header(row); });
     }
+    // Cells have commas far more often than TABs.
+    if (rows.size() > 1 && layout_.is_named() && rows.back().delimiter() == '\t') {
+        rows.erase(rows.begin(), rows.end() - 1);
+    }
     if (rows.size() > 1) {
         refuse(
             fmt::format("can be divided at '{}' and at '{}'; begin the file with the titles "
-                        "of its columns, key and value",
+                        "of its columns, key and value, or with a line such as sep=;",
                         delimiter_name(rows[0].delimiter()), delimiter_name(rows[1].delimiter())));
         return std::nullopt;
     }
@@ -105,27 +89,8 @@ std::optional<CsvRow> CsvFinder::row_at(std::string_view here, bool last) {
     return is_whole ? chosen(std::exchange(open_, {})) : std::nullopt;
 }
 
-void CsvFinder::use_titles(CsvRow& row, std::string_view text) {
-    titles_ = text;
-    drop_empty_cells(row.cells(), 1);
-    spaced_ = row.cells().size() > 1 && row.cells()[1].starts_with(' ');
-    columns_ = {row.cells().size(), column_of(row, "key"), column_of(row, "value")};
-    std::vector<std::string> others;
-    for (std::size_t at = 0; at < columns_.count; ++at) {
-        if (at != columns_.key && (!pairs_ || at != columns_.value) && !row.cells()[at].empty()) {
-            others.push_back(row.cells()[at]);
-        }
-    }
-    if (std::ranges::any_of(others, [](const std::string& other) {
-            return title(other) == "key" || title(other) == "value";
-        })) {
-        refuse("has the same title twice");
-    }
-    unused_ = fmt::format("{}", fmt::join(others, ", "));
-}
-
 bool CsvFinder::settles_form(CsvRow& row, std::string_view text) {
-    const std::string first = title(row.cells().front());
+    const std::string first = folded_title(row.cells().front());
     const bool is_alone =
         std::ranges::all_of(row.cells() | std::views::drop(1), &std::string::empty);
     if (items_ == 0 && titles_.empty() && is_alone && first.starts_with("sep=")) {
@@ -142,35 +107,48 @@ bool CsvFinder::settles_form(CsvRow& row, std::string_view text) {
     if (row.is_blank() || (!titles_.empty() && text == titles_)) {
         return true;
     }
-    if (!titles_.empty() || !is_header(row)) {
+    if (!titles_.empty() || (items_ > 0 && (layout_.is_named() || !is_header(row)))) {
         return false;
     }
     if (items_ > 0) {
         refuse("has the titles of the columns, but is not the first; remove the lines above it");
         return true;
     }
-    use_titles(row, text);
-    return true;
+    const auto is_titles = layout_.begin_with(row.cells());
+    if (!is_titles) {
+        refuse(is_titles.error().message);
+    } else if (*is_titles) {
+        titles_ = text;
+        spaced_ = row.cells().size() > 1 && row.cells()[1].starts_with(' ');
+    }
+    return is_titles.value_or(true);
 }
 
-Line CsvFinder::item_of(CsvRow& row) const {
+Line CsvFinder::item_of(CsvRow& row) {
+    // As the tools print it with --format tsv.
+    const bool is_tsv = layout_.is_named() && delimiter_ == '\t';
     auto& cells = row.cells();
-    drop_empty_cells(cells, columns_.count);
-    Line line{.number = line_};
+    drop_empty_cells(cells, layout_.width());
+    Line line{.number = line_, .is_row = true};
     for (std::string& cell : cells) {
         unify_line_ends(cell, row.line_end().empty() ? line_end_ : row.line_end());
-        remove_csv_guard(cell);
+        if (!is_tsv) {
+            remove_csv_guard(cell);
+        }
     }
-    if (cells.size() > columns_.count) {
+    if (cells.size() > layout_.width()) {
         line.wrong =
             Error{Code::bad_request,
                   fmt::format("the line has {} cells instead of {}; write double quotes "
                               "around text with a '{}'",
-                              cells.size(), columns_.count, delimiter_name(row.delimiter()))};
+                              cells.size(), layout_.width(), delimiter_name(row.delimiter()))};
     }
-    line.text = columns_.key < cells.size() ? cells[columns_.key] : "";
-    if (pairs_ && columns_.value < cells.size()) {
-        line.value = std::move(cells[columns_.value]);
+    if (const auto taken = layout_.take(cells, line); !taken) {
+        refuse(taken.error().message);
+    }
+    if (KeyObject object = key_object(is_tsv ? line.text : ""); !object.key.empty()) {
+        line.text = std::move(object.key);
+        line.is_key = true;
     }
     return line;
 }
@@ -214,14 +192,16 @@ std::string CsvFinder::remark() const {
     const std::string repeated =
         repeats_titles_ ? "lines that repeat the titles were left out; quote a cell to store one"
                         : "";
-    return unused_.empty() ? repeated
-                           : fmt::format("columns that are not used: {}{}{}", printable(unused_),
-                                         repeated.empty() ? "" : "; ", repeated);
+    const auto unused = layout_.unused_titles();
+    return unused.empty()
+               ? repeated
+               : fmt::format("columns that are not used: {}{}{}", fmt::join(unused, ", "),
+                             repeated.empty() ? "" : "; ", repeated);
 }
 
 std::optional<bool> CsvFinder::has_titles(std::string_view here, bool last) {
     constexpr std::size_t longest_titles = 65536;
-    CsvFinder finder(false, longest_titles);
+    CsvFinder finder(ListKind::keys, longest_titles);
     std::size_t taken = 0;
     const auto item = finder.next(here, last, taken);
     if (!finder.titles_.empty()) {

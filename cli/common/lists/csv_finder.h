@@ -17,13 +17,16 @@
 
 #include "cli/common/lists/csv_row.h"
 #include "cli/common/lists/line.h"
+#include "cli/common/lists/table_layout.h"
 
 namespace dynamo::cli {
 
 class CsvFinder {
   public:
-    /// `pairs`: rows have a key and a value, else keys, under a title.
-    CsvFinder(bool pairs, std::size_t longest) : pairs_(pairs), longest_(longest) {}
+    CsvFinder(ListKind kind, std::size_t longest, const ListFormat& format = {})
+        : layout_(kind, format.columns),
+          longest_(longest),
+          delimiter_(format.is_tsv ? std::optional('\t') : std::nullopt) {}
 
     /// Returns the next item of `here`, which begins where `taken` of the last call ended. None:
     /// more text is needed or there is a failure, or, if `last` is true, nothing is left.
@@ -31,6 +34,9 @@ class CsvFinder {
     [[nodiscard]] const std::optional<Error>& failure() const { return failure_; }
     /// Whether the last text ended within double quotes.
     [[nodiscard]] bool is_in_quotes() const;
+    [[nodiscard]] bool lacks_header() const {
+        return titles_.empty() && items_ > 0 && delimiter_ != '\t';
+    }
     /// Returns a message about the columns that are not used; usually empty.
     [[nodiscard]] std::string remark() const;
 
@@ -38,32 +44,24 @@ class CsvFinder {
     [[nodiscard]] static std::optional<bool> has_titles(std::string_view here, bool last);
 
   private:
-    /// The columns that the titles name.
-    struct Columns {
-        std::size_t count = 2;
-        std::size_t key = 0;
-        std::size_t value = 1;
-    };
-
     [[nodiscard]] std::optional<CsvRow> row_at(std::string_view here, bool last);
     [[nodiscard]] std::optional<CsvRow> chosen(std::vector<CsvRow> rows);
-    [[nodiscard]] bool is_header(const CsvRow& row) const;
+    [[nodiscard]] bool is_header(const CsvRow& row) const {
+        return layout_.has_titles(row.cells());
+    }
     /// Handles titles, blank rows and `sep=`. Returns whether the row was one of them.
     [[nodiscard]] bool settles_form(CsvRow& row, std::string_view text);
-    void use_titles(CsvRow& row, std::string_view text);
-    [[nodiscard]] Line item_of(CsvRow& row) const;
+    [[nodiscard]] Line item_of(CsvRow& row);
     void refuse(const std::string& what);
 
-    bool pairs_;
+    TableLayout layout_;
     std::size_t longest_;
     std::uint64_t line_ = 1;  ///< line of the next byte
     std::uint64_t items_ = 0;
     std::optional<char> delimiter_;  ///< none until a row has one
     bool spaced_ = false;            ///< the titles have spaces after the delimiters
     std::string titles_;             ///< the bytes of the row with the titles
-    std::string unused_;             ///< titles of other columns
     bool repeats_titles_ = false;
-    Columns columns_;
     std::string line_end_;      ///< of the last row
     std::vector<CsvRow> open_;  ///< the next row, read with each possible delimiter
     std::optional<Error> failure_;

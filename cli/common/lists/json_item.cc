@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <array>
 #include <nlohmann/json.hpp>
 
 #include "cli/common/io/output.h"
@@ -79,6 +81,20 @@ Result<std::string> bytes_in(const nlohmann::json& object, const std::string& na
                             there.key(), there->type_name()));
 }
 
+std::vector<std::string> unknown_fields(const nlohmann::json& object) {
+    static constexpr auto known = std::to_array<std::string_view>(
+        {"key", "value", "key_b64", "value_b64", "context", "ttl", "siblings", "values",
+         "is_counter", "error", "tombstone", "partition", "group", "bytes", "keys", "current",
+         "token"});
+    std::vector<std::string> unknown;
+    for (auto field = object.begin(); field != object.end(); ++field) {
+        if (std::ranges::find(known, field.key()) == known.end() && !object.contains("schema")) {
+            unknown.push_back(field.key());
+        }
+    }
+    return unknown;
+}
+
 KeyObject key_object(std::string_view text) {
     if (!text.starts_with('{')) {
         return {};
@@ -92,11 +108,13 @@ KeyObject key_object(std::string_view text) {
         if (key && key->empty()) {
             key = fail(Code::bad_request, "a key has at least one byte");
         }
-        return key ? KeyObject{KeyObject::Kind::key, std::move(*key)}
+        return key ? KeyObject{KeyObject::Kind::key, std::move(*key), {}, unknown_fields(object)}
                    : KeyObject{KeyObject::Kind::key, {}, key.error()};
     }
     const auto schema = object.find("schema");
-    const bool end = schema != object.end() && *schema == "dyn.keys/1" && object.contains("cursor");
+    const bool end =
+        schema != object.end() && ((*schema == "dyn.keys/1" && object.contains("cursor")) ||
+                                   *schema == "dyn.watch/1" || *schema == "dyn.merkle.diff/1");
     return {end ? KeyObject::Kind::end : KeyObject::Kind::none};
 }
 

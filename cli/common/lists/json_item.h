@@ -10,6 +10,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "dynamo/error.h"
 
@@ -21,16 +22,20 @@ namespace dynamo::cli {
 /// Returns the bytes under `name`, or in base64 under `name`_b64.
 [[nodiscard]] Result<std::string> bytes_in(const nlohmann::json& object, const std::string& name);
 
+/// Returns the names of fields that no tool reads or prints.
+[[nodiscard]] std::vector<std::string> unknown_fields(const nlohmann::json& object);
+
 /// The meaning of a line in a list of keys that begins with a brace.
 struct KeyObject {
     enum class Kind : std::uint8_t {
         none,  ///< not such an object: a key that looks like JSON
         key,   ///< an object with a key
-        end,   ///< the last line of a page from dyn-keys, without a key
+        end,   ///< the last line of a tool's output, without a key
     };
     Kind kind = Kind::none;
     std::string key = {};
     std::optional<Error> wrong = {};
+    std::vector<std::string> unknown_fields = {};
 };
 [[nodiscard]] KeyObject key_object(std::string_view text);
 

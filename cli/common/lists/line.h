@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "dynamo/error.h"
 #include "libdynamo/text/utf8.h"
@@ -15,12 +16,30 @@ namespace dynamo::cli {
 
 /// The content of a list, which determines how its items are found.
 enum class ListKind : std::uint8_t {
-    exact,      ///< each item ends with a separator; all other bytes belong to it
-    keys,       ///< one key per line, as written by people, spreadsheets and dyn-keys
-    pairs,      ///< one key TAB value per line, from the same sources
-    objects,    ///< JSON objects, on one or several lines, or in an array
-    csv_pairs,  ///< rows of CSV with a key and a value
-    csv_keys,   ///< rows of CSV with the title "key" for one column, else as `keys`
+    exact,    ///< each item ends with a separator; all other bytes belong to it
+    keys,     ///< one key per line, as written by people, spreadsheets and dyn-keys
+    pairs,    ///< one key TAB value per line, from the same sources
+    amounts,  ///< as `pairs`, and the value may be missing
+    objects,  ///< JSON objects, on one or several lines, or in an array
+};
+
+/// The columns of a table that the user has named, each by its title or by its number from 1.
+struct TableColumns {
+    std::string key;
+    std::string value;
+    bool row_as_json = false;
+    bool has_header = false;
+
+    [[nodiscard]] bool are_given() const {
+        return !key.empty() || !value.empty() || row_as_json || has_header;
+    }
+};
+
+/// What the user has said of a list.
+struct ListFormat {
+    bool is_csv = false;
+    bool is_tsv = false;
+    TableColumns columns = {};
 };
 
 struct Line {
@@ -35,6 +54,8 @@ struct Line {
     std::string object = {};
     /// Why the item cannot be used.
     std::optional<Error> wrong = {};
+    std::vector<std::string> unknown_fields = {};  ///< of `object`
+    bool is_row = false;                           ///< of a table
 };
 
 /// U+FEFF in UTF-8, with which some programs begin a text.

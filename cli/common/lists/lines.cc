@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "cli/common/lists/json_item.h"
+#include "cli/common/lists/printed_lists.h"
 
 namespace dynamo::cli {
 namespace {
@@ -21,7 +22,13 @@ bool take_key(Line& line) {
     line.object = std::exchange(line.text, std::move(object.key));
     line.is_key = true;
     line.wrong = std::move(object.wrong);
+    line.unknown_fields = std::move(object.unknown_fields);
     return object.kind != KeyObject::Kind::end;
+}
+
+bool is_end(const Line& line) {
+    return line.text.starts_with("{\"schema\"") &&
+           key_object(line.text).kind == KeyObject::Kind::end;
 }
 
 /// Returns why a finder refuses its list; none for those that never do.
@@ -67,7 +74,7 @@ std::optional<Line> ExactFinder::next(std::string_view here, bool last, std::siz
 }
 
 Result<LineReader> LineReader::open(const std::string& source, char separator, std::size_t longest,
-                                    ListKind kind) {
+                                    ListKind kind, const ListFormat& format) {
     if (source != "-" && !source.starts_with("@")) {
         return fail(Code::bad_request,
                     fmt::format("write - for stdin or @FILE for a file, not '{}'", source));
@@ -82,11 +89,12 @@ Result<LineReader> LineReader::open(const std::string& source, char separator, s
                           longest);
     }
     opened->expect_text();
-    Finder finder = kind == ListKind::objects ? Finder(ObjectFinder(longest))
-                    : kind == ListKind::csv_pairs
-                        ? Finder(CsvFinder(true, longest))
-                        : Finder(TextFinder(kind == ListKind::pairs, longest));
+    const bool is_table = format.columns.are_given() || (format.is_csv && kind != ListKind::keys);
+    Finder finder = is_table                    ? Finder(CsvFinder(kind, longest, format))
+                    : kind == ListKind::objects ? Finder(ObjectFinder(longest))
+                                                : Finder(TextFinder(kind, format.is_tsv, longest));
     LineReader reader(std::move(*opened), kind, std::move(finder), longest);
+    reader.may_be_csv_ = format.is_csv;
     if (const auto checked = reader.check_file(); !checked) {
         return std::unexpected(checked.error());
     }
@@ -114,26 +122,24 @@ Result<void> LineReader::check_file() {
 }
 
 /// Treats keys or pairs as JSON if it begins with an object over several lines, or with an array,
-/// and as CSV if that is wanted and its first line has a title for the keys.
+/// and as CSV if it has the titles of a tool, or if that is wanted and one title is for the keys.
 bool LineReader::knows_form() {
-    if (knows_form_ ||
-        (kind_ != ListKind::keys && kind_ != ListKind::csv_keys && kind_ != ListKind::pairs)) {
+    if (knows_form_ || kind_ == ListKind::exact || std::holds_alternative<CsvFinder>(finder_)) {
         return true;
-    }
-    if (kind_ == ListKind::csv_keys) {
-        const auto titled = CsvFinder::has_titles(source_.here(), source_.ended());
-        knows_form_ = titled.value_or(false);
-        if (knows_form_) {
-            finder_ = CsvFinder(false, longest_);
-        }
-        if (!titled || knows_form_) {
-            return titled.has_value();
-        }
     }
     std::string_view here = source_.here();
     here.remove_prefix(here.starts_with(byte_order_mark) ? byte_order_mark.size() : 0);
+    const auto titled = may_be_csv_ ? CsvFinder::has_titles(source_.here(), source_.ended())
+                                    : has_printed_titles(here, source_.ended());
+    if (titled == true) {
+        finder_ = CsvFinder(kind_ == ListKind::objects ? ListKind::pairs : kind_, longest_);
+    }
+    if (titled != false || kind_ == ListKind::objects) {
+        knows_form_ = titled.has_value();
+        return knows_form_;
+    }
     here.remove_prefix(std::min(here.find_first_not_of("\r\n"), here.size()));
-    const bool is_pair = kind_ == ListKind::pairs && here.substr(0, here.find('\n')).contains('\t');
+    const bool is_pair = kind_ != ListKind::keys && here.substr(0, here.find('\n')).contains('\t');
     const JsonStart start = is_pair ? JsonStart::no : json_start(here, source_.ended());
     if (start == JsonStart::unknown) {
         return false;
@@ -156,8 +162,8 @@ std::optional<Line> LineReader::next() {
             finder_);
         source_.take(taken);
         const bool is_object = std::holds_alternative<ObjectFinder>(finder_);
-        if (line && is_object && kind_ != ListKind::objects && !line->too_long &&
-            !take_key(*line)) {
+        if (line && is_object && !line->too_long &&
+            (kind_ == ListKind::objects ? is_end(*line) : !take_key(*line))) {
             continue;
         }
         return line;

@@ -41,7 +41,8 @@ class LineReader {
     /// `source` is "-" for stdin or "@FILE". Items that end with NUL are exact, whatever the kind.
     [[nodiscard]] static Result<LineReader> open(const std::string& source, char separator,
                                                  std::size_t longest,
-                                                 ListKind kind = ListKind::exact);
+                                                 ListKind kind = ListKind::exact,
+                                                 const ListFormat& format = {});
     /// Returns the next complete item that has arrived, if any.
     [[nodiscard]] std::optional<Line> next();
     /// Waits up to `wait` for more data and reads it. Does nothing at the end.
@@ -50,6 +51,11 @@ class LineReader {
     [[nodiscard]] bool at_end() const { return source_.ended() && source_.here().empty(); }
     /// Returns the share of the list that was read, from 0 to 1, if it is known.
     [[nodiscard]] std::optional<double> share_read() const { return source_.share_read(); }
+    /// Whether the first row of a CSV file was an item.
+    [[nodiscard]] bool lacks_header() const {
+        const auto* const csv = std::get_if<CsvFinder>(&finder_);
+        return csv != nullptr && csv->lacks_header();
+    }
     /// Returns a message about how the list was read; usually empty.
     [[nodiscard]] std::string remark() const;
 
@@ -72,6 +78,7 @@ class LineReader {
     Finder finder_;
     std::size_t longest_;
     bool knows_form_ = false;  ///< whether it is known if the list has JSON objects
+    bool may_be_csv_ = false;  ///< a list of keys with any titles
     bool looked_ahead_ = false;
 };
 

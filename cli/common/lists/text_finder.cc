@@ -9,6 +9,7 @@
 
 #include "cli/common/io/output.h"
 #include "cli/common/lists/json_item.h"
+#include "cli/common/lists/printed_lists.h"
 
 namespace dynamo::cli {
 namespace {
@@ -117,11 +118,19 @@ std::optional<TextFinder::Item> TextFinder::item_at(std::string_view here, bool 
     }
     const std::string_view line = here.substr(0, end->at);
     const auto tab = pairs_ ? line.find('\t') : std::string_view::npos;
-    Item item{{.text = std::string(line.substr(0, tab))}, *end};
+    const bool has_quoted_value =
+        tab != std::string_view::npos && line.substr(tab + 1).starts_with('"');
+    if (!keeps_values_ && !has_quoted_value && !skipping_ && opens_quoted_cell(line)) {
+        return refuse(
+            "is a row with a value of several lines, and no key; name the column of the keys with "
+            "--key-column");
+    }
+    Item item{{.text = std::string(pairs_ ? line.substr(0, tab) : without_listing_tail(line))},
+              *end};
     if (tab == std::string_view::npos || skipping_) {
         return item;
     }
-    if (line.substr(tab + 1).starts_with('"')) {
+    if (has_quoted_value) {
         return quoted_value(here, tab + 1, last, std::move(item));
     }
     item.line.value = without_empty_cells(line.substr(tab + 1));
@@ -317,6 +326,7 @@ std::optional<Line> TextFinder::next(std::string_view here, bool last, std::size
             line.object = std::exchange(line.text, object.key);
             line.is_key = true;
             line.wrong = object.wrong;
+            line.unknown_fields = object.unknown_fields;
         }
         return line;
     }

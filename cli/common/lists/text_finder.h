@@ -23,8 +23,11 @@ namespace dynamo::cli {
 
 class TextFinder {
   public:
-    /// `pairs`: lines are key TAB value, else keys.
-    TextFinder(bool pairs, std::size_t longest) : pairs_(pairs), longest_(longest) {}
+    /// `has_cells`: a TAB ends the key, also in a list of keys.
+    TextFinder(ListKind kind, bool has_cells, std::size_t longest)
+        : pairs_(has_cells || kind != ListKind::keys),
+          keeps_values_(kind == ListKind::pairs),
+          longest_(longest) {}
 
     /// Returns the next item of `here`, which begins where `taken` of the last call ended. None:
     /// more text is needed or there is a failure, or, if `last` is true, nothing is left.
@@ -70,6 +73,7 @@ class TextFinder {
     std::optional<Item> refuse(const std::string& what);
 
     bool pairs_;
+    bool keeps_values_;
     std::size_t longest_;
     std::uint64_t line_ = 1;  ///< line of the next byte
     std::uint64_t items_ = 0;

@@ -60,11 +60,43 @@ std::string written(const Option& option) {
     return names + (text.value.empty() ? "" : " " + text.value);
 }
 
-/// Returns the help text with the allowed values.
-std::string meaning_of(const Option& option) {
+/// Returns the modes under which an option is listed, such as "--batch"; empty if it has none.
+std::string heading_of(const App& app, const Option& option) {
+    for (const Modes::Rule& rule : app.modes().rules()) {
+        if (rule.counts_inside && !option.text.shared &&
+            std::ranges::count(rule.options, option.display()) > 0) {
+            return rule.modes_text();
+        }
+    }
+    return "";
+}
+
+/// The empty one comes first.
+std::vector<std::string> headings_of(const App& app) {
+    std::vector<std::string> headings = {""};
+    for (const auto& option : app.options()) {
+        if (std::string heading = heading_of(app, *option);
+            std::ranges::count(headings, heading) == 0) {
+            headings.push_back(std::move(heading));
+        }
+    }
+    return headings;
+}
+
+/// Returns the help text with the allowed values, and the modes that `heading` does not name.
+std::string meaning_of(const App& app, const Option& option, const std::string& heading) {
     const auto& choices = option.text.choices;
-    return choices.empty() ? option.text.help
+    std::string text = choices.empty()
+                           ? option.text.help
                            : fmt::format("{}: {}", option.text.help, fmt::join(choices, ", "));
+    for (const Modes::Rule& rule : app.modes().rules()) {
+        if (std::ranges::count(rule.options, option.display()) > 0 &&
+            rule.modes_text() != heading &&
+            std::ranges::count(common_options, option.display()) == 0) {
+            text += (rule.counts_inside ? "; only with " : "; not with ") + rule.modes_text();
+        }
+    }
+    return text;
 }
 
 std::string synopsis(const App& app) {
@@ -102,11 +134,11 @@ bool is_shared(const App& app, const Option& option) {
     return option.text.shared && app.parent() == nullptr;
 }
 
-std::string option_rows(const App& app, bool shared) {
+std::string option_rows(const App& app, bool shared, const std::string& heading = "") {
     std::vector<std::pair<std::string, std::string>> rows;
     for (const auto& option : app.options()) {
-        if (is_shared(app, *option) == shared) {
-            rows.emplace_back(written(*option), meaning_of(*option));
+        if (is_shared(app, *option) == shared && heading_of(app, *option) == heading) {
+            rows.emplace_back(written(*option), meaning_of(app, *option, heading));
         }
     }
     return rows_of(rows);
@@ -155,7 +187,7 @@ std::string sentence(std::string text) {
 /// Quotes a word, so that mdoc neither splits it nor takes it for a macro.
 std::string argument(const std::string& word) { return "\"" + escaped(word) + "\""; }
 
-std::string mdoc_option(const Option& option) {
+std::string mdoc_option(const App& app, const Option& option, const std::string& heading = "") {
     const OptionText& text = option.text;
     std::string head = ".It";
     if (!text.letter.empty()) {
@@ -168,7 +200,7 @@ std::string mdoc_option(const Option& option) {
     if (!text.value.empty()) {
         head += " Ar " + argument(text.value);
     }
-    return head + "\n" + sentence(meaning_of(option));
+    return head + "\n" + sentence(meaning_of(app, option, heading));
 }
 
 Group group_of(const App& app, const Option& option) {
@@ -176,11 +208,14 @@ Group group_of(const App& app, const Option& option) {
     return !is_shared(app, option) ? Group::own : common ? Group::common : Group::shared;
 }
 
-std::string mdoc_options(const App& app, std::initializer_list<Group> groups) {
+std::string mdoc_options(const App& app, std::initializer_list<Group> groups,
+                         const std::string& heading = "") {
     std::string items;
     for (const Group group : groups) {
         for (const auto& option : app.options()) {
-            items += group_of(app, *option) == group ? mdoc_option(*option) : "";
+            items += group_of(app, *option) == group && heading_of(app, *option) == heading
+                         ? mdoc_option(app, *option, heading)
+                         : "";
         }
     }
     return items.empty() ? "" : ".Bl -tag -width Ds\n" + items + ".El\n";
@@ -206,7 +241,7 @@ ItemsOfVerbs repeated_options(const App& app) {
     ItemsOfVerbs items;
     for (const auto& verb : app.verbs()) {
         for (const auto& option : verb->options()) {
-            const std::string item = mdoc_option(*option);
+            const std::string item = mdoc_option(*verb, *option);
             const auto known = std::ranges::find(items, item, &ItemsOfVerbs::value_type::first);
             auto& verbs = known == items.end()
                               ? items.emplace_back(item, std::vector<std::string>{}).second
@@ -241,7 +276,7 @@ std::string mdoc_verbs(const App& app) {
         }
         std::string items;
         for (const auto& option : verb->options()) {
-            const std::string item = mdoc_option(*option);
+            const std::string item = mdoc_option(*verb, *option);
             const bool later =
                 std::ranges::find(repeated, item, &ItemsOfVerbs::value_type::first) !=
                 repeated.end();
@@ -310,8 +345,11 @@ std::string help_of(const Spec& spec, const App& app) {
     if (!verbs.empty()) {
         out += "\nCommands:\n" + rows_of(verbs);
     }
-    const std::string own = option_rows(app, false);
-    out += own.empty() ? "" : "\nOptions:\n" + own;
+    for (const std::string& heading : headings_of(app)) {
+        if (const std::string own = option_rows(app, false, heading); !own.empty()) {
+            out += fmt::format("\n{}:\n{}", heading.empty() ? "Options" : "With " + heading, own);
+        }
+    }
     const App& root = whole ? app : *app.parent();
     out += fmt::format("\nOptions of every {}:\n", root.verbs().empty() ? "tool" : "command") +
            option_rows(root, true);
@@ -338,6 +376,10 @@ std::string manual_of(const Spec& spec, const App& app, const std::string& part)
         }
         return out;
     }
+    // For dyn --help.
+    if (part == "brief") {
+        return rows_of({{spec.name.substr(spec.name.find('-') + 1), spec.brief}});
+    }
     // For dyn(1).
     if (part == "common") {
         return mdoc_options(app, {Group::common});
@@ -352,6 +394,12 @@ std::string manual_of(const Spec& spec, const App& app, const std::string& part)
     const std::string all = mdoc_options(app, {Group::own, Group::shared});
     if (!all.empty()) {
         out += app.verbs().empty() ? all : "Options of every command:\n" + all;
+    }
+    for (const std::string& heading : headings_of(app)) {
+        if (!heading.empty()) {
+            out +=
+                ".Pp\nWith " + escaped(heading) + ":\n" + mdoc_options(app, {Group::own}, heading);
+        }
     }
     return out + mdoc_common_names(app);
 }

@@ -7,6 +7,8 @@
 
 #include "cli/common/args/tool_profile.h"
 #include "cli/common/io/retries.h"
+#include "cli/common/lists/csv.h"
+#include "cli/common/lists/line.h"
 #include "libdynamo/text/words.h"
 
 namespace dynamo::cli {
@@ -114,27 +116,20 @@ void CommonOptions::declare(App& app, const Wants& wants) {
                   .help = "separate list items with NUL instead of line feeds",
                   .shared = true},
                  nul_);
+        app.modes().not_with({"--format csv"}, Elsewhere::refused, {"-0"});
+    }
+    if (wants.bom) {
+        app.flag({.letter = "",
+                  .name = "--bom",
+                  .help = "begin with a UTF-8 byte-order mark, which Excel needs to show umlauts "
+                          "and accents"},
+                 bom_);
+        app.modes().only_with({"--format csv"}, Elsewhere::refused, {"--bom"});
     }
 }
 
-Result<void> CommonOptions::check_lists(bool has_list) const {
-    if (nul_ && !has_list) {
-        return fail(
-            Code::bad_request,
-            "-0 is for lists, but this command has none; write -- before words that begin with -");
-    }
-    return {};
-}
-
-Result<void> CommonOptions::check_csv(bool has_list) const {
-    if (format_ == Format::csv && !has_list) {
-        return fail(Code::bad_request,
-                    "--format csv is for lists of keys; here write human, json or ndjson");
-    }
-    if (format_ == Format::csv && nul_) {
-        return fail(Code::bad_request, "the lines of --format csv do not end in NUL; omit -0");
-    }
-    return {};
+std::string CommonOptions::csv_titles(const std::vector<std::string_view>& titles) const {
+    return std::string(bom_ ? byte_order_mark : "") + csv_line(titles);
 }
 
 Result<std::string> CommonOptions::key_from_text(std::string_view text) const {

@@ -31,7 +31,14 @@ struct Wants {
     bool lists = false;   ///< -0
     bool network = true;  ///< --seed, --cluster, --timeout
     bool writes = false;  ///< --no-resend, --resend-unknown
+    bool bom = false;     ///< --bom
 };
+
+/// For the rules of modes that contact no node, or that write nothing.
+[[nodiscard]] inline Modes::Names network_options() {
+    return {"--profile", "--seed", "--cluster", "--timeout"};
+}
+[[nodiscard]] inline Modes::Names resend_options() { return {"--no-resend", "--resend-unknown"}; }
 
 class CommonOptions {
   public:
@@ -48,11 +55,8 @@ class CommonOptions {
     /// Returns the separator of list items: NUL with -0, else a line feed.
     [[nodiscard]] char separator() const { return nul_ ? '\0' : '\n'; }
     [[nodiscard]] bool nul() const { return nul_; }
-    /// Returns bad_request if -0 was given but no list is read or written: it was meant as a value.
-    [[nodiscard]] Result<void> check_lists(bool has_list) const;
-    /// Returns bad_request if --format csv was given, but no list of keys is read or written, or
-    /// its items are to end in NUL.
-    [[nodiscard]] Result<void> check_csv(bool has_list) const;
+    /// Returns the first line of a CSV file.
+    [[nodiscard]] std::string csv_titles(const std::vector<std::string_view>& titles) const;
     [[nodiscard]] std::chrono::milliseconds timeout() const { return timeout_; }
     [[nodiscard]] Reporter reporter() const { return Reporter(program_, json()); }
 
@@ -105,6 +109,7 @@ class CommonOptions {
     bool format_given_ = false;
     KeyEncoding encoding_ = KeyEncoding::raw;
     bool nul_ = false;
+    bool bom_ = false;
     bool no_resend_ = false;
 };
 

@@ -22,15 +22,17 @@ namespace dynamo::cli {
 namespace {
 
 void add_own_options(App& app, bool& help, bool& version) {
-    app.option({.letter = "-q",
-                .name = "--quiet",
-                .help = "print only data and errors: no progress, summary or hint, and no message "
-                        "for exit status 1",
-                .shared = true},
-               [](const std::string&) -> Result<void> {
-                   silence_notes();
-                   return {};
-               });
+    app.option(
+        {.letter = "-q",
+         .name = "--quiet",
+         .help =
+             "print only data, warnings and errors: no progress, summary or hint, and no message "
+             "for exit status 1",
+         .shared = true},
+        [](const std::string&) -> Result<void> {
+            silence_notes();
+            return {};
+        });
     app.flag({.letter = "-h", .name = "--help", .help = "print this help", .shared = true}, help);
     app.flag({.letter = "", .name = "--version", .help = "print the version", .shared = true},
              version);
@@ -128,6 +130,9 @@ int run_words(const Spec& spec, const std::vector<std::string>& arguments) {
     if (parsed->version) {
         return print(fmt::format("{} {}\n", spec.name, release_text()));
     }
+    for (const auto& [option, warning] : parsed->warnings) {
+        Reporter(spec.name, wants_json(arguments)).warn(warning);
+    }
     if (const auto ready = check_keys(*parsed->command, profile); !ready) {
         return Reporter(spec.name, wants_json(arguments)).error(ready.error());
     }
@@ -159,6 +164,7 @@ std::vector<ExitRow> with_failures(std::vector<ExitRow> own) {
 
 int run_tool(const Spec& spec, int count, char** words) {
     note_inherited_signals();
+    obey_signals_as_init();
     // If the reader of a pipe is gone, end quietly, whatever the caller did with the signal.
     std::signal(SIGPIPE, SIG_DFL);
     occupy_standard_descriptors();

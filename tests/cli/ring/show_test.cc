@@ -96,11 +96,17 @@ TEST(ring_map, names_a_node_that_is_not_there) {
     EXPECT_EQ(node_by_name(ring_of(3, 8), "n9").error().code, Code::bad_request);
 }
 
+std::string svg_of(const RingView& ring, int down = 0) {
+    std::vector<Result<NodeStatus>> reports(ring.nodes.size());
+    std::fill_n(reports.begin(), down, fail(Code::unreachable, "down"));
+    return ring_svg(assess_health(ring, reports));
+}
+
 TEST(ring_picture, escapes_what_names_hold) {
     EXPECT_EQ(xml_escaped("a<b>&\"c\x01\xff"), "a&lt;b&gt;&amp;&quot;c \xEF\xBF\xBD");
     RingView ring = ring_of(1, 1);
     ring.nodes[0].name = "<script>";
-    EXPECT_THAT(ring_svg(ring), Not(HasSubstr("<script>")));
+    EXPECT_THAT(svg_of(ring), Not(HasSubstr("<script>")));
 }
 
 TEST(ring_picture, draws_an_arc_for_every_copy_and_joins_those_nobody_could_tell_apart) {
@@ -111,13 +117,13 @@ TEST(ring_picture, draws_an_arc_for_every_copy_and_joins_those_nobody_could_tell
         }
         return count;
     };
-    EXPECT_EQ(arcs(ring_svg(ring_of(5, 64))), 3u * 64);
-    EXPECT_EQ(arcs(ring_svg(ring_of(1, 4096))), 1u);
-    EXPECT_EQ(ring_svg(ring_of(5, 64)).find("nan"), std::string::npos);
+    EXPECT_EQ(arcs(svg_of(ring_of(5, 64))), 3u * 64);
+    EXPECT_EQ(arcs(svg_of(ring_of(1, 4096))), 1u);
+    EXPECT_EQ(svg_of(ring_of(5, 64)).find("nan"), std::string::npos);
 }
 
 TEST(ring_picture, counts_partitions_by_the_copies_that_are_up) {
-    const std::string svg = ring_svg(ring_of(4, 8), {true, true, false, false});
+    const std::string svg = svg_of(ring_of(4, 8), 2);
     EXPECT_THAT(svg, HasSubstr(">4 partitions: 1 of 3 copies up<"));
     EXPECT_THAT(svg, HasSubstr(">4 partitions: 2 of 3 copies up<"));
 }

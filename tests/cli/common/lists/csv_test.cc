@@ -15,7 +15,7 @@ constexpr std::size_t longest = 1 << 20;
 /// Returns "key=value" of each row, the error of a row, and the refusal of the file at the end.
 /// The text arrives in pieces of `piece` bytes.
 Texts read(const std::string& text, std::size_t piece, bool pairs = true) {
-    CsvFinder finder(pairs, longest);
+    CsvFinder finder(pairs ? ListKind::pairs : ListKind::keys, longest);
     Texts items;
     std::size_t begin = 0;
     for (std::size_t end = 0; end < text.size();) {
@@ -61,7 +61,7 @@ TEST(csv, finds_its_columns_by_their_titles) {
     EXPECT_EQ(rows("key,value\na, 1\n"), (Texts{"a= 1"}));
     // Joined files repeat the titles; a row of other bytes is an item.
     EXPECT_EQ(rows("key,value\na,1\nkey,value\n\"key\",value\n"), (Texts{"a=1", "key=value"}));
-    CsvFinder finder(true, longest);
+    CsvFinder finder(ListKind::pairs, longest);
     std::size_t taken = 0;
     ASSERT_TRUE(finder.next("key,price,value,note\na,1,2,3\n", true, taken));
     EXPECT_EQ(finder.remark(), "columns that are not used: price, note");

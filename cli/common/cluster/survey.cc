@@ -1,0 +1,151 @@
+// Asks the members for all that ClusterHealth shows.
+#include <algorithm>
+#include <map>
+#include <tuple>
+
+#include "cli/common/cluster/cluster_health.h"
+
+namespace dynamo::cli {
+namespace {
+
+std::uint64_t number_in(const Admin::Stats& stats, const std::string& name) {
+    const auto found = stats.find(name);
+    return found == stats.end() ? 0 : static_cast<std::uint64_t>(found->second);
+}
+
+Work work_of(const Admin::Stats& stats) {
+    return {
+        .rebuilding = static_cast<unsigned>(number_in(stats, "partitions.rebuilding")),
+        .leaving = static_cast<unsigned>(number_in(stats, "partitions.leaving")),
+        .offers = number_in(stats, "exchange.offers") + number_in(stats, "exchange.tree_offers"),
+        .comparisons = number_in(stats, "exchange.passes") + number_in(stats, "exchange.abandoned"),
+        .hints = number_in(stats, "hints.held"),
+        .held_at = number_in(stats, "background.fixed"),
+        .lost = static_cast<unsigned>(number_in(stats, "partitions.lost")),
+        .moving = static_cast<unsigned>(number_in(stats, "partitions.moving"))};
+}
+
+/// Members, and where they are asked.
+struct Places {
+    std::vector<std::string> ids;
+    std::vector<std::string> addresses;
+    std::string only_seed;
+};
+
+/// Members may answer elsewhere than the ring says: at each other's addresses, at the seed's, or
+/// where other members have found them.
+void look_elsewhere(Admin& admin, Places& places, std::vector<Result<NodeStatus>>& reports) {
+    std::map<std::string, std::pair<std::string, NodeStatus>> answered;
+    std::map<std::string, std::string> found;
+    const auto ask = [&](const std::vector<std::string>& addresses,
+                         const std::vector<Result<NodeStatus>>& statuses) {
+        for (std::size_t at = 0; at < addresses.size(); ++at) {
+            if (!statuses[at]) {
+                continue;
+            }
+            answered.try_emplace(statuses[at]->node.id, addresses[at], *statuses[at]);
+            for (const PeerView& peer : statuses[at]->peers) {
+                if (!peer.client_address.empty()) {
+                    found.try_emplace(peer.id, peer.client_address);
+                }
+            }
+        }
+    };
+    ask(places.addresses, reports);
+    const auto is_missing = [&](const std::string& id) { return !answered.contains(id); };
+    if (std::ranges::none_of(places.ids, is_missing) && found.empty()) {
+        return;
+    }
+    if (const auto seed = admin.hello(); seed && is_missing(seed->node.id)) {
+        const std::vector<std::string> address{seed->node.client_address};
+        ask(address, admin.statuses_at(address));
+    }
+    std::vector<std::string> others;
+    for (const std::string& id : places.ids) {
+        if (is_missing(id) && found.contains(id)) {
+            others.push_back(found.at(id));
+        }
+    }
+    ask(others, admin.statuses_at(others));
+    if (std::ranges::all_of(places.ids, is_missing)) {
+        // A forwarded port leads to a member whose own address is out of reach.
+        ask(admin.options().seeds, admin.statuses_at(admin.options().seeds));
+        if (const auto id = std::ranges::find_if_not(places.ids, is_missing);
+            id != places.ids.end())
+            places.only_seed = answered.at(*id).first;
+    }
+    for (std::size_t at = 0; at < places.ids.size(); ++at) {
+        if (const auto report = answered.find(places.ids[at]); report != answered.end()) {
+            std::tie(places.addresses[at], reports[at]) = report->second;
+        }
+    }
+}
+
+/// If a member of this ring has heard of fewer moves that have ended, takes its view instead.
+void take_slowest_view(Admin& admin, RingWithLists& view, const Places& places,
+                       const std::vector<Result<NodeStatus>>& reports, std::vector<Work>& work) {
+    for (std::size_t at = 0; at < view.ring.nodes.size(); ++at) {
+        if (work[at].moving <= view.ring.moving.size() || reports[at]->ring != view.ring.number)
+            continue;
+        auto other = admin.ring_with_lists(places.addresses[at]);
+        if (!other || other->ring.digest != view.ring.digest) continue;
+        work[at].moving = static_cast<unsigned>(other->ring.moving.size());
+        if (work[at].moving > view.ring.moving.size()) {
+            view.ring.moving = std::move(other->ring.moving);
+            view.lists = std::move(other->lists);
+        }
+    }
+}
+
+ClusterHealth survey_of(Admin& admin, RingWithLists view) {
+    Places places;
+    for (const auto* nodes : {&view.ring.nodes, &view.ring.leaving})
+        for (const NodeInfo& node : *nodes) {
+            places.ids.push_back(node.id);
+            places.addresses.push_back(node.client_address);
+        }
+    auto reports = admin.statuses_at(places.addresses);
+    look_elsewhere(admin, places, reports);
+    // A node that has just been silent is not asked again.
+    std::vector<std::string> there;
+    for (std::size_t at = 0; at < reports.size(); ++at)
+        if (reports[at]) there.push_back(places.addresses[at]);
+    const auto stats = admin.all_stats_at(there);
+    std::vector<Work> work;
+    std::vector<Counted> counted;
+    auto next = stats.begin();
+    for (const auto& report : reports) {
+        // Of one that does not answer any more nothing is known.
+        const Admin::Stats known = report ? (next++)->value_or(Admin::Stats()) : Admin::Stats();
+        work.push_back(work_of(known));
+        counted.push_back({number_in(known, "trees.complete"), number_in(known, "trees.records")});
+    }
+    take_slowest_view(admin, view, places, reports, work);
+    auto health = assess_health(std::move(view.ring), std::move(reports), work,
+                                std::move(view.lists), places.only_seed);
+    for (std::size_t at = 0; at < health.members.size(); ++at) {
+        health.members[at].counted = counted[at];
+        if (health.lost > 0 && work[at].lost == health.lost && health.lost_partitions.empty())
+            if (const auto losses = admin.losses_at(places.addresses[at]))
+                for (const PartitionLoss& loss : losses->partitions)
+                    health.lost_partitions.insert(loss.partition);
+    }
+    return health;
+}
+
+}  // namespace
+
+Result<ClusterHealth> survey(Admin& admin) {
+    auto view = admin.ring_with_lists();
+    if (!view) return std::unexpected(view.error());
+    ClusterHealth health = survey_of(admin, std::move(*view));
+    // The seed may be the last to hear of a change.
+    for (const MemberReport& member : health.members)
+        if (member.answers() && member.status->ring > health.ring.number &&
+            member.status->ring == health.newest_ring)
+            if (auto newer = admin.ring_with_lists(member.node.client_address))
+                return survey_of(admin, std::move(*newer));
+    return health;
+}
+
+}  // namespace dynamo::cli

@@ -1,0 +1,61 @@
+#include "cli/common/kv/list_audit.h"
+
+#include <fmt/format.h>
+
+#include "cli/common/io/output.h"
+
+namespace dynamo::cli {
+
+void ListAudit::note(const Line& line) {
+    note_unknown(line.unknown_fields);
+    if (lines_++ == 0) first_ = shortened(line.text);
+    const std::string_view text = line.is_key || line.is_row ? std::string_view() : line.text;
+    all_have_tab_ = all_have_tab_ && text.contains('\t');
+    ends_in_separator_ = text.ends_with('\0') || (lines_ == 1 && text.ends_with('\n'));
+    all_look_like_rows_ =
+        all_look_like_rows_ && ((line.value && !line.is_row) || text.contains("  ") ||
+                                text.contains(',') || text.contains(';'));
+}
+
+void ListAudit::note_key(const std::string& key) {
+    constexpr std::size_t max_remembered = 500'000;
+    const std::size_t hash = std::hash<std::string>()(key);
+    if (key_hashes_.contains(hash) && repeats_++ == 0) repeated_ = shortened(key);
+    if (key_hashes_.size() < max_remembered) key_hashes_.insert(hash);
+}
+
+void ListAudit::note_unknown(const std::vector<std::string>& fields) {
+    constexpr std::size_t max_named = 20;
+    for (const std::string& field : fields)
+        if (unknown_fields_.size() < max_named) unknown_fields_.insert(shortened(field));
+}
+
+Result<void> ListAudit::conclude(const Reporter& reporter, bool found_none) const {
+    if (!unknown_fields_.empty())
+        reporter.warn(
+            fmt::format("JSON fields that are not used: {}", fmt::join(unknown_fields_, ", ")));
+    if (repeats_ > 0)
+        reporter.warn(fmt::format(
+            "the key column is not unique: {} had the key of an earlier one, such as '{}'",
+            count_text(repeats_, "row"), repeated_));
+    if (!found_none || lines_ == 0) return {};
+    const std::string none =
+        fmt::format("no key of the list exists, and the first is '{}'; ", first_);
+    if (ends_in_separator_)
+        return fail(Code::bad_request, none + "give -0 exactly if its items end in NUL");
+    if (all_have_tab_)
+        return fail(Code::bad_request,
+                    none + "if it is a table, name the column of the keys: --key-column 1");
+    if (all_look_like_rows_) reporter.warn(none + "if that is no key, see --key-column");
+    return {};
+}
+
+void ListAudit::conclude(const Reporter& reporter) const {
+    static_cast<void>(conclude(reporter, false));
+    if (lines_ > 0 && (all_have_tab_ || ends_in_separator_))
+        reporter.warn(fmt::format(
+            "whole lines such as '{}' were taken for keys; see -0, or choose a column with cut(1)",
+            first_));
+}
+
+}  // namespace dynamo::cli
