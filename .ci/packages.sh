@@ -14,7 +14,7 @@ test_packages=(
     clang-19 clang-tidy-19 clang-format-19 libclang-rt-19-dev
     python3 python3-zmq python3-msgpack python3-hypothesis valgrind mandoc bash-completion zsh fish jq procps
     strace systemd curl abigail-tools python3-pip gnuplot-nox
-    gunicorn python3-flask python3-django python3-gevent
+    gunicorn python3-flask python3-django python3-gevent python3-yaml iproute2
 )
 lint_packages=(clang-tidy-19 shellcheck pyflakes3 mypy)
 # Debian's Node leaves npm to a package of its own; where another Node brings npm along, the two

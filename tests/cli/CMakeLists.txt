@@ -48,6 +48,15 @@ dynamo_cluster_tests(cluster_test.py Data Batches Operators Clusters Failures Ex
 dynamo_cluster_tests(access_test.py ClusterWithKeys ClusterThatGetsKeys NodesWithOtherClients
                      RevokedNodes)
 dynamo_cluster_tests(arguments_test.py Lists Arguments Waits)
+dynamo_cluster_tests(alerts_test.py Alerts)
+dynamo_cluster_tests(apply_test.py Apply OnlySeed)
+dynamo_cluster_tests(modes_test.py Modes DryRuns)
+dynamo_cluster_tests(orders_test.py Orders)
+dynamo_cluster_tests(pipes_test.py Pipes Tables)
+dynamo_cluster_tests(starts_test.py Starts FirstProcess)
+dynamo_cluster_tests(verdict_test.py Verdicts ManyVerdicts)
+# promtool comes with a whole Prometheus.
+set_tests_properties(cli_cluster_alerts cli_cluster_manyverdicts PROPERTIES LABELS "cluster;long" TIMEOUT 1800)
 dynamo_cluster_tests(formats_test.py Formats)
 dynamo_cluster_tests(changes_test.py Joins Leaves FormerSeeds Groups DownReceivers Replacements
                      Addresses)

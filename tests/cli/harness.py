@@ -13,9 +13,9 @@ import unittest
 TESTS = pathlib.Path(__file__).resolve().parents[1]
 sys.path += [str(TESTS), str(TESTS / "interop")]
 
-from support import LocalCluster, eventually, free_base_port  # noqa: E402
+from support import Daemon, LocalCluster, Programs, eventually, free_base_port  # noqa: E402
 
-__all__ = ["BIN", "Tools", "free_base_port"]
+__all__ = ["BIN", "Daemon", "LocalCluster", "Programs", "Tools", "eventually", "free_base_port"]
 
 BIN = pathlib.Path(sys.argv.pop(1)).resolve() if len(sys.argv) > 1 else sys.exit(__doc__)
 

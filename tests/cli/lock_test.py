@@ -254,6 +254,28 @@ class Locks(Tools):
         holder.terminate()
         self.ends(holder, 0)
 
+    def test_a_script_takes_two_locks_as_the_page_shows(self):
+        page = (pathlib.Path(__file__).resolve().parents[2] / "man/dyn-lock.1").read_text()
+        idiom = re.search(r"^case .*?^esac\n", page, re.S | re.M)[0]
+        self.path("two").write_text(f"#!/bin/sh\n{idiom}{idiom.replace('backup', 'up')}echo $DYN_LOCKS")
+        self.path("two").chmod(0o755)
+        self.assertRegex(self.ok("./two"), rb"^backup=\d+ up=\d+\n$")
+        self.exits(6, *"dyn-lock -x a -- dyn-lock b -- dyn-lock a -- true".split())
+        self.ok("env", "DYN_LOCKS= a=1 b=1 ", "dyn-lock", "a", "--", "true")
+
+    def test_ctrl_c_reaches_a_process_group_of_its_own(self):
+        sleeps = "timeout 600 sh -c 'echo runs; exec sleep 600'"
+        for line in (f"exec {sleeps}", f"{sleeps}; true"):
+            process, terminal = pty.fork()
+            if process == 0:
+                signal.signal(signal.SIGINT, signal.SIG_DFL)
+                os.execvpe("dyn-lock", ["dyn-lock", "group", "--", "bash", "-c", line], self.environment)
+            self.addCleanup(os.close, terminal)
+            self.assertIn(b"runs", os.read(terminal, 100))
+            os.write(terminal, b"\x03")
+            self.eventually(lambda: os.waitpid(process, os.WNOHANG)[0], "dyn-lock has ended")
+            self.exits(1, "dyn-lock", "group", "--show")
+
 
 if __name__ == "__main__":
     unittest.main()

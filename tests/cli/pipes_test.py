@@ -1,0 +1,144 @@
+#!/usr/bin/env python3
+"""What one tool prints, the others read; and tables from elsewhere.
+
+    usage: pipes_test.py BIN [TEST...]
+"""
+import json
+import pathlib
+import unittest
+
+from harness import Tools
+
+VALUES = {"p/plain": "v", "p/a,b;c": "=1+1", 'p/"quoted"': 'a "b"', "p/Grüße": "two\nbystander\nlines",
+          "p/two\nlines": "", "p/tab\t1\t0\t7": "a\tb"}
+# Each tool that prints keys, and the options that its readers need.
+LISTS = {f"{tool} --format {name}": ""
+         for tool in ("dyn-keys", "dyn-get", "dyn-keys --largest 99") for name in ("json", "csv", "csv --bom")} | {
+    "dyn-keys": "", "dyn-keys --format tsv": "", "dyn-keys -0": "-0", "dyn-keys --key-encoding b64": "--key-encoding b64",
+    "dyn-get --format tsv": "--key-column 1", "dyn-keys --largest 99 --format tsv": "--key-column 2",
+    "dyn-del --dry-run": "", "dyn-del --dry-run --format json": "", "dyn-watch --current --once --format json": "",
+    "dyn-watch --current --once --format tsv": "--key-column 2"}
+
+
+class Values(Tools):
+    nodes = 1
+    daemon_options = ("--partitions", "4")
+
+    def setUp(self):
+        self.assertEqual(self.shell("dyn-keys -0 | dyn-del -0 --batch -").returncode, 0)
+
+    def stored(self):
+        return {item["key"]: item["value"] for item in map(json.loads, self.ok("dyn-get", "--prefix", "").splitlines())}
+
+    def says(self, code, text, line, stdin=""):
+        done = self.tool(*line.split(), stdin=stdin)
+        self.assertEqual(done.returncode, code, done)
+        self.assertIn(text, done.stderr.decode())
+
+
+class Pipes(Values):
+    def fill(self, values=VALUES, how="--overwrite"):
+        self.ok("dyn-put", how, "--batch", "-",
+                stdin="\n".join(json.dumps({"key": key, "value": value}) for key, value in values.items()))
+
+    def printed(self, writer):
+        self.fill(VALUES | {"bystander": "stays"})
+        return self.ok(*writer.split(), "--prefix", "cC8=" if "b64" in writer else "p/")
+
+    def test_every_reader_takes_the_keys_of_every_writer(self):
+        self.fill()
+        self.ok("dyn-dump", "-o", "dump")
+        for writer, options in LISTS.items():
+            with self.subTest(writer):
+                listed = self.printed(writer)
+
+                def read(line):
+                    done = self.tool(*line.split(), "-", *options.split(), stdin=listed)
+                    self.assertEqual((done.returncode, b"warning" in done.stderr), (0, False), done)
+                    return done.stdout.splitlines()
+
+                self.assertEqual({one["key"]: one["value"] for one in map(json.loads, read("dyn-get --batch"))}, VALUES)
+                self.fill(dict.fromkeys(VALUES, "sibling"), "--blind")
+                read("dyn-merge --with echo --batch")
+                self.assertEqual(self.ok("dyn-keys", "--conflicts-only"), b"")
+                read("dyn-del --batch")
+                self.assertEqual(self.stored(), {"bystander": "stays"})
+                if "column" not in options:
+                    read("dyn-load dump --restore deleted --keys-from")
+                    self.assertEqual(self.stored(), VALUES | {"bystander": "stays"})
+                    read("dyn-repair run --keys-from")
+                if writer.startswith(("dyn-keys --format", "dyn-del")):
+                    read("dyn-del --batch")
+                    read("dyn-incr --batch")
+                    self.assertEqual(self.stored(), dict.fromkeys(VALUES, "1") | {"bystander": "stays"})
+
+    def test_with_any_format_a_list_is_understood_or_the_reader_objects(self):
+        for writer in (writer for writer in LISTS if "b64" not in writer):
+            for option in ("--format=human", "--format=json", "--format=tsv", "--format=csv", "-0"):
+                with self.subTest(writer=writer, option=option):
+                    done = self.tool("dyn-del", "-q", "--batch", "-", option, stdin=self.printed(writer))
+                    left = self.stored()
+                    self.assertEqual(left.pop("bystander"), "stays")
+                    self.assertTrue(not left or (left == VALUES and (done.returncode or done.stderr)), done)
+
+    def test_values_come_back_from_every_export(self):
+        for writer, option in (("dyn-get", "-q"), ("dyn-get --format tsv", "--format=tsv"), ("dyn-get --format csv", "-q"),
+                               ("dyn-get --format csv --bom", "--format=csv"),
+                               ("dyn-watch --current --once --format json", "-q")):
+            listed = self.printed(writer)
+            self.assertEqual(listed.startswith(b"\xef\xbb\xbf"), "bom" in writer)
+            self.setUp()
+            self.ok("dyn-put", "--batch", "-", option, stdin=listed)
+            self.assertEqual(self.stored(), VALUES, writer)
+
+    def test_a_line_with_a_tab_is_still_a_key(self):
+        self.fill({"a\tb": "1", "a": "2"})
+        self.ok("dyn-del", "--batch", "-", stdin="a\tb\n")
+        self.says(2, "--key-column 1", "dyn-del --batch -", "a\t2\n")
+        self.assertEqual(self.stored(), {"a": "2"})
+
+    def test_what_is_left_out_is_named_despite_quiet(self):
+        self.says(0, "expires", "dyn-put -q --format json --batch -", '{"key":"t","value":"v","ttl":900,"expires":1}')
+        for name in ("csv", "tsv"):
+            for keys in ("t", "--prefix t", "--batch -"):
+                self.says(0, "drops the TTL of 1 value", f"dyn-get -q --format {name} {keys}", "t\n")
+            self.says(0, "1 absent key", f"dyn-get -q --format {name} --batch -", "t\nu\n")
+
+    def test_the_habits_of_the_shell(self):
+        self.assertEqual(self.ok("dyn", "incr", "n", "-12"), b"-12\n")
+        self.assertEqual(self.ok("dyn", "get", "n"), b"-12")
+        self.assertEqual(self.ok("script", "-qec", "dyn get n", "/dev/null"), b"-12\r\n")
+        self.assertEqual(self.ok("dyn", "help", "bench", "run"), self.ok("dyn-bench", "run", "--help"))
+
+
+class Tables(Values):
+    STAFF = 'Name,Team,,Team\nJörg,"Sales, north",4411,x\nBob,Support,,\n'
+
+    def test_columns_by_title_and_by_number(self):
+        for options in ("--key-column name --value-column 2", "--key-column 1 --value-column 2 --header"):
+            for text in (self.STAFF.encode(), self.STAFF.replace("\n", "\r\n").encode("utf-16"),
+                         "Name\tTeam\tRoom\nJörg\tSales, north\t1\nBob\tSupport\n".encode()):
+                self.setUp()
+                self.ok("dyn-put", "--batch", "-", *options.split(), stdin=text)
+                self.assertEqual(self.stored(), {"Jörg": "Sales, north", "Bob": "Support"})
+
+    def test_the_whole_row(self):
+        self.says(0, "not unique", "dyn-put -q --batch - --key-column 1 --row-json", self.STAFF + "Bob,Desk\n")
+        self.assertEqual(self.stored(), {"Jörg": '{"Name":"Jörg","Team":"Sales, north","_3":"4411","Team_4":"x"}',
+                                         "Bob": '{"Name":"Bob","Team":"Desk"}'})
+
+    def test_a_file_that_fits_no_reading_is_refused_whole(self):
+        titles = "1 'Name', 2 'Team'"
+        for text, options, reason in (
+                (self.STAFF, "--format csv", titles), ("Staff,,,\n" + self.STAFF, "--format csv", titles),
+                (self.STAFF, "--key-column Name", titles), (self.STAFF, "--key-column 5 --row-json", titles),
+                (self.STAFF, "--key-column Team --row-json", "twice"),
+                ("a,b\nc,d\nö,e\n", "--key-column a --row-json", "iconv")):
+            pathlib.Path(self.scratch, "table").write_text(text, encoding="latin-1")
+            self.says(2, reason, f"dyn-put --batch @table {options}")
+        self.says(2, "'amount'", "dyn-incr --batch - --format csv", "key,amount\na,5\n")
+        self.assertEqual(self.stored(), {})
+
+
+if __name__ == "__main__":
+    unittest.main()
