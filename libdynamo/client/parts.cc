@@ -227,6 +227,13 @@ std::vector<Session::Completion> Client::Parts::ask_enough(
         submit(
             request,
             [this, answers, address](Completion completion) {
+                for (const Completion& other : answers->all)
+                    if (completion.result && other.result &&
+                        session.are_aliases(address, other.address))
+                        completion.result =
+                            fail(Code::unreachable,
+                                 address + " and " + other.address +
+                                     " lead to the same daemon; a name may be outdated");
                 if (completion.result) silent.erase(address);
                 answers->missing.erase(address);
                 answers->all.push_back(std::move(completion));
@@ -294,7 +301,7 @@ void Client::Parts::handle(Channel::Event& event, Instant when) {
     using Kind = Channel::Event::Kind;
     switch (event.kind) {
         case Kind::connected:
-            return session.on_connected(event.endpoint, when);
+            return session.on_connected(event.endpoint, when, std::move(event.text));
         case Kind::refused:
             return session.on_refused(event.endpoint, event.text, when, event.code);
         case Kind::closed:

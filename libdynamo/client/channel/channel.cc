@@ -329,7 +329,11 @@ void Channel::Parts::collect(EndpointIndex endpoint, std::vector<Event>& events)
     if (dealer.greeted() && !connection.connected && !connection.has_ended()) {
         connection.connected = true;
         good_offer = (good_offer + std::exchange(connection.offers, 0)) % offers.size();
-        events.push_back({endpoint, Event::Kind::connected, {}, {}});
+        events.push_back(
+            {endpoint,
+             Event::Kind::connected,
+             to_string(Address{(*connection.hosts)[connection.at], connection.address.port}),
+             {}});
     }
     if (connection.connected && !drain(endpoint, dealer, events)) return;
     if (!connection.has_ended()) return;

@@ -38,7 +38,7 @@ class Channel {
   public:
     struct Event {
         enum class Kind : std::uint8_t {
-            connected,
+            connected,  ///< `text` has the numeric address
             refused,  ///< was never connected; `text` has the reason, to be read after the address
             closed,   ///< was connected before
             message,

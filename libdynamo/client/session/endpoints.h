@@ -40,6 +40,8 @@ struct Endpoint {
     enum class State : std::uint8_t { idle, connecting, connected };
 
     std::string address;
+    /// Of the last connection; may be empty. With an outdated DNS answer two names have the same.
+    std::string numeric_address;
     State state = State::idle;
     Instant connecting_since;
     Instant heard;          ///< when it last answered

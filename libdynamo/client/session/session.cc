@@ -178,6 +178,9 @@ bool Session::ask_owners(Ticket ticket, Request& request, Instant now) {
     if (outbox_.sends.empty()) router_.on_sent();
     const auto readers = router_.readers(*get, now);
     if (readers.empty()) return false;
+    for (std::size_t at = 1; at < readers.size(); ++at)
+        for (const EndpointIndex earlier : readers.first(at))
+            if (are_aliases(earlier, readers[at])) return false;
     request.reads.emplace(readers.size());
     request.reader = readers.front();
     request.tried.assign(readers.begin(), readers.end());
@@ -635,8 +638,9 @@ void Session::wait_for(Ticket ticket, EndpointIndex index, Instant now) {
     set_wake(ticket, request, std::min(request.patient_until, now + usual_connect));
 }
 
-void Session::on_connected(EndpointIndex index, Instant now) {
+void Session::on_connected(EndpointIndex index, Instant now, std::string numeric_address) {
     Endpoint& endpoint = endpoints_[index];
+    endpoint.numeric_address = std::move(numeric_address);
     endpoint.state = Endpoint::State::connected;
     endpoint.locked = false;
     send_waiting(index, now);
@@ -764,14 +768,30 @@ void Session::close_unused(Instant now) {
     unused_due_ = now + unused_bound / 4;
     for (EndpointIndex index = 0; index < endpoints_.count(); ++index) {
         Endpoint& endpoint = endpoints_[index];
-        if (endpoint.state != Endpoint::State::connected || endpoint.used + unused_bound > now)
-            continue;
-        const bool is_asked = std::ranges::any_of(
-            attempts_, [index](const auto& entry) { return entry.second.endpoint == index; });
-        if (is_asked) continue;
-        endpoint.state = Endpoint::State::idle;
-        outbox_.closes.push_back(index);
+        if (endpoint.used + unused_bound <= now) close_if_idle(index);
     }
+}
+
+void Session::close_if_idle(EndpointIndex index) {
+    Endpoint& endpoint = endpoints_[index];
+    if (endpoint.state != Endpoint::State::connected ||
+        std::ranges::any_of(attempts_,
+                            [index](const auto& entry) { return entry.second.endpoint == index; }))
+        return;
+    endpoint.state = Endpoint::State::idle;
+    outbox_.closes.push_back(index);
+}
+
+bool Session::are_aliases(const std::string& one, const std::string& other) {
+    return are_aliases(endpoints_.intern(one), endpoints_.intern(other));
+}
+
+bool Session::are_aliases(EndpointIndex one, EndpointIndex other) {
+    const std::string& numeric = endpoints_[one].numeric_address;
+    if (numeric.empty() || numeric != endpoints_[other].numeric_address) return false;
+    for (const EndpointIndex index : {one, other})
+        if (endpoints_[index].waiting.empty()) close_if_idle(index);
+    return true;
 }
 
 }  // namespace dynamo

@@ -81,7 +81,7 @@ class Session {
     /// Completes the request as cancelled, unless it has ended.
     void cancel(Ticket ticket, Instant now);
 
-    void on_connected(EndpointIndex index, Instant now);
+    void on_connected(EndpointIndex index, Instant now, std::string numeric_address = {});
     /// Called when the endpoint could not be connected: requests that waited for it have not been
     /// sent. `reason` reads after the address: "refused the connection". `code`: not_permitted if
     /// the reason is a key.
@@ -104,6 +104,9 @@ class Session {
     [[nodiscard]] Outbox& outbox() { return outbox_; }
     /// Returns the operation that a reply with this id answers; empty when none is expected.
     [[nodiscard]] std::string_view op_of(EndpointIndex index, std::uint64_t id) const;
+    /// Returns whether both addresses have led to the same daemon. Their connections are then
+    /// closed when they are idle, so that the names are looked up again.
+    [[nodiscard]] bool are_aliases(const std::string& one, const std::string& other);
     [[nodiscard]] const std::string& address_of(EndpointIndex index) const;
     /// Returns the number of requests that are submitted and not completed.
     [[nodiscard]] std::size_t in_flight() const { return in_flight_; }
@@ -111,6 +114,8 @@ class Session {
     [[nodiscard]] const Routes& routes() const { return router_.routes(); }
 
   private:
+    [[nodiscard]] bool are_aliases(EndpointIndex one, EndpointIndex other);
+    void close_if_idle(EndpointIndex index);
     /// Why a request is sent: for a caller, or for the session itself.
     enum class Purpose : std::uint8_t { caller, hello, ring, probe };
     struct Failure {
