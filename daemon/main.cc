@@ -102,6 +102,8 @@ NodeOptions node_options(const Config& config, const NodeId& id, const Transport
     options.self.peer_address = complete(config.advertise_peer, transport.peer_address());
     options.name_given = config.name_given;
     options.seeds = config.seeds;
+    if (config.is_first_seed)
+        options.seeds.insert(options.seeds.begin(), options.self.peer_address);
     options.create_anyway = config.create_cluster;
     options.listen_before_founding = config.listen_before_creating;
     options.founding = config.founding;

@@ -9,6 +9,7 @@
 #include "cli/common/cluster/wait.h"
 #include "cli/common/io/interrupt.h"
 #include "cli/ring/estimate.h"
+#include "cli/ring/plan_notes.h"
 #include "libdynamo/text/words.h"
 
 namespace dynamo::cli {
@@ -49,6 +50,11 @@ Result<std::vector<ListedNode>> ask_listed(Admin& all) {
                         fmt::format("{} and {} belong to different clusters; start new daemons "
                                     "with --seeds and an empty data directory",
                                     member->address, address));
+        for (const ListedNode& other : listed)
+            if (other.hello.node.id == hello->node.id && other.address != address)
+                return fail(Code::busy,
+                            fmt::format("{} and {} both lead to {}; a name may be outdated",
+                                        other.address, address, hello->node.name));
         listed.push_back({address, std::move(*hello)});
     }
     std::ranges::sort(listed, is_named_before, [](const ListedNode& node) {
@@ -166,7 +172,7 @@ Result<std::optional<int>> RingApply::step(Admin& all) {
     if (!listed) return std::unexpected(listed.error());
     const auto member = std::ranges::find_if(*listed, is_member);
     if (member == listed->end()) {
-        if (const auto created = create(all, listed->front()); !created)
+        if (const auto created = create(all, *listed); !created)
             return std::unexpected(created.error());
         return std::nullopt;
     }
@@ -184,14 +190,23 @@ Result<std::optional<int>> RingApply::step(Admin& all) {
     return std::nullopt;
 }
 
-Result<void> RingApply::create(Admin& all, const ListedNode& first) {
-    if (const auto created = all.create_cluster_at(first.address); !created)
-        return fail(created.error().code,
-                    first.hello.node.name + " creates no cluster: " + created.error().message +
-                        (created.error().code == Code::refused ? "; list the members too" : ""));
-    has_changed_ = true;
-    common_.reporter().remark("the cluster is created at " + printable(first.hello.node.name));
-    return {};
+/// Only the daemons know which of them is the first seed.
+Result<void> RingApply::create(Admin& all, const std::vector<ListedNode>& listed) {
+    std::optional<Error> why;
+    for (const ListedNode& node : listed) {
+        const auto created = all.create_cluster_at(node.address);
+        if (created) {
+            has_changed_ = true;
+            common_.reporter().remark("the cluster is created at " +
+                                      printable(node.hello.node.name));
+            return {};
+        }
+        if (!why || (needs_operator(*why) && !needs_operator(created.error())))
+            why = Error{created.error().code,
+                        node.hello.node.name + " creates no cluster: " + created.error().message};
+    }
+    why->message += why->code == Code::refused ? "; list that node too" : "";
+    return std::unexpected(*why);
 }
 
 Result<void> RingApply::commit(Admin& admin, const std::string& member,
@@ -224,7 +239,9 @@ int RingApply::finish(Admin& all, const RingView& ring, const WantedChanges& wan
     if (!wanted.unlisted.empty())
         reporter.warn("not listed, but still in the ring: " + names_text(wanted.unlisted) +
                       "; see --remove-others");
-    const auto number = wait_until_at_rest(all, ring.number, timeout_);
+    for (const std::string& note : size_notes(ring)) reporter.warn(note);
+    // Progress shows only from time to time.
+    const auto number = wait_until_at_rest(all, ring.number, timeout_ + std::chrono::seconds(30));
     if (!number) return reporter.error(number.error(), {}, "see dyn-ring transfers");
     const nlohmann::ordered_json object = {{"schema", reporter.schema()},
                                            {"ring", *number},

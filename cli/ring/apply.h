@@ -1,6 +1,6 @@
 // dyn-ring apply: brings the ring to a list of daemons.
 //
-//     ask the daemons ──► no member: the first by name creates the cluster ──┐
+//     ask the daemons ──► no member: the first seed creates the cluster ─────┐
 //        ▲       └──► compare ──► stage what is missing, check, commit ──────┤
 //        │               └──► equal: wait for the data, and end              │
 //        └───────────────────────────────────────────────────────────────────┘
@@ -28,7 +28,7 @@ class RingApply {
     int run();
     /// Returns the exit code, or nothing after a step forward.
     [[nodiscard]] Result<std::optional<int>> step(Admin& all);
-    [[nodiscard]] Result<void> create(Admin& all, const ListedNode& first);
+    [[nodiscard]] Result<void> create(Admin& all, const std::vector<ListedNode>& listed);
     [[nodiscard]] Result<void> commit(Admin& admin, const std::string& member,
                                       const std::vector<WantedChange>& changes);
     [[nodiscard]] int finish(Admin& all, const RingView& ring, const WantedChanges& wanted) const;

@@ -55,11 +55,15 @@ class ListComparison {
         return {};
     }
 
-    Result<WantedChanges> finish() {
+    Result<WantedChanges> finish(const std::vector<ListedNode>& listed) {
         for (const MemberReport& member : cluster_.members) {
             if (taken_.contains(member.node.id)) continue;
             if (!allowed_.others)
                 wanted_.unlisted.push_back(member.node.name);
+            else if (std::ranges::count(listed, member.node.client_address, &ListedNode::address) >
+                     0)
+                return fail(Code::busy, fmt::format("another daemon answers at the address of {}",
+                                                    member.node.name));
             else if (member.answers())
                 wanted_.changes.push_back({"leave", member.node});
             else
@@ -104,7 +108,7 @@ Result<WantedChanges> wanted_changes(const ClusterHealth& cluster,
                                                          : comparison.take_member(node.hello);
         if (!taken) return std::unexpected(taken.error());
     }
-    return comparison.finish();
+    return comparison.finish(listed);
 }
 
 }  // namespace dynamo::cli

@@ -44,6 +44,7 @@ struct Config {
     std::vector<std::string> seeds;
     ClusterSettings founding;
     bool cluster_given = false;
+    bool is_first_seed = false;   ///< its own address, which `seeds` lacks, came first
     bool create_cluster = false;  ///< even if members look for another node here
     /// How long a new node without seeds first listens for such members.
     Duration listen_before_creating{};

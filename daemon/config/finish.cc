@@ -224,6 +224,8 @@ Result<Config> finish(PartialConfig draft, const Environment& environment) {
     if (const auto done = check_keys(config); !done) return std::unexpected(done.error());
     if (const auto done = finish_addresses(draft); !done) return std::unexpected(done.error());
     // The list of seeds is often the same for all nodes.
+    config.is_first_seed =
+        !config.seeds.empty() && config.seeds.front() == to_string(config.advertise_peer);
     std::erase(config.seeds, to_string(config.advertise_peer));
     if (!config.create_cluster && !is_loopback(config.listen_peer.host))
         config.listen_before_creating = longest_look;

@@ -49,7 +49,7 @@ dynamo_cluster_tests(access_test.py ClusterWithKeys ClusterThatGetsKeys NodesWit
                      RevokedNodes)
 dynamo_cluster_tests(arguments_test.py Lists Arguments Waits)
 dynamo_cluster_tests(alerts_test.py Alerts)
-dynamo_cluster_tests(apply_test.py Apply OnlySeed)
+dynamo_cluster_tests(apply_test.py Apply Aliases OnlySeed)
 dynamo_cluster_tests(modes_test.py Modes DryRuns)
 dynamo_cluster_tests(orders_test.py Orders)
 dynamo_cluster_tests(pipes_test.py Pipes Tables)

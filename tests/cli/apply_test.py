@@ -47,6 +47,8 @@ class Apply(Daemons):
         daemons = [self.start(number) for number in range(4)]
         self.says(1, "not ready", "dyn-ring", "probe")
         self.says(4, self.address(5), *self.apply(0, 1, 5), "--wait-for=200ms")
+        self.says(6, "only its first seed", *self.apply(1, 2, 3))
+        self.says(4, "both lead to n0", *self.apply(0, 1), f"localhost:{self.base}", "--wait-for=200ms")
         with subprocess.Popen(self.apply(0, 1, 2), env=self.tools.environment, stderr=subprocess.PIPE) as killed:
             self.assertTrue(any(b"created" in line for line in killed.stderr))
             killed.kill()
@@ -91,6 +93,20 @@ class Apply(Daemons):
             self.tools.ok("dyn-ring", "replication", option)
             for name in ("human", "json", "tsv"):
                 self.says(0, note, "dyn-ring", "plan", "-q", "--format", name)
+
+
+class Aliases(Daemons):
+    def test_one_daemon_under_two_names_is_no_quorum(self):
+        daemons = [self.start(0), self.start(1, "--advertise", f"localhost:{self.base}"), self.start(2)]
+        self.tools.ok(*self.apply(0, 1, 2))
+        self.tools.ok("dyn-put", "k", "v", "-w3", "--timeout=20s")
+        self.says(0, "k", "dyn-keys", "--timeout=20s")
+        for daemon in daemons[1:]:
+            daemon.kill()
+        self.says(4, "1 of its 3 owners", "dyn-keys")
+        self.says(4, "1 of its 3 owners", "dyn-keys", "--sorted")
+        read = self.tools.ok("dyn-get", "--batch", "-", "--in-flight=20", "--timeout=200ms", stdin=b"k\n" * 300, code=7)
+        self.assertNotIn(b'"value"', read)
 
 
 class OnlySeed(Daemons):

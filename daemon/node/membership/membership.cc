@@ -92,7 +92,7 @@ Result<wire::CreateReply> Membership::create_on_request() {
     if (!ring_) {
         if (identity_.is_looked_for()) return fail(Code::refused, waits_for());
         if (is_listening()) return fail(Code::busy, waits_for());
-        if (const auto all = seeds_.check_all_wait(); !all) return std::unexpected(all.error());
+        if (const auto all = seeds_.check_may_create(); !all) return std::unexpected(all.error());
         create();
     }
     return wire::CreateReply{{ring_->head().number}};

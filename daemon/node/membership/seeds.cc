@@ -65,11 +65,15 @@ std::string Seeds::silent_text(const Seed& seed) const {
                   "for peers (default 7101)");
 }
 
-Result<void> Seeds::check_all_wait() const {
+Result<void> Seeds::check_may_create() const {
     if (const auto seed = std::ranges::find_if(seeds_, &Seed::is_member); seed != seeds_.end())
         return fail(Code::refused, "its seed " + seed->address + " belongs to a cluster");
     if (const auto seed = std::ranges::find_if_not(seeds_, &Seed::answers); seed != seeds_.end())
         return fail(Code::busy, silent_text(*seed));
+    // Answers are a moment old, so two nodes could each find that the other one waits.
+    if (!seeds_.empty() && seeds_.front().address == with_port(runtime_.options.seeds.front()))
+        return fail(Code::refused,
+                    "only its first seed, " + seeds_.front().address + ", may do that");
     return {};
 }
 

@@ -32,8 +32,9 @@ class Seeds {
     void forget(const wire::Ping& question);
     /// Returns what a node that has not joined waits for, and what to do about it.
     [[nodiscard]] std::string waits_for() const;
-    /// Returns refused if a seed belongs to a cluster, and busy while one may.
-    [[nodiscard]] Result<void> check_all_wait() const;
+    /// Returns refused if a seed belongs to a cluster or this node is not the first seed, and busy
+    /// while a seed is silent.
+    [[nodiscard]] Result<void> check_may_create() const;
 
   private:
     struct Seed {

@@ -340,9 +340,9 @@ class Admin {
     /// Returns its shares of all jobs that it knows, the latest first.
     [[nodiscard]] Result<std::vector<JobShare>> jobs_at(const std::string& address);
 
-    /// Makes a waiting daemon create a cluster; a member keeps its own. Returns refused if the
-    /// daemon knows of a cluster, and busy until all its seeds have answered it. Callers that run
-    /// at the same time must ask the same daemon.
+    /// Makes a waiting daemon create a cluster; a member keeps its own. Returns busy until all its
+    /// seeds have answered it, and refused if it knows of a cluster or is not the first of its
+    /// seeds.
     [[nodiscard]] Result<void> create_cluster_at(const std::string& address);
 
     /// Properties that a join sets instead of the ones that the node reports.
