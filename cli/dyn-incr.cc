@@ -15,7 +15,6 @@
 #include "cli/common/kv/pair_line.h"
 #include "cli/common/kv/ttl.h"
 #include "cli/common/lists/json_item.h"
-#include "cli/common/lists/printed_lists.h"
 #include "cli/common/tool/options.h"
 #include "cli/common/tool/spec.h"
 #include "dynamo/admin.h"
@@ -37,7 +36,7 @@ Result<std::int64_t> amount_of(const Line& line, const nlohmann::json& object) {
     if (object.size() > 1 + object.count("ttl") && !object.contains("partition")) {
         return fail(Code::bad_request, "the item has no \"value\" with the amount");
     }
-    return whole_number(line.value && !is_listing_tail(*line.value) ? *line.value : "1");
+    return whole_number(line.value.value_or("1"));
 }
 
 Result<Addition> addition_of(const Line& line) {

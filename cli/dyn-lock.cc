@@ -217,12 +217,12 @@ int LockTool::run() {
 Result<void> LockTool::check_nesting(Client& client) const {
     const char* const outer = std::getenv("DYN_LOCKS");
     const char* const innermost = std::getenv("DYN_LOCK_NAME");
-    if (wait_ || outer == nullptr || !std::string_view(outer).contains(" " + name_ + "=")) {
+    if (wait_ || outer == nullptr) {
         return {};
     }
     const auto state = ask_lock(client, name_, &ClusterLock::read);
     if (!state || !state->holder ||
-        !std::string_view(outer).contains(fmt::format(" {}={} ", name_, state->token))) {
+        !std::string_view(outer).contains(" " + lock_word(name_, state->token))) {
         return {};
     }
     // A job may queue its successor in the background.

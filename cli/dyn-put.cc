@@ -118,6 +118,7 @@ class PutTool {
     std::vector<Operand> operands_;
     bool create_ = false;
     bool blind_ = false;
+    bool has_warned_of_blind_ = false;
     bool overwrite_ = false;
     bool last_wins_ = false;
     bool allow_empty_ = false;
@@ -330,12 +331,15 @@ bool PutTool::is_foreign(const ContextToken& context) {
 PutOptions PutTool::options_for(const Item& item) {
     PutOptions options = put_options();
     options.ttl = item.ttl.value_or(options.ttl);
-    if (last_wins_ || overwrite_ || create_ || blind_) {
+    if (last_wins_ || overwrite_) {
         return options;
     }
     if (item.context && is_foreign(*item.context)) {
         ++foreign_;
     } else if (item.context) {
+        if (blind_ && !std::exchange(has_warned_of_blind_, true)) {
+            common_.reporter().warn("--blind has no effect on items with a context");
+        }
         options.mode = PutMode::context;
         options.context = *item.context;
     }

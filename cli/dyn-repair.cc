@@ -262,7 +262,7 @@ Result<void> RepairTool::repair_list(KeyRun& run, const RingView& ring) {
         return std::unexpected(reader.error());
     }
     std::vector<std::string> keys;
-    ListAudit audit;
+    ListAudit audit(common_.nul());
     while (!reader->at_end() && !interrupted()) {
         const auto line = reader->next();
         if (!line) {

@@ -1,4 +1,4 @@
-// Counts what CSV and TSV have no column for, and an import would therefore lack.
+// Counts what CSV, TSV and plain files have no place for, and an import would therefore lack.
 //
 // Threads: value type
 #pragma once
@@ -18,11 +18,11 @@ class DroppedFields {
 
     void warn(const Reporter& reporter) const {
         if (ttls_ > 0)
-            reporter.warn("this format drops the TTL of " + count_text(ttls_, "value") +
-                          "; --format ndjson keeps it");
+            reporter.warn("this export drops the TTL of " + count_text(ttls_, "value") +
+                          "; one as JSON lines keeps it");
         if (counters_ > 0)
-            reporter.remark("this format shows " + count_text(counters_, "counter") +
-                            " as plain text; --format ndjson marks counters");
+            reporter.remark("this export shows " + count_text(counters_, "counter") +
+                            " as plain text; one as JSON lines marks counters");
     }
 
   private:

@@ -11,6 +11,7 @@
 #include "cli/common/io/interrupt.h"
 #include "cli/common/io/progress.h"
 #include "cli/get/directory_writer.h"
+#include "cli/get/dropped_fields.h"
 #include "libdynamo/text/rule_commands.h"
 
 namespace dynamo::cli {
@@ -31,6 +32,7 @@ class Copy {
     const CommonOptions& common_;
     const ToDirectory& wanted_;
     DirectoryWriter files_;
+    DroppedFields dropped_;
     Progress progress_{"files"};
     std::uint64_t written_ = 0;
     std::uint64_t unchanged_ = 0;
@@ -55,6 +57,7 @@ Result<void> Copy::write(const std::string& key, const Result<Got>& got) {
     if (!changed) {
         return std::unexpected(changed.error());
     }
+    dropped_.count(*got);
     ++(*changed ? written_ : unchanged_);
     return {};
 }
@@ -133,6 +136,7 @@ int Copy::run() {
     if (const auto synced = files_.sync(); !synced) {
         return reporter.error(synced.error());
     }
+    dropped_.warn(reporter);
     return pages.conclude(reporter, summarise());
 }
 

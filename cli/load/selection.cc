@@ -35,7 +35,7 @@ Result<void> Selection::read_keys(const CommonOptions& common, const std::string
         return std::unexpected(reader.error());
     }
     keys_.emplace();
-    ListAudit audit;
+    ListAudit audit(common.nul());
     while (!reader->at_end() && !interrupted()) {
         const auto line = reader->next();
         if (!line) {

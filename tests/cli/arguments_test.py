@@ -155,7 +155,7 @@ class Arguments(Tools):
                       ["dyn-del", "--prefix", "k", "--yes"]):
             done = self.tool(*words, "-0", stdin="not for the tool")
             self.assertEqual(done.returncode, 2, words)
-            self.assertIn(b"-0 is for lists", done.stderr)
+            self.assertIn(b"-0 goes with --batch", done.stderr)
 
 
 class Waits(Tools):

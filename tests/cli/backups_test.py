@@ -98,7 +98,7 @@ class Folders(BackupTools):
         self.addCleanup(os.close, folder)
         fcntl.flock(folder, fcntl.LOCK_EX)
         self.assertIn("another dyn-dump", self.says(6, "dyn-dump", "--into", "locked"))
-        self.assertIn("go with --into", self.says(2, "dyn-dump", "-o", "x", "--keep", "1"))
+        self.assertIn("goes with --into", self.says(2, "dyn-dump", "-o", "x", "--keep", "1"))
 
 
 class SecondLoads(BackupTools):

@@ -116,7 +116,7 @@ class Formats(Tools):
         self.assertEqual(tools - named - {"dyn-http"}, set(own))  # which prints no data
         for tool, verb in own.items():
             usage = self.ok(tool, "--help").decode()
-            formats = re.search(r"--format FORMAT +[^:]*: ([a-z, \n]+)", usage).group(1)
+            formats = re.search(r"--format FORMAT +[^:]*:\s([a-z, \n]+)", usage).group(1)
             taken = [word.strip() for word in formats.split(",")]
             for form in FORMATS:
                 if form not in taken:

@@ -67,7 +67,7 @@ class Pipes(Values):
                     read("dyn-load dump --restore deleted --keys-from")
                     self.assertEqual(self.stored(), VALUES | {"bystander": "stays"})
                     read("dyn-repair run --keys-from")
-                if writer.startswith(("dyn-keys --format", "dyn-del")):
+                if writer.startswith(("dyn-keys --format", "dyn-del")) and "tsv" not in writer:
                     read("dyn-del --batch")
                     read("dyn-incr --batch")
                     self.assertEqual(self.stored(), dict.fromkeys(VALUES, "1") | {"bystander": "stays"})
@@ -95,7 +95,13 @@ class Pipes(Values):
         self.fill({"a\tb": "1", "a": "2"})
         self.ok("dyn-del", "--batch", "-", stdin="a\tb\n")
         self.says(2, "--key-column 1", "dyn-del --batch -", "a\t2\n")
+        self.ok("dyn-del", "--batch", "-", stdin='b\na\t1\t0\t7\na\t"x\n')
+        self.ok("dyn-del", "--batch", "-", "-0", stdin="a\t2\0")
+        for rows in ("a\t1\t0\t7\nb\n", "12\tbig\na\t2\n", "a\tkey\ttoken\tvalue\n", "b\na\tx\n"):
+            self.says(2, "--key-column", "dyn-del --batch - --format tsv", rows)
         self.assertEqual(self.stored(), {"a": "2"})
+        self.ok("dyn-del", "--batch", "-", "--format=tsv", stdin=self.ok("dyn-get", "a", "--format=tsv"))
+        self.assertEqual(self.stored(), {})
 
     def test_what_is_left_out_is_named_despite_quiet(self):
         self.says(0, "expires", "dyn-put -q --format json --batch -", '{"key":"t","value":"v","ttl":900,"expires":1}')
@@ -106,6 +112,7 @@ class Pipes(Values):
 
     def test_the_habits_of_the_shell(self):
         self.assertEqual(self.ok("dyn", "incr", "n", "-12"), b"-12\n")
+        self.exits(2, "dyn-incr", "-1")
         self.assertEqual(self.ok("dyn", "get", "n"), b"-12")
         self.assertEqual(self.ok("script", "-qec", "dyn get n", "/dev/null"), b"-12\r\n")
         self.assertEqual(self.ok("dyn", "help", "bench", "run"), self.ok("dyn-bench", "run", "--help"))
@@ -121,6 +128,11 @@ class Tables(Values):
                 self.setUp()
                 self.ok("dyn-put", "--batch", "-", *options.split(), stdin=text)
                 self.assertEqual(self.stored(), {"Jörg": "Sales, north", "Bob": "Support"})
+
+    def test_optional_columns_and_a_key_like_a_byte_order_mark(self):
+        self.ok("dyn-put", "--batch", "-", "--key-column=2", "--value-column=1", stdin="1\ta\n2\t\ufeffa\tnote\n")
+        self.ok("dyn-del", "--batch", "-", stdin=self.ok("dyn-keys", "--prefix=\ufeff", "--format=csv"))
+        self.assertEqual(self.stored(), {"a": "1"})
 
     def test_the_whole_row(self):
         self.says(0, "not unique", "dyn-put -q --batch - --key-column 1 --row-json", self.STAFF + "Bob,Desk\n")

@@ -24,7 +24,7 @@ class Scripts(Tools):
         pairs = "quiet:1\tone\nquiet:2\ttwo\n"
         for words, stdin in ((["dyn-put", "--batch", "-", "--format", "tsv"], pairs),
                              (["dyn-get", "--batch", "-", "--format", "json"], "quiet:1\n"),
-                             (["dyn-keys", "--limit", "1"], ""), (["dyn-dump", "-o", "q.dump"], ""),
+                             (["dyn-dump", "-o", "q.dump"], ""),
                              (["dyn-load", "q.dump"], ""), (["dyn-repair", "run"], ""),
                              (["dyn-merkle-diff", "n1", "n2"], ""), (["dyn-get", "nothing"], ""),
                              (["dyn-del", "--yes", "--prefix", "quiet:"], "")):
@@ -78,7 +78,9 @@ class Scripts(Tools):
         self.assertEqual(self.ok("dyn-keys", "--prefix", "named:"), b"named:a,b\n")
 
     def test_a_bad_row_stores_nothing_else_wrongly(self):
-        done = self.tool("dyn-put", "--batch", "-", "--format", "csv", stdin="bad:1,a,b\nbad:2,c\n")
+        # A wide first row is that of another table.
+        self.exits(2, "dyn-put", "--batch", "-", "--format", "csv", stdin="bad:1,a,b\nbad:5,c\n")
+        done = self.tool("dyn-put", "--batch", "-", "--format", "csv", stdin="bad:2,c\nbad:1,a,b\n")
         self.assertEqual(done.returncode, 7)
         self.assertIn("3 cells instead of 2", json.loads(done.stdout)["error"]["message"])
         self.assertEqual(self.ok("dyn-keys", "--prefix", "bad:"), b"bad:2\n")

@@ -59,7 +59,7 @@ class Verdicts(unittest.TestCase):
         self.cluster.ok("dyn-ring", "prefix", "one/", "--consistent", "--timeout", "20s")
         self.keys = {}
         # The last key of each partition, which is the last to move.
-        for prefix in ("read/", "write/", "one/"):
+        for prefix in ("write/", "one/", *(f"read{up}/" for up in range(1, 6))):
             places = self.lines("dyn-ring", "where", *(f"{prefix}{n}" for n in range(1000)))
             places.sort(key=lambda place: place["position"])
             self.keys[prefix] = list({place["partition"]: place["key"] for place in places}.values())
@@ -84,6 +84,7 @@ class Verdicts(unittest.TestCase):
                 self.cluster.ok("dyn-ring", "throttle", "pause")
             self.cluster.ok("dyn-ring", *step.split(), "--timeout", "20s")
         while up:
+            self.fresh = f"read{len(up)}/"  # a read repairs the copy of a new owner
             eventually(self.agrees, lambda: f"{name} with {up}: {self.found}", 40, 0.5)
             self.cluster.ok("dyn-cluster", "kill", up.pop())
 
@@ -94,7 +95,7 @@ class Verdicts(unittest.TestCase):
             return PARTITIONS - sum("value" in item for item in items)
 
         items = "\n".join(json.dumps({"key": key, "value": "v"}) for key in self.keys["write/"])
-        return unread("read/"), len(self.lines("dyn-put", "--batch", "-", stdin=items)), unread("one/")
+        return unread(self.fresh), len(self.lines("dyn-put", "--batch", "-", stdin=items)), unread("one/")
 
     def moving_in_each_view(self, check):
         texts = [" ".join(check["reasons"])]

@@ -90,12 +90,11 @@ class Installed(unittest.TestCase):
         return staged
 
     def test_completions_are_where_shells_look(self):
-        tools = sorted(tool.name for tool in (self.prefix / "bin").iterdir()
-                       if tool.name != "dyn")  # the program that the tools are links to
+        tools = sorted(tool.name for tool in (self.prefix / "bin").iterdir())
         share = self.prefix / "share"
         self.assertEqual(sorted(os.listdir(share / "bash-completion/completions")), tools)
         self.assertEqual(sorted(os.listdir(share / "fish/vendor_completions.d")),
-                         [f"{tool}.fish" for tool in tools])
+                         sorted(f"{tool}.fish" for tool in tools))
         places = {"/usr": "/usr/share/zsh/vendor-completions",
                   "/usr/local": "/usr/local/share/zsh/site-functions"}
         for prefix, place in places.items():

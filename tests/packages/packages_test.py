@@ -124,6 +124,8 @@ class Packages(unittest.TestCase):
         shown = re.sub(r"^#(?=[a-z-]+ = )", "", sample, flags=re.M)
         self.assertGreater(shown.count("\n"), sample.count("\n#") / 2)
         (self.root / "run/shown.conf").write_text(shown)
+        self.inside("sh", "-c", 'cd /etc/dynamo; echo "peer $(dyn-keygen cluster.key)" >access')
+        self.addCleanup(self.inside, "rm", "/etc/dynamo/cluster.key", "/etc/dynamo/access")
         for file in (f"/{CONFIGURATION}", "/run/shown.conf"):
             self.inside("dynamod", "--config", file, "--check-config")
 

@@ -75,7 +75,7 @@ struct OperandText {
     std::function<Candidates()> complete = {};  ///< for the other words
     /// The command works differently without the last operand, so a `--` at the end is not ignored.
     bool last_is_optional = false;
-    /// A negative number is an operand, and no option.
+    /// A negative number after the first operand is one too, and no option.
     bool takes_numbers = false;
 };
 

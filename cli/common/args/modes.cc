@@ -46,13 +46,16 @@ Result<void> Modes::check(const std::set<std::string>& given,
                         : fmt::format("{} has no effect with {}", option, *mode));
                 continue;
             }
-            if (!rule.counts_inside)
-                return fail(Code::bad_request,
-                            fmt::format("{} does not go with {}", option, *mode));
-            return fail(
-                Code::bad_request,
-                fmt::format("{} goes with {}{}", option, rule.modes_text(),
-                            option == "-0" ? "; if it is not an option, write -- before it" : ""));
+            const bool is_list_format =
+                option == "--format csv" || (option == "--format tsv" && rule.counts_inside);
+            return fail(Code::bad_request,
+                        fmt::format("{} {}{}", option,
+                                    rule.counts_inside ? "goes with " + rule.modes_text()
+                                                       : "does not go with " + *mode,
+                                    is_list_format ? "; here write human, json or ndjson"
+                                    : option == "-0" && rule.counts_inside
+                                        ? "; if it is not an option, write -- before it"
+                                        : ""));
         }
     }
     return {};

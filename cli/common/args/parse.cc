@@ -89,7 +89,7 @@ class Resolver {
   private:
     [[nodiscard]] bool is_number(const std::string& word) const {
         const auto& operand = out_.command->operand_text();
-        return operand && operand->takes_numbers && word != "-0" &&
+        return has_operand_ && operand->takes_numbers && word != "-0" &&
                word.find_first_not_of("0123456789.,", 1) == std::string::npos;
     }
 
@@ -150,6 +150,7 @@ class Resolver {
                 return fail(Code::bad_request, fmt::format("one word too many: '{}'", word));
             }
             out_.words.push_back(plain_mark + word);
+            has_operand_ = true;
             return {};
         }
         App* verb = out_.command->find_verb(word);
@@ -195,6 +196,7 @@ class Resolver {
     const std::vector<std::string>& words_;
     std::size_t next_ = 0;
     bool literal_ = false;
+    bool has_operand_ = false;
     Resolved out_;
 };
 

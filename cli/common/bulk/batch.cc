@@ -8,7 +8,6 @@
 
 #include "cli/common/io/interrupt.h"
 #include "cli/common/io/terminal.h"
-#include "cli/common/kv/key_list.h"
 #include "cli/common/lists/printed_lists.h"
 
 namespace dynamo::cli {
@@ -94,8 +93,9 @@ Result<void> Batch::audit(const LineReader& reader) const {
 void Batch::begin(Client& client, Line& line, const Start& start) {
     if (settings_.list == ListKind::keys && common_.nul() && common_.format() == Format::tsv) {
         line.text.resize(without_listing_tail(line.text).size());
-        if (list_format().is_tsv) {
-            line = as_pair(common_, std::move(line));
+        if (line.text.contains('\t')) {
+            line.wrong = Error{Code::bad_request,
+                               "with -0 a TAB may be in a key or end it; use --format json"};
         }
     }
     audit_.note(line);

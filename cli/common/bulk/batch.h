@@ -83,7 +83,7 @@ class Batch {
     const CommonOptions& common_;
     Settings settings_;
     Requests<Outcome> requests_;
-    ListAudit audit_;
+    ListAudit audit_{common_.nul()};
     Progress progress_{"keys"};
     std::uint64_t done_ = 0;
     std::uint64_t failed_ = 0;

@@ -187,7 +187,12 @@ std::optional<ClusterHealth::Progress> ClusterHealth::progress(std::int64_t now_
     const unsigned total = std::max(left, ring.history.back().moves);
     Progress made{total - left, total, {}};
     const std::int64_t elapsed_ms = now_ms - ring.history.back().wall_ms;
-    if (made.done > 0 && left > 0 && elapsed_ms > 0 && word() == "changing") {
+    const bool goes_on = std::ranges::all_of(members, [](const MemberReport& member) {
+        constexpr std::uint64_t paused = 1024;
+        return member.answers() && !member.status->writes_refused &&
+               (member.work.held_at == 0 || member.work.held_at > paused);
+    });
+    if (made.done > 0 && left > 0 && elapsed_ms > 0 && goes_on) {
         made.left_ms = elapsed_ms * left / made.done;
     }
     return total > 0 ? std::optional(made) : std::nullopt;

@@ -172,11 +172,8 @@ void Guard::become(std::uint64_t token) const {
     }
     if (!command_.lock.empty()) {
         const char* const outer = std::getenv("DYN_LOCKS");
-        ::setenv("DYN_LOCKS",
-                 fmt::format("{}{}={} ", outer != nullptr && *outer != '\0' ? outer : " ",
-                             command_.lock, token)
-                     .c_str(),
-                 1);
+        const std::string held = outer != nullptr && *outer != '\0' ? outer : " ";
+        ::setenv("DYN_LOCKS", (held + lock_word(command_.lock, token)).c_str(), 1);
         ::setenv("DYN_LOCK_NAME", command_.lock.c_str(), 1);
         ::setenv("DYN_LOCK_TOKEN", std::to_string(token).c_str(), 1);
     }
@@ -214,6 +211,15 @@ void Guard::reap() {
 }
 
 }  // namespace
+
+std::string lock_word(const std::string& name, std::uint64_t token) {
+    std::string word;
+    for (const char byte : name) {
+        word += std::string_view(" =%").contains(byte) ? fmt::format("%{:02X}", byte)
+                                                       : std::string(1, byte);
+    }
+    return fmt::format("{}={} ", word, token);
+}
 
 void guard(int socket, const GuardedCommand& command) { Guard(socket, command).run(); }
 

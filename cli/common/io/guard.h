@@ -43,6 +43,9 @@ struct GuardedCommand {
     int output = -1;
 };
 
+/// Returns "NAME=TOKEN ", a word of $DYN_LOCKS.
+[[nodiscard]] std::string lock_word(const std::string& name, std::uint64_t token);
+
 /// Waits for orders on the socket, and ends with the process.
 [[noreturn]] void guard(int socket, const GuardedCommand& command);
 

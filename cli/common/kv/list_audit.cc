@@ -14,7 +14,7 @@ void ListAudit::note(const Line& line) {
     ends_in_separator_ = text.ends_with('\0') || (lines_ == 1 && text.ends_with('\n'));
     all_look_like_rows_ =
         all_look_like_rows_ && ((line.value && !line.is_row) || text.contains("  ") ||
-                                text.contains(',') || text.contains(';'));
+                                text.find_first_of(",;\t") != std::string_view::npos);
 }
 
 void ListAudit::note_key(const std::string& key) {

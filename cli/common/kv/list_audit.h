@@ -17,6 +17,9 @@ namespace dynamo::cli {
 
 class ListAudit {
   public:
+    /// `is_exact`: the items end in NUL, so a TAB is no surprise.
+    explicit ListAudit(bool is_exact) : all_have_tab_(!is_exact) {}
+
     void note(const Line& line);
     /// For a table whose keys should be distinct.
     void note_key(const std::string& key);
@@ -31,7 +34,7 @@ class ListAudit {
   private:
     std::uint64_t lines_ = 0;
     std::string first_;
-    bool all_have_tab_ = true;
+    bool all_have_tab_;
     bool ends_in_separator_ = false;  ///< the last item ends in that of the other kind of list
     bool all_look_like_rows_ = true;
     std::set<std::string> unknown_fields_;

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "cli/common/lists/line.h"
+
 namespace dynamo::cli {
 namespace {
 
@@ -32,7 +34,8 @@ std::string csv_line(const std::vector<std::string_view>& cells) {
         const bool guarded =
             (begins_formula(text) && !is_negative_number(text)) || looks_guarded(text);
         const bool quoted = text.find_first_of(",;\t\"\r\n") != std::string_view::npos ||
-                            text.starts_with(' ') || text.ends_with(' ');
+                            text.starts_with(' ') || text.ends_with(' ') ||
+                            text.starts_with(byte_order_mark);
         line += quoted ? "\"" : "";
         line += guarded ? "'" : "";
         for (const char byte : text) {

@@ -136,7 +136,8 @@ Line CsvFinder::item_of(CsvRow& row) {
             remove_csv_guard(cell);
         }
     }
-    if (cells.size() > layout_.width()) {
+    // Without titles, the last columns of a TSV file may be optional.
+    if (cells.size() > layout_.width() && !(is_tsv && titles_.empty() && layout_.has_named_key())) {
         line.wrong =
             Error{Code::bad_request,
                   fmt::format("the line has {} cells instead of {}; write double quotes "

@@ -214,6 +214,10 @@ std::string LineReader::remark() const {
         return csv->remark();
     }
     const auto* text = std::get_if<TextFinder>(&finder_);
+    if (text && text->has_listing_as_values()) {
+        return "the values look like the columns of dyn-keys; dyn-get --prefix prints keys with "
+               "values";
+    }
     return text && text->had_header()
                ? "the first line, 'key TAB value', was taken for a header and left out; write it "
                  "as "

@@ -18,7 +18,7 @@ std::optional<bool> has_printed_titles(std::string_view text, bool is_last) {
 bool is_listing_tail(std::string_view cells) {
     return cells.find_first_not_of("0123456789\t") == std::string_view::npos &&
            std::ranges::count(cells, '\t') == 2 &&
-           (cells.contains("\t0\t") || cells.contains("\t1\t"));
+           (cells == "\t\t" || cells.contains("\t0\t") || cells.contains("\t1\t"));
 }
 
 std::string_view without_listing_tail(std::string_view line) {

@@ -69,6 +69,9 @@ bool TableLayout::has_titles(const Cells& row) const {
 }
 
 std::unexpected<Error> TableLayout::misfit(const std::string& what, const Cells& row) const {
+    if (row.front().starts_with('#') && filled_width(row) == 1)
+        return fail(Code::bad_request,
+                    what + ", and looks like a comment; remove such lines with grep -v '^#'");
     constexpr std::size_t max_shown = 80;
     Cells shown;
     for (std::size_t at = 0; at < std::min(filled_width(row), max_shown); ++at)
@@ -90,9 +93,10 @@ Result<bool> TableLayout::begin_with(const Cells& row) {
         return is_header;
     }
 
-    const auto column = [&row](const std::string& name) {
+    const auto column = [&](const std::string& name) {
+        const auto titled = column_titled(row, name);
         const auto numbered = column_numbered(row, name);
-        return numbered ? numbered : column_titled(row, name);
+        return !numbered || (is_header && titled) ? titled : numbered;
     };
     const auto key = column(key_name());
     const bool may_have_value = needs_value() || (kind_ == ListKind::amounts && is_header);

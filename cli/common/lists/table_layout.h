@@ -29,6 +29,7 @@ class TableLayout {
     [[nodiscard]] Result<void> take(Cells& row, Line& line) const;
 
     [[nodiscard]] bool is_named() const { return wanted_.are_given(); }
+    [[nodiscard]] bool has_named_key() const { return !wanted_.key.empty(); }
     /// Returns how many cells a row may have.
     [[nodiscard]] std::size_t width() const { return width_; }
     [[nodiscard]] Cells unused_titles() const;

@@ -100,6 +100,23 @@ bool TextFinder::is_exact(Ending of_line) const {
     return usual == Ending::lf || usual == Ending::none;
 }
 
+bool TextFinder::is_ambiguous_row(std::string_view line) {
+    const auto tab = line.find('\t');
+    const bool has_tail = without_listing_tail(line) != line;
+    is_listing_ = items_ == 0 ? has_tail : is_listing_;
+    all_have_tabs_ = all_have_tabs_ && tab != std::string_view::npos;
+    if (is_listing_) {
+        return !has_tail;
+    }
+    if (!pairs_ || tab == std::string_view::npos) {
+        return all_have_tabs_ && opens_quoted_cell(line);
+    }
+    // Rows of dyn-keys --largest begin with a size, and those of dyn-watch have more cells.
+    const std::string_view value = without_empty_cells(line.substr(tab + 1));
+    const bool is_pair = all_have_tabs_ && (value.starts_with('"') || !value.contains('\t'));
+    return !is_pair || (items_ == 0 && line.find_first_not_of("0123456789") == tab);
+}
+
 std::optional<TextFinder::Item> TextFinder::item_at(std::string_view here, bool last) {
     if (here.front() == '"' && !skipping_) {
         return quoted_key(here, last);
@@ -118,19 +135,18 @@ std::optional<TextFinder::Item> TextFinder::item_at(std::string_view here, bool 
     }
     const std::string_view line = here.substr(0, end->at);
     const auto tab = pairs_ ? line.find('\t') : std::string_view::npos;
-    const bool has_quoted_value =
-        tab != std::string_view::npos && line.substr(tab + 1).starts_with('"');
-    if (!keeps_values_ && !has_quoted_value && !skipping_ && opens_quoted_cell(line)) {
-        return refuse(
-            "is a row with a value of several lines, and no key; name the column of the keys with "
-            "--key-column");
+    all_are_listed_ = all_are_listed_ && without_listing_tail(line) != line;
+    if (kind_ == ListKind::keys && !skipping_ && !is_blank(line) && is_ambiguous_row(line)) {
+        return refuse(fmt::format(
+            "may be a row of a table; name the column of the keys with --key-column; {}",
+            exact_ways));
     }
-    Item item{{.text = std::string(pairs_ ? line.substr(0, tab) : without_listing_tail(line))},
+    Item item{{.text = std::string(is_listing_ ? without_listing_tail(line) : line.substr(0, tab))},
               *end};
     if (tab == std::string_view::npos || skipping_) {
         return item;
     }
-    if (has_quoted_value) {
+    if (line.substr(tab + 1).starts_with('"')) {
         return quoted_value(here, tab + 1, last, std::move(item));
     }
     item.line.value = without_empty_cells(line.substr(tab + 1));

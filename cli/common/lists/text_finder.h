@@ -25,9 +25,7 @@ class TextFinder {
   public:
     /// `has_cells`: a TAB ends the key, also in a list of keys.
     TextFinder(ListKind kind, bool has_cells, std::size_t longest)
-        : pairs_(has_cells || kind != ListKind::keys),
-          keeps_values_(kind == ListKind::pairs),
-          longest_(longest) {}
+        : pairs_(has_cells || kind != ListKind::keys), kind_(kind), longest_(longest) {}
 
     /// Returns the next item of `here`, which begins where `taken` of the last call ended. None:
     /// more text is needed or there is a failure, or, if `last` is true, nothing is left.
@@ -37,6 +35,10 @@ class TextFinder {
     [[nodiscard]] bool is_in_quotes() const { return in_quotes_; }
     /// Whether these two cells are a header.
     [[nodiscard]] static bool is_header(std::string_view key, std::string_view value);
+    /// Whether all values look like the columns of dyn-keys --format tsv.
+    [[nodiscard]] bool has_listing_as_values() const {
+        return kind_ != ListKind::keys && items_ > 0 && all_are_listed_ && had_value_;
+    }
     /// Whether the first line was a header.
     [[nodiscard]] bool had_header() const { return had_header_; }
 
@@ -63,6 +65,8 @@ class TextFinder {
     [[nodiscard]] bool is_exact(Ending of_line) const;
     /// The closing quote has not arrived yet.
     [[nodiscard]] std::optional<Item> unclosed(std::string_view here, bool last);
+    /// Returns whether the line is a row in which the key may be another cell than it would seem.
+    [[nodiscard]] bool is_ambiguous_row(std::string_view line);
     [[nodiscard]] bool agrees(const Item& item);
     /// Returns why titles of columns show that this is another kind of list; usually empty.
     [[nodiscard]] std::string wrong_titles(const Line& line) const;
@@ -73,7 +77,7 @@ class TextFinder {
     std::optional<Item> refuse(const std::string& what);
 
     bool pairs_;
-    bool keeps_values_;
+    ListKind kind_;
     std::size_t longest_;
     std::uint64_t line_ = 1;  ///< line of the next byte
     std::uint64_t items_ = 0;
@@ -81,6 +85,9 @@ class TextFinder {
     std::size_t scanned_ = 0;       ///< bytes of the next item that contain no line end
     bool skipping_ = false;         ///< skipping the rest of an item that was too long
     bool in_quotes_ = false;
+    bool all_are_listed_ = true;
+    bool all_have_tabs_ = true;
+    bool is_listing_ = false;  ///< the first line is one of dyn-keys --format tsv
     bool had_header_ = false;
     bool had_value_ = false;  ///< whether an item had a value that is not empty
     std::optional<Error> failure_;

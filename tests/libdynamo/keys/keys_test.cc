@@ -37,8 +37,12 @@ TEST_F(key_file, holds_a_pair_that_only_its_owner_can_read) {
     EXPECT_EQ(loaded->secret_key, pair->secret_key);
 
     EXPECT_EQ(save_key(file_, *pair).error().code, Code::refused);
-    ASSERT_EQ(::chmod(file_.c_str(), 0640), 0);
-    EXPECT_NE(load_key(file_).error().message.find("chmod 600"), std::string::npos);
+    ASSERT_EQ(::chmod(file_.c_str(), 0440), 0);
+    EXPECT_TRUE(load_key(file_));
+    for (const mode_t mode : {0660U, 0604U}) {
+        ASSERT_EQ(::chmod(file_.c_str(), mode), 0);
+        EXPECT_NE(load_key(file_).error().message.find("chmod 600"), std::string::npos);
+    }
 }
 
 TEST_F(key_file, may_have_keys_as_other_programs_write_them) {

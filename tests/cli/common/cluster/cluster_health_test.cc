@@ -458,5 +458,19 @@ TEST(difference, names_who_came_and_went_and_what_moved) {
     EXPECT_EQ(difference_json(difference)["partitions"][3]["before"][1], "n3");
 }
 
+TEST(progress, has_the_time_left_at_the_pace_so_far_unless_a_node_is_paused) {
+    RingView ring = three_nodes();
+    ring.owners[0] = {0, 1, 2};
+    ring.moving = {{0, {"n1", "n2"}, {"n3"}, {"n1"}, 2}};
+    ring.history = {{.wall_ms = 1000, .moves = 4}};
+    const QuorumLists lists = {{0, {{{ring.nodes[0].id, ring.nodes[1].id}, {3, 2, 2}}}}};
+    const std::vector<Result<NodeStatus>> reports(3);
+    const auto made = assess_health(ring, reports, {}, lists).progress(7000);
+    ASSERT_TRUE(made);
+    EXPECT_EQ(std::tuple(made->done, made->total, made->left_ms), std::tuple(3U, 4U, 2000));
+    EXPECT_EQ(assess_health(ring, reports, {{.held_at = 1024}}, lists).progress_text(),
+              "3 of 4 copies have moved (75%)");
+}
+
 }  // namespace
 }  // namespace dynamo::cli

@@ -341,7 +341,7 @@ TEST_P(copies, do_not_go_back_to_an_older_version_when_the_newer_one_is_damaged)
 
 TEST_P(copies, do_not_hide_a_newer_format_with_other_content) {
     parent_.write(second_, older_[first_]);
-    parent_.write(first_, whole_.replace(whole_.find(" 1 "), 3, " 2 "));
+    parent_.write(first_, whole_.replace(whole_.find(" 1 "), 3, " 3 "));
     EXPECT_THAT(start().error().message, HasSubstr("start the newer dynamod"));
 }
 
