@@ -21,7 +21,7 @@ target_link_libraries(cli_tool PRIVATE CLI11::CLI11)
 dynamo_layer(cli_bulk FOLDERS common/kv common/bulk common/dumps LINKS cli_tool ZLIB::ZLIB)
 dynamo_layer(cli_common FOLDERS common/cluster LINKS cli_bulk COLD)
 dynamo_layer(cli_bulk_tools ${bulk_sources} FOLDERS dump get keys put load LINKS cli_common)
-dynamo_layer(cli_other_tools ${other_sources} FOLDERS cluster diff repair ring stats top watch
+dynamo_layer(cli_other_tools ${other_sources} FOLDERS cluster diff repair ring ring/view stats top watch
              LINKS cli_common dynamo_salvage COLD)
 dynamo_layer(cli_bench FOLDERS bench LINKS cli_common)
 

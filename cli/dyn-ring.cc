@@ -15,10 +15,10 @@
 #include "cli/ring/apply.h"
 #include "cli/ring/commit.h"
 #include "cli/ring/drain.h"
-#include "cli/ring/look.h"
 #include "cli/ring/prefix.h"
 #include "cli/ring/probe.h"
 #include "cli/ring/staging.h"
+#include "cli/ring/view/look.h"
 
 namespace dynamo::cli {
 namespace {

@@ -4,7 +4,7 @@
 #include "cli/common/cluster/print.h"
 #include "cli/common/io/output.h"
 #include "cli/http/routes.h"
-#include "cli/ring/report.h"
+#include "cli/ring/view/report.h"
 #include "cli/stats/prometheus.h"
 #include "libdynamo/os/thread_pool.h"
 

@@ -78,7 +78,8 @@ TOOLS = [f"cli/{name}" for name in
          "bench cluster diff dump get keys load put repair ring stats top watch".split()]
 LAYERS |= {tool: ["cli/common/cluster", "cli/common/dumps"] for tool in TOOLS}
 # It serves what the others print.
-LAYERS["cli/http"] = ["cli/ring", "cli/stats"]
+LAYERS |= {"cli/ring/view": ["cli/common/cluster"], "cli/ring": ["cli/ring/view", "cli/common/dumps"]}
+LAYERS["cli/http"] = ["cli/ring/view", "cli/stats"]
 LAYERS["cli"] = [*TOOLS, "cli/http"]
 
 # Single files that see more than their folder: the one that chooses an engine, and the one that

@@ -1,9 +1,9 @@
-#include "cli/ring/report.h"
+#include "cli/ring/view/report.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "cli/ring/html.h"
+#include "cli/ring/view/html.h"
 #include "tests/cli/ring/ring_of_three.h"
 
 namespace dynamo::cli {

@@ -1,4 +1,4 @@
-#include "cli/ring/show.h"
+#include "cli/ring/view/show.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -6,7 +6,7 @@
 #include <sstream>
 
 #include "cli/common/cluster/print.h"
-#include "cli/ring/svg.h"
+#include "cli/ring/view/svg.h"
 
 namespace dynamo::cli {
 namespace {

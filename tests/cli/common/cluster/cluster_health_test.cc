@@ -8,8 +8,8 @@
 #include "cli/common/cluster/print.h"
 #include "cli/common/cluster/transfers.h"
 #include "cli/common/cluster/wait.h"
-#include "cli/ring/difference.h"
 #include "cli/ring/drain.h"
+#include "cli/ring/view/difference.h"
 #include "tests/cli/ring/ring_of_three.h"
 
 namespace dynamo::cli {

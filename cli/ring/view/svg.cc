@@ -1,4 +1,4 @@
-#include "cli/ring/svg.h"
+#include "cli/ring/view/svg.h"
 
 #include <fmt/format.h>
 
@@ -14,7 +14,7 @@
 
 #include "cli/common/cluster/availability.h"
 #include "cli/common/io/output.h"
-#include "cli/ring/show.h"
+#include "cli/ring/view/show.h"
 #include "libdynamo/text/words.h"
 
 namespace dynamo::cli {

@@ -1,4 +1,4 @@
-#include "cli/ring/report.h"
+#include "cli/ring/view/report.h"
 
 #include <fmt/format.h>
 
@@ -6,8 +6,8 @@
 
 #include "cli/common/cluster/print.h"
 #include "cli/common/io/output.h"
-#include "cli/ring/html.h"
-#include "cli/ring/svg.h"
+#include "cli/ring/view/html.h"
+#include "cli/ring/view/svg.h"
 
 namespace dynamo::cli {
 namespace {

@@ -1,4 +1,4 @@
-#include "cli/ring/look.h"
+#include "cli/ring/view/look.h"
 
 #include <fmt/format.h>
 #include <unistd.h>
@@ -14,11 +14,11 @@
 #include "cli/common/io/output.h"
 #include "cli/common/io/terminal.h"
 #include "cli/common/tool/only_seed.h"
-#include "cli/ring/difference.h"
-#include "cli/ring/report.h"
-#include "cli/ring/round_trip.h"
-#include "cli/ring/show.h"
-#include "cli/ring/svg.h"
+#include "cli/ring/view/difference.h"
+#include "cli/ring/view/report.h"
+#include "cli/ring/view/round_trip.h"
+#include "cli/ring/view/show.h"
+#include "cli/ring/view/svg.h"
 
 namespace dynamo::cli {
 namespace {

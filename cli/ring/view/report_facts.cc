@@ -1,7 +1,7 @@
 // Asks a cluster for all that a report shows.
 #include <algorithm>
 
-#include "cli/ring/report.h"
+#include "cli/ring/view/report.h"
 
 namespace dynamo::cli {
 namespace {

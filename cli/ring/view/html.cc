@@ -1,10 +1,10 @@
-#include "cli/ring/html.h"
+#include "cli/ring/view/html.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 
-#include "cli/ring/svg.h"
+#include "cli/ring/view/svg.h"
 
 namespace dynamo::cli {
 namespace {

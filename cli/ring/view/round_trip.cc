@@ -1,4 +1,4 @@
-#include "cli/ring/round_trip.h"
+#include "cli/ring/view/round_trip.h"
 
 #include <fmt/format.h>
 

@@ -1,4 +1,4 @@
-#include "cli/ring/report.h"
+#include "cli/ring/view/report.h"
 
 namespace dynamo::cli {
 

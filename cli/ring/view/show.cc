@@ -1,4 +1,4 @@
-#include "cli/ring/show.h"
+#include "cli/ring/view/show.h"
 
 #include <fmt/format.h>
 

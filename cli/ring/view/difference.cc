@@ -1,4 +1,4 @@
-#include "cli/ring/difference.h"
+#include "cli/ring/view/difference.h"
 
 #include <fmt/format.h>
 
