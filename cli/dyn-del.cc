@@ -265,7 +265,7 @@ int DelTool::delete_prefix() {
     if (prefix_->empty()) {
         return reporter.usage(Error{Code::bad_request,
                                     "an empty prefix matches every key; to delete all keys, write "
-                                    "dyn-keys -0 | dyn-del --batch - -0"});
+                                    "dyn-keys | dyn-del --batch -"});
     }
     const auto prefix = prefix_from_text(common_, *prefix_);
     if (!prefix) {

@@ -224,6 +224,9 @@ std::string KeysTool::line_of(const KeyInfo& info) const {
     if (common_.format() != Format::tsv) {
         return key_line(common_, info.key);
     }
+    if (!can_list(common_, info.key)) {
+        return "";
+    }
     return fmt::format("{}\t{}\t{}\t{}{}", key_cell(common_, info.key), info.values,
                        info.tombstone ? 1 : 0, info.partition, common_.separator());
 }

@@ -25,7 +25,7 @@ class Values(Tools):
     daemon_options = ("--partitions", "4")
 
     def setUp(self):
-        self.assertEqual(self.shell("dyn-keys -0 | dyn-del -0 --batch -").returncode, 0)
+        self.assertEqual(self.shell("dyn-keys | dyn-del --batch -").returncode, 0)
 
     def stored(self):
         return {item["key"]: item["value"] for item in map(json.loads, self.ok("dyn-get", "--prefix", "").splitlines())}
@@ -102,6 +102,11 @@ class Pipes(Values):
         self.assertEqual(self.stored(), {"a": "2"})
         self.ok("dyn-del", "--batch", "-", "--format=tsv", stdin=self.ok("dyn-get", "a", "--format=tsv"))
         self.assertEqual(self.stored(), {})
+
+    def test_a_nul_makes_no_two_keys_of_one(self):
+        self.fill({"a\0b": "1"})
+        for line in ("dyn-keys", "dyn-keys --format tsv", "dyn-del --dry-run", "dyn-get --format tsv"):
+            self.assertEqual(self.exits(7, *line.split(), "-0", "--prefix=a"), b"")
 
     def test_what_is_left_out_is_named_despite_quiet(self):
         self.says(0, "expires", "dyn-put -q --format json --batch -", '{"key":"t","value":"v","ttl":900,"expires":1}')

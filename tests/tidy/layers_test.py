@@ -82,8 +82,8 @@ class LayersTest(unittest.TestCase):
                             f"{folder} knows no clock")
 
     def test_refuses_a_tool_that_includes_another(self):
-        errors = errors_with({"cli/ring/view/show.h": "", "cli/get/show.cc": '#include "cli/ring/commit.h"\n'})
-        self.assertEqual(errors, ['cli/get/show.cc:1: cli/get must not include cli/ring ("cli/ring/view/show.h")'])
+        errors = errors_with({"cli/ring/commit.h": "", "cli/get/show.cc": '#include "cli/ring/commit.h"\n'})
+        self.assertEqual(errors, ['cli/get/show.cc:1: cli/get must not include cli/ring ("cli/ring/commit.h")'])
 
     def test_refuses_a_crowded_folder(self):
         errors = errors_with({f"libdynamo/text/{number}.h": "" for number in range(36)})

@@ -17,6 +17,7 @@ volatile std::sig_atomic_t from_terminal = 0;
 timespec first_time{};
 Interrupt meaning = Interrupt::breaks_off;
 int output_error = 0;
+bool omitted_item = false;
 sigset_t ignored_by_caller{};
 sigset_t blocked_by_caller{};
 // NOLINTEND(cppcoreguidelines-avoid-non-const-global-variables)
@@ -110,6 +111,10 @@ bool sleep_until(std::chrono::steady_clock::time_point end) {
 void note_lost_output(int reason) { output_error = reason; }
 
 int lost_output() { return output_error; }
+
+void note_omitted_item() { omitted_item = true; }
+
+bool has_omitted_items() { return omitted_item; }
 
 void end_by_signal() {
     const int signal = seen;

@@ -43,6 +43,9 @@ bool sleep_until(std::chrono::steady_clock::time_point end);
 void note_lost_output(int reason);
 /// Returns this errno, or 0.
 [[nodiscard]] int lost_output();
+/// Records that an item could not be printed, so that the tool does not exit with 0.
+void note_omitted_item();
+[[nodiscard]] bool has_omitted_items();
 
 /// Ends the process by the recorded signal, if there is one and the task requires it. Clean up
 /// before the call.

@@ -5,6 +5,7 @@
 #include <charconv>
 #include <nlohmann/json.hpp>
 
+#include "cli/common/io/interrupt.h"
 #include "cli/common/lists/json_item.h"
 #include "cli/common/lists/printed_lists.h"
 #include "cli/common/lists/text_finder.h"
@@ -49,8 +50,19 @@ bool is_plain_line(std::string_view key) {
            !opens_quoted_cell(key);
 }
 
+bool can_list(const CommonOptions& common, std::string_view key) {
+    if (!common.nul() || !key.contains('\0') || !keys_are_raw(common)) {
+        return true;
+    }
+    common.reporter().partial(printable(key) +
+                              ": left out, because -0 cannot list a key with a NUL; omit -0");
+    note_omitted_item();
+    return false;
+}
+
 std::string key_line(const CommonOptions& common, std::string_view key) {
-    return written(common, key, is_plain_line(key)) + common.separator();
+    return can_list(common, key) ? written(common, key, is_plain_line(key)) + common.separator()
+                                 : "";
 }
 
 std::string key_cell(const CommonOptions& common, std::string_view key, std::string_view value) {

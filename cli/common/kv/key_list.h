@@ -25,7 +25,9 @@ namespace dynamo::cli {
 
 using recipes::is_hidden;
 
-/// Returns the key as an item of a list, with its separator.
+/// Returns false, and reports it, for a key with a NUL, which -0 would split into other keys.
+[[nodiscard]] bool can_list(const CommonOptions& common, std::string_view key);
+/// Returns the key as an item of a list, with its separator; empty unless can_list().
 [[nodiscard]] std::string key_line(const CommonOptions& common, std::string_view key);
 /// Returns the key as a cell of a row with TABs; in a list of pairs `value` follows it.
 [[nodiscard]] std::string key_cell(const CommonOptions& common, std::string_view key,

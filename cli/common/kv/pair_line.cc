@@ -34,9 +34,10 @@ Result<std::string> pair_line(const CommonOptions& common, std::string_view key,
     }
     if (common.nul()) {
         const std::string cell = common.key_text(key);
-        if (cell.find('\t') != std::string::npos || value.find('\0') != std::string_view::npos) {
+        if (cell.contains('\t') || cell.contains('\0') ||
+            value.find('\0') != std::string_view::npos) {
             return fail(Code::bad_request,
-                        "with -0 neither a TAB in a key nor a NUL in a value can be told from what "
+                        "with -0 neither a TAB in a key nor a NUL can be told from what "
                         "parts them; write --format json");
         }
         return cell + '\t' + std::string(value) + '\0';

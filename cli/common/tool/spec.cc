@@ -76,6 +76,9 @@ void occupy_standard_descriptors() {
 
 /// Ends a tool. A network file system may report a full disk only when a file is closed.
 int end_tool(const Reporter& reporter, int exit) {
+    if (has_omitted_items() && exit <= exits::no) {
+        exit = exits::partial;
+    }
     if (const int copy = ::dup(STDOUT_FILENO); copy >= 0 && ::close(copy) != 0) {
         note_lost_output(errno);
     }
