@@ -132,7 +132,9 @@ void Host::tell(unsigned connection, EventKind kind, wire::Frames frames) {
         frames.body[at] = '-';
     const bool is_refused = kind == EventKind::closed && !open.is_connected;
     events.push_back({open.endpoint, is_refused ? EventKind::refused : kind,
-                      is_refused ? "refused the connection" : "closed the connection",
+                      kind == EventKind::connected ? std::to_string(open.node)
+                      : is_refused                 ? "refused the connection"
+                                                   : "closed the connection",
                       std::move(frames)});
     open.is_connected = true;
     if (kind == EventKind::closed) connections_.erase(found);
