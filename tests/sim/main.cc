@@ -216,8 +216,14 @@ void print_found(const PlantedBug& bug, const std::string& by) {
 bool find_by_seeds(const PlantedBug& bug, const Arguments& arguments, Range seeds) {
     const Summary summary = run_all({seeds, arguments.jobs, bug.bug, false, 1});
     if (summary.failures.empty()) return false;
+    const std::uint64_t seed = summary.failures.front().seed;
+    // Otherwise one real fault would seem to find every bug.
+    if (!run_all({{seed, seed}, 1, Bug::none, false, 1}).failures.empty()) {
+        std::printf("seed %llu fails without the bug too\n", long_of(seed));
+        return false;
+    }
     std::printf("violates %s\n", summary.failures.front().violation.rule.c_str());
-    print_found(bug, std::to_string(summary.failures.front().seed));
+    print_found(bug, std::to_string(seed));
     return true;
 }
 
