@@ -74,7 +74,7 @@ set(DYNAMO_DOCGEN_PLACES ${docgen_places} PARENT_SCOPE)
 add_custom_target(docs COMMAND dyn-docgen ${docgen_places} DEPENDS dyn dyn-bench dyn-http VERBATIM)
 
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/man/ DESTINATION ${CMAKE_INSTALL_MANDIR}/man7 COMPONENT tools
-        FILES_MATCHING PATTERN "*.7")
+        FILES_MATCHING PATTERN "*.7" PATTERN markdown EXCLUDE PATTERN render EXCLUDE)
 # Each shell looks a completion up by the name of the command.
 foreach(tool dyn ${DYNAMO_TOOLS})
     install(FILES ${PROJECT_SOURCE_DIR}/man/${tool}.1 DESTINATION ${CMAKE_INSTALL_MANDIR}/man1

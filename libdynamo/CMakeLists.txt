@@ -124,7 +124,7 @@ install(FILES ${CMAKE_CURRENT_BINARY_DIR}/dynamoConfig.cmake
 install(FILES ${CMAKE_CURRENT_BINARY_DIR}/dynamo.pc ${CMAKE_CURRENT_BINARY_DIR}/dynamo-c.pc
         DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig COMPONENT library)
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/man/ DESTINATION ${CMAKE_INSTALL_MANDIR}/man3
-        COMPONENT library FILES_MATCHING PATTERN "*.3")
+        COMPONENT library FILES_MATCHING PATTERN "*.3" PATTERN markdown EXCLUDE PATTERN render EXCLUDE)
 install(DIRECTORY examples DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/libdynamo-dev COMPONENT library)
 # For the package python3-dynamo; elsewhere pip installs it.
 install(DIRECTORY python/dynamo DESTINATION lib/python3/dist-packages COMPONENT python

@@ -8,7 +8,8 @@ add_test(NAME tidy_layers COMMAND ${Python3_EXECUTABLE} ${here}/layers.py ${sour
 add_test(NAME tidy_layers_self_test COMMAND ${Python3_EXECUTABLE} ${here}/layers_test.py)
 add_test(NAME tidy_house COMMAND ${Python3_EXECUTABLE} ${here}/house.py ${sources})
 add_test(NAME tidy_format COMMAND ${here}/format.sh)
-set_tests_properties(tidy_format PROPERTIES SKIP_RETURN_CODE 77)
+add_test(NAME tidy_manual COMMAND ${Python3_EXECUTABLE} ${here}/manual_test.py)
+set_tests_properties(tidy_format tidy_manual PROPERTIES SKIP_RETURN_CODE 77)
 
 # The first command of a newcomer must not lean on what only the second one installs.
 add_test(NAME tidy_quickstart_packages COMMAND ${here}/quickstart_packages.sh ${sources})
