@@ -185,9 +185,10 @@ int run_many(const Arguments& arguments, Range seeds, Bug bug) {
                      arguments.only_with.c_str());
         return 2;
     }
-    std::printf("%llu runs in %.1f s (%.0f per second), %llu events\n", long_of(summary.runs),
-                summary.seconds, static_cast<double>(summary.runs) / summary.seconds,
-                long_of(summary.events));
+    std::printf("%llu runs in %.1f s (%.0f per second), %llu events, traces %016llx\n",
+                long_of(summary.runs), summary.seconds,
+                static_cast<double>(summary.runs) / summary.seconds, long_of(summary.events),
+                long_of(summary.traces));
     std::printf("operations: %llu ok, %llu failed, %llu unknown; slowest convergence %.1f s\n",
                 long_of(summary.ok), long_of(summary.failed), long_of(summary.unknown),
                 std::chrono::duration<double>(summary.slowest_convergence).count());

@@ -33,6 +33,7 @@ void add(Summary& summary, const Outcome& outcome, std::uint64_t seed) {
     summary.failed += outcome.failed;
     summary.unknown += outcome.unknown;
     summary.events += outcome.events;
+    summary.traces += outcome.trace_hash;
     summary.slowest_convergence = std::max(summary.slowest_convergence, outcome.convergence);
     if (outcome.violation) summary.failures.push_back({seed, *outcome.violation});
 }

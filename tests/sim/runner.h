@@ -44,6 +44,7 @@ struct Summary {
     std::uint64_t failed = 0;
     std::uint64_t unknown = 0;
     std::uint64_t events = 0;
+    std::uint64_t traces = 0;  ///< the sum of their hashes, which a refactoring must not change
     Duration slowest_convergence{0};
     double seconds = 0;
 };
