@@ -43,9 +43,27 @@ need_packages() {
             missing+=("$name")
     done
     [ ${#missing[@]} -eq 0 ] && return 0
-    command -v apt-get >/dev/null || die "this is no Debian; install by hand: ${missing[*]}"
+    if ! command -v apt-get >/dev/null; then
+        say "This is no Debian, so nothing is installed. Debian would need: ${missing[*]}"
+        return 0
+    fi
     say "Installing ${#missing[@]} packages: ${missing[*]}"
     as_root apt-get update -qq
+    if ! grep -qx VERSION_CODENAME=bookworm /etc/os-release; then
+        # Other releases name some packages differently. CMake says if a library is missing.
+        for name in "${!missing[@]}"; do
+            apt-get install -s "${missing[name]}" >/dev/null 2>&1 && continue
+            echo "no package ${missing[name]} here; going on without it"
+            unset 'missing[name]'
+        done
+    fi
     as_root env DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends \
         "${missing[@]}" >/dev/null
+}
+
+# configure_release [OPTION...]: warnings are errors only with the compiler of Debian 12.
+configure_release() {
+    local strict=OFF
+    [ "$(g++ -dumpversion)" != 12 ] || strict=ON
+    cmake --preset release -Wno-dev -DDYNAMO_WERROR=$strict "$@" >/dev/null
 }
