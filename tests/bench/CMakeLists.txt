@@ -1,5 +1,5 @@
 # Benchmarks that need no test run; what they count exactly is a test.
-add_executable(costs costs.cc)
+add_executable(costs costs.cc fleet.cc)
 target_link_libraries(costs PRIVATE dynamo_node dynamo_storage_memory)
 target_precompile_headers(costs REUSE_FROM dynamo_node)
 set_target_properties(costs PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)

@@ -6,20 +6,19 @@
 #include <map>
 #include <string_view>
 
-#include "daemon/node/node.h"
-#include "daemon/storage/memory.h"
 #include "libdynamo/base/check.h"
 #include "libdynamo/base/remote_clock.h"
 #include "libdynamo/ring/route.h"
 #include "libdynamo/version/siblings.h"
 #include "libdynamo/wire/frames.h"
 #include "libdynamo/wire/state_codec.h"
+#include "tests/bench/fleet.h"
 
 namespace dynamo {
 namespace {
 
-constexpr std::size_t keys = 256;
-/// Copying it once more takes about as long as all the rest.
+constexpr std::size_t keys = 128;
+/// Copies of it outweigh all the rest.
 constexpr std::size_t large_bytes = 128u << 10;
 
 Bytes key(std::size_t number) { return "key:" + std::to_string(1000 + number % keys); }
@@ -31,48 +30,28 @@ Object object_of(std::uint64_t counter) {
     return object;
 }
 
-/// A node that is alone: from the frames of a request to those of its reply.
-class Alone {
+/// Three nodes with the default quorums: from the frames of a request to those of its reply.
+class Cluster {
   public:
-    Alone() : node_(options(), std::nullopt, {&storage_}, Random(1), now_) {
-        pass();
+    Cluster() {
+        fleet_.pass(std::chrono::seconds(5));
         for (std::size_t i = 0; i < keys; ++i) ask(wire::PutRequest{key(i), Bytes(100, 'v')});
     }
     void ask(wire::ClientRequest body) {
         // As the library sends it.
         const bool writes = !wire::traits_of(body).repeatable;
-        const wire::Attempt attempt{microseconds_of(now_.instant) + 200'000,
-                                    wire::max_client_number - id_, now_.wall_ms};
+        const wire::Attempt attempt{microseconds_of(fleet_.now()) + 200'000,
+                                    wire::max_client_number - id_, sim::wall_at(fleet_.now())};
         const auto asked = wire::encode_requests(
             {{++id_, {}, {}, std::move(body), writes ? attempt : wire::Attempt{}}});
         bool batched = false;
         auto requests = wire::decode_requests(asked.header, asked.body, wire::Limits{}, batched);
-        node_.on_client(1, std::move(std::get<wire::Request>(requests->at(0))), now_);
-        pass();
+        (void)wire::encode_reply(
+            fleet_.exchange(0, std::move(std::get<wire::Request>(requests->at(0)))));
     }
 
   private:
-    static NodeOptions options() {
-        NodeOptions options;
-        options.self = {
-            NodeId::from("0123456789abcdef"), "n1", "", 100, "127.0.0.1:1", "127.0.0.1:2"};
-        options.founding = {.copies = 1, .partitions = 8, .read_quorum = 1, .write_quorum = 1};
-        return options;
-    }
-    void pass() {
-        now_.instant += std::chrono::microseconds(100);
-        DYN_CHECK(storage_.commit(Durability::os).has_value());
-        for (auto& to : node_.outbox().clients) {
-            DYN_CHECK(!std::holds_alternative<wire::ErrorReply>(to.reply.body));
-            (void)wire::encode_reply(to.reply);
-        }
-        node_.on_sent(node_.outbox(), now_.instant);
-        node_.outbox().clear();
-    }
-
-    MemoryStorage storage_;
-    Now now_{Instant(std::chrono::seconds(1000)), 1'700'000'000'000};
-    Node node_;
+    bench::Fleet fleet_{3, 8};
     std::uint64_t id_ = 0;
 };
 
@@ -98,29 +77,30 @@ Work work(std::string_view name) {
             DYN_CHECK(!routes.owners(routes.partition_of(position_of(key(number)))).empty());
         };
     }
-    const auto alone = std::make_shared<Alone>();
+    const auto cluster = std::make_shared<Cluster>();
     if (name == "put")
-        return [alone](std::size_t number) {
-            alone->ask(wire::PutRequest{key(number), Bytes(100, 'v')});
+        return [cluster](std::size_t number) {
+            cluster->ask(wire::PutRequest{key(number), Bytes(100, 'v')});
         };
     if (name == "put_ttl")
-        return [alone](std::size_t number) {
-            alone->ask(
+        return [cluster](std::size_t number) {
+            cluster->ask(
                 wire::TimedPutRequest{{.key = key(number), .value = Bytes(100, 'v')}, 60000});
         };
     if (name == "add")
-        return [alone](std::size_t number) {
-            alone->ask(wire::AddRequest{.key = "counter:" + std::to_string(1000 + number % keys)});
+        return [cluster](std::size_t number) {
+            cluster->ask(
+                wire::AddRequest{.key = "counter:" + std::to_string(1000 + number % keys)});
         };
     if (name == "get")
-        return [alone](std::size_t number) { alone->ask(wire::GetRequest{key(number)}); };
+        return [cluster](std::size_t number) { cluster->ask(wire::GetRequest{key(number)}); };
     if (name == "put_128k")
-        return [alone](std::size_t) {
-            alone->ask(wire::PutRequest{"large", Bytes(large_bytes, 'v')});
+        return [cluster](std::size_t) {
+            cluster->ask(wire::PutRequest{"large", Bytes(large_bytes, 'v')});
         };
     if (name == "get_128k") {
-        alone->ask(wire::PutRequest{"large", Bytes(large_bytes, 'v')});
-        return [alone](std::size_t) { alone->ask(wire::GetRequest{"large"}); };
+        cluster->ask(wire::PutRequest{"large", Bytes(large_bytes, 'v')});
+        return [cluster](std::size_t) { cluster->ask(wire::GetRequest{"large"}); };
     }
     return {};
 }

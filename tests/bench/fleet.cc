@@ -121,20 +121,28 @@ void Fleet::send(std::size_t from, Outbox::ToPeer to) {
     });
 }
 
-void Fleet::ask(std::size_t index, wire::ClientRequest request) {
+void Fleet::submit(std::size_t index, wire::Request request) {
     last_reply_.reset();
-    machines_[index].node->on_client(1, {++requests_, Duration(0), {}, std::move(request)},
-                                     clocks());
+    request.id = ++requests_;
+    machines_[index].node->on_client(1, std::move(request), clocks());
     finish_step(index);
 }
 
+void Fleet::ask(std::size_t index, wire::ClientRequest request) {
+    submit(index, {.body = std::move(request)});
+}
+
 wire::ClientReply Fleet::call(std::size_t index, wire::ClientRequest request) {
-    ask(index, std::move(request));
+    return exchange(index, {.body = std::move(request)}).body;
+}
+
+wire::Reply Fleet::exchange(std::size_t index, wire::Request request) {
+    submit(index, std::move(request));
     timeline_.run(now() + std::chrono::minutes(1), [this] { return last_reply_.has_value(); });
     if (!last_reply_) throw std::runtime_error("a request got no reply");
     if (const auto* error = std::get_if<wire::ErrorReply>(&last_reply_->body))
         throw std::runtime_error(error->message);
-    return last_reply_->body;
+    return std::move(*last_reply_);
 }
 
 void Fleet::pass(Duration time) {

@@ -46,6 +46,8 @@ class Fleet {
     void ask(std::size_t index, wire::ClientRequest request);
     /// Throws if the reply is an error.
     wire::ClientReply call(std::size_t index, wire::ClientRequest request);
+    /// The same with all fields of request and reply. The id is replaced.
+    wire::Reply exchange(std::size_t index, wire::Request request);
     void pass(Duration time);
     /// Returns how long it took until `holds` was true for every node that is up. Throws after
     /// ten minutes.
@@ -57,6 +59,7 @@ class Fleet {
   private:
     class Round;
     [[nodiscard]] Now clocks() const { return {now(), sim::wall_at(now())}; }
+    void submit(std::size_t index, wire::Request request);
     void finish_step(std::size_t index);
     void send(std::size_t from, Outbox::ToPeer to);
 
