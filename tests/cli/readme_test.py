@@ -32,6 +32,10 @@ class Readme(Tools):
         self.assertEqual(done.stdout.decode().replace(self.directory, SHOWN_DIRECTORY), session)
         self.assertEqual(done.returncode, 0)
 
+    def test_it_names_this_version(self):
+        version = re.search(r"\d+\.\d+\.\d+", self.ok("dynamod", "--version").decode()).group()
+        self.assertIn(f"version {version},", README)
+
     def test_every_link_leads_to_a_file(self):
         links = re.findall(r"\]\((?!https?:)([^)#]+)", README)
         self.assertIn("man/ring.svg", links)
