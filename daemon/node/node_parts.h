@@ -8,7 +8,6 @@
 #include <utility>
 
 #include "daemon/node/answers/view.h"
-#include "daemon/node/coordination/watches.h"
 #include "daemon/node/membership/announcer.h"
 #include "daemon/node/membership/membership.h"
 #include "daemon/node/membership/vote.h"
@@ -22,6 +21,7 @@
 #include "daemon/node/repair/tombstone_count.h"
 #include "daemon/node/repair/transfer.h"
 #include "daemon/node/shards/all_shards.h"
+#include "daemon/node/watches/watches.h"
 
 namespace dynamo {
 

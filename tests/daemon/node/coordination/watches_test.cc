@@ -1,4 +1,4 @@
-#include "daemon/node/coordination/watches.h"
+#include "daemon/node/watches/watches.h"
 
 #include <gtest/gtest.h>
 

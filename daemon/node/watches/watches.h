@@ -14,8 +14,8 @@
 
 #include <vector>
 
-#include "daemon/node/coordination/expiries.h"
 #include "daemon/node/coordination/operation_services.h"
+#include "daemon/node/watches/expiries.h"
 
 namespace dynamo {
 

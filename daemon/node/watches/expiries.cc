@@ -1,4 +1,4 @@
-#include "daemon/node/coordination/expiries.h"
+#include "daemon/node/watches/expiries.h"
 
 #include <algorithm>
 #include <iterator>
