@@ -17,7 +17,7 @@ namespace dynamo {
 [[nodiscard]] Result<std::unique_ptr<Storage>> open_storage(const StorageOptions& options);
 
 /// Makes a new store in `target` from all that is left of one that open_storage() has found
-/// damaged. The old one is not changed, but they may share files. Requires `options.rules`.
+/// damaged. The old one is not changed, but they may share files.
 [[nodiscard]] Result<Rebuilt> rebuild_storage(const StorageOptions& options,
                                               const std::filesystem::path& target, Rebuild how);
 

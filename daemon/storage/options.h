@@ -52,7 +52,7 @@ struct StorageOptions {
     std::chrono::microseconds slow_read{50};
     /// A table that has not been written for so long is stored without gaps.
     std::chrono::seconds at_rest_after{3600};
-    /// Lives longer than the engine; null: damage is an error, and nothing is salvaged.
+    /// Required by an engine with files, and lives longer than it.
     const RowRules* rules = nullptr;
     /// Receives one line for the daemon's log; empty: messages are dropped.
     std::function<void(StorageNotice, std::string)> log;

@@ -14,6 +14,7 @@
 #include "daemon/storage/bdb/hooks/process.h"
 #include "daemon/storage/bdb/hooks/system.h"
 #include "daemon/storage/bdb/storage.h"
+#include "libdynamo/base/check.h"
 
 namespace dynamo {
 
@@ -24,8 +25,7 @@ Result<void> BdbStorage::start() {
     const std::string& place = environment_->place();
     const auto mark_file = environment_->options().directory / high_water_file;
     // The log has been checked against the note of the checkpoint instead.
-    if (environment_->options().rules != nullptr && !HighWater::read(mark_file, {}))
-        (void)::unlink(mark_file.c_str());
+    if (!HighWater::read(mark_file, {})) (void)::unlink(mark_file.c_str());
     auto mark = HighWater::open(mark_file, boot_name());
     if (!mark) return std::unexpected(mark.error());
     const std::uint64_t least = (*mark)->must_reach();
@@ -329,8 +329,7 @@ Result<bool> BdbStorage::tidy(const Upkeep& upkeep) {
     if (!repaired || *repaired) return repaired;
     auto more = repack(upkeep);
     // The next call repairs the file.
-    if (!more && !environment_->is_stopped() && environment_->options().rules != nullptr &&
-        !environment_->versions().damaged().empty()) {
+    if (!more && !environment_->is_stopped() && !environment_->versions().damaged().empty()) {
         environment_->forget_damage();
         return true;
     }
@@ -392,6 +391,7 @@ Result<void> make_environment(const StorageOptions& options, std::uint32_t first
 }
 
 Result<std::unique_ptr<Storage>> open_bdb(const StorageOptions& options) {
+    DYN_CHECK(options.rules != nullptr);
     if (auto sound = check_options(options); !sound) return std::unexpected(sound.error());
     if (auto ready = prepare_directory(options.directory); !ready)
         return std::unexpected(ready.error());

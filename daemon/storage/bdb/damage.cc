@@ -12,8 +12,7 @@ constexpr auto max_scrub_wait = std::chrono::minutes(2);
 }  // namespace
 
 bool BdbStorage::repair_after(Table table, Error& error, bool was_poisoned) {
-    if (environment_->options().rules == nullptr || environment_->is_stopped() ||
-        table.kind == Table::Kind::journal ||
+    if (environment_->is_stopped() || table.kind == Table::Kind::journal ||
         environment_->versions().damaged().contains(std::string(catalog_file)))
         return false;
     if (scans_ == 0 && !was_poisoned && std::chrono::steady_clock::now() >= next_repair_) {
@@ -58,7 +57,6 @@ Result<void> BdbStorage::repair(Table table) {
 }
 
 Result<void> BdbStorage::repair_at_start() {
-    if (environment_->options().rules == nullptr) return notes_.load(*this, commits_);
     const auto hidden = repair_.hidden_tables();
     if (!hidden) return std::unexpected(hidden.error());
     for (const Table table : *hidden) {
@@ -84,9 +82,7 @@ void BdbStorage::follow_damaged_log() {
 Result<bool> BdbStorage::repair_noted() {
     follow_damaged_log();
     const auto damaged = environment_->versions().damaged();
-    if (damaged.empty() || environment_->options().rules == nullptr ||
-        std::chrono::steady_clock::now() < next_repair_)
-        return false;
+    if (damaged.empty() || std::chrono::steady_clock::now() < next_repair_) return false;
     auto repaired = repair_file(damaged.begin()->first);
     if (repaired) repaired = commit(Durability::sync);
     if (repaired) return true;
@@ -96,7 +92,7 @@ Result<bool> BdbStorage::repair_noted() {
 
 Result<void> BdbStorage::repair_file(const std::string& name) {
     const std::filesystem::path& directory = environment_->options().directory;
-    if (name == catalog_file || environment_->options().rules == nullptr)
+    if (name == catalog_file)
         return std::unexpected(environment_->error_of_file(EIO, "read " + name));
     if (const auto file = parse_file_name(name)) {
         if (name == tables_.file_of(file->table)) return repair(file->table);
@@ -129,9 +125,6 @@ Result<Scrubbed> BdbStorage::scrub(BytesView first) {
     if (!first.empty() && (damaged_log_ != 0 || helper_->is_hurried()) &&
         std::chrono::steady_clock::now() < scrub_waits_until_)
         return Scrubbed{.next = Bytes(first)};
-    if (const auto noted = environment_->versions().damaged();
-        !noted.empty() && environment_->options().rules == nullptr)
-        return std::unexpected(repair_file(noted.begin()->first).error());
     auto step = scrub_.step(first);
     if (!step) return std::unexpected(step.error());
     if (!step->damaged.empty()) {
@@ -141,8 +134,7 @@ Result<Scrubbed> BdbStorage::scrub(BytesView first) {
     Scrubbed read{step->bytes, step->damaged.empty() ? 0u : 1u, std::move(step->next)};
     // The catalog is repaired by the next open, for which broken() asks.
     if (read.damaged_files > 0)
-        if (auto repaired = repair_file(step->damaged);
-            !repaired && (step->damaged != catalog_file || !environment_->options().rules))
+        if (auto repaired = repair_file(step->damaged); !repaired && step->damaged != catalog_file)
             return std::unexpected(repaired.error());
     return read;
 }

@@ -166,8 +166,7 @@ void BdbEnvironment::remove_file(const std::string& name) {
 /// The library takes a file that it does not find for deleted.
 Result<void> BdbEnvironment::recover_intact_files() {
     for (int code = 0;;) {
-        const auto hidden =
-            options_.rules ? hide_damaged_files(options_.directory, versions()) : false;
+        const auto hidden = hide_damaged_files(options_.directory, versions());
         if (!hidden) return std::unexpected(hidden.error());
         // Recovery fails for few reasons that are not damage; the library has error codes for
         // those.

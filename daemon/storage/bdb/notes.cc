@@ -6,10 +6,10 @@ namespace dynamo {
 
 Result<void> BdbNotes::load(Storage& storage, std::uint64_t commits) {
     present_ = {};
-    for (std::optional<Bytes> first = Bytes{}; rules_ && first;) {
+    for (std::optional<Bytes> first = Bytes{}; first;) {
         const Bytes from = *std::exchange(first, std::nullopt);
         auto scanned = storage.scan(Table::notes(), from, [&](BytesView key, BytesView value) {
-            for (const BytesView bulk : rules_->bulk_notes()) {
+            for (const BytesView bulk : rules_.bulk_notes()) {
                 if (!key.starts_with(bulk)) continue;
                 // The first key behind all with that prefix.
                 ++first.emplace(bulk).back();
@@ -27,7 +27,7 @@ Result<void> BdbNotes::load(Storage& storage, std::uint64_t commits) {
 }
 
 void BdbNotes::put(BytesView key, BytesView value) {
-    if (rules_ == nullptr || !rules_->is_vital(key)) return;
+    if (!rules_.is_vital(key)) return;
     present_.rows.insert_or_assign(Bytes(key), Bytes(value));
     is_changed_ = true;
     if (key.starts_with(salvaged_prefix)) find_salvaged();

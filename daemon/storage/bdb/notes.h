@@ -13,8 +13,7 @@ namespace dynamo {
 
 class BdbNotes {
   public:
-    /// Without rules no note is vital.
-    explicit BdbNotes(const RowRules* rules) : rules_(rules) {}
+    explicit BdbNotes(const RowRules& rules) : rules_(rules) {}
 
     /// Reads them from `storage`, after so many commits.
     [[nodiscard]] Result<void> load(Storage& storage, std::uint64_t commits);
@@ -34,7 +33,7 @@ class BdbNotes {
   private:
     void find_salvaged();
 
-    const RowRules* rules_;
+    const RowRules& rules_;
     VitalNotes present_;
     std::map<Table, Salvage> salvaged_;
     bool is_changed_ = false;

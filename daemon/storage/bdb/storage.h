@@ -24,7 +24,7 @@ class BdbStorage final : public Storage {
           tables_(*environment_),
           journal_(*environment_, tables_),
           repack_(*environment_, tables_),
-          notes_(environment_->options().rules),
+          notes_(*environment_->options().rules),
           repair_(*environment_, tables_, notes_),
           scrub_(*environment_, tables_, journal_),
           read_ahead_(environment_->options().slow_read) {}

@@ -10,6 +10,7 @@
 
 #include "daemon/storage/open.h"
 #include "libdynamo/base/random.h"
+#include "tests/daemon/storage/opaque_rows.h"
 #include "tests/daemon/storage/scratch.h"
 
 namespace dynamo {
@@ -25,6 +26,7 @@ class storage_contract : public testing::TestWithParam<std::string> {
         options.directory = scratch_.path() / "engine";
         options.cache_bytes = 4u << 20;
         options.partitions = 8;
+        options.rules = &opaque_rows;
         options.ballast_bytes = 1u << 20;
         auto opened = open_storage(options);
         ASSERT_TRUE(opened) << opened.error().message;

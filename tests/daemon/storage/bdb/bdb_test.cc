@@ -173,16 +173,17 @@ TEST_F(bdb_storage, makes_a_directory_anew_when_the_first_making_was_interrupted
     EXPECT_FALSE(std::filesystem::exists(file("being-made")));
 }
 
-TEST_F(bdb_storage, a_file_that_the_catalog_names_and_nobody_finds_is_corrupt) {
+TEST_F(bdb_storage, a_file_that_the_catalog_names_and_nobody_finds_makes_its_table_incomplete) {
     open();
     put(Table::objects(1), "a", "1");
     commit();
     close();
     std::filesystem::remove(file("objects-0001.db"));
     open();
-    const auto found = storage_->get(Table::objects(1), "a");
-    ASSERT_FALSE(found) << "a lost file must not read as an empty table";
-    EXPECT_EQ(found.error().code, Code::corrupt);
+    EXPECT_EQ(get(Table::objects(1), "a"), std::nullopt);
+    EXPECT_TRUE(storage_->is_incomplete(Table::objects(1)))
+        << "a lost file must not read as an empty table";
+    EXPECT_TRUE(notices().contains("objects-0001.db is missing")) << notices();
 }
 
 TEST_F(bdb_storage, its_usage_grows_and_shrinks_with_what_it_stores) {

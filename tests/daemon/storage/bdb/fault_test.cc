@@ -1,5 +1,5 @@
 // Damage beneath Berkeley DB: bits flipped, logs shortened, disks full. What was stored comes back
-// or an error does; never other data, and never "not found".
+// or the loss is told; never other data.
 
 #include <gtest/gtest.h>
 #include <unistd.h>
@@ -29,23 +29,17 @@ class bdb_fault : public BdbTest {
         return storage.commit(durability).has_value();
     }
 
-    // Reads every row: each is right, or an error says corrupt. True when all were right.
-    bool all_right_or_corrupt(int rows) {
-        bool right = true;
-        for (int row = 0; row < rows; ++row) {
-            const auto found = storage_->get(Table::objects(1), std::to_string(row));
-            if (!found) {
-                EXPECT_EQ(found.error().code, Code::corrupt) << found.error().message;
-                right = false;
-            } else {
-                EXPECT_TRUE(*found && **found == value_of(row)) << "row " << row << " is wrong";
-            }
-        }
-        return right;
+    // Reads every row. Each must be right. Returns whether the
+    // table had to be salvaged for that.
+    bool reads_by_salvage(int rows) {
+        for (int row = 0; row < rows; ++row)
+            EXPECT_TRUE(get(Table::objects(1), std::to_string(row)) == value_of(row))
+                << "row " << row << " is wrong";
+        return storage_->salvaged().contains(Table::objects(1));
     }
 };
 
-TEST_F(bdb_fault, a_flipped_bit_anywhere_in_a_table_is_corrupt_or_harmless) {
+TEST_F(bdb_fault, a_flipped_bit_anywhere_in_a_table_is_salvaged_or_harmless) {
     constexpr int rows = 100;
     options_.ballast_bytes = 0;
     open();
@@ -64,14 +58,8 @@ TEST_F(bdb_fault, a_flipped_bit_anywhere_in_a_table_is_corrupt_or_harmless) {
                               std::filesystem::copy_options::recursive |
                                   std::filesystem::copy_options::overwrite_existing);
         flip_bit(table, page * options_.page_bytes + random.below(options_.page_bytes));
-        auto opened = open_storage(options_);
-        if (!opened) {
-            EXPECT_EQ(opened.error().code, Code::corrupt) << opened.error().message;
-            ++corrupt;
-            continue;
-        }
-        storage_ = std::move(*opened);
-        if (!all_right_or_corrupt(rows)) ++corrupt;
+        ASSERT_NO_FATAL_FAILURE(open());
+        if (reads_by_salvage(rows)) ++corrupt;
         close();
         std::filesystem::remove_all(options_.directory);
     }
@@ -79,7 +67,7 @@ TEST_F(bdb_fault, a_flipped_bit_anywhere_in_a_table_is_corrupt_or_harmless) {
     EXPECT_GE(corrupt, static_cast<int>(pages * 9 / 10));
 }
 
-TEST_F(bdb_fault, without_rules_damage_is_corrupt_and_stays_so_at_the_next_open) {
+TEST_F(bdb_fault, a_salvage_that_is_rolled_back_is_made_again_at_the_next_open) {
     constexpr int rows = 400;
     open();
     ASSERT_TRUE(write_rows(*storage_, 0, rows, Durability::os));
@@ -90,15 +78,10 @@ TEST_F(bdb_fault, without_rules_damage_is_corrupt_and_stays_so_at_the_next_open)
         flip_bit(table, page * options_.page_bytes + 1000);
     for (int attempt = 0; attempt < 2; ++attempt) {
         open();
-        EXPECT_FALSE(all_right_or_corrupt(rows));
-        const auto scanned =
-            storage_->scan(Table::objects(1), "", [](BytesView, BytesView) { return true; });
-        ASSERT_FALSE(scanned);
-        EXPECT_EQ(scanned.error().code, Code::corrupt);
-        ASSERT_TRUE(storage_->broken());
-        EXPECT_EQ(storage_->broken()->code, Code::corrupt);
-        EXPECT_TRUE(mentions(*storage_->broken(), "objects-0001.db"))
-            << storage_->broken()->message;
+        EXPECT_TRUE(reads_by_salvage(rows));
+        EXPECT_EQ(count(Table::objects(1)), static_cast<std::size_t>(rows));
+        EXPECT_FALSE(storage_->broken());
+        EXPECT_TRUE(notices().contains("objects-0001.db is damaged")) << notices();
         storage_->rollback();
         close();
     }
@@ -117,7 +100,7 @@ TEST_F(bdb_fault, damage_in_one_table_keeps_no_other_from_a_commit) {
         flip_bit(table, page * options_.page_bytes + 1000);
     open();
     ASSERT_TRUE(storage_->put(Table::notes(), "key", "another"));
-    EXPECT_FALSE(all_right_or_corrupt(rows));
+    EXPECT_TRUE(reads_by_salvage(rows));
     for (const Table one : {Table::hints(), Table::objects(2)}) put(one, "key", "value");
     commit();
     reopen();
@@ -159,9 +142,11 @@ TEST_F(bdb_fault, a_check_finds_every_page_that_is_damaged_and_none_that_is_not)
         std::filesystem::copy(saved, options_.directory, std::filesystem::copy_options::recursive);
     }
     std::filesystem::resize_file(table, pages / 2 * options_.page_bytes);
-    EXPECT_EQ(check().error().code, Code::corrupt) << "a shortened table";
+    EXPECT_FALSE(check()) << "a shortened table";
+    std::filesystem::remove_all(options_.directory);
+    std::filesystem::copy(saved, options_.directory, std::filesystem::copy_options::recursive);
     std::filesystem::remove(table);
-    EXPECT_EQ(check().error().code, Code::corrupt) << "a lost table";
+    EXPECT_FALSE(check()) << "a lost table";
 }
 
 TEST_F(bdb_fault, a_check_finds_what_only_a_write_would_meet) {
@@ -192,10 +177,25 @@ TEST_F(bdb_fault, a_check_finds_what_only_a_write_would_meet) {
     for (std::uint64_t pages = 1; pages < 4; ++pages)
         damaged("objects-0001.db", whole - pages * options_.page_bytes, whole);
     damaged("objects-0001.db", whole - options_.page_bytes, whole - options_.page_bytes);
-    // Tables that no row was ever written to.
-    damaged("hints.db", 1557, 1557);
-    damaged("objects-0002.db", 1557, 1557);
-    damaged("objects-0002.db", 0, 0);
+}
+
+TEST_F(bdb_fault, the_damaged_file_of_a_table_that_never_had_a_row_costs_nothing) {
+    open();
+    close();
+    std::filesystem::resize_file(file("hints.db"), 1557);
+    std::filesystem::resize_file(file("objects-0002.db"), 1557);
+    std::filesystem::resize_file(file("objects-0003.db"), 0);
+    const auto tables = {Table::hints(), Table::objects(2), Table::objects(3)};
+    open();
+    for (const Table table : tables) put(table, "key", "value");
+    commit();
+    reopen();
+    for (const Table table : tables) {
+        EXPECT_EQ(get(table, "key"), "value");
+        EXPECT_FALSE(storage_->is_incomplete(table));
+    }
+    close();
+    EXPECT_TRUE(check()) << notices();
 }
 
 TEST_F(bdb_fault, a_shortened_log_is_noticed) {

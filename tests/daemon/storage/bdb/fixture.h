@@ -22,6 +22,7 @@
 
 #include "daemon/fs/files.h"
 #include "daemon/storage/open.h"
+#include "tests/daemon/storage/opaque_rows.h"
 #include "tests/daemon/storage/scratch.h"
 
 namespace dynamo {
@@ -32,6 +33,7 @@ class BdbTest : public testing::Test {
         options_.directory = scratch_.path() / "environment";
         options_.cache_bytes = 4u << 20;
         options_.partitions = 8;
+        options_.rules = &opaque_rows;
         options_.ballast_bytes = 1u << 20;
         options_.log = [this](StorageNotice, std::string text) {
             const std::lock_guard guard(notices_lock_);
@@ -56,17 +58,27 @@ class BdbTest : public testing::Test {
         return opened ? Error{Code::ok, ""} : opened.error();
     }
 
-    /// Opens the closed store and reads all its files. Without rules, damage is an error.
+    /// Opens the closed store and reads all its files. Any damage is an error, also if the engine
+    /// repairs it.
     Result<void> check() {
+        const std::size_t earlier = notices().size();
         const auto opened = open_storage(options_);
         if (!opened) return std::unexpected(opened.error());
         Bytes next;
         do {
             auto read = (*opened)->scrub(next);
             if (!read) return std::unexpected(read.error());
+            if (read->damaged_files > 0) return fail(Code::corrupt, notices().substr(earlier));
             next = std::move(read->next);
         } while (!next.empty());
+        if (const std::string said = notices().substr(earlier);
+            said.contains("is damaged") || said.contains("is missing"))
+            return fail(Code::corrupt, said);
         return {};
+    }
+    std::string notices() {
+        const std::lock_guard guard(notices_lock_);
+        return notices_;
     }
 
     void put(Table table, BytesView key, BytesView value) {

@@ -12,6 +12,7 @@
 #include "daemon/storage/open.h"
 #include "libdynamo/base/numbers.h"
 #include "libdynamo/base/random.h"
+#include "tests/daemon/storage/opaque_rows.h"
 #include "tests/daemon/storage/scratch.h"
 
 namespace dynamo {
@@ -22,6 +23,7 @@ StorageOptions options_in(const Scratch& scratch, std::chrono::microseconds slow
     options.directory = scratch.path() / "engine";
     options.cache_bytes = 1u << 20;
     options.partitions = 4;
+    options.rules = &opaque_rows;
     options.ballast_bytes = 0;
     options.slow_read = slow;
     return options;
