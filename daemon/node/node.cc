@@ -210,11 +210,12 @@ void Node::Parts::dispatch(const wire::PeerEnvelope& envelope, wire::PeerMessage
             } else if constexpr (std::is_same_v<Message, wire::VoteReply>) {
                 vote.on(from, body);
             } else if constexpr (std::is_same_v<Message, wire::FenceReply>) {
-                tombstones.on(from, body,
-                              envelope.ring == runtime.routes.number() &&
-                                  envelope.fingerprint == runtime.routes.fingerprint());
+                tombstones.on(
+                    fence_keeper.on(from, body,
+                                    envelope.ring == runtime.routes.number() &&
+                                        envelope.fingerprint == runtime.routes.fingerprint()));
             } else if constexpr (std::is_same_v<Message, wire::FenceAsk>) {
-                tombstones.on(from, body, envelope.fence);
+                fence_keeper.on(from, body, envelope.fence);
             } else if constexpr (std::is_same_v<Message, wire::PurgeOffer> ||
                                  std::is_same_v<Message, wire::PurgeReply> ||
                                  std::is_same_v<Message, wire::PurgeOrder>) {
@@ -250,11 +251,13 @@ void Node::Parts::hear(const wire::PeerEnvelope& envelope, const Heard& heard) {
         membership.greet(heard.from);
     }
     failure_detector.set_drained(heard.from, heard.drained);
-    tombstones.on_member(heard.from, heard.fence, run != 0 && run != heard.run);
+    const bool has_restarted = run != 0 && run != heard.run;
+    if (has_restarted) tombstones.stop_round();
+    fence_keeper.on_member(heard.from, heard.fence, has_restarted);
     // What was known of an earlier run says nothing about this one.
     const bool was_suspected =
         failure_detector.heard(heard.from, heard.is_answer || run != heard.run);
-    if (was_suspected || run != heard.run) tombstones.on_heard_again(heard.from);
+    if (was_suspected || run != heard.run) fence_keeper.on_heard_again(heard.from);
     if (!was_suspected) return;
     membership.whereabouts().heard_again(envelope);
     for (const auto& shard : shards) shard->handoff.on_heard(heard.from);
@@ -322,9 +325,9 @@ void Node::on_peer(const wire::PeerEnvelope& envelope, wire::PeerMessage&& messa
     parts.dispatch(envelope, message);
     // A removed node can bring the ring too, but its fence number may be outdated.
     if (waited && parts.membership.joined() && parts.runtime.routes.is_member(from))
-        parts.tombstones.on_joined(envelope.fence);
+        parts.fence_keeper.on_joined(envelope.fence);
     parts.follow_ring();
-    parts.follow_tombstones();
+    parts.follow_fence();
     parts.follow_shards();
 }
 
@@ -344,8 +347,8 @@ void Node::Parts::take_news(ShardParts& shard) {
     watches.on(shard.store.take_changes());
 }
 
-void Node::Parts::follow_tombstones() {
-    if (!tombstones.take_given_up()) return;
+void Node::Parts::follow_fence() {
+    if (!fence_keeper.take_given_up()) return;
     // The dots of this run and the requests that rely on the dropped data are void.
     runtime.begin_run();
     for (const auto& shard : shards) {
@@ -478,7 +481,7 @@ Result<bool> Node::tree_is_right(std::uint16_t partition) const {
 
 const RingState* Node::ring() const { return parts_->membership.ring(); }
 
-bool Node::settled() const { return parts_->tombstones.settled(); }
+bool Node::settled() const { return parts_->fence_keeper.settled(); }
 
 bool Node::vote_open() const { return parts_->vote.open(); }
 

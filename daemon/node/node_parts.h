@@ -40,14 +40,15 @@ struct Node::Parts {
           jobs(runtime, failure_detector, progress),
           transfer(runtime, stores, failure_detector, progress),
           anti_entropy(runtime, stores, failure_detector, progress, jobs, transfer),
-          tombstones(runtime, stores),
+          fence_keeper(runtime, stores),
+          tombstones(runtime, stores, fence_keeper),
           salvages(runtime, stores, anti_entropy),
           loss_keeper(runtime, stores, failure_detector, progress, tombstones),
           scrubber(runtime, stores),
           watches(services, stores),
           vote(runtime, membership, failure_detector),
           announcer(runtime, membership, failure_detector) {
-        report(tombstones.start());
+        report(fence_keeper.start());
         for (const auto& shard : shards) report(shard->store.count_hints());
         report(jobs.start());
         // A ring that still has to be persisted was created just now, so nothing can have been
@@ -92,13 +93,14 @@ struct Node::Parts {
         if (!is_same_ring || has_other_peers) failure_detector.on_ring();
         if (is_same_ring) {
             anti_entropy.on_lists();
-            if (has_other_peers) tombstones.on_peers();
+            if (has_other_peers) fence_keeper.on_peers();
         } else {
             last_heard = {};  // its fence number may count now
             known_ring = runtime.routes.number();
             report(anti_entropy.on_ring(RingAdoption::just_now));
             jobs.on_ring();
             for (const auto& shard : shards) shard->record_repair.on_ring();
+            fence_keeper.on_ring();
             tombstones.on_ring();
             loss_keeper.on_ring(membership.ring());
         }
@@ -147,7 +149,7 @@ struct Node::Parts {
     }
 
     /// Call it after a step in which this node may have found that its data is out of date.
-    void follow_tombstones();
+    void follow_fence();
 
     /// `after_write`: the reply promises that something was stored.
     template <typename Reply>
@@ -158,9 +160,9 @@ struct Node::Parts {
             services.answer(origin, result.error());
     }
     [[nodiscard]] NodeView view() {
-        return {runtime,    started, shards,     stores,   failure_detector,
-                membership, vote,    announcer,  progress, anti_entropy,
-                transfer,   jobs,    tombstones, scrubber, tombstone_count};
+        return {runtime,      started,    shards,   stores,         failure_detector, membership,
+                vote,         announcer,  progress, anti_entropy,   transfer,         jobs,
+                fence_keeper, tombstones, scrubber, tombstone_count};
     }
     /// Returns whether a request may be served at all; otherwise it has been answered.
     [[nodiscard]] bool admits(const Origin& origin, const wire::Request& request);
@@ -202,6 +204,7 @@ struct Node::Parts {
     Jobs jobs;
     Transfer transfer;
     AntiEntropy anti_entropy;
+    FenceKeeper fence_keeper;
     TombstoneCollector tombstones;
     Salvages salvages;
     LossKeeper loss_keeper;

@@ -65,7 +65,8 @@ void Node::commit_failed(const Error& error) {
     parts.anti_entropy.rolled_back();
     parts.transfer.rolled_back();
     for (const auto& shard : parts.shards) shard->register_copies.rolled_back();
-    parts.tombstones.rolled_back();
+    parts.tombstones.stop_round();
+    parts.fence_keeper.rolled_back();
 }
 
 }  // namespace dynamo

@@ -33,7 +33,6 @@ struct Place {
 Result<void> count_page(const NodeView& node, Place place, std::uint64_t number,
                         wire::GcReply& reply) {
     const LocalStores& stores = node.stores;
-    const TombstoneCollector& tombstones = node.tombstones;
     const WallMs now = node.runtime.time();
     while (reply.next.empty()) {
         const auto partition = stores.next_reducible(place.partition);
@@ -47,7 +46,7 @@ Result<void> count_page(const NodeView& node, Place place, std::uint64_t number,
                 return false;
             }
             ++reply.records;
-            const std::uint64_t needed = tombstones.needed(entry.since);
+            const std::uint64_t needed = node.fence_keeper.needed(entry.since);
             if (needed <= number) ++reply.due;
             reply.needed = std::max(reply.needed, needed);
             return true;
@@ -62,25 +61,25 @@ Result<void> count_page(const NodeView& node, Place place, std::uint64_t number,
 /// Collects the reasons, each with its node and number.
 class Reasons {
   public:
-    Reasons(const NodeRuntime& runtime, const LocalStores& stores,
-            const FailureDetector& failure_detector, const TombstoneCollector& tombstones)
-        : runtime_(runtime),
-          stores_(stores),
-          failure_detector_(failure_detector),
-          tombstones_(tombstones) {}
+    explicit Reasons(const NodeView& node)
+        : runtime_(node.runtime),
+          stores_(node.stores),
+          failure_detector_(node.failure_detector),
+          fence_keeper_(node.fence_keeper),
+          tombstones_(node.tombstones) {}
 
     /// Adds reasons of this node itself. Other nodes may wait for it although it keeps no
     /// tombstones.
     [[nodiscard]] Result<void> own() {
         if (runtime_.fence.out_of_date())
             add("out_of_date");
-        else if (!tombstones_.settled())
+        else if (!fence_keeper_.settled())
             add("starting");
         if (!runtime_.rebuilding.empty()) add("rebuilding", {}, runtime_.rebuilding.size());
         if (!stores_.hints_counted()) add("uncounted");
         for (const NodeId& owner : stores_.hint_owners())
             add("hints", owner, stores_.hints_held_for(owner));
-        const auto strays = tombstones_.strays();
+        const auto strays = fence_keeper_.strays();
         if (!strays) return std::unexpected(strays.error());
         if (*strays > 0) add("strays", {}, *strays);
         return {};
@@ -106,9 +105,9 @@ class Reasons {
     }
 
     void of_member(const NodeId& node) {
-        const auto at = tombstones_.said().find(node);
-        const TombstoneCollector::Said said =
-            at == tombstones_.said().end() ? TombstoneCollector::Said{} : at->second;
+        const auto at = fence_keeper_.said().find(node);
+        const FenceKeeper::Said said =
+            at == fence_keeper_.said().end() ? FenceKeeper::Said{} : at->second;
         const Duration silence(std::max<std::int64_t>(0, failure_detector_.silence_us(node)));
         if (!failure_detector_.healthy(node) || (owes_an_answer(said) && silence > patience()))
             return add("silent", node, in_milliseconds(silence));
@@ -123,13 +122,14 @@ class Reasons {
     }
 
     [[nodiscard]] Duration patience() const { return 2 * runtime_.options.replica_timeout; }
-    [[nodiscard]] bool owes_an_answer(const TombstoneCollector::Said& said) const {
+    [[nodiscard]] bool owes_an_answer(const FenceKeeper::Said& said) const {
         return said.unanswered && runtime_.now.instant - *said.unanswered > patience();
     }
 
     const NodeRuntime& runtime_;
     const LocalStores& stores_;
     const FailureDetector& failure_detector_;
+    const FenceKeeper& fence_keeper_;
     const TombstoneCollector& tombstones_;
     std::vector<wire::GcWait> waits_;
 };
@@ -151,7 +151,7 @@ Result<wire::GcReply> answer(const NodeView& node, const wire::GcRequest& reques
     if (auto counted = count_page(node, std::move(*place), number, reply); !counted)
         return std::unexpected(counted.error());
     if (!request.first.empty()) return reply;
-    Reasons reasons(runtime, node.stores, node.failure_detector, tombstones);
+    Reasons reasons(node);
     if (const auto told = reasons.own(); !told) return std::unexpected(told.error());
     if (reply.records > 0) reasons.of_records();
     reply.waits = reasons.take();

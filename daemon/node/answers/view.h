@@ -18,6 +18,7 @@ class AllShards;
 class Announcer;
 class AntiEntropy;
 class FailureDetector;
+class FenceKeeper;
 class Jobs;
 class LocalStores;
 class Membership;
@@ -41,6 +42,7 @@ struct NodeView {
     const AntiEntropy& anti_entropy;
     const Transfer& transfer;
     Jobs& jobs;
+    const FenceKeeper& fence_keeper;
     TombstoneCollector& tombstones;
     Scrubber& scrubber;
     TombstoneCount& tombstone_count;

@@ -26,18 +26,18 @@ Put::Put(OperationServices& service, std::uint64_t id, Origin origin, WriteInten
 
 void Put::start() {
     const NodeRuntime& runtime = services_.runtime;
-    phase_ = Phase::observing;
+    enter(Observing{});
     looks_from_ = runtime.now.instant;
     // It would land in another subtotal than the first attempt.
     if (intent_.kind == WriteIntent::Kind::add && origin_.attempt.is_resend())
         return give_up({Code::refused, "an addition to an ordinary counter is not resent"});
     auto w = services_.quorum(intent_.w, &Replication::write_quorum, partition_, "W");
     if (!w) return give_up(w.error());
-    quorum_ = std::move(*w);
+    w_ = std::move(*w);
     const bool deletes = intent_.kind == WriteIntent::Kind::remove;
     if (const auto room = runtime.check_room(deletes); !room) return give_up(room.error());
     if (const auto ruled = apply_rules(runtime, intent_); !ruled) return give_up(ruled.error());
-    auto given = given_clock();
+    auto given = parse_given();
     if (!given) return give_up(given.error());
     given_ = std::move(*given);
     if (!intent_.looks_first()) return claim();
@@ -45,16 +45,13 @@ void Put::start() {
     if (const auto observed = observe(); !observed) give_up(observed.error());
 }
 
-/// Returns the writes that the client has seen: those of its context, or of the state it merges.
-Result<Clock> Put::given_clock() {
-    if (intent_.kind == WriteIntent::Kind::merge) {
-        auto object = given_state(intent_.value, services_.runtime.options);
-        if (!object) return std::unexpected(object.error());
-        object_ = std::move(*object);
-        return object_.clock;
-    }
-    if (intent_.context.empty()) return Clock{};
-    return services_.seen_in(intent_.context, intent_.position);
+Result<Object> Put::parse_given() const {
+    if (intent_.kind == WriteIntent::Kind::merge)
+        return given_state(intent_.value, services_.runtime.options);
+    if (intent_.context.empty()) return Object{};
+    auto seen = services_.seen_in(intent_.context, intent_.position);
+    if (!seen) return std::unexpected(seen.error());
+    return Object{.clock = std::move(*seen)};
 }
 
 /// Writes with the client's context, after the nodes named in it have heard of the claim.
@@ -66,10 +63,9 @@ void Put::claim() {
         services_.objects.may_compact(**held) && observe_all())
         return;
     if (held) existed_ = values_shown(runtime, intent_.key, (*held)->object) > 0;
-    claims_.emplace(services_, id_);
-    claims_->tell(given_, held ? (*held)->object.clock : Clock{}, intent_.key, intent_.position);
-    phase_ = Phase::claiming;
-    follow_lists();
+    enter(Claiming{{services_, id_}, ListVersions::of(runtime.routes, partition_)});
+    phase<Claiming>().claims.tell(given_.clock, held ? (*held)->object.clock : Clock{}, intent_.key,
+                                  intent_.position);
     advance_claiming();
 }
 
@@ -119,7 +115,8 @@ Result<Clock> Put::take_counter(const Object& seen) {
 }
 
 void Put::advance_claiming() {
-    if (claims_->settled() || services_.runtime.now.instant >= looks_until()) write(given_);
+    if (phase<Claiming>().claims.settled() || services_.runtime.now.instant >= looks_until())
+        write(given_.clock);
 }
 
 Result<void> Put::observe() {
@@ -147,7 +144,7 @@ Result<void> Put::observe() {
 }
 
 void Put::advance_observing() {
-    if (is_in_doubt()) return advance_in_doubt();
+    if (is_in<InDoubt>()) return advance_in_doubt();
     if (outdated()) return;
     if (services_.runtime.fence.out_of_date()) return give_up(OperationServices::put_back());
     if (round_->met()) return decide(round_->merged(), true);
@@ -210,7 +207,7 @@ void Put::decide(const Object& seen, bool enough) {
 void Put::reply_absent(const Object& seen, bool enough) {
     // Other nodes may hold a value, so it is not certain that there is none.
     if (!enough) return give_up(too_few_read());
-    replied_ = finished_ = true;
+    enter(Finished{});
     end_trace();
     Context context{services_.runtime.cluster, intent_.position, seen.clock,
                     round_ ? round_->first_owner() : services_.runtime.self()};
@@ -227,14 +224,14 @@ void Put::touch_values(const Object& seen, bool enough) {
     // Tombstone GC would not see a touch that is only in hints.
     if (!runtime.routes.serves(runtime.self(), partition_))
         return give_up({Code::too_few_nodes, "no owner of the key answers; nothing was written"});
-    object_ = seen;
+    given_ = seen;
     // A touch that shortens the life beats concurrent ones, which skew or a resend must not cause.
     const WallMs slack_ms =
         std::min(ClusterTime::tolerance_ms, static_cast<WallMs>(intent_.ttl_ms / 10));
     const WallMs ends_ms =
         intent_.ttl_ms == 0 ? 0 : runtime.expiry_after(intent_.ttl_left(origin_.attempt));
-    const Sibling* const only = runtime.last_write_wins(intent_.key) ? newest(object_) : nullptr;
-    for (Sibling& version : object_.siblings) {
+    const Sibling* const only = runtime.last_write_wins(intent_.key) ? newest(given_) : nullptr;
+    for (Sibling& version : given_.siblings) {
         if (version.tombstone || (version.ends_ms != 0 && version.ends_ms <= runtime.time()))
             continue;
         if (version.subtotal)
@@ -244,7 +241,7 @@ void Put::touch_values(const Object& seen, bool enough) {
         const bool is_close = ends_ms < version.ends_ms && version.ends_ms <= ends_ms + slack_ms;
         if (!is_close && (only == nullptr || only == &version)) touch(version, ends_ms);
     }
-    intent_.value = wire::encode(object_);
+    intent_.value = wire::encode(given_);
     if (round_) intent_.fence = round_->stamp() + 1 + runtime.losses.fence_offset(partition_);
     write({});
 }
@@ -261,61 +258,42 @@ void Put::write(const Clock& context) {
     if (ReservedDots::Reserved* const reserved = services_.objects.reserved().find(slot().row);
         reserved != nullptr && intent_.mints()) {
         reserved->waiting.push_back(id_);
-        given_ = Clock(context);
-        phase_ = Phase::waiting;
-        return;
+        return enter(Waiting{context});
     }
-    phase_ = Phase::writing;
-    follow_lists();
-    preference_list_ =
-        ActivePreferenceList(runtime, services_.failure_detector, partition_, stands_for_);
-    if (!preference_list_.could_meet(quorum_))
-        return give_up({Code::too_few_nodes,
-                        "only " + std::to_string(preference_list_.filled().size()) + " of the " +
-                            std::to_string(quorum_.needed()) +
-                            " nodes that must store it are healthy; nothing was written; see "
-                            "dyn-ring status"});
+    Writing writing{new_write()};
+    if (const auto healthy = writing.write.check_healthy(); !healthy)
+        return give_up(healthy.error());
 
-    stamp_ = intent_.fence == 0 ? runtime.fence.number()
-                                : intent_.fence - 1 - runtime.losses.fence_offset(partition_);
-    const auto stored = intent_.mints() ? mint(slot(), context) : merge(slot());
+    const std::uint64_t stamp = intent_.fence == 0
+                                    ? runtime.fence.number()
+                                    : intent_.fence - 1 - runtime.losses.fence_offset(partition_);
+    auto stored = intent_.mints() ? mint(context, stamp, writing) : merge(stamp);
     if (!stored) return give_up(stored.error());
-    if (intent_.kind != WriteIntent::Kind::merge || changed_)
-        services_.objects.note_change(intent_.key);
-
-    for (ActivePreferenceList::Place& place : preference_list_.places()) {
-        if (place.asked == runtime.self()) {
-            trace_.add(runtime.self(), "stored");
-            stored_by(place.asked);
-        } else {
-            fill(place);
-        }
-    }
+    if (stored->is_news) services_.objects.note_change(intent_.key);
+    writing.write.start(std::move(*stored));
+    enter(std::move(writing));
     advance_writing();
 }
 
+WriteRound Put::new_write() {
+    return {services_, trace_, intent_, {id_, w_, stands_for_, deadline_}};
+}
+
 void Put::on_turn() {
-    if (phase_ == Phase::waiting) write(given_);
+    // A copy, because the phase ends.
+    if (is_in<Waiting>()) write(Clock(phase<Waiting>().context));
 }
 
-void Put::fill(ActivePreferenceList::Place& place) {
-    if (place.by_nobody())
-        keep_hint(place.owner);
-    else
-        ask(place);
-}
-
-Result<void> Put::merge(const RecordLocation& slot) {
+Result<WriteRound::State> Put::merge(std::uint64_t stamp) {
     // A higher number is from before a loss (Losses::fence_offset).
     const Fence& fence = services_.runtime.fence;
-    if (!fence.takes(stamp_) || stamp_ > fence.number() + 1)
+    if (!fence.takes(stamp) || stamp > fence.number() + 1)
         return fail(Code::refused,
                     "the state was read too long ago: tombstones that supersede it may be gone");
-    const auto changed = services_.objects.merge_given(slot, object_, intent_.value, stamp_);
+    const auto changed = services_.objects.merge_given(slot(), given_, intent_.value, stamp);
     if (!changed) return std::unexpected(changed.error());
-    changed_ = *changed;
-    encoded_ = std::move(intent_.value);
-    return {};
+    return WriteRound::State{std::move(given_), std::move(intent_.value), stamp,
+                             *changed || intent_.kind != WriteIntent::Kind::merge};
 }
 
 Sibling Put::new_version() {
@@ -349,7 +327,7 @@ Clock Put::with_own_copies(Clock context) {
     return context;
 }
 
-Result<void> Put::mint(const RecordLocation& slot, const Clock& given) {
+Result<WriteRound::State> Put::mint(const Clock& given, std::uint64_t stamp, Writing& writing) {
     const NodeRuntime& runtime = services_.runtime;
     const bool is_resend = origin_.attempt.is_resend();
     const Clock widened = is_resend ? with_own_copies(given) : Clock{};
@@ -358,14 +336,13 @@ Result<void> Put::mint(const RecordLocation& slot, const Clock& given) {
     const Sibling* seen_last =
         runtime.last_write_wins(intent_.key) && round_ ? newest(round_->merged()) : nullptr;
     if (seen_last) sibling.wall_ms = std::max(sibling.wall_ms, seen_last->wall_ms + 1);
-    auto stored = services_.objects.write(slot, context, std::move(sibling));
+    auto stored = services_.objects.write(slot(), context, std::move(sibling));
     if (!stored) return std::unexpected(stored.error());
-    object_ = std::move(stored->object);
-    encoded_ = std::move(stored->encoded);
+    WriteRound::State state{std::move(stored->object), std::move(stored->encoded), stamp};
     if (intent_.kind == WriteIntent::Kind::add) {
         Object room;
-        total_ = number_of(*newest(shown(runtime, object_, room)));
-        return {};
+        writing.total = number_of(*newest(shown(runtime, state.object, room)));
+        return state;
     }
 
     // The context covers only what the writer has seen: its own context and its own write. If it
@@ -375,129 +352,44 @@ Result<void> Put::mint(const RecordLocation& slot, const Clock& given) {
     if (stands_for_.is_none()) seen.fastest = runtime.self();
     seen.seen.add(stored->dot);
     // With last write wins, this write has superseded all of that.
-    if (runtime.last_write_wins(intent_.key)) seen.seen = object_.clock;
-    context_ = services_.token_of(std::move(seen));
-    return {};
-}
-
-void Put::ask(ActivePreferenceList::Place& place) {
-    NodeRuntime& runtime = services_.runtime;
-    place.asked_at = runtime.now.instant;
-    ++place.asks;
-    if (place.by_stand_in()) runtime.counters.add("put.stand_ins");
-    trace_.add(place.asked, place.by_stand_in() ? "write asked as stand-in" : "write asked");
-    const Bytes hint_for = place.by_stand_in() ? Bytes(place.owner.bytes()) : Bytes{};
-    // If this node knew all of a merged state, the receiver has missed it, and it is no news.
-    const bool late = intent_.kind == WriteIntent::Kind::merge && !changed_;
-    runtime.send(place.asked,
-                 wire::WriteRequest{id_, hint_for, intent_.key, encoded_, stamp_, late});
-}
-
-void Put::replace(ActivePreferenceList::Place& place, ActivePreferenceList::Because because) {
-    trace_.add(place.asked,
-               because == ActivePreferenceList::Because::silent ? "silent" : "cannot store");
-    preference_list_.replace(services_.runtime, services_.failure_detector, place, because);
-    fill(place);
-}
-
-void Put::keep_hint(const NodeId& owner) {
-    const auto kept = services_.objects.merge_in(
-        RecordLocation::of(services_.runtime.routes, intent_.position, intent_.key, owner), object_,
-        encoded_, stamp_);
-    services_.runtime.counters.add(kept ? "hints.kept" : "hints.failed");
-}
-
-void Put::stored_by(const NodeId& node) {
-    ActivePreferenceList::Place* place = preference_list_.place_of(node);
-    if (!place) return;
-    place->settled = true;
-    if (node == services_.runtime.self()) services_.runtime.outbox.has_own_write = true;
-    quorum_.count(place->owner, node);
+    if (runtime.last_write_wins(intent_.key)) seen.seen = state.object.clock;
+    writing.context = services_.token_of(std::move(seen));
+    return state;
 }
 
 void Put::on(const NodeId& from, const wire::ReadReply& reply) {
-    if (phase_ == Phase::claiming) {
-        claims_->heard(from);
+    if (is_in<Claiming>()) {
+        phase<Claiming>().claims.heard(from);
         return advance_claiming();
     }
-    if (phase_ != Phase::observing || !round_) return;
+    if (!is_reading()) return;
     round_->on(from, reply);
     advance_observing();
 }
 
 void Put::on(const NodeId& from, const wire::WriteReply& reply) {
     // It may overtake the verdict.
-    if (is_in_doubt()) on_verdict(from, ConditionalRound::Answer::accepted);
-    if (phase_ != Phase::writing || finished_ || outdated()) return;
-    if (reply.status == wire::PeerStatusCode::ok) {
-        trace_.add(from, "stored");
-        stored_by(from);
-    } else {
-        ActivePreferenceList::Place* place = preference_list_.place_of(from);
-        if (place && place->asked == from && !place->settled) refused_by(*place, reply.status);
-    }
+    if (is_in<InDoubt>()) on_verdict(from, ConditionalRound::Answer::accepted);
+    if (!is_in<Writing>() || outdated()) return;
+    phase<Writing>().write.on(from, reply);
     advance_writing();
-}
-
-void Put::refused_by(ActivePreferenceList::Place& place, wire::PeerStatusCode status) {
-    // The node's ring is outdated; it has been sent ours in the meantime.
-    if (status == wire::PeerStatusCode::behind && place.asks < most_asks) return ask(place);
-    // The node has just started, and is asking for the fence number. It counts as silent.
-    place.is_starting = status == wire::PeerStatusCode::not_ready;
-    if (place.is_starting && place.asks < most_asks) return;
-    // This node's ring is outdated: the next ring asks the place again or removes it.
-    if (status == wire::PeerStatusCode::not_owner && !place.by_stand_in()) return;
-    replace(place, ActivePreferenceList::Because::refused);
-}
-
-/// What is stored stays stored, and counts for the lists in force now. All other places are asked
-/// under the new id: a node that stored the object as a fallback, and still answers the old id, may
-/// have become an owner.
-void Put::ask_by_new_lists() {
-    const NodeRuntime& runtime = services_.runtime;
-    follow_lists();
-    for (const NodeId& owner : runtime.routes.serving(partition_))
-        quorum_.forget_as_stand_in(owner);
-    preference_list_.follow(runtime, services_.failure_detector);
-    for (ActivePreferenceList::Place& place : preference_list_.places()) {
-        if (place.settled) continue;
-        place.asks = 0;
-        if (place.asked != runtime.self()) {
-            fill(place);
-            continue;
-        }
-        const auto stored = services_.objects.merge_in(own_slot(place), object_, encoded_, stamp_);
-        place.settled = true;
-        if (stored) stored_by(runtime.self());
-    }
-    advance_writing();
-}
-
-RecordLocation Put::own_slot(const ActivePreferenceList::Place& place) const {
-    return RecordLocation::of(services_.runtime.routes, intent_.position, intent_.key,
-                              place.by_stand_in() ? place.owner : NodeId{});
-}
-
-void Put::follow_lists() {
-    const Routes& routes = services_.runtime.routes;
-    version_ = routes.version(partition_);
-    base_ = routes.base(partition_);
-    quorum_.follow(routes.replication());
-    quorum_.follow(routes.lists(partition_), routes.owners(partition_));
 }
 
 bool Put::outdated() const {
-    // Under a new id it would miss the verdicts, or its turn.
-    if (finished_ || is_in_doubt() || phase_ == Phase::waiting) return false;
-    if (phase_ == Phase::observing) return round_ && round_->is_outdated();
-    const Routes& routes = services_.runtime.routes;
-    return routes.version(partition_) != version_ || routes.base(partition_) != base_;
+    if (is_in<Observing>()) return round_ && round_->is_outdated();
+    if (is_in<Claiming>())
+        return phase<Claiming>().lists != ListVersions::of(services_.runtime.routes, partition_);
+    // In the other phases a new id would make it miss the verdicts, or its turn.
+    return is_in<Writing>() && phase<Writing>().write.is_outdated();
 }
 
 void Put::begin_again(std::uint64_t id) {
     id_ = id;
-    conditional_.reset();
-    if (phase_ == Phase::writing) return ask_by_new_lists();
+    if (is_in<Writing>()) {
+        phase<Writing>().verdicts.reset();
+        phase<Writing>().write.ask_by_new_lists(id);
+        return advance_writing();
+    }
     round_.reset();
     const Routes& routes = services_.runtime.routes;
     if (!stands_for_.is_none() && !routes.serves(stands_for_, partition_))
@@ -509,120 +401,90 @@ void Put::begin_again(std::uint64_t id) {
 }
 
 void Put::on_unreachable(const NodeId& node) {
-    if (phase_ == Phase::waiting) return;
-    if (is_in_doubt() && !round_) return on_verdict(node, ConditionalRound::Answer::unreachable);
-    if (conditional_) conditional_->on(node, ConditionalRound::Answer::unreachable);
-    if (phase_ == Phase::observing) {
+    constexpr auto unreachable = ConditionalRound::Answer::unreachable;
+    if (is_in<InDoubt>() && !round_) return on_verdict(node, unreachable);
+    if (ConditionalRound* const asked = verdicts()) asked->on(node, unreachable);
+    if (is_reading()) {
         round_->on_unreachable(node);
-        return advance_observing();
+        advance_observing();
+    } else if (is_in<Claiming>()) {
+        phase<Claiming>().claims.heard(node);
+        advance_claiming();
+    } else if (is_in<Writing>()) {
+        phase<Writing>().write.on_unreachable(node);
+        advance_writing();
     }
-    if (phase_ == Phase::claiming) {
-        claims_->heard(node);
-        return advance_claiming();
-    }
-    preference_list_.forget_late(node);
-    for (ActivePreferenceList::Place& place : preference_list_.places())
-        if (place.asked == node && !place.settled)
-            replace(place, ActivePreferenceList::Because::refused);
-    advance_writing();
 }
 
 void Put::on_timer() {
-    if (phase_ == Phase::waiting)
-        return give_up(
-            {Code::busy,
-             "an earlier write of the key took all the time; nothing was written; try again"});
-    if (is_in_doubt() && !round_) return read_in_doubt();
-    if (phase_ == Phase::observing) {
+    if (is_reading()) {
         round_->on_silence(false);
-        return advance_observing();
+        advance_observing();
+    } else if (is_in<InDoubt>()) {
+        read_in_doubt();
+    } else if (is_in<Claiming>()) {
+        phase<Claiming>().claims.on_silence();
+        advance_claiming();
+    } else if (is_in<Waiting>()) {
+        give_up({Code::busy,
+                 "an earlier write of the key took all the time; nothing was written; try again"});
+    } else {
+        phase<Writing>().write.on_timer();
+        advance_writing();
     }
-    if (phase_ == Phase::claiming) {
-        claims_->on_silence();
-        return advance_claiming();
-    }
-    const NodeRuntime& runtime = services_.runtime;
-    for (ActivePreferenceList::Place& place : preference_list_.places()) {
-        if (place.settled) continue;
-        const bool silent = runtime.now.instant >= place.asked_at + runtime.options.replica_timeout;
-        if (!silent && !at_deadline()) continue;
-        const bool suspected = silent && !place.is_starting &&
-                               services_.failure_detector.silent_since(place.asked, place.asked_at);
-        if (at_deadline()) {
-            place.settled = true;
-            keep_hint(place.owner);
-        } else if (suspected || place.asks >= (place.is_starting ? most_asks : 2)) {
-            replace(place, ActivePreferenceList::Because::silent);
-        } else {
-            ask(place);
-        }
-    }
-    advance_writing();
 }
 
 /// An observation that was undone is useless. A write whose own copy was undone ends: this node
 /// counted towards W and does not hold it, and no client has had a reply yet. A write that an
 /// earlier step stored continues.
 void Put::on_undone(const Error& error) {
-    if (phase_ == Phase::observing) {
-        if (round_ && !round_->own_answer_stands())
-            give_up({Code::busy, "a change of this key was just undone (" + error.message +
-                                     "); nothing was written; try again"});
-        return;
-    }
-    if (phase_ == Phase::waiting)
+    if (is_reading() && !round_->own_answer_stands())
+        return give_up({Code::busy, "a change of this key was just undone (" + error.message +
+                                        "); nothing was written; try again"});
+    if (is_in<Waiting>())
         return give_up({Code::busy, "a commit was just undone; nothing was written; try again"});
-    if (phase_ == Phase::claiming) return;
-    const auto is_undone = [&](const ActivePreferenceList::Place& place) {
-        if (place.asked != services_.runtime.self()) return false;
-        const auto held = services_.objects.read(own_slot(place));
-        if (held && !intent_.mints()) {
-            Object stored = (*held)->object;
-            if (dynamo::merge(stored, object_)) return true;
-        }
-        return !held || !(*held)->object.clock.covers(object_.clock);
-    };
-    if (std::ranges::none_of(preference_list_.places(), is_undone)) return;
-    if (!replied_) give_up(error);
-    finished_ = true;
+    if (!is_in<Writing>() || !phase<Writing>().write.is_undone()) return;
+    phase<Writing>().replied ? enter(Finished{}) : give_up(error);
 }
 
 void Put::advance_writing() {
-    if (!replied_ && quorum_.met()) reply_stored();
-    if (!preference_list_.all_settled()) return;
-    // A slow replica is not down: until the deadline its answer still counts towards W.
-    if (!replied_ && preference_list_.may_be_answered_late() && !at_deadline()) return;
-    if (!replied_)
-        give_up({Code::quorum_not_met,
-                 "stored by " + std::to_string(quorum_.answered()) + " of the " +
-                     std::to_string(quorum_.needed()) +
-                     " required nodes (W); it may be applied later; see dyn-ring status",
-                 {},
-                 Applied::maybe});
-    finished_ = true;
+    const Writing& writing = phase<Writing>();
+    const Quorum& quorum = writing.write.quorum();
+    if (!writing.replied && quorum.met()) reply_stored();
+    if (!writing.write.all_settled()) return;
+    if (writing.replied) return enter(Finished{});
+    if (writing.write.may_be_answered_late()) return;
+    give_up({Code::quorum_not_met,
+             "stored by " + std::to_string(quorum.answered()) + " of the " +
+                 std::to_string(quorum.needed()) +
+                 " required nodes (W); it may be applied later; see dyn-ring status",
+             {},
+             Applied::maybe});
 }
 
 void Put::reply_stored() {
-    replied_ = true;
+    auto& writing = phase<Writing>();
+    DYN_CHECK(!writing.replied);
+    writing.replied = true;
     NodeRuntime& runtime = services_.runtime;
     if (!stands_for_.is_none()) runtime.counters.add("put.stand_in_coordinated");
     if (intent_.kind == WriteIntent::Kind::merge) {
         // Restores merge many keys, so they would distort the latency that writers see.
         runtime.counters.add("merge.count");
-        return services_.answer(origin_, wire::MergeReply{changed_}, true);
+        return services_.answer(origin_, wire::MergeReply{writing.write.state().is_news}, true);
     }
     const bool removes = intent_.kind == WriteIntent::Kind::remove;
     end_trace();
     runtime.counters.add(removes ? "del.count" : "put.count");
     runtime.outbox.answered.push_back({false, started_});
     if (intent_.kind == WriteIntent::Kind::add)
-        return services_.answer(origin_, wire::AddReply{total_, trace_.take()}, true);
+        return services_.answer(origin_, wire::AddReply{writing.total, trace_.take()}, true);
     if (removes)
-        services_.answer(origin_, wire::DelReply{std::move(context_), existed_, trace_.take()},
-                         true);
+        services_.answer(origin_,
+                         wire::DelReply{std::move(writing.context), existed_, trace_.take()}, true);
     else
-        services_.answer(origin_, wire::PutReply{std::move(context_), existed_, trace_.take()},
-                         true);
+        services_.answer(origin_,
+                         wire::PutReply{std::move(writing.context), existed_, trace_.take()}, true);
 }
 
 /// A restore merges many keys, and nobody waits for one of them.
@@ -631,33 +493,28 @@ void Put::end_trace(const Error* error) {
 }
 
 void Put::give_up(Error error) {
-    if (is_in_doubt()) abandon_conditional(error);
+    if (is_in<InDoubt>()) abandon_conditional(error);
+    // A client is answered once, and never hears "not applied" of what may be stored.
+    if (is_in<Writing>()) DYN_CHECK(!phase<Writing>().replied && error.applied == Applied::maybe);
     end_trace(&error);
     services_.answer(origin_, std::move(error));
-    replied_ = finished_ = true;
+    enter(Finished{});
 }
-
-bool Put::at_deadline() const { return services_.runtime.now.instant >= deadline_; }
 
 /// How long to wait for other nodes before anything is written. If the write can continue without
 /// them, this is half of the remaining time.
 Instant Put::looks_until() const {
-    const bool insists = phase_ == Phase::observing && intent_.observe_r != 0;
+    const bool insists = is_in<Observing>() && intent_.observe_r != 0;
     return insists ? deadline_ : looks_from_ + (deadline_ - looks_from_) / 2;
 }
 
 Instant Put::wake_at() const {
-    if (phase_ == Phase::waiting) return deadline_;
-    if (is_in_doubt() && !round_)
+    if (is_in<Waiting>()) return deadline_;
+    if (is_in<Writing>()) return phase<Writing>().write.wake_at();
+    if (is_in<InDoubt>() && !round_)
         return std::min(looks_from_ + services_.runtime.options.replica_timeout, looks_until());
-    if (phase_ == Phase::writing) {
-        const auto silence =
-            preference_list_.next_silence(services_.runtime.options.replica_timeout);
-        return silence ? std::min(*silence, deadline_) : deadline_;
-    }
-    const auto silence = phase_ == Phase::claiming ? claims_->next_silence()
-                         : round_                  ? round_->next_silence()
-                                                   : std::nullopt;
+    const auto silence =
+        is_reading() ? round_->next_silence() : phase<Claiming>().claims.next_silence();
     return silence ? std::min(*silence, looks_until()) : looks_until();
 }
 

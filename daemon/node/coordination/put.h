@@ -1,18 +1,16 @@
 // A put, addition, delete or merge operation, from a client's request to the last replica's answer
 // (paper sections 4.4, 4.5).
 //
-//     observing ──► R clocks ──► several differing values ──► conflict, nothing written
-//         │             │
-//         │             │        with a context: claimed writes are sent to their makers (claims.h)
-//         ▼             ▼           │
-//     assign a dot, store here, ask the others ──► W stored it ──► replied ──► all settled ──► done
-//                                        │
-//                                        └── deadline ──► error: may be applied
+//     InDoubt ──────── an owner accepts ─────────┐
+//       ▲ │ all decline                          │
+//       │ ▼                                      ▼
+//     Observing ──► Claiming ──► Waiting ──► Writing ──► Finished
+//
+// Claiming and Waiting are skipped where there is nothing to do, and an error ends any phase. A
+// ring change makes Observing and Claiming begin again.
 //
 // Only the coordinator assigns the dot; all other nodes store the object as it is. A merge gets no
-// dot: its object comes from a client and is stored unchanged. If an owner does not answer, a
-// fallback stores the object as a hint for it. If no fallback is left, this node keeps the hint
-// itself; that hint does not count towards W.
+// dot: its object comes from a client and is stored unchanged.
 //
 // An observing put reads R copies of the cluster if that many nodes can be reached, and otherwise
 // those within reach. A write is refused only if its own W cannot be reached (section 2, "always
@@ -24,19 +22,19 @@
 // Mostly the other owners hold nothing that this node has not seen. So it first tries to read and
 // write in one round trip (conditional_round.h, put_conditional.cc).
 //
-// While the partition moves, W owners of each of its lists in force must store it; the lists that
-// count are those in force when the last of them answers. New lists add places to a write in
-// progress, and what is already stored still counts.
-//
 // Threads: event loop only
 // Errors:  before the store nothing was applied: too_few_nodes, conflict, exists, object_full,
 //          bad_context, refused, storage…; after it quorum_not_met, which may be applied
 #pragma once
 
+#include <variant>
+
 #include "daemon/node/coordination/claims.h"
 #include "daemon/node/coordination/conditional_round.h"
 #include "daemon/node/coordination/intent.h"
 #include "daemon/node/coordination/read_round.h"
+#include "daemon/node/coordination/write_round.h"
+#include "libdynamo/base/check.h"
 
 namespace dynamo {
 
@@ -57,20 +55,73 @@ class Put final : public Operation {
     [[nodiscard]] bool outdated() const override;
     void begin_again(std::uint64_t id) override;
     [[nodiscard]] Instant wake_at() const override;
-    [[nodiscard]] bool finished() const override { return finished_; }
+    [[nodiscard]] bool finished() const override { return is_in<Finished>(); }
 
   private:
-    enum class Phase : std::uint8_t {
-        observing,
-        claiming,
-        waiting,  ///< another put has reserved the next dot
-        writing,
+    /// It reads R copies, to learn what it replaces. Nothing is stored anywhere.
+    struct Observing {};
+    /// Its conditional write may be stored elsewhere, and is not stored here. Its dot is reserved.
+    struct InDoubt {
+        WriteRound write;
+        ConditionalRound verdicts;
     };
+    /// The makers of the writes that the client claims to have seen are told so (claims.h).
+    struct Claiming {
+        Claims claims;
+        ListVersions lists;
+    };
+    /// Another put has reserved the next dot.
+    struct Waiting {
+        Clock context;
+    };
+    /// It is stored here. The client is answered at W; the phase lasts until all have settled.
+    struct Writing {
+        WriteRound write;
+        std::optional<ConditionalRound> verdicts;  ///< after InDoubt, some may still come
+        Bytes context;                             ///< the token for the reply
+        std::int64_t total = 0;                    ///< of the counter, for the reply
+        bool replied = false;
+    };
+    struct Finished {};
+
+    template <typename... Any>
+    [[nodiscard]] bool is_in() const {
+        return (std::holds_alternative<Any>(phase_) || ...);
+    }
+    template <typename Phase>
+    [[nodiscard]] Phase& phase() {
+        DYN_CHECK(is_in<Phase>());
+        return std::get<Phase>(phase_);
+    }
+    template <typename Phase>
+    [[nodiscard]] const Phase& phase() const {
+        DYN_CHECK(is_in<Phase>());
+        return std::get<Phase>(phase_);
+    }
+    /// Only this changes the phase. References into the old one end here.
+    template <typename Phase>
+    void enter(Phase next) {
+        DYN_CHECK(may_enter(next));
+        phase_.emplace<Phase>(std::move(next));
+    }
+    [[nodiscard]] bool may_enter(const Observing& /*next*/) const {
+        return is_in<Observing, InDoubt, Claiming>();
+    }
+    [[nodiscard]] bool may_enter(const InDoubt& /*next*/) const { return is_in<Observing>(); }
+    [[nodiscard]] bool may_enter(const Claiming& /*next*/) const { return is_in<Observing>(); }
+    [[nodiscard]] bool may_enter(const Waiting& /*next*/) const {
+        return is_in<Observing, Claiming, Waiting>();
+    }
+    [[nodiscard]] bool may_enter(const Writing& /*next*/) const {
+        return !is_in<Writing, Finished>();
+    }
+    [[nodiscard]] bool may_enter(const Finished& /*next*/) const { return !is_in<Finished>(); }
+    [[nodiscard]] bool is_reading() const { return round_ && is_in<Observing, InDoubt>(); }
 
     /// Returns false if the put cannot begin with a conditional write.
     [[nodiscard]] bool write_conditionally();
-    /// Returns whether its conditional write may be stored elsewhere, and is not stored here.
-    [[nodiscard]] bool is_in_doubt() const { return conditional_ && phase_ == Phase::observing; }
+    /// Returns null if no verdict counts.
+    [[nodiscard]] ConditionalRound* verdicts();
     void on_verdict(const NodeId& from, ConditionalRound::Answer answer);
     void read_in_doubt();
     void advance_in_doubt();
@@ -84,7 +135,7 @@ class Put final : public Operation {
     /// Adds the values that earlier attempts have left at this node.
     [[nodiscard]] Clock with_own_copies(Clock context);
 
-    [[nodiscard]] Result<Clock> given_clock();
+    [[nodiscard]] Result<Object> parse_given() const;
     void claim();
     void advance_claiming();
     [[nodiscard]] Result<void> observe();
@@ -99,25 +150,15 @@ class Put final : public Operation {
     void reply_absent(const Object& seen, bool enough);
     void touch_values(const Object& seen, bool enough);
     void write(const Clock& context);
-    [[nodiscard]] Result<void> mint(const RecordLocation& slot, const Clock& given);
-    [[nodiscard]] Result<void> merge(const RecordLocation& slot);
-    void ask(ActivePreferenceList::Place& place);
-    /// Asks the node that fills the place; if it is empty, keeps a hint here.
-    void fill(ActivePreferenceList::Place& place);
-    /// Makes the quorum count for the lists that are in force now.
-    void follow_lists();
-    void ask_by_new_lists();
-    /// Returns where this node stores the object for the place that it fills.
-    [[nodiscard]] RecordLocation own_slot(const ActivePreferenceList::Place& place) const;
-    void refused_by(ActivePreferenceList::Place& place, wire::PeerStatusCode status);
-    void replace(ActivePreferenceList::Place& place, ActivePreferenceList::Because because);
-    void keep_hint(const NodeId& owner);
-    void stored_by(const NodeId& node);
+    [[nodiscard]] WriteRound new_write();
+    /// Stores a new version here, and notes in `writing` what the reply will say.
+    [[nodiscard]] Result<WriteRound::State> mint(const Clock& given, std::uint64_t stamp,
+                                                 Writing& writing);
+    [[nodiscard]] Result<WriteRound::State> merge(std::uint64_t stamp);
     void advance_writing();
     void reply_stored();
     void end_trace(const Error* error = nullptr);
     void give_up(Error error);
-    [[nodiscard]] bool at_deadline() const;
     [[nodiscard]] Instant looks_until() const;
 
     OperationServices& services_;
@@ -130,25 +171,12 @@ class Put final : public Operation {
     Instant deadline_;
     Instant looks_from_;
     std::uint16_t partition_;
-    std::uint64_t version_ = 0;  ///< ring version of the partition's newest list; while writing
-    std::uint64_t base_ = 0;     ///< ring version of its oldest list in force
-    Phase phase_ = Phase::observing;
     Trace trace_;
-    std::optional<ReadRound> round_;
-    std::optional<ConditionalRound> conditional_;
-    Clock given_;  ///< the writes that the client has seen
-    std::optional<Claims> claims_;
-    Quorum quorum_;  ///< owners whose place has stored it durably
-    ActivePreferenceList preference_list_;
-    Object object_;            ///< the object that all nodes store
-    Bytes encoded_;            ///< encoding of object_
-    std::uint64_t stamp_ = 0;  ///< the fence number at which object_ was stored here, or read
-    Bytes context_;            ///< the token for the reply
-    std::int64_t total_ = 0;   ///< of the counter, for the reply
+    Quorum w_;                        ///< without answers
+    Object given_;                    ///< the state to merge; of a context only the clock
+    std::optional<ReadRound> round_;  ///< what was read; later phases look at it too
     bool existed_ = false;
-    bool changed_ = false;  ///< a merge has changed this node's copy
-    bool replied_ = false;
-    bool finished_ = false;
+    std::variant<Observing, InDoubt, Claiming, Waiting, Writing, Finished> phase_;
 };
 
 }  // namespace dynamo

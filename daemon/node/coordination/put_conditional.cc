@@ -16,7 +16,7 @@ bool Put::write_conditionally() {
     const bool removes = intent_.kind == WriteIntent::Kind::remove;
     // With W=1 the read is the only round trip. The others may have to refuse after any answer.
     if ((intent_.kind != WriteIntent::Kind::put && !removes) || intent_.mode != PutMode::observe ||
-        intent_.if_absent || intent_.observe_r != 0 || quorum_.needed() < 2 ||
+        intent_.if_absent || intent_.observe_r != 0 || w_.needed() < 2 ||
         intent_.value.size() > runtime.options.max_object_bytes || !stands_for_.is_none() ||
         origin_.is_late(runtime.now.instant) ||
         !ConditionalRound::is_possible(services_, partition_))
@@ -36,43 +36,42 @@ bool Put::write_conditionally() {
     if (const Sibling* last = runtime.last_write_wins(intent_.key) ? newest(before) : nullptr)
         sibling.wall_ms = std::max(sibling.wall_ms, last->wall_ms + 1);
     sibling.dot = store.reserve_dot(own, **held);
-    object_ = {};
-    add_version(object_, before.clock, std::move(sibling));
-    encoded_ = wire::encode(object_);
-    stamp_ = runtime.fence.number();
-    follow_lists();
-    preference_list_ = ActivePreferenceList(runtime, services_.failure_detector, partition_);
+    WriteRound::State state{.stamp = runtime.fence.number()};
+    add_version(state.object, before.clock, std::move(sibling));
+    state.encoded = wire::encode(state.object);
     trace_.add(runtime.self(), "read answered");
-    for (ActivePreferenceList::Place& place : preference_list_.places()) {
-        if (place.asked == runtime.self()) continue;
-        place.asks = 1;
-        trace_.add(place.asked, "write asked on condition");
-    }
-    conditional_.emplace(services_, partition_,
-                         wire::ConditionalWrite{{id_, {}, intent_.key, encoded_, stamp_}});
+    WriteRound write = new_write();
+    ConditionalRound asked = write.start_conditionally(std::move(state));
+    enter(InDoubt{std::move(write), std::move(asked)});
     return true;
 }
 
 void Put::on(const NodeId& from, const wire::ConditionalReply& reply) {
     using Verdict = wire::ConditionalReply::Verdict;
     using Answer = ConditionalRound::Answer;
-    if (!conditional_) return;
     on_verdict(from, reply.verdict == Verdict::accepted   ? Answer::accepted
                      : reply.verdict == Verdict::declined ? Answer::declined
                                                           : Answer::unknown);
 }
 
+ConditionalRound* Put::verdicts() {
+    if (is_in<InDoubt>()) return &phase<InDoubt>().verdicts;
+    if (!is_in<Writing>()) return nullptr;
+    auto& late = phase<Writing>().verdicts;
+    return late ? &*late : nullptr;
+}
+
 void Put::on_verdict(const NodeId& from, ConditionalRound::Answer answer) {
-    if (!conditional_->on(from, answer)) return;
+    ConditionalRound* const asked = verdicts();
+    if (asked == nullptr || !asked->on(from, answer)) return;
     const bool accepts = answer == ConditionalRound::Answer::accepted;
     trace_.add(from, accepts ? "condition met" : "condition not met");
-    if (phase_ == Phase::writing) {
-        ActivePreferenceList::Place* const place = preference_list_.place_of(from);
-        if (!accepts && place != nullptr && place->asked == from && !place->settled) ask(*place);
+    if (is_in<Writing>()) {
+        if (!accepts) phase<Writing>().write.on_declined(from);
         return;
     }
     if (accepts) return store_conditional();
-    if (conditional_->is_declined()) withdraw_conditional();
+    if (asked->is_declined()) withdraw_conditional();
     round_ ? advance_observing() : read_in_doubt();
 }
 
@@ -94,13 +93,14 @@ void Put::advance_in_doubt() {
     if (services_.runtime.fence.out_of_date()) return give_up(OperationServices::put_back());
     const bool in_time = services_.runtime.now.instant < looks_until();
     const Clock& seen = round_->merged().clock;
-    if (seen.covers(object_.siblings.front().dot)) return store_conditional();
-    if (object_.clock.covers(seen) && !round_->is_outdated()) {
+    const Object& sent = phase<InDoubt>().write.state().object;
+    if (seen.covers(sent.siblings.front().dot)) return store_conditional();
+    if (sent.clock.covers(seen) && !round_->is_outdated()) {
         if (!round_->met() && !round_->all_settled() && in_time) return;
         if (!round_->met()) services_.runtime.counters.add("put.observed_fewer");
         return store_conditional();
     }
-    if (conditional_->is_awaited() && in_time) return;
+    if (phase<InDoubt>().verdicts.is_awaited() && in_time) return;
     // The next attempt finds this node's copy up to date.
     if (!round_->is_outdated()) round_->repair();
     give_up({Code::timed_out, {}});
@@ -112,46 +112,37 @@ void Put::store_conditional() {
     if (!runtime.routes.serves(runtime.self(), partition_) || !check_ordinary(runtime, intent_.key))
         return give_up({Code::timed_out, {}});
     const RecordLocation& own = slot();
-    const auto stored = services_.objects.store_reserved(own, object_, encoded_);
+    auto& doubt = phase<InDoubt>();
+    const WriteRound::State& state = doubt.write.state();
+    const auto stored = services_.objects.store_reserved(own, state.object, state.encoded);
     if (!stored) return give_up(stored.error());
     services_.objects.reserved().release(own.row, true);
-    phase_ = Phase::writing;
     runtime.counters.add("put.conditional");
     services_.objects.note_change(intent_.key);
-    context_ =
-        services_.token_of({runtime.cluster, intent_.position, object_.clock, runtime.self()});
-    trace_.add(runtime.self(), "stored");
-    stored_by(runtime.self());
-    if (outdated()) return;
-    for (ActivePreferenceList::Place& place : preference_list_.places()) {
-        if (place.settled) continue;
-        const ConditionalRound::Answer answer = conditional_->answer_of(place.owner);
-        if (answer == ConditionalRound::Answer::unreachable)
-            replace(place, ActivePreferenceList::Because::refused);
-        else if (answer == ConditionalRound::Answer::declined ||
-                 answer == ConditionalRound::Answer::unknown)
-            ask(place);
-    }
-    advance_writing();
+    Bytes context =
+        services_.token_of({runtime.cluster, intent_.position, state.object.clock, runtime.self()});
+    doubt.write.confirm(doubt.verdicts);
+    enter(Writing{std::move(doubt.write), std::move(doubt.verdicts), std::move(context)});
+    if (!outdated()) advance_writing();
 }
 
 void Put::withdraw_conditional() {
     services_.objects.reserved().release(slot().row, true);
     services_.runtime.counters.add("put.conditional_declined");
-    intent_.value = std::move(object_.siblings.front().value);
-    conditional_.reset();
+    intent_.value = phase<InDoubt>().write.withdraw();
+    enter(Observing{});
 }
 
 void Put::abandon_conditional(Error& error) {
     services_.objects.reserved().release(slot().row, false);
     error = {Code::timed_out,
-             "it is unknown whether " + services_.runtime.name_of(conditional_->doubtful_owner()) +
+             "it is unknown whether " +
+                 services_.runtime.name_of(phase<InDoubt>().verdicts.doubtful_owner()) +
                  " has stored it" +
                  (error.message.empty() ? "" : " (" + std::string(name_of(error.code)) + " here)") +
                  "; the write may be applied: read the key before writing it again",
              {},
              Applied::maybe};
-    conditional_.reset();
 }
 
 }  // namespace dynamo

@@ -107,7 +107,7 @@ class NodeRuntime {
     NodeOptions& options = common_->options;
     /// Rate limit of the work that no request waits for.
     BackgroundThrottle& throttle = common_->throttle;
-    /// How old a state may be; TombstoneCollector raises it.
+    /// How old a state may be; FenceKeeper raises it.
     Fence& fence = common_->fence;
     /// Partitions whose copy here is incomplete; Rebuilds decides which these are.
     std::set<std::uint16_t>& rebuilding = common_->rebuilding;
