@@ -41,6 +41,13 @@ TEST(section_4_2, disperses_the_load_of_an_unavailable_node_over_the_others) {
         }
         EXPECT_EQ(first_now.size(), 9U);
         for (const auto& [node, count] : first_now) EXPECT_LE(count, 3 * primaries / 9);
+
+        // Its copies of writes go to the first fallback of each partition.
+        const auto& owned = routes.owned_by(gone.id);
+        std::map<NodeId, std::size_t> stands_in;
+        for (const std::uint16_t p : owned) ++stands_in[routes.fallbacks(p, 1).at(0)];
+        EXPECT_EQ(stands_in.size(), 9U);
+        for (const auto& [node, count] : stands_in) EXPECT_LE(count, 2 * owned.size() / 9);
     }
 }
 
