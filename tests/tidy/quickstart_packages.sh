@@ -8,8 +8,10 @@ cd "$1"
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
 
-# The words of quickstart's own line, up to where it sends its output.
-read -r -a configure < <(sed -n 's/^\(cmake --preset release[^>]*\)>.*/\1/p' quickstart)
-[ "${configure[0]:-}" = cmake ] || { echo "quickstart has no line that configures"; exit 1; }
+# shellcheck source=.ci/packages.sh
+. .ci/packages.sh
+# The words of quickstart's own line.
+read -r -a configure < <(grep '^configure_release' quickstart) || true
+[ ${#configure[@]} -gt 0 ] || { echo "quickstart has no line that configures"; exit 1; }
 "${configure[@]}" --no-warn-unused-cli -B "$scratch" -DCMAKE_DISABLE_FIND_PACKAGE_GTest=ON \
     -DCMAKE_DISABLE_FIND_PACKAGE_rapidcheck=ON
