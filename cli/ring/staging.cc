@@ -77,7 +77,7 @@ void RingStaging::build(App& app) {
     declare_note(leave);
     leave.action([this] { return this->leave(); });
 
-    App& remove = app.verb("remove", "stage that members which do not come back are done without");
+    App& remove = app.verb("remove", "stage the removal of members that will not come back");
     declare_nodes(remove);
     declare_lost(remove);
     declare_note(remove);
@@ -113,7 +113,7 @@ void RingStaging::build(App& app) {
     set.action([this] { return this->set(); });
 
     App& rebalance =
-        app.verb("rebalance", "stage that all partitions are placed anew; 1 when that moves none");
+        app.verb("rebalance", "stage a new placement of all partitions; exit 1 if none would move");
     declare_note(rebalance);
     rebalance.action([this] { return this->rebalance(); });
 

@@ -378,6 +378,11 @@ std::string ring_colours(const RingView& ring, std::string_view background) {
                                        {"moves", "#8250df"}}) {
         out += fmt::format(".{0}{{fill:{1};stroke:{1}}}", name, colour);
     }
+    // Without a gap, the spokes of one colour look like one ring.
+    if (ring.partitions <= most_single_arcs) {
+        out += fmt::format("[aria-label^=copy] path:not(.away){{stroke:{};stroke-width:{:.2f}}}",
+                           background, std::min(1.5, 160.0 / ring.partitions));
+    }
     return out + fmt::format(
                      ".arrives{{fill-opacity:.3;stroke:none}}.away{{fill:{};stroke:#d55e00;stroke-"
                      "width:.6}}.band{{fill:none;stroke-width:14}}",
