@@ -50,6 +50,8 @@ if(DYNAMO_FUZZ)
         ${PROJECT_SOURCE_DIR}/daemon/shell/process/log.cc ${PROJECT_SOURCE_DIR}/daemon/shell/process/process.cc
         )
     dynamo_unite_folders(dynamo_fuzzed)
+    # Its folder has the name of a layer, whose private names it repeats.
+    set_source_files_properties(../libdynamo/wire/samples.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
     target_link_libraries(dynamo_fuzzed PUBLIC dynamo_flags dynamo_release md xxhash zmq fmt::fmt)
     target_include_directories(dynamo_fuzzed SYSTEM PRIVATE
         ${MSGPACK_INCLUDE_DIR} ${CLI11_INCLUDE_DIR} ${TOMLPLUSPLUS_INCLUDE_DIR})
