@@ -71,7 +71,7 @@ class Reasons {
     /// Adds reasons of this node itself. Other nodes may wait for it although it keeps no
     /// tombstones.
     [[nodiscard]] Result<void> own() {
-        if (runtime_.fence.out_of_date())
+        if (runtime_.fence.best_copy() == CopyState::out_of_date)
             add("out_of_date");
         else if (!fence_keeper_.settled())
             add("starting");

@@ -59,7 +59,7 @@ Result<void> holds(const NodeView& node, std::uint16_t partition) {
     if (!runtime.routes.serves(runtime.self(), partition))
         return fail(Code::bad_request,
                     "this node does not own partition " + std::to_string(partition));
-    if (node.stores.of(partition).rebuilding(partition))
+    if (!node.stores.of(partition).may(CopyUse::list, partition))
         return fail(Code::busy, "this node's copy of partition " + std::to_string(partition) +
                                     " is being rebuilt");
     return {};
@@ -86,7 +86,7 @@ Result<wire::PeekReply> answer(const NodeView& node, const wire::PeekRequest& re
     const RecordLocation own = RecordLocation::of(node.runtime.routes, key);
     wire::PeekReply reply;
     reply.owner = node.runtime.routes.serves(node.runtime.self(), own.partition);
-    reply.rebuilding = node.stores.of(own.partition).rebuilding(own.partition);
+    reply.rebuilding = !node.stores.of(own.partition).may(CopyUse::answer, own.partition);
 
     std::vector<NodeId> accounts = {NodeId{}};
     for (const NodeId& owner : node.runtime.routes.serving(own.partition))

@@ -15,7 +15,7 @@ bool ConditionalRound::is_possible(const OperationServices& services, std::uint1
     };
     return runtime.routes.replication().read_quorum == 2 && owners.size() > 1 &&
            runtime.routes.stable(partition) && runtime.routes.is_owner(runtime.self(), partition) &&
-           !runtime.fence.unsure() && std::ranges::all_of(owners, takes_part);
+           runtime.may(CopyUse::act_alone) && std::ranges::all_of(owners, takes_part);
 }
 
 ConditionalRound::ConditionalRound(OperationServices& services, std::uint16_t partition,

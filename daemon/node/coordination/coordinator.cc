@@ -44,7 +44,7 @@ Instant Coordinator::deadline(Duration timeout) const {
 }
 
 bool Coordinator::admits(const Origin& origin) {
-    if (services_.runtime.fence.out_of_date()) {
+    if (!services_.runtime.may(CopyUse::answer)) {
         services_.answer(origin, OperationServices::put_back());
         return false;
     }
@@ -213,7 +213,7 @@ void Coordinator::write(Origin origin, WriteRequest&& request, Duration timeout)
     const std::uint16_t partition = runtime.routes.partition_of(position);
     NodeId stands_for;
     // A node that has just started stores nothing yet, so it cannot coordinate writes.
-    const bool unsure = runtime.fence.unsure();
+    const bool unsure = !runtime.may(CopyUse::store);
     const bool may_lead = !unsure && runtime.routes.serves(runtime.self(), partition);
     // The coordinator stores the write, and the hints that no other node accepts. So a node that is
     // drained or full forwards its clients' writes. It keeps writes that were forwarded to it: no

@@ -43,11 +43,10 @@ void count_get(NodeRuntime& runtime, BytesView key, const Object& object,
 std::optional<StoredState> counting_state(OperationServices& services, const RecordLocation& own,
                                           std::uint64_t ring) {
     const NodeRuntime& runtime = services.runtime;
-    if (ring != runtime.routes.number() || !runtime.routes.stable(own.partition) ||
-        !runtime.routes.is_owner(runtime.self(), own.partition) || runtime.fence.unsure() ||
-        runtime.losses.is_lost(own.partition) || runtime.is_consistent(own.key()))
+    if (ring != runtime.routes.number() || runtime.losses.is_lost(own.partition) ||
+        runtime.is_consistent(own.key()))
         return std::nullopt;
-    if (services.objects.rebuilding(own.partition)) return std::nullopt;
+    if (!services.objects.may(CopyUse::act_alone, own.partition)) return std::nullopt;
     auto state = services.objects.read_state(own);
     // Large values have to take turns.
     if (!state || state->size >= ReadTurns::large) return std::nullopt;
@@ -176,7 +175,7 @@ void Get::advance() {
     if (outdated()) return;
     if (!replied_ && held_ == 0)
         held_ = services_.read_turns.hold(origin_.client, round_->largest_answer());
-    if (!replied_ && services_.runtime.fence.out_of_date())
+    if (!replied_ && !services_.runtime.may(CopyUse::answer))
         return give_up(OperationServices::put_back());
     const bool has_state = wants_state_ && !round_->merged().empty();
     if (!replied_ && round_->met() && !has_state && round_->is_unknown()) {

@@ -126,10 +126,10 @@ Result<void> Put::observe() {
     if (!r) return std::unexpected(r.error());
     // With R=1 this node's own copy is enough, if it is complete.
     if (r->needed() == 1 && runtime.routes.stable(partition_) && stands_for_.is_none() &&
-        !services_.objects.rebuilding(partition_)) {
+        services_.objects.may(CopyUse::answer, partition_)) {
         const auto held = services_.objects.read(slot());
         // The read may have met damage.
-        if (held && !(*held)->partial && !services_.objects.rebuilding(partition_)) {
+        if (held && !(*held)->partial && services_.objects.may(CopyUse::answer, partition_)) {
             trace_.add(runtime.self(), "read answered");
             decide((*held)->object, true);
             return {};
@@ -146,7 +146,7 @@ Result<void> Put::observe() {
 void Put::advance_observing() {
     if (is_in<InDoubt>()) return advance_in_doubt();
     if (outdated()) return;
-    if (services_.runtime.fence.out_of_date()) return give_up(OperationServices::put_back());
+    if (!services_.runtime.may(CopyUse::answer)) return give_up(OperationServices::put_back());
     if (round_->met()) return decide(round_->merged(), true);
     // Always writeable (section 2): the write supersedes what could be read, and any other version
     // survives as a sibling. Only an R that the client has set is required.

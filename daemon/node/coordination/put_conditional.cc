@@ -24,7 +24,7 @@ bool Put::write_conditionally() {
     const RecordLocation& own = slot();
     if (store.reserved().find(own.row) != nullptr) return false;
     const auto held = store.read(own);
-    if (!held || (*held)->partial || store.rebuilding(partition_)) return false;
+    if (!held || (*held)->partial || !store.may(CopyUse::act_alone, partition_)) return false;
     const Object& before = (*held)->object;
     const std::size_t values = values_shown(runtime, intent_.key, before);
     if ((values > 1 && !intent_.overwrite) || (values == 0 && removes) || has_counter(before) ||
@@ -90,7 +90,7 @@ void Put::read_in_doubt() {
 /// value that a reader has replaced already. So only a "declined" of all owners helps then.
 void Put::advance_in_doubt() {
     if (!round_) return;
-    if (services_.runtime.fence.out_of_date()) return give_up(OperationServices::put_back());
+    if (!services_.runtime.may(CopyUse::answer)) return give_up(OperationServices::put_back());
     const bool in_time = services_.runtime.now.instant < looks_until();
     const Clock& seen = round_->merged().clock;
     const Object& sent = phase<InDoubt>().write.state().object;
@@ -108,7 +108,7 @@ void Put::advance_in_doubt() {
 
 void Put::store_conditional() {
     NodeRuntime& runtime = services_.runtime;
-    if (runtime.fence.out_of_date()) return give_up(OperationServices::put_back());
+    if (!runtime.may(CopyUse::answer)) return give_up(OperationServices::put_back());
     if (!runtime.routes.serves(runtime.self(), partition_) || !check_ordinary(runtime, intent_.key))
         return give_up({Code::timed_out, {}});
     const RecordLocation& own = slot();

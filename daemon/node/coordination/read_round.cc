@@ -58,7 +58,7 @@ void ReadRound::ask(ActivePreferenceList::Place& place) {
         services_.runtime.send(place.asked, wire::ReadRequest{id_, key_, hint_for, {}, known_});
         return;
     }
-    if (services_.objects.rebuilding(slot_.partition)) return leave_vacant(place);
+    if (!services_.objects.may(CopyUse::answer, slot_.partition)) return leave_vacant(place);
     const auto stored = services_.objects.state_of(slot_);
     if (!stored && stored.error().code == Code::corrupt) return leave_vacant(place);
     if (!stored) return replace(place, ActivePreferenceList::Because::refused);

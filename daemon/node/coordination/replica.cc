@@ -65,7 +65,7 @@ PeerStatusCode Replica::read(const wire::ReadRequest& request, std::uint64_t rin
     const auto may = may_serve(ring, slot.partition, NodeId::from(request.hint_for));
     if (may != PeerStatusCode::ok) return may;
     reply.lost_ms = runtime.losses.since(slot.partition);
-    if (services_.objects.rebuilding(slot.partition)) return PeerStatusCode::not_ready;
+    if (!services_.objects.may(CopyUse::answer, slot.partition)) return PeerStatusCode::not_ready;
     reply.same = services_.objects.holds_state(slot, request.known);
     if (reply.same) return PeerStatusCode::ok;
     auto held = services_.objects.state_of(slot);
@@ -107,7 +107,7 @@ bool Replica::on(const NodeId& from, std::uint64_t its_run, std::uint64_t ring,
 bool Replica::holds_no_more(const RecordLocation& slot, const Clock& seen) {
     const auto held = services_.objects.read(slot);
     return held && !(*held)->partial && seen.covers((*held)->object.clock) &&
-           !services_.objects.rebuilding(slot.partition);
+           services_.objects.may(CopyUse::answer, slot.partition);
 }
 
 bool Replica::on(const NodeId& from, std::uint64_t ring, const wire::RegisterAsk& ask) {

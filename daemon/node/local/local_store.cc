@@ -330,6 +330,22 @@ Result<bool> LocalStore::merge_into(const RecordLocation& slot, Changing& changi
     return true;
 }
 
+CopyState LocalStore::records_state(std::uint16_t partition) const {
+    const CopyState best = runtime_.fence.best_copy();
+    if (runtime_.rebuilding.contains(partition) ||
+        runtime_.storage.is_incomplete(Table::objects(partition)))
+        return incomplete(best);
+    const Routes& routes = runtime_.routes;
+    const bool is_settled = routes.stable(partition) && routes.is_owner(runtime_.self(), partition);
+    return best == CopyState::settled && !is_settled ? CopyState::whole : best;
+}
+
+CopyState LocalStore::registers_state(std::uint16_t partition) const {
+    const bool is_lost =
+        lost_registers_.may_contain(partition) || runtime_.storage.is_incomplete(Table::notes());
+    return is_lost ? incomplete(runtime_.fence.best_copy()) : runtime_.fence.best_copy();
+}
+
 /// A copy that is filled as a whole learns nothing that the other owners have not told.
 void LocalStore::note_catching_up(const RecordLocation& slot, const Object& object) {
     const Sibling* const last = newest(object);
@@ -339,8 +355,8 @@ void LocalStore::note_catching_up(const RecordLocation& slot, const Object& obje
         !routes.stable(slot.partition) && routes.is_owner(self, slot.partition) &&
         !routes.is_synced(self, slot.partition) &&
         std::ranges::count(routes.lists(slot.partition).front().owners, self) == 0;
-    const bool is_repair =
-        last != nullptr && slot.hint_for.is_none() && !rebuilding(slot.partition) && !is_gained;
+    const bool is_repair = last != nullptr && slot.hint_for.is_none() &&
+                           may(CopyUse::answer, slot.partition) && !is_gained;
     changes_.push_back(
         {Bytes(slot.key()), true, 0, is_repair ? std::max<WallMs>(last->wall_ms, 1) : 0});
 }

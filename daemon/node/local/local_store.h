@@ -185,17 +185,19 @@ class LocalStore {
     [[nodiscard]] KeyIndex& index() { return index_; }
     [[nodiscard]] const KeyIndex& index() const { return index_; }
 
-    /// Returns whether the partition's copy was lost or never arrived, and is not complete yet: it
-    /// accepts writes and answers no reads. AntiEntropy decides which partitions these are; on a
-    /// node that is out of date, it is all of them.
-    [[nodiscard]] bool rebuilding(std::uint16_t partition) const {
-        return runtime_.rebuilding.contains(partition) || runtime_.fence.out_of_date() ||
-               runtime_.storage.is_incomplete(Table::objects(partition));
+    /// Returns whether this node's copy of the partition may be used like that. Any read of storage
+    /// may meet damage, so ask again before taking a row that was not found for absent.
+    [[nodiscard]] bool may(CopyUse use, std::uint16_t partition) const {
+        return allows(use == CopyUse::vote ? registers_state(partition) : records_state(partition),
+                      use);
     }
     [[nodiscard]] LostRegisters& lost_registers() { return lost_registers_; }
     [[nodiscard]] Storage& storage() const { return runtime_.storage; }
 
   private:
+    [[nodiscard]] CopyState records_state(std::uint16_t partition) const;
+    [[nodiscard]] CopyState registers_state(std::uint16_t partition) const;
+
     struct Changing {
         Record record;
         bool is_new = false;     ///< no row was there

@@ -89,7 +89,7 @@ void RegisterCopies::tick() {
         if (done) at->second.keys.erase(key);
     }
     // A node whose own data is in doubt has to wait, like its transfers.
-    if (runtime_.fence.out_of_date() || runtime_.fence.unsure()) return;
+    if (!runtime_.may(CopyUse::store)) return;
     restored_bytes_ = 0;
     std::size_t working = 0;
     bool ended = false;
@@ -269,8 +269,7 @@ bool RegisterCopies::has_each_value(std::span<const NodeId> owners, const Job& j
 Instant RegisterCopies::wake_at() const {
     if (!carried_.empty() || followed_ != lost_.noted()) return runtime_.now.instant;
     Instant wake = Instant::max();
-    if (runtime_.fence.out_of_date() || runtime_.fence.unsure() ||
-        runtime_.storage.is_incomplete(Table::notes()))
+    if (!runtime_.may(CopyUse::store) || runtime_.storage.is_incomplete(Table::notes()))
         return wake;
     std::size_t looked = 0;
     for (const auto& [partition, job] : jobs_) {

@@ -211,8 +211,7 @@ bool RegisterVoter::is_published(const Bytes& key) {
 // ----------------------------------------------------------------------------------------- voting
 
 bool RegisterVoter::may_vote(std::uint16_t partition) const {
-    return !objects_.lost_registers().may_contain(partition) && !runtime_.fence.out_of_date() &&
-           !runtime_.fence.unsure() && !runtime_.storage.is_incomplete(Table::notes());
+    return objects_.may(CopyUse::vote, partition);
 }
 
 bool RegisterVoter::catch_up(std::uint16_t partition) {

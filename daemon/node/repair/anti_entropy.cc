@@ -512,7 +512,7 @@ void AntiEntropy::tick() {
         return put_off(now + until_sure);
     const Instant ready = runtime_.throttle.ready(BackgroundThrottle::Kind::exchange, now);
     if (ready > now) return put_off(ready);
-    if (runtime_.fence.out_of_date()) return put_off(now + between_turns());
+    if (!runtime_.may(CopyUse::store)) return put_off(now + between_turns());
     if (runtime_.load.refuse_writes) {  // only handing over continues
         next_turn_ = std::max(next_turn_, now + between_turns());
         jobs_.rest_until(now + between_turns());
@@ -660,7 +660,7 @@ void AntiEntropy::on(const NodeId& from, std::uint64_t ring, const wire::TreeOff
     // A node whose data may be outdated must not confirm anything. The other end then offers rows,
     // and the reply to those carries the fence number.
     if (reply.status == wire::PeerStatusCode::ok &&
-        !stores_.of(offer.partition).rebuilding(offer.partition))
+        stores_.of(offer.partition).may(CopyUse::be_source, offer.partition))
         tree = stores_.of(offer.partition).trees().want(offer.partition);
     if (tree && offer.level <= tree->depth()) {
         reply.depth = static_cast<std::uint8_t>(tree->depth());

@@ -350,7 +350,7 @@ bool FenceKeeper::takes_turn_to_ask() {
 void FenceKeeper::ask_members() {
     if (settled() && !takes_turn_to_ask()) return;
     const auto has_answered = [this](const NodeId& member) {
-        if (runtime_.fence.unsure() || runtime_.fence.out_of_date()) return false;
+        if (!runtime_.may(CopyUse::store)) return false;
         if (!settled_) return heard_.contains(member);
         const auto reached = reached_.find(member);
         return reached != reached_.end() && reached->second >= runtime_.fence.number();

@@ -96,9 +96,7 @@ class FenceKeeper {
     /// forget what they know of it.
     [[nodiscard]] bool take_given_up() { return std::exchange(given_up_, false); }
     /// Returns whether all members have heard of this run.
-    [[nodiscard]] bool settled() const {
-        return settled_ && !runtime_.fence.out_of_date() && !runtime_.fence.unsure();
-    }
+    [[nodiscard]] bool settled() const { return settled_ && runtime_.may(CopyUse::store); }
 
     /// What a member last answered, and the circumstances. Only for operators.
     struct Said {

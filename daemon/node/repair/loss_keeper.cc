@@ -62,9 +62,7 @@ Instant LossKeeper::wake_at() const {
 
 bool LossKeeper::compare(std::uint16_t partition, Progress::Mark since) {
     const auto owners = runtime_.routes.owners(partition);
-    if (!runtime_.routes.is_owner(runtime_.self(), partition) ||
-        !runtime_.routes.stable(partition) || stores_.of(partition).rebuilding(partition))
-        return false;
+    if (!stores_.of(partition).may(CopyUse::act_alone, partition)) return false;
     bool is_equal = true;
     for (const NodeId& owner : owners) {
         const Progress::Entry* const pair = progress_.find(partition, owner);
@@ -81,7 +79,7 @@ bool LossKeeper::compare(std::uint16_t partition, Progress::Mark since) {
 void LossKeeper::heal() {
     const auto before = std::exchange(healing_, {});
     const std::uint64_t fence = runtime_.fence.number();
-    const bool knows_fence = !runtime_.fence.unsure() && !runtime_.fence.out_of_date();
+    const bool knows_fence = runtime_.may(CopyUse::store);
     bool has_advanced = false;
     for (const std::uint16_t partition : runtime_.routes.owned_by(runtime_.self())) {
         const WallMs lost_ms = runtime_.losses.unhealed_since(partition);

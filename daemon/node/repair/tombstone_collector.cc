@@ -122,9 +122,8 @@ std::optional<TombstoneCollector::Batch> TombstoneCollector::next_batch() {
             next_row_.clear();
         }
         const std::uint16_t at = **found;
-        const auto owners = runtime_.routes.owners(at);
-        if (!owners.empty() && owners.front() == runtime_.self() && runtime_.routes.stable(at) &&
-            !stores_.of(at).rebuilding(at)) {
+        if (stores_.of(at).may(CopyUse::act_alone, at) &&
+            runtime_.routes.owners(at).front() == runtime_.self()) {
             Batch batch;
             batch.partition = **found;
             if (!collect(batch)) return std::nullopt;
@@ -188,9 +187,8 @@ void TombstoneCollector::on(const NodeId& from, const wire::PurgeOffer& offer) {
     if (!runtime_.routes.is_owner(runtime_.self(), offer.partition) ||
         !runtime_.routes.is_owner(from, offer.partition)) {
         reply.status = wire::PeerStatusCode::not_owner;
-    } else if (!fence_.settled() || !runtime_.routes.stable(offer.partition) ||
-               runtime_.fence.number() < offer.fence ||
-               stores_.of(offer.partition).rebuilding(offer.partition) ||
+    } else if (!fence_.settled() || runtime_.fence.number() < offer.fence ||
+               !stores_.of(offer.partition).may(CopyUse::act_alone, offer.partition) ||
                offer.ended_by > runtime_.time() + ClusterTime::tolerance_ms) {
         reply.status = wire::PeerStatusCode::not_ready;
     } else {
@@ -248,7 +246,7 @@ void TombstoneCollector::on(const NodeId& from, const wire::PurgeOrder& order) {
     if (!runtime_.routes.is_owner(runtime_.self(), order.partition) ||
         !runtime_.routes.is_owner(from, order.partition) ||
         !runtime_.routes.stable(order.partition) ||
-        stores_.of(order.partition).rebuilding(order.partition) ||
+        !stores_.of(order.partition).may(CopyUse::answer, order.partition) ||
         runtime_.fence.number() < order.fence)
         return;
     reduce(order);

@@ -162,7 +162,7 @@ void Transfer::rolled_back() {
 /// from all of its owners that are not lost.
 bool Transfer::is_enough(std::uint16_t partition, const Gain& gain) const {
     const auto& lists = runtime_.routes.lists(partition);
-    const bool own = !stores_.of(partition).rebuilding(partition);
+    const bool own = stores_.of(partition).may(CopyUse::be_source, partition);
     for (std::size_t i = 0; i + 1 < lists.size(); ++i) {
         const std::vector<NodeId>& owners = lists[i].owners;
         std::size_t learnt = 0;
@@ -389,7 +389,7 @@ void Transfer::tick() {
     // A removed node has no members to ask, and gets no fence number from them.
     if (!leaves_.empty() && has_gone()) drop_confirmed();
     // A node that may have to drop its data does not report anything as complete.
-    if (runtime_.fence.out_of_date() || runtime_.fence.unsure()) {
+    if (!runtime_.may(CopyUse::store)) {
         was_in_doubt_ = true;
         if (runtime_.now.instant >= seal_at_) seal_at_ = runtime_.now.instant + between_tries;
         return;
@@ -408,7 +408,7 @@ void Transfer::tick() {
 Instant Transfer::wake_at() const {
     Instant wake = seal_at_;
     if (has_gone()) wake = std::min(wake, ready_at());
-    if (runtime_.fence.out_of_date() || runtime_.fence.unsure()) return wake;
+    if (!runtime_.may(CopyUse::store)) return wake;
     const auto due = [&](std::optional<std::uint64_t> commit) {
         return is_done(commit) ? runtime_.now.instant : runtime_.now.instant + Duration(1);
     };

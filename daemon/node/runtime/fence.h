@@ -21,6 +21,7 @@
 
 #include <cstdint>
 
+#include "daemon/node/runtime/copy_state.h"
 #include "daemon/storage/storage.h"
 
 namespace dynamo {
@@ -31,11 +32,16 @@ class Fence {
   public:
     [[nodiscard]] std::uint64_t number() const { return number_; }
 
+    /// Returns the best state that a copy on this node can have.
+    [[nodiscard]] CopyState best_copy() const {
+        if (out_of_date()) return CopyState::out_of_date;
+        return unsure_ ? CopyState::unsure : CopyState::settled;
+    }
     /// Returns whether a state that was read at fence number `stamp` may be stored. The number
     /// before the present one is allowed, because a member that keeps hints for an unreachable node
     /// stays there.
     [[nodiscard]] bool takes(std::uint64_t stamp) const {
-        return !out_of_date() && !unsure_ && stamp + 1 >= number_;
+        return allows(best_copy(), CopyUse::store) && stamp + 1 >= number_;
     }
 
     /// Reads the number from storage. Until this succeeds the node counts as out of date.

@@ -174,6 +174,9 @@ class NodeRuntime {
     }
 
     [[nodiscard]] const NodeId& self() const { return options.self.id; }
+    /// Returns false if no copy on this node may be used like that. For one partition, ask
+    /// LocalStore::may().
+    [[nodiscard]] bool may(CopyUse use) const { return allows(fence.best_copy(), use); }
     /// Returns whether other nodes should coordinate writes and keep hints in its place, because it
     /// is about to be stopped or its disk is full.
     [[nodiscard]] bool leaves_writes() const { return drained || load.refuse_writes; }

@@ -30,7 +30,7 @@ TEST(exchange, rebuilds_a_lost_copy_before_it_may_be_read) {
     Replica& lost = group.at(2);
     EXPECT_EQ(lost.runtime.rebuilding.size(), 4u);
     for (std::uint16_t partition = 0; partition < 4; ++partition)
-        EXPECT_TRUE(lost.objects.rebuilding(partition));
+        EXPECT_FALSE(lost.objects.may(CopyUse::answer, partition));
     EXPECT_EQ(lost.runtime.counters.of("storage.losses"), 1u);
     EXPECT_EQ(lost.exchange.wake_at(), lost.runtime.now.instant) << "it does not wait for its turn";
     lost.exchange.tick();
@@ -184,7 +184,7 @@ TEST(exchange, goes_back_to_what_is_noted_when_a_commit_fails) {
     lost.exchange.rolled_back();
     EXPECT_EQ(lost.everything().size(), 0u);
     EXPECT_EQ(lost.runtime.rebuilding.size(), 1u);
-    EXPECT_TRUE(lost.objects.rebuilding(0));
+    EXPECT_FALSE(lost.objects.may(CopyUse::answer, 0));
     group.pass(1s);
     EXPECT_EQ(lost.runtime.rebuilding.size(), 0u);
     EXPECT_EQ(lost.everything().size(), 1u);
