@@ -355,12 +355,12 @@ void Node::Parts::follow_fence() {
         shard->coordinator.on_undone({Code::timed_out,
                                       "this node dropped its data, which was out of date",
                                       runtime.options.self.name, Applied::maybe});
-        shard->record_repair.on_ring();
+        shard->record_repair.on_new_ring();
     }
     // First mark what has to be rebuilt: a copy that was dropped counts for nothing.
-    report(anti_entropy.given_up());
+    runtime.report(anti_entropy.given_up());
     transfer.rolled_back();
-    jobs.on_ring();
+    jobs.on_new_ring();
 }
 
 void Node::on_gone(ClientHandle client) {
@@ -409,25 +409,7 @@ void Node::tick(Now now) {
     parts.step(now);
     parts.follow_shards();
     parts.shards.collect_counters();
-    parts.salvages.tick();
-    for (const auto& shard : parts.shards) shard->coordinator.tick();
-    parts.failure_detector.tick();
-    parts.membership.tick();
-    for (const auto& shard : parts.shards) shard->handoff.tick();
-    parts.jobs.tick();
-    for (const auto& shard : parts.shards) parts.follow_registers(*shard);
-    parts.transfer.tick();
-    parts.anti_entropy.tick();
-    for (const auto& shard : parts.shards) shard->record_repair.tick();
-    parts.loss_keeper.tick();
-    parts.scrubber.tick();
-    parts.tombstones.tick();
-    for (const auto& shard : parts.shards) shard->store.trees().tick();
-    for (const auto& shard : parts.shards) shard->store.index().tick();
-    parts.vote.tick();
-    parts.announcer.tick();
-    parts.follow_shards();
-    parts.watches.tick();
+    parts.tell_all(&BackgroundPart::tick);
     parts.follow_ring();
     parts.follow_transfer();
 }
@@ -441,11 +423,9 @@ Instant Node::wake_at() const {
 Instant Node::own_wake_at() const {
     const Parts& parts = *parts_;
     if (!parts.held_back.empty()) return parts.runtime.now.instant + Duration(1);
-    return std::min({parts.failure_detector.wake_at(), parts.membership.wake_at(),
-                     parts.jobs.wake_at(), parts.anti_entropy.wake_at(), parts.tombstones.wake_at(),
-                     parts.transfer.wake_at(), parts.vote.wake_at(), parts.announcer.wake_at(),
-                     parts.watches.wake_at(), parts.salvages.wake_at(), parts.loss_keeper.wake_at(),
-                     parts.scrubber.wake_at()});
+    Instant wake = Instant::max();
+    for (const BackgroundPart* part : parts.own_background) wake = std::min(wake, part->wake_at());
+    return wake;
 }
 
 ShardParts& Node::shard(unsigned number) { return parts_->shards[number]; }

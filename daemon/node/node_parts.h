@@ -4,8 +4,11 @@
 #pragma once
 
 #include <algorithm>
+#include <deque>
+#include <functional>
 #include <set>
 #include <utility>
+#include <vector>
 
 #include "daemon/node/answers/view.h"
 #include "daemon/node/membership/announcer.h"
@@ -25,6 +28,16 @@
 
 namespace dynamo {
 
+/// Passes on, at its place among the ticks, what one part has for another that it may not include.
+class Relay final : public BackgroundPart {
+  public:
+    explicit Relay(std::function<void()> pass_on) : pass_on_(std::move(pass_on)) {}
+    void tick() override { pass_on_(); }
+
+  private:
+    std::function<void()> pass_on_;
+};
+
 /// The parts, in the order in which they depend on each other.
 struct Node::Parts {
     Parts(NodeOptions options, std::optional<RingState> ring, const std::vector<Storage*>& storages,
@@ -43,19 +56,22 @@ struct Node::Parts {
           fence_keeper(runtime, stores),
           tombstones(runtime, stores, fence_keeper),
           salvages(runtime, stores, anti_entropy),
-          loss_keeper(runtime, stores, failure_detector, progress, tombstones),
+          loss_keeper(
+              runtime, [this] { return membership.ring(); }, stores, failure_detector, progress,
+              tombstones),
           scrubber(runtime, stores),
           watches(services, stores),
           vote(runtime, membership, failure_detector),
           announcer(runtime, membership, failure_detector) {
-        report(fence_keeper.start());
-        for (const auto& shard : shards) report(shard->store.count_hints());
-        report(jobs.start());
+        list_background();
+        runtime.report(fence_keeper.start());
+        for (const auto& shard : shards) runtime.report(shard->store.count_hints());
+        runtime.report(jobs.start());
         // A ring that still has to be persisted was created just now, so nothing can have been
         // lost.
-        report(anti_entropy.on_ring(runtime.outbox.ring ? RingAdoption::just_now
-                                                        : RingAdoption::at_start));
-        loss_keeper.on_ring(membership.ring());
+        runtime.report(anti_entropy.on_ring(runtime.outbox.ring ? RingAdoption::just_now
+                                                                : RingAdoption::at_start));
+        loss_keeper.on_new_ring();
         salvages.tick();
         for (const auto& shard : shards) shard->register_copies.on_ring();
         transfer.on_ring();
@@ -63,8 +79,40 @@ struct Node::Parts {
         known_revision = membership.revision();
     }
 
-    void report(const Result<void>& result) {
-        if (!result) runtime.log(Severity::error, "storage: " + result.error().message);
+    /// The background parts, in the order of their ticks. Transfers rely on what anti-entropy knows
+    /// after a failed commit, and registers on both, so that is told in the reverse order.
+    void list_background() {
+        add(fence_keeper);
+        add(salvages);
+        for (const auto& shard : shards) add(*shard, shard->coordinator);
+        add(failure_detector);
+        add(membership);
+        for (const auto& shard : shards) add(*shard, shard->handoff);
+        add(jobs);
+        for (const auto& shard : shards) {
+            add(*shard, shard->register_copies);
+            add(relays.emplace_back([this, &own = *shard] { follow_registers(own); }));
+            add(*shard, shard->removals);
+        }
+        add(transfer);
+        add(anti_entropy);
+        for (const auto& shard : shards) add(*shard, shard->record_repair);
+        add(loss_keeper);
+        add(scrubber);
+        add(tombstones);
+        for (const auto& shard : shards) add(*shard, shard->store.trees());
+        for (const auto& shard : shards) add(*shard, shard->store.index());
+        add(vote);
+        add(announcer);
+        add(relays.emplace_back([this] { follow_shards(); }));
+        add(watches);
+    }
+    void add(BackgroundPart& part) { own_background.push_back(background.emplace_back(&part)); }
+    void add(ShardParts& shard, BackgroundPart& part) {
+        shard.background.push_back(background.emplace_back(&part));
+    }
+    void tell_all(void (BackgroundPart::*event)()) {
+        for (BackgroundPart* part : background) (part->*event)();
     }
 
     void step(Now now) {
@@ -90,42 +138,31 @@ struct Node::Parts {
         const bool is_same_ring = runtime.routes.number() == known_ring && !is_replaced;
         const std::size_t peers = runtime.routes.peers().size();
         const bool has_other_peers = std::exchange(known_peers, peers) != peers;
-        if (!is_same_ring || has_other_peers) failure_detector.on_ring();
         if (is_same_ring) {
-            anti_entropy.on_lists();
-            if (has_other_peers) fence_keeper.on_peers();
+            tell_all(&BackgroundPart::on_lists);
+            if (has_other_peers) tell_all(&BackgroundPart::on_peers);
         } else {
             last_heard = {};  // its fence number may count now
             known_ring = runtime.routes.number();
-            report(anti_entropy.on_ring(RingAdoption::just_now));
-            jobs.on_ring();
-            for (const auto& shard : shards) shard->record_repair.on_ring();
-            fence_keeper.on_ring();
-            tombstones.on_ring();
-            loss_keeper.on_ring(membership.ring());
+            tell_all(&BackgroundPart::on_new_ring);
         }
         if (is_replaced) vote.on_replaced();
         // Under the other line of rings it may have handed partitions over.
         if (is_replaced && runtime.routes.find(runtime.self())) {
-            report(anti_entropy.given_up());
+            runtime.report(anti_entropy.given_up());
             transfer.rolled_back();
         }
-        for (const auto& shard : shards) shard->register_copies.on_ring();
-        transfer.on_ring();
-        if (const auto lacking = transfer.take_lacking(); !lacking.empty())
-            report(anti_entropy.rebuild(lacking, OwnCopy::kept));
-        for (const auto& shard : shards) shard->coordinator.on_ring();
-        vote.on_ring();
+        tell_all(&BackgroundPart::on_ring);
+        // Last, because requests read the copies.
+        for (const auto& shard : shards) shard->coordinator.reroute();
     }
 
     /// Writes registers anew, and lets copies count whose registers are complete.
     void follow_registers(ShardParts& shard) {
-        shard.register_copies.tick();
         for (Bytes& key : shard.register_copies.take_keys())
             shard.coordinator.carry(std::move(key));
         for (Bytes& key : shard.registers.unpublished().take_due())
             shard.coordinator.publish(std::move(key));
-        shard.removals.tick();
         for (const auto& [partition, version] : shard.register_copies.take_carried())
             transfer.on_registers(partition, version);
     }
@@ -213,6 +250,9 @@ struct Node::Parts {
     Watches watches;
     Vote vote;
     Announcer announcer;
+    std::deque<Relay> relays;
+    std::vector<BackgroundPart*> background;
+    std::vector<BackgroundPart*> own_background;  ///< without those of the shards
     Instant next_new_run;  ///< when the run may be replaced again because of what others claim
     Heard last_heard;      ///< from a peer
     std::uint64_t known_ring = 0;

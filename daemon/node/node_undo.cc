@@ -1,5 +1,7 @@
 // Rewrites the outbox of a step whose commit failed, so that nothing in it promises what is not
 // stored.
+#include <ranges>
+
 #include "daemon/node/node.h"
 #include "daemon/node/node_parts.h"
 
@@ -50,23 +52,14 @@ void Node::commit_failed(const Error& error) {
     parts.runtime.begin_run();
     for (const auto& shard : parts.shards) {
         shard->store.forget_seen();
-        shard->store.trees().rolled_back();
-        shard->store.index().forget();
-        parts.report(shard->store.count_hints());
-        shard->handoff.rolled_back();
+        parts.runtime.report(shard->store.count_hints());
     }
     if (parts.formed_in == outbox.commits) {
         parts.formed_in.reset();
         parts.held_back.clear();
     }
     parts.runtime.losses.rolled_back(outbox.commits);
-    parts.salvages.rolled_back();
-    parts.jobs.rolled_back();
-    parts.anti_entropy.rolled_back();
-    parts.transfer.rolled_back();
-    for (const auto& shard : parts.shards) shard->register_copies.rolled_back();
-    parts.tombstones.stop_round();
-    parts.fence_keeper.rolled_back();
+    for (BackgroundPart* part : parts.background | std::views::reverse) part->rolled_back();
 }
 
 }  // namespace dynamo

@@ -123,7 +123,7 @@ void Coordinator::each(const std::function<void(Operation&)>& step) {
     }
 }
 
-void Coordinator::on_ring() {
+void Coordinator::reroute() {
     each([&](Operation& operation) { operation.on_ring(); });
 }
 

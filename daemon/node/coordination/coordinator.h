@@ -22,11 +22,12 @@
 
 #include "daemon/node/coordination/forwards.h"
 #include "daemon/node/coordination/operation_services.h"
+#include "daemon/node/runtime/background_part.h"
 #include "libdynamo/base/timers.h"
 
 namespace dynamo {
 
-class Coordinator {
+class Coordinator final : public BackgroundPart {
   public:
     explicit Coordinator(OperationServices& service) : services_(service) {}
 
@@ -57,15 +58,15 @@ class Coordinator {
     void on_slow(ClientHandle client, bool is_slow) { services_.read_turns.slow(client, is_slow); }
     void on_unreachable(const NodeId& node);
     /// The lists of owners may have changed.
-    void on_ring();
+    void reroute();
     /// The commit after the present steps failed: what they stored was undone.
     void on_undone(const Error& error);
     /// The replies of the last steps have left.
     void on_sent();
-    void tick();
+    void tick() override;
     /// Returns a time no later than anything is due. It may be earlier, if an operation does not
     /// wait for that time any more.
-    [[nodiscard]] Instant wake_at() const;
+    [[nodiscard]] Instant wake_at() const override;
     [[nodiscard]] std::size_t in_progress() const { return operations_.size(); }
     /// Returns the time since the last request came; zero while some are in progress.
     [[nodiscard]] Duration idle() const;

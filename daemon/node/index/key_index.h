@@ -17,11 +17,12 @@
 #include <vector>
 
 #include "daemon/node/index/sorted_keys.h"
+#include "daemon/node/runtime/background_part.h"
 #include "daemon/node/runtime/runtime.h"
 
 namespace dynamo {
 
-class KeyIndex {
+class KeyIndex final : public BackgroundPart {
   public:
     explicit KeyIndex(NodeRuntime& runtime) : runtime_(runtime) {}
 
@@ -37,8 +38,11 @@ class KeyIndex {
     /// they are more than `max`.
     [[nodiscard]] std::optional<std::vector<Bytes>> rows_with(BytesView prefix, std::size_t max);
 
-    void tick();
-    [[nodiscard]] Instant wake_at() const { return is_building() ? next_slice_ : Instant::max(); }
+    void rolled_back() override { forget(); }
+    void tick() override;
+    [[nodiscard]] Instant wake_at() const override {
+        return is_building() ? next_slice_ : Instant::max();
+    }
 
   private:
     enum class State : std::uint8_t { none, building, complete, too_large };

@@ -21,11 +21,12 @@
 
 #include "daemon/node/local/stored_trees.h"
 #include "daemon/node/local/tree.h"
+#include "daemon/node/runtime/background_part.h"
 #include "daemon/node/runtime/runtime.h"
 
 namespace dynamo {
 
-class Trees {
+class Trees final : public BackgroundPart {
   public:
     explicit Trees(NodeRuntime& runtime)
         : runtime_(runtime), kept_(runtime.storage), next_keeping_(runtime.now.instant) {}
@@ -42,7 +43,7 @@ class Trees {
     void damaged(std::uint16_t partition, BytesView row);
     /// Rebuilds the tree from all records.
     void distrust(std::uint16_t partition);
-    void rolled_back();
+    void rolled_back() override;
     /// Drops all trees. Call it in the transaction that drops all records.
     [[nodiscard]] Result<void> drop_all();
     /// Drops the partition's tree: the partition is not held here any more.
@@ -59,8 +60,8 @@ class Trees {
     [[nodiscard]] std::optional<Checked> check(std::uint16_t partition);
 
     /// Continues to build trees, or stores unchanged parts, one slice at a time.
-    void tick();
-    [[nodiscard]] Instant wake_at() const;
+    void tick() override;
+    [[nodiscard]] Instant wake_at() const override;
 
     /// Returns whether a complete tree matches the stored records; true if there is no complete
     /// tree, or a record is damaged.

@@ -13,11 +13,12 @@
 #include <set>
 
 #include "daemon/node/membership/membership.h"
+#include "daemon/node/runtime/background_part.h"
 #include "daemon/node/runtime/failure_detector.h"
 
 namespace dynamo {
 
-class Announcer {
+class Announcer final : public BackgroundPart {
   public:
     Announcer(NodeRuntime& runtime, Membership& members, FailureDetector& detector)
         : runtime_(runtime),
@@ -34,8 +35,10 @@ class Announcer {
     void on(const NodeId& from, const wire::Pong& pong);
     /// The node's address refuses connections.
     void unreachable(const NodeId& node) { awaited_.erase(node); }
-    void tick();
-    [[nodiscard]] Instant wake_at() const { return is_announcing() ? asks_again_ : Instant::max(); }
+    void tick() override;
+    [[nodiscard]] Instant wake_at() const override {
+        return is_announcing() ? asks_again_ : Instant::max();
+    }
 
   private:
     [[nodiscard]] std::uint64_t last_change_of(const NodeId& issuer) const;

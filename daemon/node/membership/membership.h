@@ -31,11 +31,12 @@
 #include "daemon/node/membership/identity.h"
 #include "daemon/node/membership/seeds.h"
 #include "daemon/node/membership/whereabouts.h"
+#include "daemon/node/runtime/background_part.h"
 #include "daemon/node/runtime/runtime.h"
 
 namespace dynamo {
 
-class Membership {
+class Membership final : public BackgroundPart {
   public:
     /// `ring`: what was persisted. Without one and without seeds the node creates a cluster and has
     /// it persisted.
@@ -99,9 +100,9 @@ class Membership {
     /// Returns a number that changes with the state.
     [[nodiscard]] std::uint64_t revision() const { return revision_; }
 
-    void tick();
+    void tick() override;
     /// Returns when the next gossip is due; never if there is no node to gossip with.
-    [[nodiscard]] Instant wake_at() const;
+    [[nodiscard]] Instant wake_at() const override;
 
   private:
     void take_up(RingState ring);

@@ -37,10 +37,11 @@
 
 #include "daemon/node/membership/absence_probe.h"
 #include "daemon/node/membership/membership.h"
+#include "daemon/node/runtime/background_part.h"
 
 namespace dynamo {
 
-class Vote {
+class Vote final : public BackgroundPart {
   public:
     Vote(NodeRuntime& runtime, Membership& members, const FailureDetector& detector)
         : runtime_(runtime), members_(members), probe_(runtime, detector) {}
@@ -66,9 +67,9 @@ class Vote {
     /// The ring is of another line now, so no vote so far counts.
     void on_replaced();
     /// The ring has changed, which may decide a vote.
-    void on_ring();
-    void tick();
-    [[nodiscard]] Instant wake_at() const;
+    void on_ring() override;
+    void tick() override;
+    [[nodiscard]] Instant wake_at() const override;
     /// Returns whether a vote is open here, for a proposer or for a voter that waits for the
     /// outcome.
     [[nodiscard]] bool open() const;

@@ -23,21 +23,22 @@
 
 #include "daemon/node/registers/turns.h"
 #include "daemon/node/registers/voter.h"
+#include "daemon/node/runtime/background_part.h"
 
 namespace dynamo {
 
-class RegisterCopies {
+class RegisterCopies final : public BackgroundPart {
   public:
     RegisterCopies(NodeRuntime& runtime, LostRegisters& lost, RegisterVoter& voter,
                    RegisterTurns& turns)
         : runtime_(runtime), lost_(lost), voter_(voter), turns_(turns) {}
 
     /// The ring has changed, or the lists in force have.
-    void on_ring();
-    void rolled_back();
+    void on_ring() override;
+    void rolled_back() override;
     void on(const NodeId& from, const wire::RegisterRowsReply& reply);
-    void tick();
-    [[nodiscard]] Instant wake_at() const;
+    void tick() override;
+    [[nodiscard]] Instant wake_at() const override;
 
     /// Returns registers that are to be written anew.
     [[nodiscard]] std::vector<Bytes> take_keys() { return std::exchange(keys_, {}); }

@@ -9,16 +9,17 @@
 #include <deque>
 
 #include "daemon/node/registers/voter.h"
+#include "daemon/node/runtime/background_part.h"
 
 namespace dynamo {
 
-class Removals {
+class Removals final : public BackgroundPart {
   public:
     Removals(NodeRuntime& runtime, RegisterVoter& voter) : runtime_(runtime), voter_(voter) {}
 
     void add(wire::RegisterAsk ask, bool has_calls);
-    void tick();
-    [[nodiscard]] Instant wake_at() const {
+    void tick() override;
+    [[nodiscard]] Instant wake_at() const override {
         return waiting_.empty() ? Instant::max() : waiting_.front().due + batch_for;
     }
 

@@ -455,6 +455,11 @@ void AntiEntropy::on_lists() {
         pass_.reset();
 }
 
+void AntiEntropy::on_ring() {
+    if (const auto lacking = transfer_.take_lacking(); !lacking.empty())
+        runtime_.report(rebuild(lacking, OwnCopy::kept));
+}
+
 Result<void> AntiEntropy::rebuild(const std::set<std::uint16_t>& partitions, OwnCopy own) {
     if (own == OwnCopy::lost && pass_ && partitions.contains(pass_->partition)) pass_.reset();
     next_turn_ = runtime_.now.instant;

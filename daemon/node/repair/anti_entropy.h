@@ -42,12 +42,13 @@
 #include "daemon/node/repair/progress.h"
 #include "daemon/node/repair/rebuilds.h"
 #include "daemon/node/repair/transfer.h"
+#include "daemon/node/runtime/background_part.h"
 #include "daemon/node/runtime/failure_detector.h"
 #include "daemon/node/runtime/runtime.h"
 
 namespace dynamo {
 
-class AntiEntropy {
+class AntiEntropy final : public BackgroundPart {
   public:
     AntiEntropy(NodeRuntime& runtime, LocalStores& stores, FailureDetector& failure_detector,
                 Progress& progress, Jobs& jobs, Transfer& transfer);
@@ -55,13 +56,15 @@ class AntiEntropy {
     /// Follows the ring of `runtime.routes`. Call it at start, and in the step in which a ring is
     /// adopted. Does nothing if the node has not joined.
     [[nodiscard]] Result<void> on_ring(RingAdoption came);
-    /// The ring is the same, but other preference lists are in force.
-    void on_lists();
+    void on_new_ring() override { runtime_.report(on_ring(RingAdoption::just_now)); }
+    /// Rebuilds what no transfer has brought in time.
+    void on_ring() override;
+    void on_lists() override;
     /// This node owns these partitions but lacks data of them: it answers no reads for them until
     /// it has copied them from the other owners.
     [[nodiscard]] Result<void> rebuild(const std::set<std::uint16_t>& partitions, OwnCopy own);
     /// The commit of the present step failed: abandons the comparison.
-    void rolled_back();
+    void rolled_back() override;
     /// All data here was dropped in the present step: rebuilds all partitions.
     [[nodiscard]] Result<void> given_up();
     /// `ring`: the sender's ring version.
@@ -75,8 +78,8 @@ class AntiEntropy {
     }
     /// Another owner stored a state that was handed over, or refused it.
     void on(const NodeId& from, const wire::WriteReply& reply);
-    void tick();
-    [[nodiscard]] Instant wake_at() const;
+    void tick() override;
+    [[nodiscard]] Instant wake_at() const override;
     /// Returns whether it is unknown yet which copies are complete.
     [[nodiscard]] bool notes_unread() const { return rebuilds_.notes_unread(); }
     /// Complete comparisons, for `stats` and the simulator.

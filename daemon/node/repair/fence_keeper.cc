@@ -40,7 +40,7 @@ bool FenceKeeper::is_alone() const {
     return runtime_.routes.peers().size() == 1 && runtime_.routes.find(runtime_.self());
 }
 
-void FenceKeeper::on_ring() {
+void FenceKeeper::on_new_ring() {
     note_if_left();
     if (has_left_ && runtime_.routes.find(runtime_.self())) runtime_.fence.doubt();
     asked_.clear();
@@ -152,7 +152,7 @@ FenceKeeper::News FenceKeeper::go_back(const NodeId& member, std::uint64_t numbe
     for (LocalStore* store : stores_.all()) store->storage().secure_notes();
     // What this node has said of its number is void, as after a start.
     runtime_.begin_run();
-    on_ring();
+    on_new_ring();
     return News::went_back;
 }
 

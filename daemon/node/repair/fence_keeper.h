@@ -44,11 +44,12 @@
 #include <vector>
 
 #include "daemon/node/local/local_stores.h"
+#include "daemon/node/runtime/background_part.h"
 #include "daemon/node/runtime/runtime.h"
 
 namespace dynamo {
 
-class FenceKeeper {
+class FenceKeeper final : public BackgroundPart {
   public:
     /// About so many members of a cluster begin to ask all others in each interval.
     static constexpr std::size_t max_askers = 8;
@@ -60,12 +61,12 @@ class FenceKeeper {
     /// Reads the fence number. A member that is alone has no other node to ask about it.
     [[nodiscard]] Result<void> start();
     /// The ring has changed: what members said under the old one is void.
-    void on_ring();
+    void on_new_ring() override;
     /// A removed node has handed over all of its data: what it said does not count any more.
-    void on_peers();
+    void on_peers() override;
     /// A member at `fence` has sent the first ring to this node.
     void on_joined(std::uint64_t fence) { be_sure(fence); }
-    void rolled_back();
+    void rolled_back() override;
     /// A member was heard: its fence number, and whether its run is a new one.
     void on_member(const NodeId& from, std::uint64_t fence, bool new_run);
     /// A member that was suspected, or not heard in this run, answers.

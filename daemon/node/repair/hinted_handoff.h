@@ -19,12 +19,13 @@
 #include <vector>
 
 #include "daemon/node/local/local_store.h"
+#include "daemon/node/runtime/background_part.h"
 #include "daemon/node/runtime/failure_detector.h"
 #include "daemon/node/runtime/runtime.h"
 
 namespace dynamo {
 
-class HintedHandoff {
+class HintedHandoff final : public BackgroundPart {
   public:
     HintedHandoff(NodeRuntime& runtime, LocalStore& objects, FailureDetector& failure_detector);
 
@@ -32,11 +33,11 @@ class HintedHandoff {
     bool on(const NodeId& from, const wire::WriteReply& reply);
     /// A suspected node is heard again: looks for its hints at once.
     void on_heard(const NodeId& node);
-    void tick();
-    [[nodiscard]] Instant wake_at() const;
+    void tick() override;
+    [[nodiscard]] Instant wake_at() const override;
     /// The commit of the present step failed. What was merged here from a hint for this node is
     /// gone, so the hint must not be erased when the others confirm.
-    void rolled_back();
+    void rolled_back() override;
     /// Looks at all hints at once, including declined ones.
     void flush();
 

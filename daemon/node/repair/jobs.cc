@@ -133,7 +133,7 @@ void Jobs::rolled_back() {
     next_try_ = runtime_.now.instant;
 }
 
-void Jobs::on_ring() {
+void Jobs::on_new_ring() {
     if (unread_) return;  // reading the notes follows the ring
     for (auto& [id, job] : jobs_) {
         if (!is_open(job.share)) continue;

@@ -29,12 +29,13 @@
 
 #include "daemon/node/repair/key_scope.h"
 #include "daemon/node/repair/progress.h"
+#include "daemon/node/runtime/background_part.h"
 #include "daemon/node/runtime/failure_detector.h"
 #include "daemon/node/runtime/runtime.h"
 
 namespace dynamo {
 
-class Jobs {
+class Jobs final : public BackgroundPart {
   public:
     Jobs(NodeRuntime& runtime, FailureDetector& failure_detector, const Progress& progress)
         : runtime_(runtime), failure_detector_(failure_detector), progress_(progress) {}
@@ -42,16 +43,16 @@ class Jobs {
     /// Reads the jobs from storage.
     [[nodiscard]] Result<void> start();
     /// The commit of the present step failed: returns to what storage notes.
-    void rolled_back();
+    void rolled_back() override;
     /// The ring has changed, or all data here was dropped: looks again what is left to compare.
     /// Partitions that this node does not own any more leave its shares.
-    void on_ring();
+    void on_new_ring() override;
     [[nodiscard]] Result<wire::JobReply> on(const wire::JobRequest& request);
     [[nodiscard]] Result<wire::KeyJobReply> on(const wire::KeyJobRequest& request);
     /// Returns the jobs that are stored.
     [[nodiscard]] wire::JobsReply list() const;
-    void tick();
-    [[nodiscard]] Instant wake_at() const;
+    void tick() override;
+    [[nodiscard]] Instant wake_at() const override;
 
     /// Returns what to compare next; none while no job may continue.
     [[nodiscard]] std::optional<Turn> next();

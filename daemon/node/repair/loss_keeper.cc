@@ -41,7 +41,8 @@ void LossKeeper::on(const NodeId& from, const wire::LossGroups& message) {
     }
 }
 
-void LossKeeper::on_ring(const RingState* ring) {
+void LossKeeper::on_new_ring() {
+    const RingState* const ring = ring_();
     if (!ring || runtime_.is_shut_out) return;
     for (const Epoch& epoch : ring->epochs) {
         // A member that sees the ring only after the move hears of the loss from the new owners.

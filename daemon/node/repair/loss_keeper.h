@@ -16,18 +16,24 @@
 // Errors:  storage; tried again later
 #pragma once
 
+#include <functional>
+
 #include "daemon/node/local/local_stores.h"
 #include "daemon/node/repair/progress.h"
 #include "daemon/node/repair/tombstone_collector.h"
+#include "daemon/node/runtime/background_part.h"
 #include "daemon/node/runtime/failure_detector.h"
 
 namespace dynamo {
 
-class LossKeeper {
+class LossKeeper final : public BackgroundPart {
   public:
-    LossKeeper(NodeRuntime& runtime, LocalStores& stores, const FailureDetector& failure_detector,
-               Progress& progress, TombstoneCollector& tombstones)
+    /// `ring` returns null while the node has none.
+    LossKeeper(NodeRuntime& runtime, std::function<const RingState*()> ring, LocalStores& stores,
+               const FailureDetector& failure_detector, Progress& progress,
+               TombstoneCollector& tombstones)
         : runtime_(runtime),
+          ring_(std::move(ring)),
           stores_(stores),
           failure_detector_(failure_detector),
           progress_(progress),
@@ -37,9 +43,9 @@ class LossKeeper {
     void on(const NodeId& from, const wire::LossTable& table);
     void on(const NodeId& from, const wire::LossGroups& message);
     /// Notes the losses by removed nodes. Call it for every ring, after the table was read.
-    void on_ring(const RingState* ring);
-    void tick();
-    [[nodiscard]] Instant wake_at() const;
+    void on_new_ring() override;
+    void tick() override;
+    [[nodiscard]] Instant wake_at() const override;
 
   private:
     struct Healing {
@@ -54,6 +60,7 @@ class LossKeeper {
     [[nodiscard]] bool compare(std::uint16_t partition, Progress::Mark since);
 
     NodeRuntime& runtime_;
+    std::function<const RingState*()> ring_;
     LocalStores& stores_;
     const FailureDetector& failure_detector_;
     Progress& progress_;

@@ -21,7 +21,7 @@ RecordRepair::RecordRepair(NodeRuntime& runtime, LocalStore& objects,
                            FailureDetector& failure_detector)
     : runtime_(runtime), store_(objects), failure_detector_(failure_detector) {}
 
-void RecordRepair::on_ring() {
+void RecordRepair::on_new_ring() {
     // They begin again with the new owners. Nothing else may read these records for a long time.
     for (const auto& [id, job] : jobs_) {
         if (!runtime_.routes.serves(runtime_.self(), job.slot.partition)) continue;

@@ -19,21 +19,22 @@
 #include <vector>
 
 #include "daemon/node/local/local_store.h"
+#include "daemon/node/runtime/background_part.h"
 #include "daemon/node/runtime/failure_detector.h"
 #include "daemon/node/runtime/runtime.h"
 
 namespace dynamo {
 
-class RecordRepair {
+class RecordRepair final : public BackgroundPart {
   public:
     RecordRepair(NodeRuntime& runtime, LocalStore& objects, FailureDetector& failure_detector);
 
     /// Returns false if the reply does not belong to a question of this part.
     bool on(const NodeId& from, const wire::ReadReply& reply);
-    void tick();
-    [[nodiscard]] Instant wake_at() const;
+    void tick() override;
+    [[nodiscard]] Instant wake_at() const override;
     /// Follows the ring of `runtime.routes`: open repairs start over with the present owners.
-    void on_ring();
+    void on_new_ring() override;
     /// Records that are being repaired.
     [[nodiscard]] std::size_t in_progress() const { return jobs_.size(); }
 

@@ -18,17 +18,18 @@
 
 #include "daemon/node/local/local_stores.h"
 #include "daemon/node/repair/anti_entropy.h"
+#include "daemon/node/runtime/background_part.h"
 
 namespace dynamo {
 
-class Salvages {
+class Salvages final : public BackgroundPart {
   public:
     Salvages(NodeRuntime& runtime, LocalStores& stores, AntiEntropy& anti_entropy)
         : runtime_(runtime), stores_(stores), anti_entropy_(anti_entropy) {}
 
-    void tick();
-    [[nodiscard]] Instant wake_at() const;
-    void rolled_back() {
+    void tick() override;
+    [[nodiscard]] Instant wake_at() const override;
+    void rolled_back() override {
         handled_.clear();
         listed_.clear();
     }

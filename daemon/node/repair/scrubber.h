@@ -11,15 +11,16 @@
 #include <optional>
 
 #include "daemon/node/local/local_stores.h"
+#include "daemon/node/runtime/background_part.h"
 
 namespace dynamo {
 
-class Scrubber {
+class Scrubber final : public BackgroundPart {
   public:
     Scrubber(NodeRuntime& runtime, LocalStores& stores);
 
-    void tick();
-    [[nodiscard]] Instant wake_at() const { return due_; }
+    void tick() override;
+    [[nodiscard]] Instant wake_at() const override { return due_; }
     /// Takes one step for an operator. A scrub that goes from the first step to the last counts
     /// like one of the node's own.
     [[nodiscard]] Result<Scrubbed> step_by_hand(BytesView cursor);

@@ -36,13 +36,13 @@ void TombstoneCollector::stop_round() {
     resumes_.reset();
 }
 
-void TombstoneCollector::on_ring() {
+void TombstoneCollector::on_new_ring() {
     objections_.clear();
     stop_round();
 }
 
 void TombstoneCollector::on(FenceKeeper::News news) {
-    if (news == FenceKeeper::News::went_back) on_ring();
+    if (news == FenceKeeper::News::went_back) on_new_ring();
     if (news == FenceKeeper::News::all_answered) advance();
 }
 

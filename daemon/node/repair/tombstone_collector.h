@@ -29,22 +29,24 @@
 
 #include "daemon/node/local/local_stores.h"
 #include "daemon/node/repair/fence_keeper.h"
+#include "daemon/node/runtime/background_part.h"
 
 namespace dynamo {
 
-class TombstoneCollector {
+class TombstoneCollector final : public BackgroundPart {
   public:
     TombstoneCollector(NodeRuntime& runtime, LocalStores& stores, FenceKeeper& fence);
 
-    void on_ring();
+    void on_new_ring() override;
     /// Ends a round early; the next one goes on behind the last record.
     void stop_round();
     void on(FenceKeeper::News news);
     void on(const NodeId& from, const wire::PurgeOffer& offer);
     void on(const NodeId& from, const wire::PurgeReply& reply);
     void on(const NodeId& from, const wire::PurgeOrder& order);
-    void tick();
-    [[nodiscard]] Instant wake_at() const;
+    void rolled_back() override { stop_round(); }
+    void tick() override;
+    [[nodiscard]] Instant wake_at() const override;
     /// Makes the next step due now.
     void hurry();
     /// The same for when all members do it: in a large cluster the step is due within a second.

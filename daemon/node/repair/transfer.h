@@ -26,12 +26,13 @@
 
 #include "daemon/node/local/local_stores.h"
 #include "daemon/node/repair/progress.h"
+#include "daemon/node/runtime/background_part.h"
 #include "daemon/node/runtime/failure_detector.h"
 #include "daemon/node/runtime/runtime.h"
 
 namespace dynamo {
 
-class Transfer {
+class Transfer final : public BackgroundPart {
   public:
     Transfer(NodeRuntime& runtime, LocalStores& stores, FailureDetector& failure_detector,
              Progress& progress)
@@ -41,14 +42,14 @@ class Transfer {
           progress_(progress) {}
 
     /// The lists of owners may have changed. Call it at start too.
-    void on_ring();
+    void on_ring() override;
     /// The registers of a partition were written anew by all lists in force, the newest of which
     /// has this version (daemon/node/registers/copies.h).
     void on_registers(std::uint16_t partition, std::uint64_t version);
     /// This node's own copy of a partition was rebuilt, and may count again.
     void on_rebuilt() { follow_gains(); }
     /// The commit of the present step failed: what was copied in it is gone.
-    void rolled_back();
+    void rolled_back() override;
 
     /// Returns what to compare next; none if nothing is left or no partner answers.
     [[nodiscard]] std::optional<Turn> next();
@@ -61,8 +62,8 @@ class Transfer {
     /// Returns whether the partition is being handed over.
     [[nodiscard]] bool leaves(std::uint16_t partition) const { return leaves_.contains(partition); }
 
-    void tick();
-    [[nodiscard]] Instant wake_at() const;
+    void tick() override;
+    [[nodiscard]] Instant wake_at() const override;
     /// Returns the partitions that became complete here and are on disk since the last call.
     [[nodiscard]] std::set<std::uint16_t> take_complete();
     /// Returns the partitions, since the last call, whose older lists have ended before this node

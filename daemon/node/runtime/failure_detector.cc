@@ -75,7 +75,7 @@ void FailureDetector::set_drained(const NodeId& node, bool drained) {
     if (Peer* const known = peer(node)) known->drained = drained;
 }
 
-void FailureDetector::on_ring() {
+void FailureDetector::on_peers() {
     // A node that was removed waits for no other node.
     const bool waits = runtime_.routes.find(runtime_.self()) != nullptr;
     const auto is_gone = [&](const auto& entry) {

@@ -17,11 +17,12 @@
 
 #include <map>
 
+#include "daemon/node/runtime/background_part.h"
 #include "daemon/node/runtime/runtime.h"
 
 namespace dynamo {
 
-class FailureDetector {
+class FailureDetector final : public BackgroundPart {
   public:
     explicit FailureDetector(NodeRuntime& runtime) : runtime_(runtime) {}
 
@@ -48,10 +49,11 @@ class FailureDetector {
     void set_drained(const NodeId& node, bool drained);
 
     /// Drops nodes that the ring no longer names.
-    void on_ring();
+    void on_peers() override;
+    void on_new_ring() override { on_peers(); }
     /// Probes the suspected members whose probe is due.
-    void tick();
-    [[nodiscard]] Instant wake_at() const;
+    void tick() override;
+    [[nodiscard]] Instant wake_at() const override;
 
   private:
     struct Peer {

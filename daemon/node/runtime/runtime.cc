@@ -154,6 +154,10 @@ void NodeRuntime::log(Severity severity, std::string text) {
     outbox.log.push_back({severity, std::move(text)});
 }
 
+void NodeRuntime::report(const Result<void>& result) {
+    if (!result) log(Severity::error, "storage: " + result.error().message);
+}
+
 void NodeRuntime::log_rarely(std::string_view kind, Severity severity, std::string text) {
     outbox.log.push_back({severity, std::move(text), kind});
 }

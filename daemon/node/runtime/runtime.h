@@ -242,6 +242,8 @@ class NodeRuntime {
     }
     void send_to_address(const std::string& address, wire::PeerMessage message);
     void log(Severity severity, std::string text);
+    /// Logs an error of storage that its caller tries again.
+    void report(const Result<void>& result);
     /// For lines that others can cause as often as they like. `kind` must be a literal.
     void log_rarely(std::string_view kind, Severity severity, std::string text);
     /// Returns the member's name, or the first digits of its id.

@@ -78,9 +78,9 @@ void ShardParts::on_sent(const Outbox& outbox, Instant now) {
 }
 
 Instant ShardParts::wake_at() const {
-    return std::min({coordinator.wake_at(), handoff.wake_at(), record_repair.wake_at(),
-                     store.trees().wake_at(), store.index().wake_at(), register_copies.wake_at(),
-                     removals.wake_at(), has_news() ? news_taken + between_news : Instant::max()});
+    Instant wake = has_news() ? news_taken + between_news : Instant::max();
+    for (const BackgroundPart* part : background) wake = std::min(wake, part->wake_at());
+    return wake;
 }
 
 }  // namespace dynamo

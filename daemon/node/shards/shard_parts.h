@@ -11,6 +11,7 @@
 #include <cstdint>
 #include <set>
 #include <span>
+#include <vector>
 
 #include "daemon/node/coordination/coordinator.h"
 #include "daemon/node/coordination/replica.h"
@@ -63,7 +64,8 @@ struct ShardParts {
     OperationServices services;
     Coordinator coordinator;
     Replica replica;
-    std::set<NodeId> outdated_peers;  ///< they need this node's ring
+    std::vector<BackgroundPart*> background;  ///< its share of the list in node_parts.h
+    std::set<NodeId> outdated_peers;          ///< they need this node's ring
     Instant news_taken;
 };
 

@@ -15,11 +15,12 @@
 #include <vector>
 
 #include "daemon/node/coordination/operation_services.h"
+#include "daemon/node/runtime/background_part.h"
 #include "daemon/node/watches/expiries.h"
 
 namespace dynamo {
 
-class Watches {
+class Watches final : public BackgroundPart {
   public:
     Watches(OperationServices& services, LocalStores& stores)
         : services_(services), expiries_(services.runtime, stores) {}
@@ -29,8 +30,8 @@ class Watches {
     void on_gone(ClientHandle client);
     /// Adds changes to the feed.
     void on(const std::vector<KeyChange>& changes);
-    void tick();
-    [[nodiscard]] Instant wake_at() const;
+    void tick() override;
+    [[nodiscard]] Instant wake_at() const override;
 
   private:
     static constexpr std::size_t most_waiting = 1024;

@@ -96,7 +96,7 @@ TEST(failure_detector, forgets_who_is_no_member_any_more) {
     work.failure_detector.set_run(node_id(2), 77);
     EXPECT_EQ(work.failure_detector.run_of(node_id(2)), 77u);
     work.follow(ring_of(2));
-    work.failure_detector.on_ring();
+    work.failure_detector.on_new_ring();
     work.pass(10s);
     work.failure_detector.tick();
     EXPECT_TRUE(work.said().empty());
