@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "daemon/node/local/shown.h"
+#include "libdynamo/base/check.h"
 #include "libdynamo/base/numbers.h"
 #include "libdynamo/version/context.h"
 #include "libdynamo/version/counter.h"
@@ -205,11 +206,13 @@ void Get::advance() {
 
 /// Late answers cost the client nothing more.
 void Get::end_reply() {
+    DYN_CHECK(!replied_);
     replied_ = true;
     services_.read_turns.release(origin_.client, std::exchange(held_, 0));
 }
 
 void Get::reply() {
+    DYN_CHECK(round_->met() && services_.runtime.may(CopyUse::answer));
     end_reply();
     NodeRuntime& runtime = services_.runtime;
     const Object& merged = round_->merged();

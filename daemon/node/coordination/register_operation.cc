@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "libdynamo/base/check.h"
 #include "libdynamo/wire/state_codec.h"
 
 namespace dynamo {
@@ -39,6 +40,32 @@ RegisterOperation::RegisterOperation(OperationServices& service, std::uint64_t i
       partition_(service.runtime.routes.partition_of(request_.position())),
       trace_(service.runtime, request_.trace()) {}
 
+bool RegisterOperation::may_enter(Phase next) const {
+    switch (next) {
+        case Phase::waiting:
+            return false;
+        case Phase::looking:
+            return phase_ == Phase::waiting;
+        case Phase::promising:
+            return phase_ != Phase::accepting && !replied_;
+        case Phase::accepting:
+            // Without a round of promises only under a ballot that was promised in advance.
+            return phase_ != Phase::looking && phase_ != Phase::accepting && !replied_;
+        case Phase::resting:
+            return phase_ != Phase::waiting && !replied_;
+        case Phase::forgetting:
+            return phase_ == Phase::accepting && replied_;
+        case Phase::finished:
+            return replied_;
+    }
+    return false;
+}
+
+void RegisterOperation::enter(Phase next) {
+    DYN_CHECK(may_enter(next));
+    phase_ = next;
+}
+
 void RegisterOperation::start() {
     if (const auto allowed = request_.prepare(services_, origin_.attempt); !allowed)
         return give_up(allowed.error());
@@ -57,6 +84,7 @@ void RegisterOperation::on_turn() {
 }
 
 void RegisterOperation::begin() {
+    DYN_CHECK(phase_ == Phase::waiting || phase_ == Phase::resting);
     const Routes& routes = services_.runtime.routes;
     version_ = routes.version(partition_);
     base_ = routes.base(partition_);
@@ -88,7 +116,7 @@ bool RegisterOperation::is_overtaken(const RegisterBallot& ballot) const {
 
 void RegisterOperation::look() {
     ++attempts_;
-    phase_ = Phase::looking;
+    enter(Phase::looking);
     answers_.clear();
     refused_.clear();
     ballot_ = {};
@@ -98,7 +126,7 @@ void RegisterOperation::look() {
 void RegisterOperation::prepare() {
     ++attempts_;
     unready_.clear();
-    phase_ = Phase::promising;
+    enter(Phase::promising);
     answers_.clear();
     promised_.clear();
     refused_.clear();
@@ -213,7 +241,7 @@ void RegisterOperation::on_refusal(const NodeId& from) {
 }
 
 void RegisterOperation::rest() {
-    phase_ = Phase::resting;
+    enter(Phase::resting);
     const Instant now = services_.runtime.now.instant;
     // A pause of a node says nothing about a rival, and all changes of the key wait for this one.
     const Duration stall = services_.runtime.options.replica_timeout;
@@ -227,6 +255,7 @@ void RegisterOperation::rest() {
 // --------------------------------------------------------------------------------------- proposing
 
 void RegisterOperation::propose() {
+    DYN_CHECK(phase_ == Phase::promising && is_met(answers_));
     const auto latest = std::ranges::max_element(
         answers_, {}, [](const auto& answer) { return answer.second.accepted; });
     RegisterBallot floor;
@@ -380,7 +409,9 @@ RegisterValue RegisterOperation::successor_of(const RegisterValue& found,
 }
 
 void RegisterOperation::accept(RegisterValue value) {
-    phase_ = Phase::accepting;
+    enter(Phase::accepting);
+    // Two changes of one key at this node would refuse each other.
+    DYN_CHECK(has_turn_ || !request_.writes());
     value_ = std::move(value);
     accepted_.clear();
     refused_.clear();
@@ -390,6 +421,7 @@ void RegisterOperation::accept(RegisterValue value) {
 }
 
 void RegisterOperation::chosen() {
+    DYN_CHECK(phase_ == Phase::accepting && is_met(accepted_));
     publish();
     if (!next_.is_none()) {
         RegisterTurns::Promised promised{next_, value_, {}};
@@ -422,6 +454,7 @@ void RegisterOperation::publish() {
 // ------------------------------------------------------------------------------------------ ending
 
 void RegisterOperation::respond(const RegisterValue& now, const RegisterBallot& floor) {
+    DYN_CHECK(!replied_);
     is_in_doubt_ = false;
     if (refusal_) return give_up(std::move(*refusal_), true);
     NodeRuntime& runtime = services_.runtime;
@@ -439,13 +472,14 @@ void RegisterOperation::respond(const RegisterValue& now, const RegisterBallot& 
     const bool forgets = phase_ == Phase::accepting && request_.writes() &&
                          holds_tombstone(value_) && runtime.routes.stable(partition_);
     if (!forgets) return end();
-    phase_ = Phase::forgetting;
+    enter(Phase::forgetting);
     if (std::exchange(has_turn_, false)) services_.turns.leave(request_.key(), id_);
     forget();
 }
 
 /// Once all owners hold the tombstone, none of them can bring back what it replaced.
 void RegisterOperation::forget() {
+    DYN_CHECK(phase_ == Phase::forgetting && !has_turn_);
     const NodeRuntime& runtime = services_.runtime;
     if (!std::ranges::all_of(runtime.routes.owners(partition_),
                              [&](const NodeId& node) { return accepted_.contains(node); }))
@@ -458,10 +492,11 @@ void RegisterOperation::forget() {
 
 void RegisterOperation::end() {
     if (std::exchange(has_turn_, false)) services_.turns.leave(request_.key(), id_);
-    phase_ = Phase::finished;
+    enter(Phase::finished);
 }
 
 void RegisterOperation::give_up(Error error, bool is_settled) {
+    DYN_CHECK(!replied_);
     if (error.applied == Applied::no && (is_in_doubt_ || (sent_ && !refusal_)))
         error = {Code::timed_out,
                  "no majority of the nodes that hold the key has confirmed the outcome; the change "

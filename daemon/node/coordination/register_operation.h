@@ -57,6 +57,8 @@ class RegisterOperation final : public Operation {
         forgetting,
         finished
     };
+    [[nodiscard]] bool may_enter(Phase next) const;
+    void enter(Phase next);
     void begin();
     /// Returns whether this node has promised a later ballot.
     [[nodiscard]] bool is_overtaken(const wire::RegisterBallot& ballot) const;

@@ -5,6 +5,7 @@
 
 #include "daemon/node/membership/change.h"
 #include "daemon/node/membership/ring_delta.h"
+#include "libdynamo/base/check.h"
 #include "libdynamo/base/quote.h"
 #include "libdynamo/wire/state_codec.h"
 
@@ -82,6 +83,7 @@ void Membership::heard_itself(const wire::Ping& question) {
 }
 
 void Membership::create() {
+    DYN_CHECK(!ring_ && !identity_.is_looked_for());
     adopt(found(ClusterId::random(runtime_.random), runtime_.options.founding,
                 runtime_.options.self, runtime_.now.wall_ms));
     runtime_.log(Severity::info,
@@ -379,6 +381,8 @@ void Membership::take_up(RingState ring) {
 
 void Membership::adopt(RingState ring) {
     const std::uint64_t before = ring_ ? ring_->head().number : 0;
+    DYN_CHECK(!ring_ || ring.cluster == ring_->cluster);
+    DYN_CHECK(ring.head().number >= before || is_replaced_);
     forget_rings(ring, runtime_.options.kept_rings);
     take_up(std::move(ring));
     runtime_.outbox.ring = *ring_;
@@ -394,6 +398,7 @@ void Membership::adopt(RingState ring) {
 }
 
 void Membership::adopt_first(RingState ring) {
+    DYN_CHECK(!ring_);
     if (!concerns(ring, runtime_.self())) return;
     if (runtime_.options.refuse_other_name &&
         ring.settings.name != runtime_.options.founding.name) {
@@ -542,6 +547,7 @@ void Membership::note_complete(const std::set<std::uint16_t>& partitions) {
 }
 
 void Membership::note_released() {
+    DYN_CHECK(ring_ && !joined() && runtime_.routes.served_by(runtime_.self()).empty());
     RingState next = *ring_;
     next.released[runtime_.self()] = next.head().number;
     runtime_.log(Severity::info,

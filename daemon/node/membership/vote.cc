@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "libdynamo/base/check.h"
 #include "libdynamo/wire/state_codec.h"
 
 namespace dynamo {
@@ -68,6 +69,8 @@ void Vote::commit(const Operator& who, const wire::CommitRequest& request, Durat
 }
 
 void Vote::propose(Bytes plan, std::optional<Operator> who, Instant deadline) {
+    // Only the attempt to complete another vote gives way: an operator waits for the outcome.
+    DYN_CHECK(!proposal_ || !proposal_->who);
     proposal_ = Proposal{};
     proposal_->number = members_.ring()->head().number + 1;
     proposal_->plan = std::move(plan);
@@ -98,6 +101,7 @@ void Vote::on(const NodeId& from, const wire::Pong& pong) {
 }
 
 void Vote::begin() {
+    DYN_CHECK(proposal_ && proposal_->awaited.empty());
     if (!proposal_->survivors.empty()) return ask_survivors();
     ++proposal_->ballots;
     if (voter_.number == proposal_->number)
@@ -140,6 +144,7 @@ void Vote::on(const NodeId& from, const wire::VoteReply& reply) {
 }
 
 void Vote::count(const NodeId& voter, const wire::VoteReply& reply) {
+    DYN_CHECK(proposal_ && proposal_->survivors.empty());
     Proposal& proposal = *proposal_;
     highest_round_ = std::max(highest_round_, reply.promised_round);
     if (!runtime_.routes.is_member(voter)) return;
@@ -161,6 +166,9 @@ void Vote::count(const NodeId& voter, const wire::VoteReply& reply) {
 }
 
 void Vote::choose(BytesView epoch) {
+    DYN_CHECK(proposal_->survivors.empty()
+                  ? proposal_->accepting && proposal_->granted.size() >= majority()
+                  : std::ranges::includes(proposal_->survivors, proposal_->granted));
     if (const auto chosen = members_.chosen(epoch); !chosen)
         return close(std::unexpected(chosen.error()));
     on_ring();
@@ -216,6 +224,8 @@ wire::VoteReply Vote::judge(const NodeId& proposer, const wire::VoteAsk& ask) {
     const bool late = ballot < voter_.promised;
     const bool granted = accepts ? !late : voter_.promised < ballot;
     if (granted) {
+        // A voter never takes a promise back.
+        DYN_CHECK(!(ballot < voter_.promised));
         voter_.promised = ballot;
         if (accepts) {
             voter_.accepted = ballot;
@@ -280,6 +290,7 @@ void Vote::on_ring() {
 }
 
 void Vote::close(Result<wire::CommitReply> reply) {
+    DYN_CHECK(proposal_.has_value());
     const auto who = proposal_->who;
     proposal_.reset();
     if (who) outcomes_.push_back({*who, std::move(reply)});

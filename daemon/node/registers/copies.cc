@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "daemon/node/local/record.h"
+#include "libdynamo/base/check.h"
 #include "libdynamo/base/hash.h"
 
 namespace dynamo {
@@ -125,6 +126,7 @@ bool RegisterCopies::advance(std::uint16_t partition, Job& job) {
 
 /// A loss must be on the disk before this node votes: it would say that there is no value.
 bool RegisterCopies::settle(std::uint16_t partition, Job& job) {
+    DYN_CHECK(job.lost && runtime_.may(CopyUse::store));
     const Instant now = runtime_.now.instant;
     job.asks_again = now + settle_interval;
     if (!job.is_settled && !has_each_value(partition, job, false)) {
@@ -145,6 +147,7 @@ bool RegisterCopies::settle(std::uint16_t partition, Job& job) {
 
 void RegisterCopies::work_on(std::uint16_t partition, Job& job) {
     job.asks_again = runtime_.now.instant + runtime_.options.asks_again_after();
+    DYN_CHECK(!job.lost || job.keys.empty());
     if (job.listed) {
         for (const Bytes& key : job.keys) {
             if (job.begun.size() >= most_keys) break;
@@ -162,6 +165,7 @@ void RegisterCopies::work_on(std::uint16_t partition, Job& job) {
 }
 
 void RegisterCopies::ask(std::uint16_t partition, const NodeId& node, Source& source) {
+    DYN_CHECK(!source.done);
     if (source.asked == 0) source.asked = runtime_.next_id();
     const Floor floor = jobs_.at(partition).floor;
     const auto question = [&] {

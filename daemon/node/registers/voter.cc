@@ -6,6 +6,7 @@
 #include "daemon/node/local/record.h"
 #include "daemon/node/local/shown.h"
 #include "daemon/node/registers/recent_calls.h"
+#include "libdynamo/base/check.h"
 #include "libdynamo/base/hash.h"
 #include "libdynamo/base/numbers.h"
 
@@ -139,6 +140,8 @@ Result<void> RegisterVoter::raise_floor(std::uint16_t partition, const Floor& fl
     if (!present) return std::unexpected(present.error());
     const Floor raised = present->joined(floor);
     if (raised == *present) return {};
+    // Fencing tokens rise because the floor does.
+    DYN_CHECK(raised.ballot.round >= present->ballot.round);
     Bytes body;
     append(body, raised.ballot);
     append_number(body, static_cast<std::uint64_t>(raised.forgotten_ms));
@@ -259,6 +262,7 @@ wire::RegisterReply RegisterVoter::answer(const RegisterAsk& ask) {
     if (held->promised.is_none() && held->value.is_none()) *held = adopted(slot);
     if (held->value.is_none()) reply.deleted_round = deleted_round(slot);
     held->promised = std::max(held->promised, floor->ballot);
+    const RegisterBallot promised_before = held->promised;
     const auto granted = decide(ask, slot, *held);
     if (!granted) {
         reply.status = granted.error().code == Code::storage_full ? PeerStatusCode::full
@@ -267,6 +271,8 @@ wire::RegisterReply RegisterVoter::answer(const RegisterAsk& ask) {
     }
     reply.status = PeerStatusCode::ok;
     reply.granted = *granted;
+    // A voter never takes a promise back.
+    DYN_CHECK(held->promised >= promised_before);
     reply.promised = held->promised;
     reply.accepted = held->accepted;
     reply.floor = floor->ballot;

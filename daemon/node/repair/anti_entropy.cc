@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "daemon/node/repair/compare.h"
+#include "libdynamo/base/check.h"
 #include "libdynamo/wire/state_codec.h"
 
 namespace dynamo {
@@ -50,6 +51,7 @@ AntiEntropy::AntiEntropy(NodeRuntime& runtime, LocalStores& stores,
 // ----------------------------------------------------------- a comparison, as the node that offers
 
 void AntiEntropy::start(const Turn& turn) {
+    DYN_CHECK(!pass_ && turn.partner != runtime_.self());
     // Until the engine's note is erased, it would not tell of more damage.
     if (stores_.of(turn.partition).storage().salvaged().contains(Table::objects(turn.partition))) {
         next_turn_ = transfers_rest_until_ = runtime_.now.instant + until_salvaged;
@@ -257,6 +259,7 @@ bool AntiEntropy::belongs(const wire::ExchangeReply& reply) const {
 /// Returns false if one of the states is invalid; then none is merged.
 Result<bool> AntiEntropy::merge(const std::vector<wire::ExchangeState>& states,
                                 std::uint64_t stamp) {
+    DYN_CHECK(!hands_over());
     std::vector<Object> objects;
     for (const wire::ExchangeState& state : states) {
         auto object = wire::decode_object(state.object);
@@ -316,6 +319,7 @@ void AntiEntropy::on(const NodeId& from, const wire::WriteReply& reply) {
 
 void AntiEntropy::finish_pass() {
     if (!pass_->unconfirmed.empty()) {
+        DYN_CHECK(hands_over());
         pass_->all_compared = true;
         pass_->sent = runtime_.now.instant;
         return;
@@ -350,6 +354,7 @@ void AntiEntropy::finish_pass() {
 }
 
 void AntiEntropy::abandon_pass() {
+    DYN_CHECK(pass_.has_value());
     runtime_.counters.add("exchange.abandoned");
     const Pass pass = std::move(*pass_);
     pass_.reset();
@@ -367,6 +372,7 @@ void AntiEntropy::abandon_pass() {
 }
 
 void AntiEntropy::put_off_pass() {
+    DYN_CHECK(pass_ && pass_->purpose == Purpose::job);
     runtime_.counters.add("exchange.put_off");
     if (KeyScope* keys = jobs_.keys_of(pass_->job))
         keys->put_off(pass_->partition, pass_->partner, pass_->first);

@@ -139,6 +139,7 @@ bool FenceKeeper::is_outvoted_by(const NodeId& member, const wire::FenceReply& r
 }
 
 FenceKeeper::News FenceKeeper::go_back(const NodeId& member, std::uint64_t number) {
+    DYN_CHECK(number + 1 < runtime_.fence.number());
     runtime_.log(Severity::warning, "most members are behind fence " +
                                         std::to_string(runtime_.fence.number()) +
                                         " and keep their data: this node goes back to fence " +

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "libdynamo/base/check.h"
 #include "libdynamo/wire/state_codec.h"
 
 namespace dynamo {
@@ -263,6 +264,7 @@ void HintedHandoff::expire() {
 }
 
 void HintedHandoff::land(std::map<std::uint64_t, Delivery>::iterator at) {
+    DYN_CHECK(bytes_in_flight_ >= at->second.bytes);
     in_flight_.erase(at->second.slot.storage_key());
     bytes_in_flight_ -= at->second.bytes;
     deliveries_.erase(at);
@@ -278,6 +280,8 @@ void HintedHandoff::open_looks() {
 }
 
 void HintedHandoff::erase(const Delivery& delivery) {
+    // The hint may be one of the W copies of a write.
+    DYN_CHECK(delivery.waiting.empty());
     // Under another ring other nodes may have to confirm; the next look finds them.
     if (delivery.ring != runtime_.routes.number()) return;
     const auto erased = store_.erase_hint(delivery.slot, delivery.digest);

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "libdynamo/base/check.h"
+
 namespace dynamo {
 
 void Progress::on_ring() {
@@ -40,6 +42,7 @@ std::optional<Turn> Progress::take_wanted() {
 
 void Progress::compared(std::uint16_t partition, const NodeId& peer, Mark began, bool whole,
                         std::uint64_t differences) {
+    DYN_CHECK(began != 0 && began <= last_);
     Entry* entry = find(partition, peer);
     if (!entry) return;
     if (std::exchange(undoes_, runtime_.outbox.commits) != runtime_.outbox.commits) before_.clear();
@@ -52,6 +55,7 @@ void Progress::compared(std::uint16_t partition, const NodeId& peer, Mark began,
 }
 
 void Progress::handed_over(std::uint16_t partition, const NodeId& peer, Mark began) {
+    DYN_CHECK(began != 0 && began <= last_);
     handed_over_[{partition, peer}] = began;
 }
 

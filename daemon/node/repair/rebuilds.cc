@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "daemon/node/local/notes.h"
+#include "libdynamo/base/check.h"
 #include "libdynamo/ring/partition_set.h"
 
 namespace dynamo {
@@ -145,6 +146,7 @@ void Rebuilds::start_over(Rebuild& rebuild) const {
 }
 
 void Rebuilds::add(std::uint16_t partition, OwnCopy own) {
+    DYN_CHECK(partition < runtime_.routes.partitions());
     const auto [at, is_new] = rebuilds_.try_emplace(partition, Rebuild{.own = own});
     if (own == OwnCopy::lost) at->second.own = own;
     if (is_new) start_over(at->second);
@@ -152,6 +154,8 @@ void Rebuilds::add(std::uint16_t partition, OwnCopy own) {
 
 /// Ends rebuilds of partitions that are not served any more, or are complete by the present lists.
 bool Rebuilds::end_rebuilds() {
+    // Without the notes it is unknown what else a copy lacks.
+    DYN_CHECK(!notes_unread_);
     const auto& served = runtime_.routes.served_by(runtime_.self());
     for (auto& [partition, rebuild] : rebuilds_) {
         const std::uint64_t base = runtime_.routes.base(partition);

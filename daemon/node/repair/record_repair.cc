@@ -5,6 +5,7 @@
 
 #include "daemon/node/local/notes.h"
 #include "daemon/node/repair/learn.h"
+#include "libdynamo/base/check.h"
 #include "libdynamo/base/quote.h"
 #include "libdynamo/wire/state_codec.h"
 
@@ -132,6 +133,7 @@ bool RecordRepair::on(const NodeId& from, const wire::ReadReply& reply) {
 
 void RecordRepair::finish(std::map<std::uint64_t, Job>::iterator at) {
     const Job job = std::move(at->second);
+    DYN_CHECK(is_enough(job) && rows_.contains(job.slot.row));
     jobs_.erase(at);
     rows_.erase(job.slot.row);
     // The partition was handed over in the meantime: a record written here now would never be read.

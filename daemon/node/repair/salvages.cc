@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "libdynamo/base/check.h"
+
 namespace dynamo {
 namespace {
 
@@ -90,6 +92,8 @@ Result<void> Salvages::note_loss(LocalStore& store, Table table,
 
 /// What is derived from the rows is made last: the note looks the same after a second salvage.
 Result<void> Salvages::finish(LocalStore& store, Table table) {
+    // The engine's note is the only trace of a loss until the node has stored its own.
+    DYN_CHECK(handled_.contains({&store, table}));
     Result<void> done;
     if (table == Table::hints())
         done = store.count_hints();

@@ -168,6 +168,7 @@ Result<void> TombstoneCollector::collect(Batch& batch) {
 }
 
 void TombstoneCollector::offer(Batch batch) {
+    DYN_CHECK(runtime_.routes.stable(batch.partition));
     batch.id = runtime_.next_id();
     batch.sent = runtime_.now.instant;
     batch.agreed.assign(batch.items.size(), 0);

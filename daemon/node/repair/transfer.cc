@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "libdynamo/base/check.h"
 #include "libdynamo/base/numbers.h"
 
 namespace dynamo {
@@ -70,13 +71,20 @@ void Transfer::follow_gains() {
     for (auto& [partition, gain] : gains_) look_if_copied(partition, gain);
 }
 
+/// Any stage may go back to `copying`. A report that the ring has not taken is made again.
+void Transfer::advance(Gain& gain, Stage next) {
+    DYN_CHECK(std::to_underlying(next) == std::to_underlying(gain.stage) + 1 ||
+              (gain.stage == Stage::reported && next == Stage::copied));
+    gain.stage = next;
+}
+
 /// An owner that is in the older lists itself may need no other copy. Its own copy, which counted,
 /// may have been dropped since.
 void Transfer::look_if_copied(std::uint16_t partition, Gain& gain) {
     if (!is_enough(partition, gain)) {
         gain.stage = Stage::copying;
     } else if (gain.stage == Stage::copying || gain.stage == Stage::reported) {
-        gain.stage = Stage::copied;
+        advance(gain, Stage::copied);
         seal_at_ = std::min(seal_at_, runtime_.now.instant + gathers_for);
     }
 }
@@ -308,6 +316,7 @@ void Transfer::drop_confirmed() {
             ++at;
             continue;
         }
+        DYN_CHECK(!runtime_.routes.serves(runtime_.self(), partition) && !runtime_.is_shut_out);
         if (const auto dropped = stores_.of(partition).drop_partition(partition); !dropped) {
             runtime_.log(Severity::error,
                          "partition " + std::to_string(partition) +
@@ -363,6 +372,7 @@ bool Transfer::is_awaited(std::uint16_t partition) const {
 /// A partition that is reported as complete must survive a crash, like an acknowledged write. So
 /// the commit waits for the disk, and nothing relies on it before it is done.
 void Transfer::seal() {
+    DYN_CHECK(runtime_.may(CopyUse::store));
     seal_at_ = Instant::max();
     std::vector<Gain*> ready;
     for (auto& [partition, gain] : gains_) {
@@ -379,7 +389,7 @@ void Transfer::seal() {
         seal_at_ = runtime_.now.instant + between_tries;
         return;
     }
-    for (Gain* gain : ready) gain->stage = Stage::sealed;
+    for (Gain* gain : ready) advance(*gain, Stage::sealed);
     sealed_in_ = runtime_.outbox.commits;
 }
 
@@ -397,7 +407,7 @@ void Transfer::tick() {
     if (std::exchange(was_in_doubt_, false)) follow_gains();  // its own copies count again
     if (is_done(sealed_in_)) {
         for (auto& [partition, gain] : gains_)
-            if (gain.stage == Stage::sealed) gain.stage = Stage::on_disk;
+            if (gain.stage == Stage::sealed) advance(gain, Stage::on_disk);
         sealed_in_.reset();
         reports_ = true;
     }
@@ -423,7 +433,7 @@ std::set<std::uint16_t> Transfer::take_complete() {
     if (!std::exchange(reports_, false)) return complete;
     for (auto& [partition, gain] : gains_)
         if (gain.stage == Stage::on_disk) {
-            gain.stage = Stage::reported;
+            advance(gain, Stage::reported);
             complete.insert(partition);
         }
     return complete;

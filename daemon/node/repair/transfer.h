@@ -106,6 +106,7 @@ class Transfer final : public BackgroundPart {
         Progress::Mark mark = 0;    ///< only comparisons that began after it count
         Instant rests_until;
     };
+    static void advance(Gain& gain, Stage next);
     void follow_gains();
     void follow_leaves();
     void find_lacking(const std::map<std::uint16_t, Gain>& before);
