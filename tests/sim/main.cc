@@ -213,16 +213,19 @@ void print_found(const PlantedBug& bug, const std::string& by) {
     std::printf("found: %s %s\n", std::string(bug.name).c_str(), by.c_str());
 }
 
+/// Otherwise one real fault would seem to find every bug.
+bool passes_without_bug(std::uint64_t seed) {
+    if (run_all({{seed, seed}, 1, Bug::none, false, 1}).failures.empty()) return true;
+    std::printf("seed %llu fails without the bug too\n", long_of(seed));
+    return false;
+}
+
 /// Runs these seeds until one finds the bug.
 bool find_by_seeds(const PlantedBug& bug, const Arguments& arguments, Range seeds) {
     const Summary summary = run_all({seeds, arguments.jobs, bug.bug, false, 1});
     if (summary.failures.empty()) return false;
     const std::uint64_t seed = summary.failures.front().seed;
-    // Otherwise one real fault would seem to find every bug.
-    if (!run_all({{seed, seed}, 1, Bug::none, false, 1}).failures.empty()) {
-        std::printf("seed %llu fails without the bug too\n", long_of(seed));
-        return false;
-    }
+    if (!passes_without_bug(seed)) return false;
     std::printf("violates %s\n", summary.failures.front().violation.rule.c_str());
     print_found(bug, std::to_string(seed));
     return true;
@@ -272,10 +275,15 @@ int run_planted(const Arguments& arguments) {
         if (child == 0) _exit(find_planted(bug, arguments) ? 0 : 1);
         int status = 0;
         if (child < 0 || waitpid(child, &status, 0) != child) return 1;
-        if (WIFSIGNALED(status) && WTERMSIG(status) == SIGABRT)
-            std::printf("a check of the core has found %s\n", std::string(bug.name).c_str());
-        else
+        if (!WIFSIGNALED(status) || WTERMSIG(status) != SIGABRT) {
             missed += status != 0;
+            continue;
+        }
+        std::printf("a check of the core has found %s\n", std::string(bug.name).c_str());
+        if (const std::uint64_t seed = take_aborted_seed(); seed != 0) {
+            missed += !passes_without_bug(seed);
+            print_found(bug, std::to_string(seed));
+        }
     }
     return missed == 0 ? 0 : 1;
 }

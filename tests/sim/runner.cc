@@ -1,5 +1,6 @@
 #include "tests/sim/runner.h"
 
+#include <sys/mman.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -9,6 +10,7 @@
 #include <cstdio>
 #include <mutex>
 #include <thread>
+#include <utility>
 
 namespace dynamo::sim {
 namespace {
@@ -17,7 +19,15 @@ constexpr double seconds_between_progress = 5;
 
 thread_local std::uint64_t present_seed = 0;
 
+/// Shared with child processes.
+std::uint64_t& aborted_seed() {
+    static auto* const seed = static_cast<std::uint64_t*>(mmap(
+        nullptr, sizeof(std::uint64_t), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0));
+    return *seed;
+}
+
 extern "C" void say_seed(int signal_number) {
+    aborted_seed() = present_seed;
     char text[80];
     const int size = std::snprintf(text, sizeof text, "the check failed in seed %llu\n",
                                    static_cast<unsigned long long>(present_seed));
@@ -40,7 +50,10 @@ void add(Summary& summary, const Outcome& outcome, std::uint64_t seed) {
 
 }  // namespace
 
+std::uint64_t take_aborted_seed() { return std::exchange(aborted_seed(), 0); }
+
 void name_seed_on_abort() {
+    aborted_seed() = 0;
     std::signal(SIGABRT, say_seed);
     std::signal(SIGSEGV, say_seed);
 }
@@ -81,6 +94,7 @@ Summary run_all(const Batch& batch, const Progress& progress) {
                 progress(summary);
             }
         }
+        present_seed = 0;
     };
     std::vector<std::thread> threads;
     for (unsigned i = 1; i < batch.jobs; ++i) threads.emplace_back(work);

@@ -54,5 +54,7 @@ struct Summary {
 
 /// Makes a failed check of the core name the seed in which it happened.
 void name_seed_on_abort();
+/// Returns the seed in which a child process has aborted since the last call; 0 if it was in none.
+std::uint64_t take_aborted_seed();
 
 }  // namespace dynamo::sim
