@@ -405,8 +405,8 @@ void AntiEntropy::on(const NodeId& from, std::uint64_t ring, const wire::Exchang
     reply.status = takes_part(from, ring, offer.partition);
     if (reply.status != wire::PeerStatusCode::ok) {
         // The reply below carries the status.
-    } else if (rebuilds_.notes_unread()) {
-        // It is unknown whether this copy is complete.
+    } else if (rebuilds_.notes_unread() || !runtime_.may(CopyUse::be_source)) {
+        // It is unknown whether this copy counts. That ends soon, and must not be taken for a loss.
         reply.status = wire::PeerStatusCode::storage;
     } else if (offer.hands_over && runtime_.load.refuse_writes) {
         // This holds while a copy is being rebuilt here too: nothing is stored, so the sender must
@@ -417,10 +417,7 @@ void AntiEntropy::on(const NodeId& from, std::uint64_t ring, const wire::Exchang
         runtime_.log(Severity::error, "partition " + std::to_string(offer.partition) +
                                           " cannot be read: " + compared.error().message);
         reply = {offer.id, wire::PeerStatusCode::storage, {}, {}, {}, 0, 0};
-    } else if (rebuilds_.contains(offer.partition) ||
-               stores_.of(offer.partition)
-                   .storage()
-                   .is_incomplete(Table::objects(offer.partition))) {
+    } else if (!stores_.of(offer.partition).may(CopyUse::be_source, offer.partition)) {
         reply.status = wire::PeerStatusCode::not_ready;
     }
     reply.lost_ms = runtime_.losses.since(offer.partition);
@@ -668,8 +665,7 @@ void AntiEntropy::on(const NodeId& from, std::uint64_t ring, const wire::TreeOff
     reply.lost_ms = runtime_.losses.since(offer.partition);
     const Tree* tree = nullptr;
     reply.status = takes_part(from, ring, offer.partition);
-    // A node whose data may be outdated must not confirm anything. The other end then offers rows,
-    // and the reply to those carries the fence number.
+    // The other end then offers rows, and the reply to those says why.
     if (reply.status == wire::PeerStatusCode::ok &&
         stores_.of(offer.partition).may(CopyUse::be_source, offer.partition))
         tree = stores_.of(offer.partition).trees().want(offer.partition);

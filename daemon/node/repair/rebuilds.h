@@ -55,9 +55,7 @@ class Rebuilds {
     void put_off(std::uint16_t partition) { next_ = static_cast<std::uint16_t>(partition + 1); }
 
     [[nodiscard]] bool empty() const { return rebuilds_.empty(); }
-    [[nodiscard]] bool contains(std::uint16_t partition) const {
-        return rebuilds_.contains(partition);
-    }
+
     /// Returns the mark after which comparisons of the partition count; none if it is complete.
     [[nodiscard]] std::optional<Progress::Mark> mark(std::uint16_t partition) const;
     /// Returns what to compare next; none if no owner answers.

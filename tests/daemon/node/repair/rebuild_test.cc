@@ -217,5 +217,19 @@ TEST(exchange, rebuilds_everything_when_its_notes_cannot_be_what_it_wrote) {
     EXPECT_EQ(replica.runtime.rebuilding.size(), 8u);
 }
 
+TEST(exchange, takes_no_copy_that_is_out_of_date_for_a_source) {
+    Group group(3, {.partitions = 1});
+    group.at(0).keep("k", object("deleted since the backup"));
+    group.at(0).runtime.fence.out_of_date(true);
+    group.lose(2);
+    group.rounds();
+    EXPECT_TRUE(group.at(2).kept("k").empty());
+    EXPECT_FALSE(group.at(2).objects.may(CopyUse::answer, 0));
+    group.at(0).runtime.fence.out_of_date(false);
+    group.rounds();
+    EXPECT_TRUE(group.at(2).objects.may(CopyUse::answer, 0));
+    EXPECT_FALSE(group.at(2).runtime.losses.is_lost(0));
+}
+
 }  // namespace
 }  // namespace dynamo::test
