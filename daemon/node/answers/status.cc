@@ -86,7 +86,7 @@ Result<wire::StatsReply> answer(const NodeView& node, const wire::StatsRequest&)
     const Routes& routes = node.runtime.routes;
     for (const std::uint16_t partition : routes.owned_by(node.runtime.self())) {
         const auto counted = node.stores.of(partition).trees().records(partition);
-        if (!counted || node.runtime.rebuilding.contains(partition) ||
+        if (!counted || !node.stores.of(partition).may(CopyUse::list, partition) ||
             (!routes.stable(partition) && !routes.is_synced(node.runtime.self(), partition)))
             continue;
         ++trees;
@@ -96,7 +96,7 @@ Result<wire::StatsReply> answer(const NodeView& node, const wire::StatsRequest&)
     add("trees.records", records);
     add("repairs.in_progress", node.shards.repairs_in_progress());
     add("partitions.owned", node.runtime.routes.owned_by(node.runtime.self()).size());
-    add("partitions.rebuilding", node.runtime.rebuilding.size());
+    add("partitions.rebuilding", node.stores.rebuilding());
     add("partitions.lost", node.runtime.losses.lost().size());
     add("partitions.unhealed", node.runtime.losses.unhealed());
     if (const auto age = node.scrubber.age_ms())

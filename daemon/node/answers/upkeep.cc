@@ -111,7 +111,7 @@ Result<wire::RepairReply> answer(const NodeView& node, const wire::RepairRequest
     reply.mended = node.runtime.counters.of("repairs.of_damage");
     reply.hints_delivered = node.runtime.counters.of("hints.delivered");
     reply.mending = node.shards.repairs_in_progress();
-    reply.rebuilding = node.runtime.rebuilding.size();
+    reply.rebuilding = node.stores.rebuilding();
     for (const NodeId& owner : node.stores.hint_owners())
         reply.hints.push_back({Bytes(owner.bytes()), node.stores.hints_held_for(owner)});
     reply.pace = node.runtime.throttle.pace(now);

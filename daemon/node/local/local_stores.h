@@ -24,6 +24,9 @@ class LocalStores {
     }
     [[nodiscard]] const std::vector<LocalStore*>& all() const { return stores_; }
 
+    /// Returns how many partitions this node serves whose copy answers no reads.
+    [[nodiscard]] std::size_t rebuilding() const;
+
     // As in LocalStore, for all shards together.
     [[nodiscard]] std::uint64_t hints_held() const;
     [[nodiscard]] std::uint64_t hints_held_for(const NodeId& owner) const;

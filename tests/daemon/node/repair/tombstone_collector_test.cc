@@ -252,5 +252,15 @@ TEST(purge, has_a_node_that_was_put_back_give_up_what_it_holds) {
                   rig.stored(0, "kept:" + std::to_string(i)));
 }
 
+TEST(purge, tells_operators_that_the_copies_of_an_outdated_node_do_not_count) {
+    TestCluster rig;
+    rig.pass(3s);
+    EXPECT_EQ(rig.stat(0, "partitions.rebuilding"), 0);
+    rig.isolate(0);
+    rig.node(0).shard(0).runtime.fence.out_of_date(true);
+    EXPECT_EQ(rig.stat(0, "partitions.rebuilding"), 8);
+    EXPECT_EQ(rig.stat(0, "trees.complete"), 0);
+}
+
 }  // namespace
 }  // namespace dynamo
