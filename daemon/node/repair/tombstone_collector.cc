@@ -244,16 +244,13 @@ void TombstoneCollector::finish_batch() {
 }
 
 void TombstoneCollector::on(const NodeId& from, const wire::PurgeOrder& order) {
-    if (!runtime_.routes.is_owner(runtime_.self(), order.partition) ||
-        !runtime_.routes.is_owner(from, order.partition) ||
-        !runtime_.routes.stable(order.partition) ||
-        !stores_.of(order.partition).may(CopyUse::answer, order.partition) ||
-        runtime_.fence.number() < order.fence)
-        return;
-    reduce(order);
+    if (runtime_.routes.is_owner(from, order.partition) && runtime_.fence.number() >= order.fence)
+        reduce(order);
 }
 
 void TombstoneCollector::reduce(const wire::PurgeOrder& order) {
+    // The copy may have changed its state since the offer.
+    if (!stores_.of(order.partition).may(CopyUse::act_alone, order.partition)) return;
     for (const wire::ExchangeItem& item : order.items) {
         if (item.digest.size() != sizeof(Digest) || item.row.size() <= 8) continue;
         const auto done =

@@ -262,5 +262,20 @@ TEST(purge, tells_operators_that_the_copies_of_an_outdated_node_do_not_count) {
     EXPECT_EQ(rig.stat(0, "trees.complete"), 0);
 }
 
+TEST(purge, removes_nothing_from_a_copy_that_has_stopped_counting_since_the_offer) {
+    TestCluster rig({.cluster = {.partitions = 1}});
+    (void)rig.put(0, "k", "v");
+    remove(rig, 0, "k");
+    const std::size_t first = rig.owners("k").front();
+    rig.filter = [&](std::size_t, std::size_t, const wire::PeerMessage& message) {
+        if (std::holds_alternative<wire::PurgeReply>(message))
+            rig.node(first).shard(0).runtime.rebuilding.insert(0);
+        return true;
+    };
+    rig.pass(minutes(10));
+    EXPECT_EQ(rig.stat(first, "partitions.rebuilding"), 1);
+    EXPECT_EQ(rig.stat(first, "purge.reduced"), 0);
+}
+
 }  // namespace
 }  // namespace dynamo
