@@ -124,12 +124,11 @@ Result<void> Put::observe() {
     auto r = services_.quorum(intent_.observe_r, &Replication::read_quorum, partition_,
                               "R of the observation");
     if (!r) return std::unexpected(r.error());
-    // With R=1 this node's own copy is enough, if it is complete.
-    if (r->needed() == 1 && runtime.routes.stable(partition_) && stands_for_.is_none() &&
-        services_.objects.may(CopyUse::answer, partition_)) {
+    // With R=1 this node's own copy is enough, if it is settled.
+    if (r->needed() == 1 && services_.objects.may(CopyUse::act_alone, partition_)) {
         const auto held = services_.objects.read(slot());
         // The read may have met damage.
-        if (held && !(*held)->partial && services_.objects.may(CopyUse::answer, partition_)) {
+        if (held && !(*held)->partial && services_.objects.may(CopyUse::act_alone, partition_)) {
             trace_.add(runtime.self(), "read answered");
             decide((*held)->object, true);
             return {};

@@ -130,7 +130,7 @@ bool RegisterCopies::settle(std::uint16_t partition, Job& job) {
     const Instant now = runtime_.now.instant;
     job.asks_again = now + settle_interval;
     if (!job.is_settled && !has_each_value(partition, job, false)) {
-        if (runtime_.rebuilding.contains(partition) || restored_bytes_ >= max_restored_bytes)
+        if (!objects_.may(CopyUse::be_source, partition) || restored_bytes_ >= max_restored_bytes)
             return false;
         const auto restored = voter_.restore(partition);
         const auto was_used = lost_.was_used(runtime_.storage, partition);

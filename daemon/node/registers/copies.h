@@ -29,9 +29,13 @@ namespace dynamo {
 
 class RegisterCopies final : public BackgroundPart {
   public:
-    RegisterCopies(NodeRuntime& runtime, LostRegisters& lost, RegisterVoter& voter,
+    RegisterCopies(NodeRuntime& runtime, LocalStore& objects, RegisterVoter& voter,
                    RegisterTurns& turns)
-        : runtime_(runtime), lost_(lost), voter_(voter), turns_(turns) {}
+        : runtime_(runtime),
+          objects_(objects),
+          lost_(objects.lost_registers()),
+          voter_(voter),
+          turns_(turns) {}
 
     /// The ring has changed, or the lists in force have.
     void on_ring() override;
@@ -87,6 +91,7 @@ class RegisterCopies final : public BackgroundPart {
     [[nodiscard]] bool advance(std::uint16_t partition, Job& job);
 
     NodeRuntime& runtime_;
+    LocalStore& objects_;
     LostRegisters& lost_;
     RegisterVoter& voter_;
     RegisterTurns& turns_;

@@ -25,7 +25,7 @@ ShardParts::ShardParts(NodeRuntime& its_runtime, FailureDetector& failure_detect
       register_turns(runtime),
       read_turns(shards),
       removals(runtime, registers),
-      register_copies(runtime, store.lost_registers(), registers, register_turns),
+      register_copies(runtime, store, registers, register_turns),
       services{runtime, store, failure_detector, registers, register_turns, read_turns, removals},
       coordinator(services),
       replica(services) {}
