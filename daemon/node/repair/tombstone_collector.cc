@@ -49,7 +49,7 @@ void TombstoneCollector::on(FenceKeeper::News news) {
 void TombstoneCollector::tick() {
     if (batch_ && runtime_.now.instant >= batch_->sent + runtime_.options.asks_again_after())
         stop_round();
-    if (resumes_ && runtime_.now.instant >= *resumes_) go_on();
+    if (!batch_ && resumes_ && runtime_.now.instant >= *resumes_) go_on();
     if (!fence_.begin_step() || batch_ || resumes_) return;
     const auto work = has_work();
     if (!work || (fence_.settled() && !*work)) return;
@@ -168,7 +168,7 @@ Result<void> TombstoneCollector::collect(Batch& batch) {
 }
 
 void TombstoneCollector::offer(Batch batch) {
-    DYN_CHECK(runtime_.routes.stable(batch.partition));
+    DYN_CHECK(!batch_ && runtime_.routes.stable(batch.partition));
     batch.id = runtime_.next_id();
     batch.sent = runtime_.now.instant;
     batch.agreed.assign(batch.items.size(), 0);

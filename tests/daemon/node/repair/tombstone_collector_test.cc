@@ -277,5 +277,20 @@ TEST(purge, removes_nothing_from_a_copy_that_has_stopped_counting_since_the_offe
     EXPECT_EQ(rig.stat(first, "purge.reduced"), 0);
 }
 
+TEST(purge, offers_the_next_batch_only_when_the_last_one_is_answered) {
+    TestCluster rig({.cluster = {.partitions = 1}});
+    for (int i = 0; i < 6; ++i)
+        (void)rig.call(0, wire::TimedPutRequest{
+                              {.key = std::to_string(i), .value = Bytes(600'000, 'v')}, 1000});
+    // Any other timer of a busy node may come between an offer and its answers.
+    rig.filter = [&](std::size_t, std::size_t to, const wire::PeerMessage& message) {
+        if (std::holds_alternative<wire::PurgeReply>(message))
+            rig.node(to).tick(rig.node(to).shard(0).runtime.now);
+        return true;
+    };
+    rig.pass(minutes(10));
+    for (int i = 0; i < 6; ++i) EXPECT_EQ(copies(rig, std::to_string(i)), 0u) << i;
+}
+
 }  // namespace
 }  // namespace dynamo
