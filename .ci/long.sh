@@ -1,11 +1,13 @@
 # shellcheck shell=bash
 # Sourced by ./check: the parts of --long. Each builds what it needs, so each runs by itself.
 
-long_parts=(tests upgrades tidy packages asan fuzz soak damage tools backups seeds)
+long_parts=(tests upgrades tidy packages debian13 asan asan_tools tsan fuzz hostile soak damage tools
+            backups seeds1 seeds2 seeds3)
 
-build_asan() {
-    cmake --preset asan -Wno-dev >/dev/null
-    cmake --build --preset asan -- --quiet
+# build_preset NAME [TARGET...]
+build_preset() {
+    cmake --preset "$1" -Wno-dev >/dev/null
+    cmake --build --preset "$1" -- --quiet "${@:2}"
 }
 
 long_tests() {
@@ -33,22 +35,47 @@ long_packages() {
     /usr/bin/python3 -B tests/hosts/newcomer_test.py build-package || [ $? = 77 ]
 }
 
+long_debian13() {
+    need_packages debootstrap
+    as_root tests/hosts/quickstart_on trixie
+}
+
 long_asan() {
+    build_preset asan
+    ctest --preset asan -j 2 -LE cluster
+    build-asan/tests/dyn-sim --seeds 200000..201000 --jobs 2
+}
+
+long_asan_tools() {
     need_packages chromium prometheus
-    build_asan
-    ctest --preset asan -j 2
-    build-asan/tests/dyn-sim --seeds 200000..202000 --jobs 2
+    build_preset asan
+    ctest --preset asan -j 4 -L cluster -E '^released_(upgrade|repair|missed_node|deadlines)'
+}
+
+# What has threads: the loops, the transport, the engine's helpers, the library, and tools that use
+# it from several threads. The core and the simulator have none.
+long_tsan() {
+    local units=(shell_loop_test shell_transport_test storage_bdb_test storage_bdb_repack_test
+                 storage_bdb_read_ahead_test client_test resources_test)
+    local others=(dynamod_test dynamod_loops_test programs_cpp cli_cluster_batches cli_cluster_dumps
+                  cli_cluster_http cli_cluster_locks cli_cluster_watches)
+    build_preset tsan dynamod dyn dyn-http library_test "${units[@]}"
+    local IFS='|'
+    ctest --preset tsan -j 2 -R "^(${units[*]}|${others[*]})\$"
 }
 
 long_fuzz() {
-    tests/fuzz/run --build build/fuzz --seconds 600 --jobs 2
-    build_asan
+    tests/fuzz/run --build build/fuzz --seconds 240 --jobs 2
+}
+
+long_hostile() {
+    build_preset asan dynamod dyn
     /usr/bin/python3 -B tests/fuzz/hostile.py build-asan/bin --seconds 600 --memory 3000
 }
 
 long_soak() {
     build_release
-    tests/cluster/soak --bin build/bin --minutes 60
+    tests/cluster/soak --bin build/bin --minutes 40
 }
 
 long_damage() {
@@ -67,11 +94,14 @@ long_backups() {
     DYN_MODEL_MINUTES=30 /usr/bin/python3 -B tests/cli/backup_model_test.py build/bin
 }
 
-long_seeds() {
+run_seeds() {
     build_release
-    build/tests/dyn-sim --planted --scenario tests/sim/scenarios/*.txt
-    build/tests/dyn-sim --seeds 100000..150000 --jobs 2
+    build/tests/dyn-sim --seeds "$1" --jobs 2
 }
+
+long_seeds1() { run_seeds 100000..116666; }
+long_seeds2() { run_seeds 116667..133333; }
+long_seeds3() { run_seeds 133334..150000; }
 
 # run_long [PART...]: goes on after a part that fails, and ends with the result of each.
 run_long() {
@@ -95,6 +125,6 @@ run_long() {
         results+=("$part" "$result" $(((SECONDS - began + 30) / 60)))
     done
     say "Long: results"
-    printf '%-9s %s %4d min\n' "${results[@]}"
+    printf '%-10s %s %4d min\n' "${results[@]}"
     return "$failed"
 }

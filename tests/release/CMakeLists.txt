@@ -29,10 +29,16 @@ set_tests_properties(released_program released_data PROPERTIES LABELS cluster TI
 add_test(NAME released_output COMMAND ${Python3_EXECUTABLE} ${here}/output_test.py ${bin})
 set_tests_properties(released_output PROPERTIES LABELS cluster TIMEOUT 1200)
 
-# The first run builds the programs of that release.
-foreach(test upgrade repair missed_node)
-    add_test(NAME released_${test} COMMAND /usr/bin/python3 -B ${here}/${test}_test.py ${bin} 2473fb6)
+# released_test(NAME SCRIPT COMMIT): the first run builds the programs of that release.
+function(released_test name script commit)
+    add_test(NAME released_${name} COMMAND /usr/bin/python3 -B ${here}/${script}_test.py ${bin} ${commit})
+    set_tests_properties(released_${name} PROPERTIES LABELS "cluster;long" TIMEOUT 7200
+                                                     SKIP_RETURN_CODE 77 RESOURCE_LOCK ${commit})
+endfunction()
+released_test(repair repair 2473fb6)
+released_test(missed_node missed_node 2473fb6)
+released_test(deadlines deadlines f816c226)
+# The first and the second release, then 0.9.0, 0.10.0, 0.12.0 and 0.13.0.
+foreach(commit 2473fb6 8f0e366 f816c226 d5cdea8f 805ea119 2b3509dd)
+    released_test(upgrade_${commit} upgrade ${commit})
 endforeach()
-add_test(NAME released_deadlines COMMAND /usr/bin/python3 -B ${here}/deadlines_test.py ${bin} f816c226)
-set_tests_properties(released_upgrade released_repair released_missed_node released_deadlines PROPERTIES
-                     LABELS "cluster;long" TIMEOUT 7200 SKIP_RETURN_CODE 77 RESOURCE_LOCK first_release)

@@ -63,6 +63,23 @@ class Tools:
         self.expect([0], ["dyn-dump", "-o", f"{key}.dump"])
         self.expect([0], ["dyn-load", f"{key}.dump"])
 
+    def has_all_kinds(self):
+        """The first release has only ordinary keys."""
+        return (self.programs / "dyn-incr").exists()
+
+    def write_all_kinds(self):
+        self.expect([0], ["dyn-ring", "prefix", "last:", "--last-write-wins"])
+        self.expect([0], ["dyn-ring", "commit", "--wait"])
+        self.expect([0], ["dyn-put", "last:1", "newest"])
+        self.expect([0], ["dyn-put", "--ttl", "10h", "expires", "later"])
+        self.expect([0], ["dyn-incr", "counter", "4711"])
+        self.expect([0], ["dyn-put", ".lock/consistent", "winner"])
+
+    def read_all_kinds(self):
+        for key, value in (("last:1", "newest"), ("expires", "later"), ("counter", "4711"),
+                           (".lock/consistent", "winner")):
+            self.expect([0], ["dyn-get", key], value)
+
     def refuse_ttl(self):
         """An older node could not store the value, nor go on with a data directory that has one."""
         self.expect([2, 6], ["dyn-put", "--ttl", "1m", "session", "value"], "an older release")
@@ -84,6 +101,8 @@ class Upgrade:
     @classmethod
     def round(cls, session):
         earlier, today = cls.releases
+        if Tools(session, earlier).has_all_kinds():
+            Tools(session, earlier).write_all_kinds()
         cls.tools_work(session)
         for programs in (today, earlier):
             for node in session.chance.sample(session.nodes, len(session.nodes)):
@@ -103,7 +122,10 @@ class Upgrade:
         for programs in cls.releases:
             Tools(session, programs).work()
         earlier, today = cls.releases
-        if any(node.daemon == str(earlier / "dynamod") for node in session.nodes):
+        if Tools(session, earlier).has_all_kinds():
+            for programs in cls.releases:
+                Tools(session, programs).read_all_kinds()
+        elif any(node.daemon == str(earlier / "dynamod") for node in session.nodes):
             Tools(session, today).refuse_ttl()
 
     @staticmethod
