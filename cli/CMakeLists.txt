@@ -1,5 +1,5 @@
 # The tools: one file each, or a folder where one grew too long; what they share is in common/.
-# They see the installed headers of the library, and its folders text, os, async and recipes.
+# They see the installed headers of the library, and its folders text, os, async, bulk and recipes.
 find_package(fmt REQUIRED)
 find_package(nlohmann_json REQUIRED)
 find_package(CLI11 REQUIRED)

@@ -259,7 +259,9 @@ int BenchTool::canary() {
 }
 
 Result<Verification> BenchTool::verify_all(Bench& bench) const {
-    auto client = Client::open(bench.settings.client);
+    ClientOptions options = bench.settings.client;
+    options.window = 256;
+    auto client = Client::open(options);
     if (!client) {
         return std::unexpected(client.error());
     }

@@ -181,13 +181,13 @@ DelOptions DelTool::del_options() const {
 }
 
 int DelTool::delete_keys(const std::vector<std::string>& keys) {
-    auto client = common_.open_client();
+    auto client = common_.open_client(write_.in_flight());
     if (!client) {
         return common_.reporter().error(client.error());
     }
     int worst = exits::done;
     bool is_in_doubt = false;
-    for_each_key(*client, keys, write_.in_flight(), [&](const std::string& key, KeyDone done) {
+    for_each_key(*client, keys, [&](const std::string& key, KeyDone done) {
         client->del_async(key, del_options(), [&, done = std::move(done)](Result<Stored> stored) {
             done({[&, stored = std::move(stored)] {
                 worst = std::max(worst, say(key, stored));
@@ -277,7 +277,7 @@ int DelTool::delete_prefix() {
                   "this deletes every key with this prefix; nothing was deleted yet"},
             *prefix_, "check with --dry-run, then add --yes");
     }
-    auto client = common_.open_client();
+    auto client = common_.open_client(write_.in_flight());
     if (!client) {
         return reporter.error(client.error());
     }
@@ -340,7 +340,7 @@ bool DelTool::delete_page(Client& client, const KeyPage& page) {
         }
     }
     std::string out;
-    for_each_key(client, keys, write_.in_flight(), [&](const std::string& key, KeyDone done) {
+    for_each_key(client, keys, [&](const std::string& key, KeyDone done) {
         client.del_async(key, del_options(), [&, done = std::move(done)](Result<Stored> stored) {
             deleted_ += stored && stored->existed ? 1 : 0;
             failed_ += stored ? 0 : 1;

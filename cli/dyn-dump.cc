@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <chrono>
-#include <deque>
 #include <filesystem>
 #include <nlohmann/json.hpp>
 #include <optional>
@@ -15,7 +14,6 @@
 #include "cli/common/dumps/chain_files.h"
 #include "cli/common/dumps/chain_input.h"
 #include "cli/common/dumps/unread.h"
-#include "cli/common/dumps/window.h"
 #include "cli/common/io/interrupt.h"
 #include "cli/common/io/output_file.h"
 #include "cli/common/io/progress.h"
@@ -27,9 +25,20 @@
 #include "cli/dump/origin.h"
 #include "cli/dump/repository.h"
 #include "dynamo/dump.h"
+#include "libdynamo/bulk/pipeline.h"
 
 namespace dynamo::cli {
 namespace {
+
+constexpr unsigned reads_in_flight = 128;
+
+/// A key that was read.
+struct ReadKey {
+    DumpedKey before;  ///< what the chain has
+    bool may_be_old = false;
+    Result<KeyState> state;
+    [[nodiscard]] std::size_t bytes() const { return state ? state->octets.size() : 0; }
+};
 
 class DumpTool {
   public:
@@ -78,13 +87,11 @@ class DumpTool {
     std::vector<std::string> removed_;
     std::optional<DumpChain> chain_;
 
-    /// For each slot of the window: what the chain has, and whether the answer may be older.
-    std::deque<std::pair<DumpedKey, bool>> asked_;
     DumpWriter writer_;
     std::optional<OutputFile> file_;
     std::string kept_as_;
     KeyPages pages_{{}, 0};
-    Window<KeyState> window_;
+    std::optional<Pipeline<ReadKey>> pipeline_;
     Progress progress_{"records"};
     double share_ = 0;
     std::chrono::steady_clock::time_point begun_ = std::chrono::steady_clock::now();
@@ -321,21 +328,22 @@ std::optional<KeyPage> DumpTool::next_page(Client& client, unsigned partition) {
 }
 
 Result<void> DumpTool::read(Client& client, DumpedKey key, bool may_be_old, KeyState listed) {
-    while (!window_.has_room()) {
+    while (!pipeline_->has_capacity()) {
         if (auto taken = take_answers(client, false); !taken) {
             return taken;
         }
-        if (!window_.has_room()) {
+        if (!pipeline_->has_capacity()) {
             client.poll(std::chrono::milliseconds(50));
         }
     }
-    auto answer = window_.open({0, key.key, {}, {}});
+    auto finish = pipeline_->begin(key.key.size());
     if (listed.empty()) {
-        client.state_async(key.key, r_, std::move(answer));
+        client.state_async(key.key, r_, [finish, key, may_be_old](Result<KeyState> state) mutable {
+            finish({std::move(key), may_be_old, std::move(state)});
+        });
     } else {
-        answer(std::move(listed));
+        finish({std::move(key), may_be_old, std::move(listed)});
     }
-    asked_.emplace_back(std::move(key), may_be_old);
     return {};
 }
 
@@ -403,17 +411,16 @@ Result<void> DumpTool::dump_changes(Client& client, KeyQuery query,
 Result<void> DumpTool::take_answers(Client& client, bool all) {
     for (;;) {
         std::string records;
-        while (auto slot = window_.take()) {
-            const auto [before, may_be_old] = std::move(asked_.front());
-            asked_.pop_front();
-            const Result<KeyState>& state = *slot->answer;
+        while (const auto answer = pipeline_->take()) {
+            const auto& [before, may_be_old, state] = *answer;
             const Result<std::string> record = !state   ? std::unexpected(state.error())
                                                : chain_ ? writer_.change(before, *state, may_be_old)
-                                               : state->empty() ? ""
-                                                                : writer_.record(slot->key, *state);
+                                               : state->empty()
+                                                   ? ""
+                                                   : writer_.record(before.key, *state);
             if (!record) {
                 progress_.clear();
-                unread_.key(common_.key_text(slot->key), record.error(), common_.reporter());
+                unread_.key(common_.key_text(before.key), record.error(), common_.reporter());
             } else {
                 records += *record;
             }
@@ -422,7 +429,7 @@ Result<void> DumpTool::take_answers(Client& client, bool all) {
             return put;
         }
         progress_.show(writer_.records(), unread_.keys(), share_);
-        if (!all || window_.empty()) {
+        if (!all || pipeline_->empty()) {
             return {};
         }
         client.poll(std::chrono::milliseconds(50));
@@ -553,7 +560,7 @@ int DumpTool::dump() {
     if (!head) {
         return reporter.error(head.error());
     }
-    auto client = common_.open_client();
+    auto client = common_.open_client(reads_in_flight);
     if (!client) {
         return reporter.error(client.error());
     }
@@ -565,6 +572,7 @@ int DumpTool::dump() {
         return reporter.error(file.error());
     }
     file_.emplace(std::move(*file));
+    pipeline_.emplace(*client);
     pages_ = KeyPages({}, max_rate_);
     pages_.show_hidden();
     catch_interrupt();

@@ -330,7 +330,7 @@ Result<void> GetTool::prepare_context() {
 }
 
 int GetTool::get_keys(const std::vector<std::string>& keys) {
-    auto client = common_.open_client();
+    auto client = common_.open_client(in_flight_);
     if (!client) {
         return common_.reporter().error(client.error());
     }
@@ -343,7 +343,7 @@ int GetTool::get_keys(const std::vector<std::string>& keys) {
         const int exit = got ? take(key, *got) : common_.reporter().error(got.error(), key);
         worst = weight(worst) < weight(exit) ? exit : worst;
     };
-    for_each_key(*client, keys, in_flight_, [&](const std::string& key, const KeyDone& done) {
+    for_each_key(*client, keys, [&](const std::string& key, const KeyDone& done) {
         client->get_async(key, {.r = r_, .trace = show_.trace}, [&, done](Result<Got> got) {
             const std::size_t size = got ? size_of(*got) : 0;
             done({[&say, &key, got = std::move(got)] { say(key, got); }, size});
@@ -429,7 +429,7 @@ Result<bool> GetTool::print_page(Client& client, const KeyPage& page) {
             out += *outcome.line + (outcome.is_whole ? "" : "\n");
         }
     };
-    for_each_key(client, keys, in_flight_, [&](const std::string& key, const KeyDone& done) {
+    for_each_key(client, keys, [&](const std::string& key, const KeyDone& done) {
         client.get_async(key, {.r = r_}, [&, done](const Result<Got>& got) {
             const auto outcome = got ? outcome_of(key, *got) : failure_of({}, key, got.error());
             done({[&take, outcome] { take(outcome); }, outcome.bytes()});
@@ -450,7 +450,7 @@ int GetTool::run_prefix() {
     if (!to_directory_.empty()) {
         return copy_to_directory(common_, {to_directory_, std::move(*prefix), r_, in_flight_});
     }
-    auto client = common_.open_client();
+    auto client = common_.open_client(in_flight_);
     if (!client) {
         return reporter.error(client.error());
     }

@@ -115,7 +115,9 @@ int HttpTool::run() {
     }
     std::signal(SIGPIPE, SIG_IGN);
     catch_interrupt(Interrupt::is_its_end);
-    auto client = SharedClient::open(common_.client_options());
+    ClientOptions options = common_.client_options();
+    options.window = 0;  // one caller's requests to a paused node must not hold up the others
+    auto client = SharedClient::open(options);
     if (!client) {
         return reporter.error(client.error());
     }

@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <array>
 #include <chrono>
-#include <deque>
 #include <map>
 #include <nlohmann/json.hpp>
 #include <optional>
@@ -17,7 +16,6 @@
 #include "cli/common/dumps/chain_files.h"
 #include "cli/common/dumps/chain_input.h"
 #include "cli/common/dumps/resume.h"
-#include "cli/common/dumps/window.h"
 #include "cli/common/io/interrupt.h"
 #include "cli/common/io/terminal.h"
 #include "cli/common/kv/key_list.h"
@@ -32,6 +30,7 @@
 #include "cli/load/record_loader.h"
 #include "cli/load/selection.h"
 #include "cli/load/settings.h"
+#include "libdynamo/bulk/pipeline.h"
 
 namespace dynamo::cli {
 namespace {
@@ -41,6 +40,16 @@ bool is_of_the_record(Code code) {
     return code == Code::bad_request || code == Code::too_large || code == Code::object_full ||
            code == Code::refused || code == Code::conflict;
 }
+
+constexpr unsigned records_in_flight = 128;
+
+struct LoadedRecord {
+    std::uint64_t number = 0;
+    std::string key;
+    std::string root;  ///< root hash after it
+    Result<Loaded> answer;
+    [[nodiscard]] std::size_t bytes() const { return key.size(); }
+};
 
 class LoadTool {
   public:
@@ -67,8 +76,7 @@ class LoadTool {
     [[nodiscard]] Result<void> pump(Client& client, ChainInput& input, ResumeNote& note);
     [[nodiscard]] Result<void> begin(DumpRecord record, std::string root, const ResumeNote& note);
     [[nodiscard]] Result<void> take_answers(ResumeNote& note);
-    [[nodiscard]] Result<void> end(const Result<Loaded>& answer, const std::string& key,
-                                   std::uint64_t number);
+    [[nodiscard]] Result<void> end(const LoadedRecord& record);
     [[nodiscard]] Result<void> drain(Client& client, ResumeNote& note);
     [[nodiscard]] std::chrono::milliseconds time_to_next() const;
     [[nodiscard]] std::string how_far() const;
@@ -86,7 +94,7 @@ class LoadTool {
     bool has_counted_doubts_ = false;
     bool is_orphaned_ = false;  ///< found by --verify
     std::vector<PrefixRule> missing_rules_;
-    Window<Loaded> window_;
+    std::optional<Pipeline<LoadedRecord>> pipeline_;
     Progress progress_{"records"};
     std::chrono::steady_clock::time_point begun_ = std::chrono::steady_clock::now();
     RateLimit limit_;
@@ -94,10 +102,9 @@ class LoadTool {
     std::uint64_t merged_ = 0;
     std::map<Loaded, std::uint64_t> outcomes_;
     std::uint64_t failed_ = 0;
-    std::uint64_t done_ = 0;         ///< all records up to this one are finished
-    std::string done_root_;          ///< root hash after record `done_`
-    std::deque<std::string> roots_;  ///< root hash after each record that is not finished
-    std::optional<Error> stopped_;   ///< the error that ended the load
+    std::uint64_t done_ = 0;        ///< all records up to this one are finished
+    std::string done_root_;         ///< root hash after record `done_`
+    std::optional<Error> stopped_;  ///< the error that ended the load
     std::string stopped_key_;
     bool may_have_changed_ = false;  ///< also by records after the one that ended the load
 };
@@ -192,16 +199,19 @@ Result<void> LoadTool::begin(DumpRecord record, std::string root, const ResumeNo
         return {};
     }
     limit_.count(1);
-    roots_.push_back(std::move(root));
-    loader_->start(*key, record, window_.open({record.number, *key, record.state, {}}));
+    loader_->start(*key, record,
+                   [finish = pipeline_->begin(record.state.octets.size()), number = record.number,
+                    key = *key, root = std::move(root)](Result<Loaded> answer) {
+                       finish({number, key, root, std::move(answer)});
+                   });
     return {};
 }
 
 /// Starts records as long as there is room, and waits briefly for answers.
 Result<void> LoadTool::pump(Client& client, ChainInput& input, ResumeNote& note) {
     using std::chrono::milliseconds;
-    const auto full = [this] { return !window_.has_room(); };
-    const auto idle = [this] { return window_.empty(); };
+    const auto full = [this] { return !pipeline_->has_capacity(); };
+    const auto idle = [this] { return pipeline_->empty(); };
     auto pause = milliseconds(1);
     while (!full() && !interrupted()) {
         const auto until_due = time_to_next();
@@ -231,8 +241,8 @@ Result<void> LoadTool::pump(Client& client, ChainInput& input, ResumeNote& note)
 }
 
 /// Handles the result of one record. Returns an error if no other record can succeed either.
-Result<void> LoadTool::end(const Result<Loaded>& answer, const std::string& key,
-                           std::uint64_t number) {
+Result<void> LoadTool::end(const LoadedRecord& record) {
+    const auto& [number, key, root, answer] = record;
     if (!answer && !is_of_the_record(answer.error().code)) {
         return std::unexpected(answer.error());
     }
@@ -249,34 +259,30 @@ Result<void> LoadTool::end(const Result<Loaded>& answer, const std::string& key,
         }
     }
     done_ = number;
-    if (!roots_.empty()) {
-        done_root_ = std::move(roots_.front());
-    }
+    done_root_ = root;
     return {};
 }
 
 /// Handles answers in the order of the records, so all records before the first fatal error are in
 /// the cluster.
 Result<void> LoadTool::take_answers(ResumeNote& note) {
-    while (const auto slot = window_.take()) {
-        const Result<Loaded>& answer = *slot->answer;
+    while (const auto record = pipeline_->take()) {
+        const Result<Loaded>& answer = record->answer;
         if (answer ? *answer == Loaded::changed && !args_.dry_run
                    : answer.error().applied != Applied::no) {
             may_have_changed_ = true;
         }
-        if (const auto ended = stopped_ ? Result<void>() : end(answer, slot->key, slot->number);
-            !ended) {
+        if (const auto ended = stopped_ ? Result<void>() : end(*record); !ended) {
             stopped_ = ended.error();
-            stopped_key_ = slot->key;
+            stopped_key_ = record->key;
         }
-        roots_.pop_front();
     }
     return note.note(done_, done_root_, false);
 }
 
 Result<void> LoadTool::drain(Client& client, ResumeNote& note) {
     Result<void> taken = take_answers(note);
-    while (taken && !window_.empty()) {
+    while (taken && !pipeline_->empty()) {
         client.poll(std::chrono::milliseconds(50));
         taken = take_answers(note);
     }
@@ -284,6 +290,7 @@ Result<void> LoadTool::drain(Client& client, ResumeNote& note) {
 }
 
 Result<void> LoadTool::load(Client& client, ChainInput& input, ResumeNote& note) {
+    pipeline_.emplace(client);
     Result<void> went;
     while (went && !stopped_ && !interrupted() && !input.at_end()) {
         went = pump(client, input, note);
@@ -514,7 +521,7 @@ int LoadTool::run_dump(ChainInput& input, ResumeNote& note) {
     if (!with) {
         return reporter.error(with.error());
     }
-    auto client = common_.open_client();
+    auto client = common_.open_client(records_in_flight);
     if (!client) {
         return reporter.error(client.error());
     }

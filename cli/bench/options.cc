@@ -302,6 +302,7 @@ Settings BenchOptions::settled(const ClientOptions& client, bool canary) const {
     Settings all = settings;
     all.client = client;
     all.client.routing = routing;
+    all.client.window = 0;  // the cluster gets the load that was asked for, of any value size
     all.prefix = prefix.value_or(canary ? "canary:" : "bench:");
     if (canary) {
         all.keys = keys_given ? all.keys : 100;

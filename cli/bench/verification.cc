@@ -96,10 +96,9 @@ Verification verify(const Ledger& ledger, const Values& values, std::uint64_t ru
 
 ReadKeys reader_of(Client& client, const Settings& settings) {
     return [&client, &settings](std::span<const std::uint64_t> keys, const OnRead& on_read) {
-        constexpr std::size_t most_under_way = 256;
         std::size_t next = 0;
         while (next < keys.size() || client.in_flight() > 0) {
-            for (; next < keys.size() && client.in_flight() < most_under_way; ++next) {
+            for (; next < keys.size() && client.has_capacity(); ++next) {
                 client.get_async(
                     key_of(settings, keys[next]), {.r = settings.r},
                     [&on_read, key = keys[next]](const Result<Got>& got) { on_read(key, got); });

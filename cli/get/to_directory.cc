@@ -83,7 +83,7 @@ void Copy::copy_page(Client& client, const KeyPage& page) {
             keys.push_back(info.key);
         }
     }
-    for_each_key(client, keys, wanted_.in_flight, [&](const std::string& key, const KeyDone& done) {
+    for_each_key(client, keys, [&](const std::string& key, const KeyDone& done) {
         client.get_async(key, {.r = wanted_.r}, [&, done](Result<Got> got) {
             const std::size_t size =
                 got && !got->versions.empty() ? got->versions[0].value.size() : 0;
@@ -112,7 +112,7 @@ int Copy::summarise() const {
 
 int Copy::run() {
     const Reporter reporter = common_.reporter();
-    auto client = common_.open_client();
+    auto client = common_.open_client(wanted_.in_flight);
     if (!client) {
         return reporter.error(client.error());
     }

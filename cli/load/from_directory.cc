@@ -192,14 +192,14 @@ int Load::summarise() const {
 }
 
 int Load::run() {
-    auto client = common_.open_client();
+    auto client = common_.open_client(files_in_flight);
     if (!client) {
         return common_.reporter().error(client.error());
     }
     catch_interrupt();
     while (!at_end_ && !stopped_ && !interrupted()) {
         const auto keys = next_keys();
-        for_each_key(*client, keys, files_in_flight, [&](const std::string& key, KeyDone done) {
+        for_each_key(*client, keys, [&](const std::string& key, KeyDone done) {
             if (!await_turn(*client)) {
                 return done({[] {}, 0});
             }

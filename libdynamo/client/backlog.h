@@ -46,6 +46,7 @@ class Backlog {
         return requests_.empty() ? Instant::max() : requests_.front().since;
     }
     [[nodiscard]] std::size_t size() const { return requests_.size(); }
+    [[nodiscard]] std::size_t bytes() const { return bytes_; }
     [[nodiscard]] bool is_full() const { return bytes_ > max_backlog_bytes; }
 
   private:

@@ -413,6 +413,11 @@ Result<int> Client::fd() {
 
 std::size_t Client::in_flight() const { return parts()->in_flight(); }
 
+bool Client::has_capacity() const {
+    const Parts& own = *parts();
+    return !own.window.is_full(own.backlog.size(), own.backlog.bytes());
+}
+
 void Client::poll(std::chrono::microseconds wait) {
     const auto kept = parts();
     kept->poll(std::min<std::chrono::microseconds>(wait, std::chrono::hours(1)));

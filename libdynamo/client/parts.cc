@@ -15,9 +15,6 @@ namespace {
 // that the daemon starts with the first requests while the rest is still being sent.
 constexpr std::size_t frame_bytes = 1u << 20;
 
-// With large values a full window would take longer than its timeout.
-constexpr std::size_t max_window_bytes = 16U << 20;
-
 // Minimum time for the remaining nodes to answer as well, once enough have answered.
 constexpr Duration shortest_grace = std::chrono::milliseconds(50);
 
@@ -77,9 +74,8 @@ void Client::Parts::enqueue(Result<wire::ClientRequest> request, std::chrono::mi
 void Client::Parts::admit() {
     const auto has_room = [this] {
         // Requests to a paused node may fill the window.
-        return options.window == 0 ||
-               (backlog.is_first_urgent() && window_requests / 2 < options.window) ||
-               (window_requests < options.window && window_bytes < max_window_bytes);
+        return !window.is_full() ||
+               (backlog.is_first_urgent() && window.count() / 2 < options.window);
     };
     if (backlog.size() == 0) return;
     const Instant now = steady_now();
@@ -99,8 +95,7 @@ void Client::Parts::admit() {
         const Duration left = next.deadline == Instant::max() ? Duration{0} : next.deadline - now;
         callers.emplace(session.submit(std::move(next.body), now, left),
                         Caller{std::move(next.done), next.id, next.bytes, left == Duration{0}});
-        ++window_requests;
-        window_bytes += next.bytes;
+        window.add(next.bytes);
     }
 }
 
@@ -112,8 +107,7 @@ void Client::Parts::finish(Completion&& completion) {
     auto entry = callers.extract(completion.ticket);
     if (!entry) return;
     Caller& caller = entry.mapped();
-    window_requests -= caller.id == 0 ? 0 : 1;
-    window_bytes -= caller.bytes;
+    if (caller.id != 0) window.remove(caller.bytes);
     if (caller.has_usual_timeout && !completion.result && completion.address.empty())
         on_unanswered(completion.result.error());
     ready.emplace_back(std::move(caller.done), std::move(completion));

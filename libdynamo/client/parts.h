@@ -13,6 +13,7 @@
 
 #include "dynamo/admin.h"
 #include "dynamo/client.h"
+#include "libdynamo/bulk/inflights.h"
 #include "libdynamo/client/alarms.h"
 #include "libdynamo/client/backlog.h"
 #include "libdynamo/client/channel/channel.h"
@@ -142,8 +143,9 @@ struct Client::Parts : std::enable_shared_from_this<Parts> {
     Backlog backlog;
     RequestId last_request = 0;  ///< that the program was told
     RequestId requests_taken = 0;
-    std::size_t window_requests = 0;
-    std::size_t window_bytes = 0;
+    /// With large values a full window would take longer than its timeout.
+    static constexpr std::size_t max_window_bytes = 16U << 20;
+    Inflights window{options.window, max_window_bytes};
     Instant answered_at;  ///< the last message of a daemon
     unsigned generation = fork_generation();
     std::atomic<std::thread::id> user;

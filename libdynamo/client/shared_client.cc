@@ -150,7 +150,7 @@ class SharedClient::Worker {
         }
         parts.cancel(1, std::numeric_limits<RequestId>::max());
         // Not until the long polls of watches that have ended return.
-        while (parts.window_requests > 0 || !parts.ready.empty())
+        while (parts.window.count() > 0 || !parts.ready.empty())
             client_.poll(std::chrono::hours(1));
         if (destroys_itself_) delete this;
     }

@@ -7,7 +7,6 @@ dynamo_test(cli_files_test common/io/files_test.cc common/io/filter_test.cc comm
             LINKS cli_common)
 dynamo_test(cli_directory_test get/directory_test.cc LINKS cli_bulk_tools)
 dynamo_test(cli_unpacker_test common/dumps/unpacker_test.cc LINKS cli_common)
-dynamo_test(cli_requests_test common/bulk/requests_test.cc LINKS cli_common)
 dynamo_test(cli_lists_test common/lists/lists_test.cc common/lists/csv_test.cc LINKS cli_common)
 dynamo_test(cli_survey_test common/cluster/cluster_health_test.cc ring/down_receivers_test.cc
             ring/estimate_test.cc LINKS cli_other_tools)

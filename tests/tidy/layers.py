@@ -22,6 +22,7 @@ LAYERS = {
     "libdynamo/text": ["libdynamo/include/dynamo"],
     "libdynamo/os": ["libdynamo/include/dynamo"],
     "libdynamo/async": ["libdynamo/os"],
+    "libdynamo/bulk": ["libdynamo/text"],
     "libdynamo/base": ["libdynamo/include/dynamo", "libdynamo/text"],
     "libdynamo/version": ["libdynamo/base"],
     "libdynamo/ring": ["libdynamo/base"],
@@ -32,9 +33,9 @@ LAYERS = {
     "libdynamo/client/session": ["libdynamo/wire"],
     "libdynamo/client/channel": ["libdynamo/wire", "libdynamo/os"],
     "libdynamo/client": ["libdynamo/client/session", "libdynamo/client/channel", "libdynamo/watch",
-                         "libdynamo/async"],
+                         "libdynamo/async", "libdynamo/bulk"],
     "libdynamo/admin": ["libdynamo/client"],
-    "libdynamo/recipes": ["libdynamo/text", "libdynamo/async"],
+    "libdynamo/recipes": ["libdynamo/bulk", "libdynamo/async"],
     "libdynamo/c": ["libdynamo/include", "libdynamo/recipes"],
     "libdynamo/examples": [],
 
@@ -115,7 +116,7 @@ LIBRARIES = {
 
 # Files that know no header that reaches the outside world.
 PURE = ["daemon/node/*", *(f"libdynamo/{name}/*" for name in
-                           "include text base version ring wire watch client/session".split())]
+                           "include text base bulk version ring wire watch client/session".split())]
 # The core sees the interface of storage, and no engine.
 ENGINES = ["daemon/storage/memory.*", "daemon/storage/open.*"]
 IMPURE = {"atomic", "barrier", "condition_variable", "ctime", "filesystem", "fstream", "future",

@@ -103,7 +103,7 @@ void Batch::begin(Client& client, Line& line, const Start& start) {
         audit_.note_key(line.text);
     }
     last_line_ = line.number;
-    start(client, line, requests_.begin(line.text.size() + (line.value ? line.value->size() : 0)));
+    start(client, line, pipeline_->begin(line.text.size() + (line.value ? line.value->size() : 0)));
 }
 
 void Batch::count(const Outcome& outcome) {
@@ -115,7 +115,7 @@ void Batch::count(const Outcome& outcome) {
 
 void Batch::print_finished() {
     std::string out;
-    while (const auto outcome = requests_.take()) {
+    while (const auto outcome = pipeline_->take()) {
         count(*outcome);
         if (outcome->line) {
             out += *outcome->line + (outcome->is_whole ? "" : "\n");
@@ -132,26 +132,26 @@ void Batch::print_finished() {
 
 Result<void> Batch::pump(Client& client, LineReader& reader, const Start& start) {
     using std::chrono::milliseconds;
-    while (requests_.has_room()) {
+    while (pipeline_->has_capacity()) {
         auto line = reader.next();
         if (!line) {
             break;
         }
         begin(client, *line, start);
     }
-    if (requests_.has_room() && !reader.at_end()) {
+    if (pipeline_->has_capacity() && !reader.at_end()) {
         // Neither a slow writer of the list nor slow answers may block the other.
-        if (const auto filled = reader.fill(milliseconds(requests_.running() > 0 ? 0 : 100));
+        if (const auto filled = reader.fill(milliseconds(pipeline_->running() > 0 ? 0 : 100));
             !filled) {
             return filled;
         }
         client.poll(milliseconds(0));
-        if (requests_.running() > 0 && requests_.has_room()) {
+        if (pipeline_->running() > 0 && pipeline_->has_capacity()) {
             client.poll(milliseconds(1));
         }
         return {};
     }
-    if (requests_.running() > 0) {
+    if (pipeline_->running() > 0) {
         client.poll(milliseconds(50));
     }
     return {};
@@ -163,10 +163,11 @@ int Batch::run(const Start& start) {
     if (!reader) {
         return common_.reporter().error(reader.error(), "--batch");
     }
-    auto client = common_.open_client();
+    auto client = common_.open_client(settings_.in_flight);
     if (!client) {
         return common_.reporter().error(client.error());
     }
+    pipeline_.emplace(*client);
     catch_interrupt();
     const auto begun = std::chrono::steady_clock::now();
     Result<void> pumped;
@@ -182,7 +183,7 @@ int Batch::run(const Start& start) {
         print_finished();
         progress_.show(done_, failed_, reader->share_read());
     }
-    while (requests_.running() > 0) {
+    while (pipeline_->running() > 0) {
         client->poll(std::chrono::milliseconds(50));
         print_finished();
         progress_.show(done_, failed_, std::nullopt);

@@ -12,11 +12,11 @@
 #include <optional>
 #include <string>
 
-#include "cli/common/bulk/requests.h"
 #include "cli/common/io/progress.h"
 #include "cli/common/kv/list_audit.h"
 #include "cli/common/lists/lines.h"
 #include "cli/common/tool/options.h"
+#include "libdynamo/bulk/pipeline.h"
 
 namespace dynamo::cli {
 
@@ -54,19 +54,19 @@ class Batch {
         /// --format is that of the output, which has no line for an absent key.
         bool omits_absent = false;
     };
-    using Finish = Requests<Outcome>::Finish;
+    using Finish = Pipeline<Outcome>::Finish;
     /// Starts an item; `finish` is called once, now or later by the client.
     using Start = std::function<void(Client&, const Line&, Finish)>;
 
     Batch(const CommonOptions& common, Settings settings)
-        : common_(common), settings_(std::move(settings)), requests_(settings_.in_flight) {}
+        : common_(common), settings_(std::move(settings)) {}
 
     /// Returns the exit code: 0, or 7 if an item failed.
     [[nodiscard]] int run(const Start& start);
     /// For items that change something: calls `send` when all earlier items of the key have
     /// finished, so that the last line of a key wins.
     void in_turn(const std::string& key, const Finish& finish, std::function<void(Finish)> send) {
-        requests_.in_turn(key, finish, std::move(send));
+        pipeline_->in_turn(key, finish, std::move(send));
     }
 
     void note_unknown(const std::vector<std::string>& fields) { audit_.note_unknown(fields); }
@@ -82,7 +82,7 @@ class Batch {
 
     const CommonOptions& common_;
     Settings settings_;
-    Requests<Outcome> requests_;
+    std::optional<Pipeline<Outcome>> pipeline_;  ///< during run()
     ListAudit audit_{common_.nul()};
     Progress progress_{"keys"};
     std::uint64_t done_ = 0;

@@ -4,20 +4,20 @@
 
 namespace dynamo::cli {
 
-void for_each_key(Client& client, const std::vector<std::string>& keys, unsigned in_flight,
+void for_each_key(Client& client, const std::vector<std::string>& keys,
                   const std::function<void(const std::string&, KeyDone)>& ask) {
-    Requests<KeyAnswer> requests(in_flight);
+    Pipeline<KeyAnswer> pipeline(client);
     auto next = keys.begin();
-    while (next != keys.end() || requests.running() > 0) {
-        while (next != keys.end() && requests.has_room()) {
+    while (next != keys.end() || pipeline.running() > 0) {
+        while (next != keys.end() && pipeline.has_capacity()) {
             const std::string& key = *next++;
-            requests.in_turn(key, requests.begin(key.size()),
+            pipeline.in_turn(key, pipeline.begin(key.size()),
                              [&ask, &key](KeyDone done) { ask(key, std::move(done)); });
         }
-        if (requests.running() > 0) {
+        if (pipeline.running() > 0) {
             client.poll(std::chrono::milliseconds(50));
         }
-        while (const auto answer = requests.take()) {
+        while (const auto answer = pipeline.take()) {
             answer->say();
         }
     }

@@ -9,8 +9,8 @@
 #include <string>
 #include <vector>
 
-#include "cli/common/bulk/requests.h"
 #include "dynamo/client.h"
+#include "libdynamo/bulk/pipeline.h"
 
 namespace dynamo::cli {
 
@@ -20,11 +20,11 @@ struct KeyAnswer {
     std::size_t size = 0;  ///< approximate memory that `say` holds
     [[nodiscard]] std::size_t bytes() const { return size; }
 };
-using KeyDone = Requests<KeyAnswer>::Finish;
+using KeyDone = Pipeline<KeyAnswer>::Finish;
 
-/// Calls `ask` for each key, with at most `in_flight` at the same time. `ask` starts a request that
+/// Calls `ask` for each key, as fast as the client's window allows. `ask` starts a request that
 /// ends with KeyDone. A repeated key is requested again when its first request has ended.
-void for_each_key(Client& client, const std::vector<std::string>& keys, unsigned in_flight,
+void for_each_key(Client& client, const std::vector<std::string>& keys,
                   const std::function<void(const std::string&, KeyDone)>& ask);
 
 }  // namespace dynamo::cli

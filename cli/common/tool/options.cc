@@ -197,10 +197,15 @@ ClientOptions CommonOptions::client_options() const {
     options.resend = no_resend_ ? Resend::off : Resend::on;
     options.program = program_;
     options.zone = tool_profile().setting("DYN_ZONE");
-    options.window = 0;  // each tool has a limit of its own, which its user sets
     // run_tool() has reported what is wrong with them.
     options.keys = tool_profile().keys().value_or(std::nullopt);
     return options;
+}
+
+Result<Client> CommonOptions::open_client(unsigned in_flight) const {
+    ClientOptions options = client_options();
+    options.window = in_flight;
+    return Client::open(std::move(options));
 }
 
 CommonOptions CommonOptions::for_completion() {

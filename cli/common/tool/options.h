@@ -74,6 +74,8 @@ class CommonOptions {
     }
     [[nodiscard]] ClientOptions client_options() const;
     [[nodiscard]] Result<Client> open_client() const { return Client::open(client_options()); }
+    /// With a window of this many requests.
+    [[nodiscard]] Result<Client> open_client(unsigned in_flight) const;
     [[nodiscard]] Result<Admin> open_admin() const { return Admin::open(client_options()); }
     /// For commands that ask many nodes: a short timeout, so that one unresponsive node does not
     /// delay the others for long.

@@ -133,6 +133,8 @@ class Client : public ClientBase {
 
     /// Returns the number of submitted requests whose `done` has not been called.
     [[nodiscard]] std::size_t in_flight() const;
+    /// Returns whether a further request would fit into the window, and not wait in the queue.
+    [[nodiscard]] bool has_capacity() const;
     /// Sends submitted requests, waits up to `wait` for an event, and calls `done` for completed
     /// ones. A wait of a millisecond or more may last up to a millisecond longer; a shorter one is
     /// exact.

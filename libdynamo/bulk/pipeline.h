@@ -1,15 +1,15 @@
-// Keeps many requests in flight in bounded memory. Answers are taken in the order of the requests,
-// and requests for one key are sent one after another.
+// Keeps a client's window full, and returns the answers in the order of the requests, in bounded
+// memory.
 //
-//     auto finish = requests.begin(line.size());
-//     requests.in_turn(key, finish, [&](auto finish) { client.put_async(..., finish); });
-//     while (auto answer = requests.take()) { ... }
+//     while (pipeline.has_capacity()) send(key, pipeline.begin(key.size()));
+//     client.poll(wait);
+//     while (auto answer = pipeline.take()) { ... }
 //
-// The size of an answer is unknown before it arrives, so the largest recent one limits the number
-// of further requests.
+// ClientOptions::window limits the requests in flight. An item may be several requests, one after
+// the other, or none.
 //
 // Shape:   bytes() of an Answer returns how much memory it holds
-// Threads: one owner
+// Threads: that of the client
 #pragma once
 
 #include <algorithm>
@@ -22,45 +22,49 @@
 #include <unordered_map>
 #include <utility>
 
-namespace dynamo::cli {
+#include "dynamo/client.h"
+#include "libdynamo/bulk/inflights.h"
+
+namespace dynamo {
 
 template <typename Answer>
-class Requests {
+class Pipeline {
   public:
     using Finish = std::function<void(Answer)>;
 
-    explicit Requests(std::size_t most_running) : most_running_(most_running) {}
+    /// While an item waits for a timeout, a few windows of later ones can go on.
+    explicit Pipeline(const Client& client)
+        : client_(&client), held_(std::size_t{4} * client.options().window, max_held_bytes) {}
 
-    /// Whether another request can start.
-    [[nodiscard]] bool has_room() const {
-        // Answers that wait for an earlier one, and requests that wait for their turn, use memory
-        // too.
-        const std::size_t most_held = 4 * most_running_;
-        const std::size_t expected = running_ * largest_;
-        return running_ < most_running_ && slots_.size() < most_held && bytes_ < most_bytes &&
-               (running_ == 0 || expected < most_bytes);
+    /// Whether another item can begin. The size of an answer is unknown before it arrives, so each
+    /// missing one counts as the largest recent one.
+    [[nodiscard]] bool has_capacity() const {
+        return !held_.is_full(0, running_ * largest_) && client_->has_capacity();
     }
-    /// Number of requests without an answer.
+    /// Returns the number of items that were sent and have no answer.
     [[nodiscard]] std::size_t running() const { return running_; }
+    /// Whether all answers were taken.
+    [[nodiscard]] bool empty() const { return slots_.empty(); }
 
-    /// Opens a slot for a request that holds this many bytes. The returned function takes its
+    /// Opens a slot for an item that holds this many bytes. The returned function takes its
     /// answer, once.
     [[nodiscard]] Finish begin(std::size_t bytes) {
         const std::uint64_t number = first_ + slots_.size();
         slots_.push_back({bytes, std::nullopt});
-        bytes_ += bytes;
+        held_.add(bytes);
         ++running_;
         return [this, number](Answer answer) {
             Slot& slot = slots_[number - first_];
             const std::size_t size = answer.bytes();
-            bytes_ += size - slot.bytes;
+            held_.remove(slot.bytes);
+            held_.add(size);
             largest_ = std::max(size, largest_ - largest_ / 64);
             slot = {size, std::move(answer)};
             --running_;
         };
     }
 
-    /// Calls `send` when all earlier requests for the key are answered, which can be at once.
+    /// Calls `send` when all earlier items for the key are answered, which can be at once.
     void in_turn(const std::string& key, const Finish& finish, std::function<void(Finish)> send) {
         auto go = [this, key, finish, send = std::move(send)] {
             send([this, key, finish](Answer answer) {
@@ -83,14 +87,14 @@ class Requests {
             return std::nullopt;
         }
         std::optional<Answer> answer = std::move(slots_.front().answer);
-        bytes_ -= slots_.front().bytes;
+        held_.remove(slots_.front().bytes);
         slots_.pop_front();
         ++first_;
         return answer;
     }
 
   private:
-    static constexpr std::size_t most_bytes = 64u << 20;
+    static constexpr std::size_t max_held_bytes = 64U << 20;
 
     struct Slot {
         std::size_t bytes = 0;
@@ -109,14 +113,14 @@ class Requests {
         go();
     }
 
-    std::size_t most_running_;
-    std::deque<Slot> slots_;   ///< requests whose answers were not taken yet
+    const Client* client_;
+    Inflights held_;           ///< the slots
+    std::deque<Slot> slots_;   ///< items whose answers were not taken yet
     std::uint64_t first_ = 0;  ///< number of slots_.front()
     std::size_t running_ = 0;
-    std::size_t bytes_ = 0;    ///< bytes held in slots
     std::size_t largest_ = 0;  ///< largest recent answer
-    /// Waiting requests, by the key of the request in flight.
+    /// Waiting items, by the key of the one in flight.
     std::unordered_map<std::string, std::deque<std::function<void()>>> waiting_;
 };
 
-}  // namespace dynamo::cli
+}  // namespace dynamo

@@ -1,0 +1,1 @@
+dynamo_test(bulk_test pipeline_test.cc LINKS dynamo_client)
