@@ -287,12 +287,9 @@ int DelTool::delete_prefix() {
 int DelTool::delete_pages(Client& client, const std::string& prefix) {
     const Reporter reporter = common_.reporter();
     catch_interrupt();
-    constexpr std::size_t page_keys = 1000;
-    KeyQuery query;
-    query.prefix = prefix;
-    KeyPages pages(std::move(query), 0);
-    while (!pages.at_end() && !interrupted()) {
-        const auto page = pages.next(client, page_keys);
+    KeyPager pager({.prefix = prefix, .allow_lost = true});
+    while (!pager.at_end() && !interrupted()) {
+        const auto page = pager.next(client);
         if (!page) {
             reporter.error(
                 page.error(), *prefix_,
@@ -303,7 +300,7 @@ int DelTool::delete_pages(Client& client, const std::string& prefix) {
             return exits::server;
         }
     }
-    return pages.conclude(reporter, summarise_prefix());
+    return conclude_listing(pager, reporter, summarise_prefix());
 }
 
 int DelTool::summarise_prefix() const {

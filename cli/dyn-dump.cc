@@ -90,7 +90,8 @@ class DumpTool {
     DumpWriter writer_;
     std::optional<OutputFile> file_;
     std::string kept_as_;
-    KeyPages pages_{{}, 0};
+    KeyPager pager_{{}, {.shows_hidden = true}};
+    RateLimit rate_;
     std::optional<Pipeline<ReadKey>> pipeline_;
     Progress progress_{"records"};
     double share_ = 0;
@@ -314,7 +315,7 @@ Result<void> DumpTool::write(std::string_view octets) {
 std::optional<KeyPage> DumpTool::next_page(Client& client, unsigned partition) {
     constexpr int tries = 2;
     for (int attempt = 1;; ++attempt) {
-        auto page = pages_.next(client, SIZE_MAX);
+        auto page = next_at_rate(pager_, client, rate_);
         if (page) {
             return std::move(*page);
         }
@@ -364,8 +365,8 @@ Result<void> DumpTool::dump_range(Client& client, const KeyQuery& query,
         }
         return done;
     };
-    pages_.turn_to(query);
-    while (!pages_.at_end()) {
+    pager_.restart(query);
+    while (!pager_.at_end()) {
         auto page = interrupted() ? std::nullopt : next_page(client, *query.partition);
         if (!page) {
             return {};
@@ -455,6 +456,7 @@ Result<void> DumpTool::dump_all(Client& client, CommonOptions::Operator& with,
         KeyQuery query;
         query.partition = at;
         query.prefix = head.prefix;
+        query.allow_lost = true;
         query.r = r_;
         query.states = !chain_ || full_;
         if (auto done =
@@ -573,8 +575,7 @@ int DumpTool::dump() {
     }
     file_.emplace(std::move(*file));
     pipeline_.emplace(*client);
-    pages_ = KeyPages({}, max_rate_);
-    pages_.show_hidden();
+    rate_ = RateLimit(max_rate_);
     catch_interrupt();
     const auto dumped_all = dump_all(*client, *with, *head);
     progress_.clear();

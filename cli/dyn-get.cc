@@ -455,11 +455,10 @@ int GetTool::run_prefix() {
         return reporter.error(client.error());
     }
     catch_interrupt();
-    KeyPages pages({.prefix = std::move(*prefix), .r = r_}, 0);
+    KeyPager pager({.prefix = std::move(*prefix), .allow_lost = true, .r = r_});
     bool is_whole = true;
-    while (!pages.at_end() && !interrupted()) {
-        constexpr std::size_t keys_at_once = 1000;
-        const auto page = pages.next(*client, keys_at_once);
+    while (!pager.at_end() && !interrupted()) {
+        const auto page = pager.next(*client);
         if (!page) {
             return reporter.error(page.error());
         }
@@ -469,7 +468,8 @@ int GetTool::run_prefix() {
         }
         is_whole = is_whole && *printed;
     }
-    return pages.conclude(reporter, is_whole && pages.at_end() ? exits::done : exits::partial);
+    return conclude_listing(pager, reporter,
+                            is_whole && pager.at_end() ? exits::done : exits::partial);
 }
 
 Outcome GetTool::outcome_of(const std::string& key, const Got& got) {

@@ -34,7 +34,7 @@ class KeysTool {
     [[nodiscard]] bool wanted(const KeyInfo& info) const;
     [[nodiscard]] std::string line_of(const KeyInfo& info) const;
     [[nodiscard]] std::string line_of_group(const std::string& beginning) const;
-    [[nodiscard]] int finish(const KeyPages& pages) const;
+    [[nodiscard]] int finish(const KeyPager& pager) const;
     [[nodiscard]] int print_count(std::uint64_t count, bool is_whole) const;
 
     CommonOptions common_{"dyn-keys"};
@@ -247,8 +247,8 @@ std::string KeysTool::line_of_group(const std::string& beginning) const {
                : key_line(common_, beginning);
 }
 
-int KeysTool::finish(const KeyPages& pages) const {
-    if (pages.at_end()) {
+int KeysTool::finish(const KeyPager& pager) const {
+    if (pager.at_end()) {
         return exits::done;
     }
     if (!delimiter_.empty()) {
@@ -256,10 +256,10 @@ int KeysTool::finish(const KeyPages& pages) const {
     }
     if (common_.json()) {
         const nlohmann::ordered_json object = {{"schema", common_.reporter().schema()},
-                                               {"cursor", pages.cursor()}};
+                                               {"cursor", pager.query().cursor}};
         static_cast<void>(write_out(dumped(object) + "\n"));
     } else {
-        common_.reporter().partial(fmt::format("there is more: --cursor {}", pages.cursor()));
+        common_.reporter().partial(fmt::format("there is more: --cursor {}", pager.query().cursor));
     }
     return interrupted() ? exits::partial : exits::done;
 }
@@ -274,7 +274,7 @@ int KeysTool::print_count(std::uint64_t count, bool is_whole) const {
 }
 
 Result<KeyQuery> KeysTool::query() const {
-    KeyQuery query{.partition = partition_, .cursor = cursor_, .r = r_};
+    KeyQuery query{.partition = partition_, .cursor = cursor_, .allow_lost = true, .r = r_};
     query.sorted =
         sorted_ || reverse_ || after_ || !from_.empty() || !to_.empty() || !delimiter_.empty();
     for (const auto& [text, bytes] :
@@ -326,23 +326,25 @@ int KeysTool::list(Client& client, KeyQuery query, const std::string& delimiter)
         return reporter.error(after.error());
     }
     const bool is_inside = after->starts_with(query.prefix);
-    KeyPages pages(std::move(query), rate_, reverse_);
-    pages.skip_past(*after, false);
+    KeyPager pager(std::move(query), {.is_reversed = reverse_});
+    RateLimit rate(rate_);
+    pager.skip_past(*after, false);
     // What follows a group begins after all its keys.
     if (is_inside && after->ends_with(delimiter)) {
         static_cast<void>(level.take(*after));
     }
     std::uint64_t counted = 0;
     std::size_t left = limit_ ? *limit_ : std::numeric_limits<std::size_t>::max();
-    while (!pages.at_end() && left > 0 && !interrupted()) {
-        auto page = pages.next(client, left);
+    while (!pager.at_end() && left > 0 && !interrupted()) {
+        auto page = next_at_rate(pager, client, rate, left);
         if (!page) {
             const bool takes_cursor = !adds_up && !count_ && delimiter.empty();
             return reporter.error(
                 page.error(), {},
-                pages.cursor().empty() || !takes_cursor || page.error().code == Code::bad_request
+                pager.query().cursor.empty() || !takes_cursor ||
+                        page.error().code == Code::bad_request
                     ? ""
-                    : fmt::format("continue with --cursor {}", pages.cursor()));
+                    : fmt::format("continue with --cursor {}", pager.query().cursor));
         }
         std::string out;
         for (KeyInfo& info : page->keys) {
@@ -357,17 +359,19 @@ int KeysTool::list(Client& client, KeyQuery query, const std::string& delimiter)
                 left -= left > 0 ? 1 : 0;
             }
         }
-        pages.skip_past(level.last_group(), true);
+        pager.skip_past(level.last_group(), true);
         if (!out.empty() && !write_data(out)) {
             return exits::server;
         }
     }
     if (adds_up) {
-        return pages.conclude(reporter, !pages.at_end()                   ? exits::partial
-                                        : write_data(sizes.text(common_)) ? exits::done
-                                                                          : exits::server);
+        return conclude_listing(pager, reporter,
+                                !pager.at_end()                   ? exits::partial
+                                : write_data(sizes.text(common_)) ? exits::done
+                                                                  : exits::server);
     }
-    return pages.conclude(reporter, count_ ? print_count(counted, pages.at_end()) : finish(pages));
+    return conclude_listing(pager, reporter,
+                            count_ ? print_count(counted, pager.at_end()) : finish(pager));
 }
 
 }  // namespace

@@ -21,6 +21,7 @@
 #include "cli/watch/command.h"
 #include "cli/watch/place_file.h"
 #include "dynamo/watch.h"
+#include "libdynamo/text/reserved_keys.h"
 #include "libdynamo/text/rule_commands.h"
 
 namespace dynamo::cli {

@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "cli/common/bulk/key_pages.h"
 #include "cli/common/cluster/pairs.h"
 #include "cli/common/dumps/chain_files.h"
 #include "cli/common/dumps/folder.h"
@@ -204,7 +205,8 @@ int FileSides::compare_with_cluster(const std::string& seeds) {
     ClusterSide first(*own_client, *here, *scope);
     ClusterSide second(*other_client, *there, *scope);
     const int exit = run_sides(first, second, *scope, {"this cluster", seeds});
-    return second.pages().conclude(reporter, first.pages().conclude(reporter, exit));
+    return conclude_listing(second.pager(), reporter,
+                            conclude_listing(first.pager(), reporter, exit));
 }
 
 int FileSides::run_sides(Side& first, Side& second, const SideScope& scope,

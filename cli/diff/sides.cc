@@ -128,15 +128,16 @@ Result<std::optional<KeyInfo>> ClusterSide::next() {
             if (with_.ring.partitions == scope_.ring.partitions && !scope_.covers(partition)) {
                 continue;
             }
-            pages_.turn_to({.prefix = scope_.prefix,
+            pager_.restart({.prefix = scope_.prefix,
                             .partition = partition,
-                            .node = scope_.node ? scope_.node->client_address : ""});
+                            .node = scope_.node ? scope_.node->client_address : "",
+                            .allow_lost = true});
         }
-        auto page = pages_.next(client_, SIZE_MAX);
+        auto page = pager_.next(client_);
         if (!page) {
             return std::unexpected(page.error());
         }
-        is_listing_ = !pages_.at_end();
+        is_listing_ = !pager_.at_end();
         keys_ = std::move(page->keys);
         std::ranges::reverse(keys_);
     }

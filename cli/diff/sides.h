@@ -13,11 +13,11 @@
 #include <string>
 #include <vector>
 
-#include "cli/common/bulk/key_pages.h"
 #include "cli/common/dumps/chain_input.h"
 #include "cli/common/tool/options.h"
 #include "dynamo/admin.h"
 #include "dynamo/diff.h"
+#include "libdynamo/bulk/key_pager.h"
 
 namespace dynamo::cli {
 
@@ -66,18 +66,16 @@ class DumpSide final : public Side {
 class ClusterSide final : public Side {
   public:
     ClusterSide(Client& client, CommonOptions::Operator& with, const SideScope& scope)
-        : client_(client), with_(with), scope_(scope) {
-        pages_.show_hidden();
-    }
+        : client_(client), with_(with), scope_(scope) {}
     [[nodiscard]] Result<std::optional<KeyInfo>> next() override;
     [[nodiscard]] Result<HeldCopy> held(const std::string& key) override;
-    [[nodiscard]] const KeyPages& pages() const { return pages_; }
+    [[nodiscard]] const KeyPager& pager() const { return pager_; }
 
   private:
     Client& client_;
     CommonOptions::Operator& with_;
     const SideScope& scope_;
-    KeyPages pages_{{}, 0};
+    KeyPager pager_{{}, {.shows_hidden = true}};
     bool is_listing_ = false;
     unsigned partition_ = 0;     ///< the next one to list
     std::vector<KeyInfo> keys_;  ///< of the last page, the next one last

@@ -120,10 +120,9 @@ int Copy::run() {
         return reporter.error(opened.error());
     }
     catch_interrupt();
-    KeyPages pages({.prefix = wanted_.prefix, .r = wanted_.r}, 0);
-    while (!pages.at_end() && !interrupted() && !is_full_) {
-        constexpr std::size_t page_keys = 1000;
-        const auto page = pages.next(*client, page_keys);
+    KeyPager pager({.prefix = wanted_.prefix, .allow_lost = true, .r = wanted_.r});
+    while (!pager.at_end() && !interrupted() && !is_full_) {
+        const auto page = pager.next(*client);
         if (!page) {
             progress_.clear();
             return reporter.error(
@@ -137,7 +136,7 @@ int Copy::run() {
         return reporter.error(synced.error());
     }
     dropped_.warn(reporter);
-    return pages.conclude(reporter, summarise());
+    return conclude_listing(pager, reporter, summarise());
 }
 
 }  // namespace

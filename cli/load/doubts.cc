@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "cli/common/io/interrupt.h"
+#include "libdynamo/bulk/key_pager.h"
 
 namespace dynamo::cli {
 namespace {
@@ -91,13 +92,14 @@ class DoubtSearch {
     }
 
     Result<void> search(unsigned partition) {
-        KeyQuery query{.prefix = std::max(input_.head().prefix, selection_.prefix()),
-                       .partition = partition,
-                       .allow_lost = true,
-                       .states = true};
+        KeyPager pager({.prefix = std::max(input_.head().prefix, selection_.prefix()),
+                        .partition = partition,
+                        .allow_lost = true,
+                        .states = true},
+                       {.shows_hidden = true});
         Result<void> done;
-        for (bool has_more = true; done && has_more && !interrupted();) {
-            auto page = client_.keys(query);
+        while (done && !pager.at_end() && !interrupted()) {
+            auto page = pager.next(client_);
             if (!page) {
                 return std::unexpected(page.error());
             }
@@ -105,8 +107,6 @@ class DoubtSearch {
             for (KeyInfo& info : page->keys) {
                 done = done ? take_listed(info) : done;
             }
-            query.cursor = page->cursor;
-            has_more = !query.cursor.empty();
         }
         while (done && record_ && loader_.ring().partition_of(record_->key) <= partition) {
             done = take_record({});

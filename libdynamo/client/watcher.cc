@@ -130,14 +130,16 @@ void Watcher::read() {
     for (Reading& reading : readings_) ask(reading, follower_.best_for(reading.look));
     const auto doubt = follower_.doubt();
     if (!readings_.empty() || !doubt || steady_now() < list_at_) return;
-    if (cursor_.empty()) listing_ = *doubt;
+    if (!pager_) {
+        listing_ = *doubt;
+        pager_ = KeyPager({.prefix = prefix_,
+                           .partition = listing_.partition,
+                           .node = any_lists_ ? std::string() : listing_.address,
+                           .allow_lost = true},
+                          {.shows_hidden = true});
+    }
     list_at_ = Instant::max();
-    lister_({.prefix = prefix_,
-             .partition = listing_.partition,
-             .node = any_lists_ ? std::string() : listing_.address,
-             .cursor = cursor_,
-             .allow_lost = true},
-            guarded([this](const Result<KeyPage>& page) { on_listed(page); }));
+    lister_(pager_->query(), guarded([this](const Result<KeyPage>& page) { on_listed(page); }));
 }
 
 /// `address`: of the node to ask first; empty: any.
@@ -158,12 +160,13 @@ void Watcher::ask(Reading& reading, const std::string& address) {
     parts_.submit(wire::GetRequest{reading.look.key}, guarded(take_reply), address);
 }
 
-void Watcher::on_listed(const Result<KeyPage>& page) {
+void Watcher::on_listed(const Result<KeyPage>& answer) {
+    const auto page = pager_->advance(answer);
     list_at_ = steady_now();
     if (!page) {
         // The ring may have changed. The next attempt begins again, and asks any owner.
         any_lists_ = true;
-        cursor_.clear();
+        pager_.reset();
         list_at_ += list_pause;
         return;
     }
@@ -172,8 +175,8 @@ void Watcher::on_listed(const Result<KeyPage>& page) {
                       "keys may be missing from the current state: partitions have "
                       "lost data on too many nodes; see dyn-repair lost"};
     for (const KeyInfo& info : page->keys) follower_.listed(listing_, info.key, steady_now());
-    cursor_ = page->cursor;
-    if (!cursor_.empty()) return;
+    if (!pager_->at_end()) return;
+    pager_.reset();
     follower_.all_listed(listing_);
     any_lists_ = false;
     has_listed_loss_ = has_listed_loss_ && follower_.doubt();

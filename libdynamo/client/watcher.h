@@ -11,6 +11,7 @@
 #include <string>
 
 #include "dynamo/watch.h"
+#include "libdynamo/bulk/key_pager.h"
 #include "libdynamo/client/parts.h"
 #include "libdynamo/watch/follower.h"
 
@@ -53,7 +54,7 @@ class Watcher : public std::enable_shared_from_this<Watcher> {
     void note(const Error& error);
     void read();
     void ask(Reading& reading, const std::string& address);
-    void on_listed(const Result<KeyPage>& page);
+    void on_listed(const Result<KeyPage>& answer);
 
     ClientAccess::Parts& parts_;
     Lister lister_;
@@ -62,18 +63,18 @@ class Watcher : public std::enable_shared_from_this<Watcher> {
     bool has_reported_;  ///< until then its token fits every watch
     std::uint32_t cluster_;
     Follower follower_;
-    std::uint64_t ring_ = 0;        ///< that the follower uses
-    std::deque<Reading> readings_;  ///< in the order in which they are returned
-    std::size_t unread_ = 0;        ///< of them
-    Follower::Doubt listing_;       ///< whose keys are being listed
-    std::string cursor_;            ///< of that listing; empty: at its beginning
-    bool any_lists_ = false;        ///< the node that should list them does not answer
-    Instant list_at_;               ///< max() while a page is awaited
-    std::optional<Error> loss_;     ///< of a listing; to be returned
-    bool has_listed_loss_ = false;  ///< one error stands for all lost partitions in doubt
-    bool heard_ = false;            ///< a node has answered
-    Error last_;                    ///< the latest failure of a request
-    std::optional<Error> fatal_;    ///< one that another attempt does not change
+    std::uint64_t ring_ = 0;         ///< that the follower uses
+    std::deque<Reading> readings_;   ///< in the order in which they are returned
+    std::size_t unread_ = 0;         ///< of them
+    Follower::Doubt listing_;        ///< whose keys are being listed
+    std::optional<KeyPager> pager_;  ///< of that listing, once it has begun
+    bool any_lists_ = false;         ///< the node that should list them does not answer
+    Instant list_at_;                ///< max() while a page is awaited
+    std::optional<Error> loss_;      ///< of a listing; to be returned
+    bool has_listed_loss_ = false;   ///< one error stands for all lost partitions in doubt
+    bool heard_ = false;             ///< a node has answered
+    Error last_;                     ///< the latest failure of a request
+    std::optional<Error> fatal_;     ///< one that another attempt does not change
 };
 
 }  // namespace dynamo

@@ -22,7 +22,6 @@
 #include "libdynamo/async/io.h"
 #include "libdynamo/recipes/holder.h"
 #include "libdynamo/recipes/lease.h"
-#include "libdynamo/text/reserved_keys.h"
 
 namespace dynamo::recipes {
 
@@ -30,14 +29,6 @@ using async::Task;
 
 /// All names of locks begin with this as keys.
 constexpr std::string_view lock_prefix = ".lock/";
-
-/// An update holds a lock with this prefix for a moment.
-inline constexpr std::string_view update_lock_prefix = ".lock/.update/";
-/// Returns whether it is such a lock, and the prefix does not ask for those.
-[[nodiscard]] inline bool is_hidden(std::string_view key, std::string_view prefix) {
-    return (key.starts_with(update_lock_prefix) && !prefix.starts_with(update_lock_prefix)) ||
-           is_reserved_key(key, prefix);
-}
 
 class ClusterLock {
   public:

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "libdynamo/recipes/cluster_lock.h"
+#include "libdynamo/bulk/key_pager.h"
 #include "libdynamo/text/utf8.h"
 
 namespace dynamo {
@@ -19,12 +19,14 @@ Result<std::optional<Scanned>> Scan::next() {
 }
 
 Result<void> Scan::list() {
-    auto page = client_->keys(query_);
+    // It cannot be a member: the layout of Scan is released.
+    KeyPager pager(query_);
+    auto page = pager.advance(client_->keys(query_));
     if (!page) return std::unexpected(page.error());
-    query_.cursor = std::move(page->cursor);
-    is_listed_ = query_.cursor.empty();
+    query_ = pager.query();
+    is_listed_ = pager.at_end();
     for (KeyInfo& info : page->keys) {
-        if (info.values == 0 || recipes::is_hidden(info.key, query_.prefix)) continue;
+        if (info.values == 0) continue;
         if (options_.values)
             unread_.push_back(std::move(info.key));
         else

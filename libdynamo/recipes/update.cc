@@ -6,6 +6,7 @@
 
 #include "libdynamo/os/entropy.h"
 #include "libdynamo/recipes/doubt.h"
+#include "libdynamo/text/reserved_keys.h"
 #include "libdynamo/text/rule_commands.h"
 
 namespace dynamo::recipes {

@@ -13,4 +13,12 @@ inline constexpr std::string_view load_history_prefix = ".dyn-load/";
     return key.starts_with(load_history_prefix) && !prefix.starts_with(load_history_prefix);
 }
 
+/// An update holds a lock with this prefix for a moment.
+inline constexpr std::string_view update_lock_prefix = ".lock/.update/";
+/// Returns whether it is such a lock, and the prefix does not ask for those.
+[[nodiscard]] inline bool is_hidden(std::string_view key, std::string_view prefix) {
+    return (key.starts_with(update_lock_prefix) && !prefix.starts_with(update_lock_prefix)) ||
+           is_reserved_key(key, prefix);
+}
+
 }  // namespace dynamo

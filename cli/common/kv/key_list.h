@@ -14,7 +14,6 @@
 
 #include "cli/common/lists/line.h"
 #include "cli/common/tool/options.h"
-#include "libdynamo/recipes/cluster_lock.h"
 
 namespace dynamo::cli {
 
@@ -22,8 +21,6 @@ namespace dynamo::cli {
 [[nodiscard]] Line as_pair(const CommonOptions& common, Line line);
 /// Parses a number for a counter.
 [[nodiscard]] Result<std::int64_t> whole_number(const std::string& text);
-
-using recipes::is_hidden;
 
 /// Returns false, and reports it, for a key with a NUL, which -0 would split into other keys.
 [[nodiscard]] bool can_list(const CommonOptions& common, std::string_view key);

@@ -9,6 +9,7 @@
 #include "cli/common/io/retries.h"
 #include "cli/common/lists/csv.h"
 #include "cli/common/lists/line.h"
+#include "libdynamo/bulk/key_pager.h"
 #include "libdynamo/text/words.h"
 
 namespace dynamo::cli {
@@ -237,11 +238,10 @@ Candidates CommonOptions::live_keys(const std::string& begun) {
     const auto end = std::chrono::steady_clock::now() + std::chrono::milliseconds(400);
     Candidates candidates;
     auto client = for_completion().open_client();
-    KeyQuery query{.prefix = begun, .allow_lost = true};
-    bool is_whole = false;
-    while (client && !is_whole && candidates.size() < most &&
+    KeyPager pager({.prefix = begun, .allow_lost = true}, {.shows_hidden = true});
+    while (client && !pager.at_end() && candidates.size() < most &&
            std::chrono::steady_clock::now() < end) {
-        const auto page = client->keys(query);
+        const auto page = pager.next(*client);
         if (!page) {
             return {};
         }
@@ -253,9 +253,8 @@ Candidates CommonOptions::live_keys(const std::string& begun) {
                 candidates.push_back({info.key, info.values > 1 ? "siblings" : ""});
             }
         }
-        query.cursor = page->cursor;
-        is_whole = query.cursor.empty() && candidates.size() <= most;
     }
+    const bool is_whole = pager.at_end() && candidates.size() <= most;
     candidates.resize(std::min(candidates.size(), most));
     // Otherwise a shell would insert what the found keys have in common, or the only one.
     if (!is_whole && !begun.empty() && !candidates.empty()) {

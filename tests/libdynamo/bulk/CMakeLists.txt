@@ -1,1 +1,1 @@
-dynamo_test(bulk_test pipeline_test.cc LINKS dynamo_client)
+dynamo_test(bulk_test key_pager_test.cc pipeline_test.cc LINKS dynamo_client)
