@@ -309,10 +309,13 @@ Listed Client::Parts::ask_range(const Listing& query, const Bytes& first, const 
             if (count >= one.needed) continue;
             listed.is_partial = true;
             if (query.r > 0 && listed.owners[partition] >= query.r) continue;
-            listed.error = last.code == Code::not_permitted
-                               ? last
-                               : too_few_listers(partition, count, one.addresses.size(), one.needed,
-                                                 last.message);
+            listed.error =
+                last.code == Code::not_permitted
+                    ? last
+                    : too_few_listers(
+                          partition, count, one.addresses.size(),
+                          query.r > 0 ? std::min<std::size_t>(query.r, one.needed) : one.needed,
+                          last.message);
         }
     return listed;
 }

@@ -291,6 +291,16 @@ TEST(listing, leaves_out_a_key_that_has_vanished_meanwhile) {
     EXPECT_THAT(list_all(client, {}), UnorderedElementsAre("stays"));
 }
 
+TEST(listing, says_that_it_needs_only_the_owners_that_r_asks_for) {
+    Owners owners;
+    for (std::size_t owner = 0; owner < 3; ++owner) owners.refuse(owner);
+    auto client = owners.open();
+    for (const bool sorted : {false, true}) {
+        EXPECT_THAT(client.keys({.sorted = sorted}).error().message, HasSubstr("needs 2;"));
+        EXPECT_THAT(client.keys({.r = 1, .sorted = sorted}).error().message, HasSubstr("needs 1;"));
+    }
+}
+
 TEST(listing, ends_a_page_where_the_first_owner_ended_its_own) {
     Owners owners;
     for (int i = 0; i < 20; ++i) owners.hold_all("k" + std::to_string(i));
