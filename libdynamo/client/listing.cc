@@ -1,15 +1,13 @@
 // Client::keys: merges the listings of several owners into one page.
 #include <algorithm>
 #include <charconv>
-#include <map>
-#include <set>
 
 #include "libdynamo/base/bytes.h"
 #include "libdynamo/base/hash.h"
 #include "libdynamo/base/numbers.h"
 #include "libdynamo/client/channel/clock.h"
+#include "libdynamo/client/listing_quorum.h"
 #include "libdynamo/client/parts.h"
-#include "libdynamo/ring/transition.h"
 #include "libdynamo/text/prefix_end.h"
 #include "libdynamo/text/reserved_keys.h"
 #include "libdynamo/version/siblings.h"
@@ -29,12 +27,12 @@ struct ListingPlace {
 
 /// What the owners have answered.
 struct Listed {
-    std::vector<wire::KeysReply> pages;
-    std::vector<unsigned> owners;  ///< by partition: how many of the pages are about it
-    bool is_range = false;         ///< of all partitions
-    bool is_partial = false;       ///< too few for a partition
-    bool is_building = false;      ///< a node has no index yet
-    std::optional<Error> error;    ///< too few even for KeyQuery::r
+    ListingQuorum quorum;
+    std::vector<wire::KeysReply> pages = {};
+    bool is_range = false;     ///< of all partitions
+    bool is_partial = false;   ///< too few for a partition
+    bool is_building = false;  ///< a node has no index yet
+    Error last = {};           ///< of a node that gave no page
 };
 
 namespace {
@@ -120,34 +118,6 @@ std::vector<Row> joined(std::vector<wire::KeysReply>& pages, const Listing& quer
 
 std::uint16_t partition_of_row(const Routes& routes, BytesView row) {
     return routes.partition_of({big_endian(row.substr(0, position_bytes))});
-}
-
-Error too_few_listers(unsigned partition, std::size_t answered, std::size_t owners,
-                      std::size_t needed, const std::string& why) {
-    return {Code::quorum_not_met,
-            "partition " + std::to_string(partition) + ": " + std::to_string(answered) +
-                " of its " + std::to_string(owners) + " owners answered, a listing needs " +
-                std::to_string(needed) + "; " + why};
-}
-
-/// The owners of one live list, and how many of them have all that W of them stored.
-struct Listers {
-    std::vector<std::string> addresses;
-    std::size_t needed = 0;
-};
-
-std::vector<Listers> listers_of(const Routes& routes, std::uint16_t partition) {
-    std::vector<Listers> all;
-    for (const OwnerList& list : routes.all_lists(partition)) {
-        Listers& listers = all.emplace_back();
-        for (const NodeId& owner : list.owners)
-            if (const Member* const member = routes.find(owner); member && !routes.is_lost(owner))
-                listers.addresses.push_back(member->client_address);
-        listers.needed =
-            std::min(listers.addresses.size(),
-                     owners_that_meet(list.replication.write_quorum, list.owners.size()));
-    }
-    return all;
 }
 
 }  // namespace
@@ -247,7 +217,8 @@ Result<KeyPage> Client::Parts::list_sorted(const Listing& query) {
         while (steady_now() < until) poll(until - steady_now());
         return KeyPage{.cursor = std::string(key_cursor) + to_hex(first)};
     }
-    if (listed.error) return std::unexpected(*listed.error);
+    if (const auto met = listed.quorum.check(listed.last); !met)
+        return std::unexpected(met.error());
     Bytes next;
     auto page = to_page(query, listed, next);
     if (page && !next.empty()) page->cursor = std::string(key_cursor) + to_hex(next);
@@ -255,15 +226,8 @@ Result<KeyPage> Client::Parts::list_sorted(const Listing& query) {
 }
 
 Listed Client::Parts::ask_range(const Listing& query, const Bytes& first, const Bytes& end) {
-    std::vector<std::vector<Listers>> listers;
-    std::set<std::string> all;
-    std::size_t spare = SIZE_MAX;
-    for (std::uint32_t partition = 0; partition < ring_routes.partitions(); ++partition)
-        for (const Listers& one :
-             listers.emplace_back(listers_of(ring_routes, static_cast<std::uint16_t>(partition)))) {
-            all.insert(one.addresses.begin(), one.addresses.end());
-            spare = std::min(spare, one.addresses.size() - one.needed);
-        }
+    Listed listed{.quorum = ListingQuorum(ring_routes, query), .is_range = true};
+    const std::vector<std::string>& all = listed.quorum.addresses();
     // In a large cluster each node has only a share of the page.
     const std::size_t limit = std::clamp(query.limit, 1U, most_keys);
     const std::size_t share =
@@ -272,12 +236,9 @@ Listed Client::Parts::ask_range(const Listing& query, const Bytes& first, const 
                                    static_cast<std::uint32_t>(std::min(limit, share))};
     const auto request =
         query.is_reversed ? wire::ClientRequest(wire::ReverseRangeRequest{range}) : range;
-    Listed listed;
-    listed.is_range = true;
-    listed.owners.resize(ring_routes.partitions());
-    std::map<std::string, std::vector<std::uint16_t>> complete;
-    Error last{Code::busy, "copies are being rebuilt; try again, or see dyn-repair status"};
-    for (auto& completion : ask_enough({all.begin(), all.end()}, request, all.size() - spare)) {
+    Error& last = listed.last;
+    last = {Code::busy, "copies are being rebuilt; try again, or see dyn-repair status"};
+    for (auto& completion : ask_enough(all, request, listed.quorum.enough(silent))) {
         const std::string address = completion.address;
         auto reply =
             query.is_reversed
@@ -285,8 +246,6 @@ Listed Client::Parts::ask_range(const Listing& query, const Bytes& first, const 
                 : reply_as<wire::RangeReply>(std::move(completion));
         if (!reply) {
             last = reply.error();
-            if (last.code == Code::timed_out || last.code == Code::unreachable)
-                silent.insert(address);
             if (last.code == Code::unknown_op)
                 last.message =
                     address + " runs an older release; upgrade it, or sort the plain listing";
@@ -295,49 +254,15 @@ Listed Client::Parts::ask_range(const Listing& query, const Bytes& first, const 
         listed.is_building = listed.is_building || reply->building;
         if (reply->partitions.empty())
             last.message = address + " has no index of keys, or no complete copy; see its log";
-        for (const std::uint16_t partition : reply->partitions)
-            if (partition < listed.owners.size()) ++listed.owners[partition];
-        complete[address] = std::move(reply->partitions);
+        listed.quorum.count(address, std::move(reply->partitions));
         listed.pages.push_back(std::move(*reply));
     }
-    for (unsigned partition = 0; partition < listers.size() && !listed.error; ++partition)
-        for (const Listers& one : listers[partition]) {
-            const auto count = static_cast<std::size_t>(
-                std::ranges::count_if(one.addresses, [&](const std::string& address) {
-                    return std::ranges::binary_search(complete[address], partition);
-                }));
-            if (count >= one.needed) continue;
-            listed.is_partial = true;
-            if (query.r > 0 && listed.owners[partition] >= query.r) continue;
-            listed.error =
-                last.code == Code::not_permitted
-                    ? last
-                    : too_few_listers(
-                          partition, count, one.addresses.size(),
-                          query.r > 0 ? std::min<std::size_t>(query.r, one.needed) : one.needed,
-                          last.message);
-        }
+    listed.is_partial = listed.quorum.is_partial();
     return listed;
 }
 
 Result<KeyPage> Client::Parts::list_partition(const Listing& query, const ListingPlace& place) {
     const auto partition = static_cast<std::uint16_t>(place.partition);
-    const auto lists = query.node.empty() ? listers_of(ring_routes, partition)
-                                          : std::vector<Listers>{{{query.node}, 1}};
-    std::vector<std::string> addresses;
-    for (const Listers& listers : lists)
-        for (const std::string& address : listers.addresses)
-            if (std::ranges::find(addresses, address) == addresses.end())
-                addresses.push_back(address);
-    std::size_t spare = addresses.size();
-    for (const Listers& listers : lists)
-        spare = std::min(spare, listers.addresses.size() - listers.needed);
-    std::size_t enough = addresses.size() - spare;
-    if (query.r > 0) {
-        const auto heard = std::ranges::count_if(
-            addresses, [this](const std::string& address) { return !silent.contains(address); });
-        enough = std::min(enough, std::max<std::size_t>(query.r, static_cast<std::size_t>(heard)));
-    }
     wire::KeysRequest request{.partition = partition,
                               .first = place.row,
                               .prefix = query.prefix,
@@ -350,39 +275,23 @@ Result<KeyPage> Client::Parts::list_partition(const Listing& query, const Listin
             if (const Member* const member = ring_routes.find(owner);
                 request.states_from.empty() && member && !silent.contains(member->client_address))
                 request.states_from = owner.bytes();
-    Listed listed;
-    std::vector<wire::KeysReply>& pages = listed.pages;
-    std::set<std::string> answered;
-    Error last;
-    for (auto& completion : ask_enough(addresses, request, enough)) {
-        const std::string address = completion.address;
-        auto page = reply_as<wire::KeysReply>(std::move(completion));
-        if (page) {
-            pages.push_back(std::move(*page));
-            answered.insert(address);
-            continue;
+    Listed listed{ListingQuorum(ring_routes, query, partition)};
+    ListingQuorum& quorum = listed.quorum;
+    for (auto& completion : ask_enough(quorum.addresses(), request, quorum.enough(silent))) {
+        // The caller may have spelt the node's address in another way.
+        const std::string address = query.node.empty() ? completion.address : query.node;
+        if (auto page = reply_as<wire::KeysReply>(std::move(completion))) {
+            quorum.count(address, {partition});
+            listed.pages.push_back(std::move(*page));
+        } else {
+            listed.last = page.error();
         }
-        last = page.error();
-        if (last.code == Code::timed_out || last.code == Code::unreachable) silent.insert(address);
     }
-    for (const Listers& listers : lists) {
-        const auto count = !query.node.empty()
-                               ? pages.size()
-                               : static_cast<std::size_t>(std::ranges::count_if(
-                                     listers.addresses, [&](const std::string& address) {
-                                         return answered.contains(address);
-                                     }));
-        if (count >= listers.needed) continue;
-        listed.is_partial = true;
-        if (query.r > 0 && pages.size() >= query.r) continue;
-        if (last.code == Code::not_permitted) return std::unexpected(last);
-        ring.reset();  // it may be outdated and have the wrong owners
-        return std::unexpected(too_few_listers(
-            partition, count, listers.addresses.size(),
-            query.r > 0 ? std::min<std::size_t>(query.r, listers.needed) : listers.needed,
-            last.message));
+    listed.is_partial = quorum.is_partial();
+    if (const auto met = quorum.check(listed.last); !met) {
+        if (met.error().code == Code::quorum_not_met) ring.reset();  // it may have the wrong owners
+        return std::unexpected(met.error());
     }
-    listed.owners.assign(ring_routes.partitions(), static_cast<unsigned>(pages.size()));
     Bytes next;
     auto page = to_page(query, listed, next);
     if (!page) return page;
@@ -413,7 +322,7 @@ Result<KeyPage> Client::Parts::to_page(const Listing& query, Listed& listed, Byt
         const std::uint16_t partition = partition_of_row(ring_routes, said->row);
         KeyInfo& info = keys.emplace_back(said->row.substr(position_bytes), said->values,
                                           said->tombstone, partition, std::string(), said->bytes);
-        if (agree < listed.owners[partition]) {
+        if (agree < (listed.is_range ? listed.quorum.answers(partition) : listed.pages.size())) {
             doubtful.push_back(keys.size() - 1);
             continue;
         }

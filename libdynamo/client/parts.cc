@@ -245,6 +245,10 @@ std::vector<Session::Completion> Client::Parts::ask_enough(
     while (!std::ranges::includes(silent, answers->missing) && steady_now() < until)
         poll(until - steady_now());
     silent.insert(answers->missing.begin(), answers->missing.end());
+    for (const Completion& answer : answers->all)
+        if (!answer.result && (answer.result.error().code == Code::timed_out ||
+                               answer.result.error().code == Code::unreachable))
+            silent.insert(answer.address);
     return std::exchange(answers->all, {});
 }
 

@@ -13,6 +13,7 @@
 #include "dynamo/admin.h"
 #include "fake_daemon.h"
 #include "libdynamo/base/hash.h"
+#include "libdynamo/client/listing_quorum.h"
 #include "libdynamo/ring/route.h"
 #include "libdynamo/wire/state_codec.h"
 #include "tests/libdynamo/ring/settled.h"
@@ -394,6 +395,27 @@ TEST(listing, needs_as_many_owners_as_see_every_acknowledged_write) {
     EXPECT_EQ(page.error().code, Code::quorum_not_met);
     EXPECT_EQ(page.error().applied, Applied::no);
     EXPECT_THAT(page.error().message, HasSubstr("1 of its 3 owners answered"));
+}
+
+TEST(listing, of_all_partitions_needs_the_owners_of_each) {
+    const Owners owners(2);
+    ListingQuorum whole(owners.routes(), {});
+    ListingQuorum partial(owners.routes(), {.r = 1});
+    const std::vector<std::string> nodes = whole.addresses();
+    ASSERT_EQ(nodes.size(), 3u);
+    EXPECT_EQ(whole.enough({nodes[1], nodes[2]}), 2u);
+    EXPECT_EQ(partial.enough({nodes[2]}), 2u);
+    EXPECT_EQ(partial.enough({nodes[1], nodes[2]}), 1u);
+    for (ListingQuorum* quorum : {&whole, &partial}) {
+        quorum->count(nodes[0], {0, 1});
+        quorum->count(nodes[1], {0});
+        EXPECT_TRUE(quorum->is_partial());
+    }
+    EXPECT_TRUE(partial.check({}));
+    EXPECT_THAT(whole.check({}).error().message, HasSubstr("partition 1: 1 of its 3"));
+    whole.count(nodes[2], {1});
+    EXPECT_FALSE(whole.is_partial());
+    EXPECT_TRUE(whole.check({}));
 }
 
 TEST(listing, is_content_with_one_owner_where_w_is_n) {
