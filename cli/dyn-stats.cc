@@ -11,12 +11,12 @@
 #include <string>
 #include <vector>
 
+#include "cli/common/cluster/prometheus.h"
 #include "cli/common/io/interrupt.h"
 #include "cli/common/tool/only_seed.h"
 #include "cli/common/tool/options.h"
 #include "cli/common/tool/spec.h"
 #include "cli/stats/print.h"
-#include "cli/stats/prometheus.h"
 
 namespace dynamo::cli {
 namespace {

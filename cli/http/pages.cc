@@ -2,10 +2,10 @@
 #include <nlohmann/json.hpp>
 
 #include "cli/common/cluster/print.h"
+#include "cli/common/cluster/prometheus.h"
 #include "cli/common/io/output.h"
+#include "cli/common/report/report.h"
 #include "cli/http/routes.h"
-#include "cli/ring/view/report.h"
-#include "cli/stats/prometheus.h"
 #include "libdynamo/os/thread_pool.h"
 
 namespace dynamo::cli::http {

@@ -73,15 +73,15 @@ LAYERS = {
     "cli/common/kv": ["cli/common/tool"],
     "cli/common/bulk": ["cli/common/kv"],
     "cli/common/cluster": ["cli/common/bulk"],
+    "cli/common/report": ["cli/common/cluster"],
     "cli/common/dumps": ["cli/common/lists"],
 }
 # A tool that grew too long for one file has a folder, which knows no other tool's.
 TOOLS = [f"cli/{name}" for name in
          "bench cluster diff dump get keys load put repair ring stats top watch".split()]
 LAYERS |= {tool: ["cli/common/cluster", "cli/common/dumps"] for tool in TOOLS}
-# It serves what the others print.
-LAYERS |= {"cli/ring/view": ["cli/common/cluster"], "cli/ring": ["cli/ring/view", "cli/common/dumps"]}
-LAYERS["cli/http"] = ["cli/ring/view", "cli/stats"]
+LAYERS |= {"cli/ring/view": ["cli/common/report"], "cli/ring": ["cli/ring/view", "cli/common/dumps"]}
+LAYERS["cli/http"] = ["cli/common/report"]
 LAYERS["cli"] = [*TOOLS, "cli/http"]
 
 # Single files that see more than their folder: the one that chooses an engine, and the one that

@@ -13,12 +13,12 @@
 #include "cli/common/io/files.h"
 #include "cli/common/io/output.h"
 #include "cli/common/io/terminal.h"
+#include "cli/common/report/report.h"
+#include "cli/common/report/svg.h"
 #include "cli/common/tool/only_seed.h"
 #include "cli/ring/view/difference.h"
-#include "cli/ring/view/report.h"
 #include "cli/ring/view/round_trip.h"
 #include "cli/ring/view/show.h"
-#include "cli/ring/view/svg.h"
 
 namespace dynamo::cli {
 namespace {

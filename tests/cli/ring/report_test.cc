@@ -1,9 +1,9 @@
-#include "cli/ring/view/report.h"
+#include "cli/common/report/report.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "cli/ring/view/html.h"
+#include "cli/common/report/html.h"
 #include "tests/cli/ring/ring_of_three.h"
 
 namespace dynamo::cli {

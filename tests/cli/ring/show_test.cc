@@ -6,7 +6,7 @@
 #include <sstream>
 
 #include "cli/common/cluster/print.h"
-#include "cli/ring/view/svg.h"
+#include "cli/common/report/svg.h"
 
 namespace dynamo::cli {
 namespace {

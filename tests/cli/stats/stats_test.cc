@@ -3,8 +3,8 @@
 
 #include <nlohmann/json.hpp>
 
+#include "cli/common/cluster/prometheus.h"
 #include "cli/stats/print.h"
-#include "cli/stats/prometheus.h"
 
 namespace dynamo::cli {
 namespace {

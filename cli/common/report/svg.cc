@@ -1,4 +1,4 @@
-#include "cli/ring/view/svg.h"
+#include "cli/common/report/svg.h"
 
 #include <fmt/format.h>
 
@@ -14,7 +14,6 @@
 
 #include "cli/common/cluster/availability.h"
 #include "cli/common/io/output.h"
-#include "cli/ring/view/show.h"
 #include "libdynamo/text/words.h"
 
 namespace dynamo::cli {
@@ -341,7 +340,6 @@ std::vector<std::pair<std::string, std::string>> ring_key(const ClusterHealth& h
         rows.emplace_back("away", "a copy on a node that is down");
     }
     const Groups groups = groups_of(ring);
-    const auto owned = owned_by_rank(ring);
     for (std::size_t which = 0; which < groups.names.size(); ++which) {
         std::size_t nodes = 0;
         std::size_t up = 0;
@@ -350,7 +348,7 @@ std::vector<std::pair<std::string, std::string>> ring_key(const ClusterHealth& h
             if (groups.of_node[node] == which) {
                 ++nodes;
                 up += health.is_up(health.members[node]) ? 1 : 0;
-                share += share_of(owned[node], ring);
+                share += health.members[node].share;
             }
         }
         rows.emplace_back(fmt::format("g{}", has_colours(groups) ? which : 0),

@@ -1,4 +1,4 @@
-#include "cli/stats/prometheus.h"
+#include "cli/common/cluster/prometheus.h"
 
 #include <fmt/format.h>
 
@@ -15,7 +15,7 @@ namespace {
 constexpr double microseconds = 1e-6;
 
 /// The place of one statistic in the output: a metric family, and a line in it.
-struct Place {
+struct Metric {
     std::string family;
     std::string type;
     std::string help;
@@ -69,7 +69,7 @@ std::string unit_last(std::string name) {
     return name;
 }
 
-Place place_of(const std::string& name, const std::map<std::string, double>& all) {
+Metric metric_of(const std::string& name, const std::map<std::string, double>& all) {
     const auto dot = name.rfind('.');
     const std::string base = name.substr(0, dot);
     const std::string last = dot == std::string::npos ? "" : name.substr(dot + 1);
@@ -165,12 +165,12 @@ std::string prometheus_of(const Sample& sample,
         if (!node.stats) {
             continue;
         }
-        const auto add = [&](const Place& place, double value) {
-            Family& family = families[place.family];
-            family.type = place.type;
-            family.help = place.help;
-            family.lines += fmt::format("{}{}{{{}{}}} {}\n", place.family, place.suffix, label,
-                                        place.label, value * place.scale);
+        const auto add = [&](const Metric& metric, double value) {
+            Family& family = families[metric.family];
+            family.type = metric.type;
+            family.help = metric.help;
+            family.lines += fmt::format("{}{}{{{}{}}} {}\n", metric.family, metric.suffix, label,
+                                        metric.label, value * metric.scale);
         };
         std::set<std::string> histograms;
         for (const auto& [name, value] : *node.stats) {
@@ -181,7 +181,7 @@ std::string prometheus_of(const Sample& sample,
                 histograms.insert(base);
                 continue;
             }
-            add(place_of(name, *node.stats), value);
+            add(metric_of(name, *node.stats), value);
             if (has_counter_name(name)) {
                 add({metric_name(name) + "_total", "untyped", name + " under its older name", "",
                      "", 1},

@@ -1,7 +1,7 @@
 // Asks a cluster for all that a report shows.
 #include <algorithm>
 
-#include "cli/ring/view/report.h"
+#include "cli/common/report/report.h"
 
 namespace dynamo::cli {
 namespace {

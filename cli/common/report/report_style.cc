@@ -1,4 +1,4 @@
-#include "cli/ring/view/report.h"
+#include "cli/common/report/report.h"
 
 namespace dynamo::cli {
 

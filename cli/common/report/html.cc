@@ -1,10 +1,10 @@
-#include "cli/ring/view/html.h"
+#include "cli/common/report/html.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 
-#include "cli/ring/view/svg.h"
+#include "cli/common/report/svg.h"
 
 namespace dynamo::cli {
 namespace {

@@ -1,4 +1,4 @@
-#include "cli/ring/view/report.h"
+#include "cli/common/report/report.h"
 
 #include <fmt/format.h>
 
@@ -6,8 +6,8 @@
 
 #include "cli/common/cluster/print.h"
 #include "cli/common/io/output.h"
-#include "cli/ring/view/html.h"
-#include "cli/ring/view/svg.h"
+#include "cli/common/report/html.h"
+#include "cli/common/report/svg.h"
 
 namespace dynamo::cli {
 namespace {
