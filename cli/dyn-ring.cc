@@ -6,7 +6,6 @@
 #include <string>
 #include <vector>
 
-#include "cli/common/cluster/cluster_health.h"
 #include "cli/common/cluster/pace.h"
 #include "cli/common/cluster/print.h"
 #include "cli/common/tool/only_seed.h"
@@ -19,6 +18,7 @@
 #include "cli/ring/probe.h"
 #include "cli/ring/staging.h"
 #include "cli/ring/view/look.h"
+#include "dynamo/health.h"
 
 namespace dynamo::cli {
 namespace {
@@ -148,7 +148,7 @@ int RingTool::show_survey(const ClusterHealth& survey) const {
 
 Result<ClusterHealth> RingTool::seen() const {
     auto admin = common_.open_prompt_admin();
-    return admin ? survey(*admin) : std::unexpected(admin.error());
+    return admin ? admin->health() : std::unexpected(admin.error());
 }
 
 int RingTool::status() {
@@ -193,17 +193,15 @@ int RingTool::check() {
     }
     std::string out;
     if (common_.json()) {
-        nlohmann::ordered_json object = {{"schema", common_.reporter().schema()},
-                                         {"healthy", seen->healthy()},
-                                         {"reasons", seen->reasons},
-                                         {"next", seen->next}};
+        nlohmann::ordered_json object = {{"schema", common_.reporter().schema()}};
+        put_reasons(object, *seen);
         put_verdict(object, *seen);
         out = dumped(object) + "\n";
     } else if (seen->healthy()) {
         out = "healthy\n";
     } else {
-        for (std::size_t at = 0; at < seen->reasons.size(); ++at) {
-            out += fmt::format("{}; next: {}\n", seen->reasons[at], seen->next[at]);
+        for (const ClusterHealth::Reason& reason : seen->reasons) {
+            out += fmt::format("{}; next: {}\n", reason.what, reason.next);
         }
         if (!seen->effect.empty()) {
             out.insert(seen->is_outage ? 0 : out.size(), seen->effect + "\n");

@@ -10,7 +10,6 @@
 #include <utility>
 #include <vector>
 
-#include "cli/common/cluster/cluster_health.h"
 #include "cli/common/cluster/print.h"
 #include "cli/common/cluster/sample.h"
 #include "cli/common/io/interrupt.h"
@@ -18,6 +17,7 @@
 #include "cli/common/tool/spec.h"
 #include "cli/top/hot.h"
 #include "cli/top/screen.h"
+#include "dynamo/health.h"
 
 namespace dynamo::cli {
 namespace {
@@ -83,7 +83,7 @@ void TopTool::build(App& app) {
 }
 
 Result<Look> TopTool::look(Admin& admin) const {
-    auto health = survey(admin);
+    auto health = admin.health();
     if (!health) {
         return std::unexpected(health.error());
     }
@@ -137,7 +137,7 @@ std::vector<TopRow> TopTool::rows_of(const Look& before, const Look& now) {
         TopRow& row = rows.emplace_back();
         row.node = member.node.name;
         row.zone = member.node.zone;
-        row.state = member.state(now.health.newest_ring);
+        row.state = member.state;
         if (!member.status) {
             continue;
         }
@@ -174,12 +174,9 @@ std::vector<TopRow> TopTool::rows_of(const Look& before, const Look& now) {
 
 nlohmann::ordered_json json_of(const Look& now, const std::vector<TopRow>& rows,
                                const std::string& schema) {
-    nlohmann::ordered_json object = {{"schema", schema},
-                                     {"wall_ms", now.sample.wall_ms},
-                                     {"ring", now.health.newest_ring},
-                                     {"healthy", now.health.healthy()},
-                                     {"reasons", now.health.reasons},
-                                     {"next", now.health.next}};
+    nlohmann::ordered_json object = {
+        {"schema", schema}, {"wall_ms", now.sample.wall_ms}, {"ring", now.health.newest_ring}};
+    put_reasons(object, now.health);
     auto nodes = nlohmann::ordered_json::array();
     for (const TopRow& row : rows) {
         nlohmann::ordered_json node = {{"name", row.node}, {"state", row.state}};

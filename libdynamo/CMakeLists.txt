@@ -26,7 +26,7 @@ target_include_directories(dynamo_wire SYSTEM PRIVATE ${MSGPACK_INCLUDE_DIR})
 dynamo_layer(dynamo_watch FOLDERS watch LINKS dynamo_wire)
 dynamo_layer(dynamo_client FOLDERS client client/session client/channel archive admin
              LINKS dynamo_watch dynamo_keys dynamo_os PkgConfig::ZMQ)
-dynamo_layer(dynamo_recipes FOLDERS recipes LINKS dynamo_client COLD)
+dynamo_layer(dynamo_recipes FOLDERS recipes health LINKS dynamo_client COLD)
 target_link_libraries(dynamo_recipes PRIVATE nlohmann_json::nlohmann_json)
 dynamo_layer(dynamo_c FOLDERS c LINKS dynamo_recipes)
 target_compile_definitions(dynamo_c PRIVATE DYNAMO_VERSION="${PROJECT_VERSION}")

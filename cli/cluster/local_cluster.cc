@@ -12,8 +12,8 @@
 
 #include "cli/cluster/movement.h"
 #include "cli/common/args/tool_profile.h"
-#include "cli/common/cluster/cluster_health.h"
 #include "cli/common/io/output.h"
+#include "dynamo/health.h"
 
 namespace dynamo::cli {
 namespace {
@@ -262,7 +262,7 @@ bool LocalCluster::is_healthy(Admin& admin) const {
         }
     }
     // The first ring change also has to end, although no data moves.
-    const auto seen = survey(admin);
+    const auto seen = admin.health();
     return ring != 0 && seen && seen->ring.number == ring && seen->moving == 0;
 }
 

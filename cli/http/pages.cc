@@ -35,16 +35,15 @@ std::string with_links(std::string page) {
 
 void show_health(Call& call) {
     with_admin(call, [may_be_degraded = call.given.degraded](Admin& admin) {
-        const auto health = survey(admin);
+        const auto health = admin.health();
         if (!health) {
             return error_response(health.error(), 503);
         }
-        nlohmann::ordered_json object = {
-            {"healthy", health->healthy()}, {"reasons", health->reasons}, {"next", health->next}};
+        nlohmann::ordered_json object;
+        put_reasons(object, *health);
         put_verdict(object, *health);
-        const bool serves_all = !health->is_outage && health->lost == 0;
-        return json_response(health->healthy() || (may_be_degraded && serves_all) ? 200 : 503,
-                             object);
+        const bool passes = health->healthy() || (may_be_degraded && health->serves_all_keys());
+        return json_response(passes ? 200 : 503, object);
     });
 }
 

@@ -6,9 +6,9 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
-#include "cli/common/bulk/losses.h"
 #include "cli/common/io/terminal.h"
 #include "cli/common/kv/key_list.h"
+#include "libdynamo/text/phrases.h"
 
 namespace dynamo::cli {
 

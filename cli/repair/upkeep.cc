@@ -6,10 +6,10 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
-#include "cli/common/bulk/losses.h"
 #include "cli/common/cluster/pace.h"
 #include "cli/common/cluster/pairs.h"
 #include "cli/common/io/interrupt.h"
+#include "libdynamo/text/phrases.h"
 
 namespace dynamo::cli {
 namespace {

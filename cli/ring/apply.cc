@@ -180,7 +180,7 @@ Result<std::optional<int>> RingApply::step(Admin& all) {
     options.seeds = {member->address};
     options.routing = Routing::any;
     auto admin = Admin::open(options);
-    const auto cluster = admin ? survey(*admin) : std::unexpected(admin.error());
+    const auto cluster = admin ? admin->health() : std::unexpected(admin.error());
     if (!cluster) return std::unexpected(cluster.error());
     const auto wanted = wanted_changes(*cluster, *listed, allowed_);
     if (!wanted) return std::unexpected(wanted.error());

@@ -7,13 +7,13 @@
 #include <chrono>
 #include <nlohmann/json.hpp>
 
-#include "cli/common/bulk/losses.h"
 #include "cli/common/cluster/pace.h"
 #include "cli/common/cluster/print.h"
 #include "cli/common/cluster/transfers.h"
 #include "cli/common/cluster/wait.h"
 #include "cli/common/io/files.h"
 #include "cli/ring/estimate.h"
+#include "libdynamo/text/phrases.h"
 
 namespace dynamo::cli {
 namespace {
@@ -454,7 +454,7 @@ int RingCommit::transfers() {
     if (!admin) {
         return reporter.error(admin.error());
     }
-    const auto seen = survey(*admin);
+    const auto seen = admin->health();
     if (!seen) {
         return reporter.error(seen.error());
     }
@@ -472,7 +472,7 @@ int RingCommit::transfers() {
     }
     const int exit = rows.empty() ? exits::done : print(transfers_table(rows).text());
     if (const std::string progress = seen->progress_text(); seen->moving > 0) {
-        reporter.remark(seen->moving_text() + (progress.empty() ? "" : "; " + progress));
+        reporter.remark(moving_text(seen->moving) + (progress.empty() ? "" : "; " + progress));
     } else if (rows.empty()) {
         reporter.remark("nothing moves");
     }

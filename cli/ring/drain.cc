@@ -9,6 +9,8 @@
 #include <optional>
 #include <thread>
 
+#include "cli/common/cluster/pairs.h"
+
 namespace dynamo::cli {
 namespace {
 
@@ -67,7 +69,7 @@ std::string listed(const std::vector<std::string>& names) {
 
 /// Surveys the cluster and finds the members, all of which have to answer.
 std::expected<Group, Failure> look_for(Admin& admin, const std::vector<Operand>& names) {
-    auto seen = survey(admin);
+    auto seen = admin.health();
     if (!seen) {
         return std::unexpected(Failure{seen.error(), {}});
     }
@@ -243,7 +245,7 @@ std::string left_at(const ClusterHealth& survey, const MemberReport& member,
     for (const PeerView& peer : member.status->peers) {
         if (peer.hints > 0) {
             parts.push_back(fmt::format("{} hints for {}{}", peer.hints,
-                                        name_by_id(survey.ring, peer.id),
+                                        survey.ring.name_by_id(peer.id),
                                         peer.suspected ? " (it does not answer)" : ""));
             named += peer.hints;
         }

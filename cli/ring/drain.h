@@ -10,9 +10,9 @@
 #include <string>
 #include <vector>
 
-#include "cli/common/cluster/cluster_health.h"
 #include "cli/common/tool/options.h"
 #include "dynamo/admin.h"
+#include "dynamo/health.h"
 
 namespace dynamo::cli {
 

@@ -219,7 +219,7 @@ void find_stuck(const ClusterHealth& before, const Plan& plan, Estimate& costs) 
         for (const auto* ids : {&had, &will}) {
             for (const std::string& id : *ids) {
                 if (away.contains(id)) {
-                    names.insert(name_by_id(ring, id));
+                    names.insert(ring.name_by_id(id));
                 }
             }
         }
@@ -282,7 +282,7 @@ Estimate not_asked(const Plan& plan) {
 }
 
 Estimate estimate(Admin& admin, const Plan& plan, std::uint64_t rate) {
-    const auto seen = survey(admin);
+    const auto seen = admin.health();
     std::vector<Result<NodeStatus>> statuses;
     for (const Plan::Row& row : plan.rows) {
         // The survey has not asked joining nodes, or the new addresses of members.

@@ -12,9 +12,9 @@
 #include <string>
 #include <vector>
 
-#include "cli/common/cluster/cluster_health.h"
 #include "cli/ring/down_receivers.h"
 #include "dynamo/admin.h"
+#include "dynamo/health.h"
 
 namespace dynamo::cli {
 

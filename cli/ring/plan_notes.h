@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "cli/common/cluster/cluster_health.h"
+#include "dynamo/health.h"
 
 namespace dynamo::cli {
 

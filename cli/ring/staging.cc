@@ -8,10 +8,11 @@
 #include <nlohmann/json.hpp>
 #include <set>
 
-#include "cli/common/cluster/cluster_health.h"
+#include "cli/common/cluster/pairs.h"
 #include "cli/common/cluster/print.h"
 #include "cli/common/io/output.h"
 #include "cli/common/tool/only_seed.h"
+#include "dynamo/health.h"
 
 namespace dynamo::cli {
 namespace {
@@ -202,7 +203,7 @@ Admin::Leaving RingStaging::how_they_leave() const {
 std::optional<int> RingStaging::refused_loss(Admin& admin,
                                              const std::vector<NodeInfo>& nodes) const {
     const Reporter reporter = common_.reporter();
-    const auto seen = survey(admin);
+    const auto seen = admin.health();
     if (!seen) {
         return reporter.error(seen.error());
     }

@@ -7,8 +7,8 @@
 #include <map>
 #include <nlohmann/json.hpp>
 
-#include "cli/common/cluster/cluster_health.h"
 #include "cli/common/io/output.h"
+#include "libdynamo/text/phrases.h"
 
 namespace dynamo::cli {
 namespace {

@@ -150,7 +150,7 @@ std::string top_screen(const ClusterHealth& health, std::int64_t wall_ms,
                        const std::vector<TopRow>& rows, TerminalSize size) {
     std::string text =
         fmt::format("{}  ring v{}  {}  {}\n", printable(health.ring.cluster), health.newest_ring,
-                    time_text(wall_ms), health.healthy() ? health.verdict() : health.word());
+                    time_text(wall_ms), health.healthy() ? health.verdict() : health.state());
     // Beside the rows: this line, the titles, a remark or the effect, and the cursor.
     constexpr std::size_t other_lines = 4;
     const std::size_t room =
@@ -164,9 +164,9 @@ std::string top_screen(const ClusterHealth& health, std::int64_t wall_ms,
     if (const std::string progress = health.progress_text(); !progress.empty()) {
         text += wrapped(progress, size.columns);
     }
-    for (std::size_t at = 0; at < health.reasons.size(); ++at) {
-        text += wrapped("! " + health.reasons[at], size.columns) +
-                wrapped("  " + health.next[at], size.columns);
+    for (const ClusterHealth::Reason& reason : health.reasons) {
+        text +=
+            wrapped("! " + reason.what, size.columns) + wrapped("  " + reason.next, size.columns);
     }
     return fitted(text, size);
 }

@@ -10,8 +10,8 @@
 #include <string>
 #include <vector>
 
-#include "cli/common/cluster/cluster_health.h"
 #include "cli/common/io/terminal.h"
+#include "dynamo/health.h"
 
 namespace dynamo::cli {
 

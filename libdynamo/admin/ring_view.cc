@@ -261,6 +261,13 @@ unsigned RingView::partition_of(std::string_view key) const {
     return dynamo::partition_of(dynamo::position_of(key), static_cast<std::uint16_t>(partitions));
 }
 
+std::string RingView::name_by_id(const std::string& id) const {
+    for (const auto* known : {&nodes, &leaving})
+        for (const NodeInfo& node : *known)
+            if (node.id == id) return node.name;
+    return id.substr(0, 8);
+}
+
 unsigned RingView::sources(unsigned partition) const {
     if (partition >= owners.size()) return 0;
     const std::size_t quorum = std::min(read_quorum, write_quorum);

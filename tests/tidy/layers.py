@@ -36,6 +36,7 @@ LAYERS = {
                          "libdynamo/async", "libdynamo/bulk"],
     "libdynamo/admin": ["libdynamo/client"],
     "libdynamo/recipes": ["libdynamo/bulk", "libdynamo/async"],
+    "libdynamo/health": ["libdynamo/text", "libdynamo/os"],
     "libdynamo/c": ["libdynamo/include", "libdynamo/recipes"],
     "libdynamo/examples": [],
 

@@ -4,11 +4,6 @@
 
 namespace dynamo::cli {
 
-std::string lost_text(std::uint64_t partitions) {
-    return partitions == 1 ? "1 partition is lost"
-                           : std::to_string(partitions) + " partitions are lost";
-}
-
 Error lost_keys_error() {
     return {Code::lost,
             "keys may be missing, because data was lost on too many nodes; see dyn-repair lost"};

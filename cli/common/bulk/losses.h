@@ -3,8 +3,6 @@
 // Threads: any
 #pragma once
 
-#include <cstdint>
-#include <string>
 #include <vector>
 
 #include "cli/common/io/exit.h"
@@ -12,8 +10,6 @@
 
 namespace dynamo::cli {
 
-/// Returns "1 partition is lost" or "3 partitions are lost".
-[[nodiscard]] std::string lost_text(std::uint64_t partitions);
 /// Returns the error for a listing that has passed a lost partition.
 [[nodiscard]] Error lost_keys_error();
 /// Returns the error for a listing that -r has let pass with few owners.

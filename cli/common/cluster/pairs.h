@@ -18,6 +18,9 @@ struct Pair {
     std::vector<unsigned> partitions;
 };
 
+/// Finds the member with this name; with `former`, also a removed one that still holds data.
+[[nodiscard]] Result<NodeInfo> find_member(const RingView& ring, const std::string& name,
+                                           bool former = false);
 /// Finds the member with this name or client address.
 [[nodiscard]] Result<NodeInfo> member_named(const RingView& ring, const std::string& name);
 

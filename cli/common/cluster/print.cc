@@ -22,26 +22,22 @@ Table status_table(const ClusterHealth& survey, bool plain_numbers) {
                  {"HINTS", true},
                  {"SEEN"},
                  {"ADDRESS"}});
-    const auto add = [&](const MemberReport& member, const std::string& state) {
+    const auto add = [&](const MemberReport& member) {
         const bool known = member.status.has_value();
         const std::uint64_t bytes = known ? member.status->stored_bytes : 0;
         table.add({member.node.name, or_dash(member.node.zone), std::to_string(member.node.weight),
-                   state, fmt::format("{:.1f}%", member.share * 100),
+                   member.state, fmt::format("{:.1f}%", member.share * 100),
                    !known ? "-" : (plain_numbers ? std::to_string(bytes) : bytes_text(bytes)),
                    known ? std::to_string(member.status->hints_held) : "-", seen_text(member),
                    member.node.client_address});
     };
-    for (const MemberReport& member : survey.members) {
-        add(member, member.state(survey.newest_ring));
-    }
-    for (const MemberReport& former : survey.leaving) {
-        add(former, former.leaving_state());
-    }
+    std::ranges::for_each(survey.members, add);
+    std::ranges::for_each(survey.leaving, add);
     return table;
 }
 
 std::string data_text(const ClusterHealth& survey) {
-    const ClusterHealth::Data data = survey.data();
+    const ClusterHealth::Data& data = survey.data;
     return fmt::format("DATA {}, {} in all copies\n",
                        !data.keys         ? "keys not counted yet"
                        : data.is_estimate ? fmt::format("about {} keys", *data.keys)
@@ -49,9 +45,9 @@ std::string data_text(const ClusterHealth& survey) {
                        bytes_text(data.bytes));
 }
 
-nlohmann::ordered_json member_json(const MemberReport& member, std::uint64_t ring) {
+nlohmann::ordered_json member_json(const MemberReport& member) {
     nlohmann::ordered_json object = node_json(member.node);
-    object["state"] = member.state(ring);
+    object["state"] = member.state;
     object["partitions"] = member.partitions;
     object["share"] = member.share;
     object["silent_ms"] = member.status ? 0 : member.silent_ms;
@@ -211,15 +207,25 @@ std::string status_text(const ClusterHealth& survey) {
         out += "next: dyn-ring plan\n";
     }
     const bool colour = colour_wanted();
-    const std::string_view begin = !colour                       ? ""
-                                   : survey.healthy()            ? "\x1b[32m"
-                                   : survey.word() == "changing" ? "\x1b[33m"
-                                                                 : "\x1b[31m";
+    const std::string_view begin = !colour                        ? ""
+                                   : survey.healthy()             ? "\x1b[32m"
+                                   : survey.state() == "changing" ? "\x1b[33m"
+                                                                  : "\x1b[31m";
     return out + fmt::format("{}{}{}\n", begin, survey.verdict(), colour ? "\x1b[0m" : "");
 }
 
+void put_reasons(nlohmann::ordered_json& object, const ClusterHealth& survey) {
+    object["healthy"] = survey.healthy();
+    object["reasons"] = nlohmann::ordered_json::array();
+    object["next"] = nlohmann::ordered_json::array();
+    for (const ClusterHealth::Reason& reason : survey.reasons) {
+        object["reasons"].push_back(reason.what);
+        object["next"].push_back(reason.next);
+    }
+}
+
 void put_verdict(nlohmann::ordered_json& object, const ClusterHealth& survey) {
-    object["state"] = survey.word();
+    object["state"] = survey.state();
     object["verdict"] = survey.verdict();
     object["effect"] = survey.effect;
     object["outage"] = survey.is_outage;
@@ -245,27 +251,25 @@ nlohmann::ordered_json status_json(const ClusterHealth& survey) {
                                      {"copies", ring.copies},
                                      {"read_quorum", ring.read_quorum},
                                      {"write_quorum", ring.write_quorum},
-                                     {"last_write_wins", ring.last_write_wins},
-                                     {"healthy", survey.healthy()},
-                                     {"reasons", survey.reasons},
-                                     {"next", survey.next},
-                                     {"open_vote", nullptr}};
+                                     {"last_write_wins", ring.last_write_wins}};
+    put_reasons(object, survey);
+    object["open_vote"] = nullptr;
     if (survey.open_vote > 0) {
         object["open_vote"] = survey.open_vote;
     }
-    const ClusterHealth::Data data = survey.data();
+    const ClusterHealth::Data& data = survey.data;
     object["keys"] = data.keys ? nlohmann::ordered_json(*data.keys) : nlohmann::ordered_json();
     object["keys_estimated"] = data.is_estimate;
     object["bytes"] = data.bytes;
     auto nodes = nlohmann::ordered_json::array();
     for (const MemberReport& member : survey.members) {
-        nodes.push_back(member_json(member, survey.newest_ring));
+        nodes.push_back(member_json(member));
     }
     object["nodes"] = std::move(nodes);
     auto leaving = nlohmann::ordered_json::array();
     for (const MemberReport& former : survey.leaving) {
         nlohmann::ordered_json one = node_json(former.node);
-        one["state"] = former.leaving_state();
+        one["state"] = former.state;
         leaving.push_back(std::move(one));
     }
     object["leaving"] = std::move(leaving);

@@ -6,8 +6,8 @@
 #include <nlohmann/json_fwd.hpp>
 #include <string>
 
-#include "cli/common/cluster/cluster_health.h"
 #include "cli/common/tool/options.h"
+#include "dynamo/health.h"
 
 namespace dynamo::cli {
 
@@ -37,6 +37,8 @@ namespace dynamo::cli {
 /// Returns the output of status: a line for the ring, one row per node, the staged changes, and the
 /// verdict.
 [[nodiscard]] std::string status_text(const ClusterHealth& survey);
+/// Adds healthy, reasons and next.
+void put_reasons(nlohmann::ordered_json& object, const ClusterHealth& survey);
 /// Adds the verdict and its parts.
 void put_verdict(nlohmann::ordered_json& object, const ClusterHealth& survey);
 /// Returns only the rows, separated by TABs.

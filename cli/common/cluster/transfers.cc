@@ -68,7 +68,7 @@ std::string blocker_of_leave(const ClusterHealth& survey, const MemberReport& fo
 TransferRow row_of_leave(const ClusterHealth& survey, const MemberReport& former) {
     TransferRow row{.node = former.node.name, .gains = false, .work = former.work};
     row.blocker = blocker_of_leave(survey, former);
-    if (former.leaving_state() == "leaving") {
+    if (former.state == "leaving") {
         // It delivers the partitions that it still serves when the new owners have copied them.
         const auto served =
             std::ranges::count_if(survey.ring.moving, [&](const MovingPartition& moving) {

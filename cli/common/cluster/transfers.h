@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
-#include "cli/common/cluster/cluster_health.h"
 #include "cli/common/io/output.h"
+#include "dynamo/health.h"
 
 namespace dynamo::cli {
 
@@ -22,7 +22,7 @@ struct TransferRow {
     std::vector<std::string> partners;  ///< names of the nodes that it copies from
     std::string blocker;                ///< why some of it is blocked; empty if nothing is
     bool goes_on = false;               ///< whether any of it can continue
-    Work work;
+    NodeWork work;
     std::optional<BackgroundPace> pace;  ///< set if that was requested
 };
 

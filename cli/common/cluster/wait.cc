@@ -15,8 +15,8 @@ using Clock = std::chrono::steady_clock;
 /// Whether a transfer makes progress. A large partition can take longer than `patience`; its node
 /// then keeps sending offers without finishing a comparison. A node that is stuck starts comparison
 /// after comparison.
-bool gets_on(const TransferRow& row, const Work& before) {
-    const Work& now = row.work;
+bool gets_on(const TransferRow& row, const NodeWork& before) {
+    const NodeWork& now = row.work;
     return now.leaving < before.leaving || (!row.gains && now.hints < before.hints) ||
            (now.offers > before.offers && now.comparisons == before.comparisons);
 }
@@ -59,7 +59,7 @@ bool Headway::is_made_in(const ClusterHealth& survey) {
     least_ = made ? left : least_;
     ring_ = survey.ring.number;
     for (const TransferRow& row : transfers_of(survey)) {
-        if (!row.goes_on || row.work == Work{}) {
+        if (!row.goes_on || row.work == NodeWork{}) {
             continue;
         }
         const auto [last, is_first] = last_.try_emplace({row.node, row.gains}, row.work);
@@ -116,7 +116,7 @@ Result<std::uint64_t> wait_until_at_rest(Admin& admin, std::uint64_t ring,
     Progress progress("partition copies");
     for (;;) {
         const auto asked = Clock::now();
-        const auto seen = survey(admin);
+        const auto seen = admin.health();
         if (seen && is_at_rest(*seen, ring)) {
             progress.clear();
             return seen->ring.number;

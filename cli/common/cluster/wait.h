@@ -15,8 +15,8 @@
 #include <utility>
 #include <vector>
 
-#include "cli/common/cluster/cluster_health.h"
 #include "cli/common/cluster/transfers.h"
+#include "dynamo/health.h"
 
 namespace dynamo::cli {
 
@@ -29,8 +29,8 @@ class Headway {
 
   private:
     std::uint64_t ring_ = 0;
-    std::size_t least_ = 0;                              ///< fewest partitions left in this ring
-    std::map<std::pair<std::string, bool>, Work> last_;  ///< by TransferRow::node and gains
+    std::size_t least_ = 0;  ///< fewest partitions left in this ring
+    std::map<std::pair<std::string, bool>, NodeWork> last_;  ///< by TransferRow::node and gains
 };
 
 /// Whether all nodes that answer know this ring or the newest one, and no change or vote is open.

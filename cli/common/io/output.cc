@@ -5,7 +5,6 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <array>
 #include <cerrno>
 #include <chrono>
 #include <cstdlib>
@@ -126,30 +125,8 @@ Result<std::string> from_hex_text(std::string_view text) {
     return out;
 }
 
-std::string bytes_text(std::uint64_t bytes) {
-    constexpr std::array units = {"B", "KiB", "MiB", "GiB", "TiB", "PiB"};
-    auto amount = static_cast<double>(bytes);
-    std::size_t unit = 0;
-    while (amount >= 1024 && unit + 1 < units.size()) {
-        amount /= 1024;
-        ++unit;
-    }
-    return unit == 0 ? fmt::format("{} B", bytes) : fmt::format("{:.1f} {}", amount, units[unit]);
-}
-
 std::string count_text(std::uint64_t count, std::string_view noun) {
     return fmt::format("{} {}{}", count, noun, count == 1 ? "" : "s");
-}
-
-std::string age_text(std::int64_t milliseconds) {
-    const std::int64_t seconds = milliseconds / 1000;
-    if (seconds < 60) {
-        return fmt::format("{}s", seconds);
-    }
-    if (seconds < 3600) {
-        return fmt::format("{}m{:02}s", seconds / 60, seconds % 60);
-    }
-    return fmt::format("{}h{:02}m", seconds / 3600, seconds / 60 % 60);
 }
 
 std::string dumped(const nlohmann::ordered_json& json) {

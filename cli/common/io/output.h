@@ -16,6 +16,7 @@
 #include "dynamo/error.h"
 #include "libdynamo/os/clocks.h"
 #include "libdynamo/text/encodings.h"
+#include "libdynamo/text/phrases.h"
 #include "libdynamo/text/utf8.h"
 
 namespace dynamo::cli {
@@ -49,13 +50,8 @@ void silence_notes();
 
 [[nodiscard]] Result<std::string> from_hex_text(std::string_view text);
 
-/// Returns "12.3 KiB".
-[[nodiscard]] std::string bytes_text(std::uint64_t bytes);
 /// Returns "1 key" or "3 keys".
 [[nodiscard]] std::string count_text(std::uint64_t count, std::string_view noun);
-
-/// Returns an age, such as "3s" or "2m10s".
-[[nodiscard]] std::string age_text(std::int64_t milliseconds);
 
 // ---------------------------------------------------------------------------------------- JSON
 

@@ -21,7 +21,7 @@ namespace dynamo::cli {
 [[nodiscard]] std::string html_command(std::string_view command);
 
 /// Returns the next step of a problem, with its commands marked and one line per alternative. See
-/// ClusterHealth::next for how they are found.
+/// ClusterHealth::Reason::next for how they are found.
 [[nodiscard]] std::string html_step(std::string_view next);
 
 /// A table in a frame that scrolls if the window is too narrow. The first cell of a row names it,

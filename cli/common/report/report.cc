@@ -21,10 +21,11 @@ std::string clock_text(std::int64_t wall_ms) {
 
 std::string verdict_text(const ClusterHealth& health) {
     return health.healthy() ? health.verdict()
-           : health.word() == "changing"
+           : health.state() == "changing"
                ? "changing, as planned"
                : "degraded: " + count_text(static_cast<std::size_t>(std::ranges::count(
-                                               health.causes, ClusterHealth::Cause::fault)),
+                                               health.reasons, ClusterHealth::Cause::fault,
+                                               &ClusterHealth::Reason::cause)),
                                            "problem");
 }
 
@@ -86,15 +87,15 @@ std::string problems(const ClusterHealth& health) {
                            html_text(verdict_text(health)));
     }
     std::string out = fmt::format("<section class=\"verdict {}\">\n<h2>{}</h2>\n",
-                                  health.word() == "changing" ? "planned" : "bad",
+                                  health.state() == "changing" ? "planned" : "bad",
                                   html_text(verdict_text(health)));
     for (const std::string& text : {health.effect, health.progress_text()}) {
         out += text.empty() ? "" : "<p>" + html_text(text) + "</p>\n";
     }
     out += "<ol>\n";
-    for (std::size_t at = 0; at < health.reasons.size(); ++at) {
-        out += fmt::format("<li><strong>{}</strong><br>\nnext: {}</li>\n",
-                           html_text(health.reasons[at]), html_step(health.next[at]));
+    for (const ClusterHealth::Reason& reason : health.reasons) {
+        out += fmt::format("<li><strong>{}</strong><br>\nnext: {}</li>\n", html_text(reason.what),
+                           html_step(reason.next));
     }
     return out + "</ol>\n" + seeds_text(health) + "</section>\n";
 }
@@ -128,14 +129,14 @@ std::string swatch_of(const std::string& look) {
         look);
 }
 
-std::vector<std::string> node_row(const MemberReport& member, const std::string& state,
-                                  const std::string& swatch, const std::string& since) {
+std::vector<std::string> node_row(const MemberReport& member, const std::string& swatch,
+                                  const std::string& since) {
     const auto bytes = [&](std::uint64_t NodeStatus::* count) {
         return member.status ? bytes_text((*member.status).*count) : "-";
     };
     const NodeInfo& node = member.node;
     return {swatch + html_text(node.name),
-            fmt::format("<span class=\"state {0}\">{0}</span>", state),
+            fmt::format("<span class=\"state {0}\">{0}</span>", member.state),
             fmt::format("{:.1f}%", member.share * 100),
             bytes(&NodeStatus::stored_bytes),
             bytes(&NodeStatus::free_bytes),
@@ -166,11 +167,11 @@ std::string nodes(const ClusterHealth& health) {
     for (std::size_t at = 0; at < health.members.size(); ++at) {
         const MemberReport& member = health.members[at];
         table.rows.push_back(
-            node_row(member, member.state(health.newest_ring), swatch_of(fmt::format("n{}", at)),
+            node_row(member, swatch_of(fmt::format("n{}", at)),
                      html_text(since_text(member_since(health.ring, member.node.id)))));
     }
     for (const MemberReport& former : health.leaving) {
-        table.rows.push_back(node_row(former, former.leaving_state(), "", "-"));
+        table.rows.push_back(node_row(former, "", "-"));
     }
     return section(table);
 }

@@ -11,8 +11,8 @@
 #include <string>
 #include <vector>
 
-#include "cli/common/cluster/cluster_health.h"
 #include "cli/common/cluster/transfers.h"
+#include "dynamo/health.h"
 
 namespace dynamo::cli {
 

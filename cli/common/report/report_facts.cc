@@ -34,7 +34,7 @@ std::optional<KeyCount> count_keys(Admin& admin, const RingView& ring) {
 }  // namespace
 
 Result<Report> ask_report(Admin& admin) {
-    auto health = survey(admin);
+    auto health = admin.health();
     if (!health) {
         return std::unexpected(health.error());
     }

@@ -12,7 +12,6 @@
 #include <tuple>
 #include <vector>
 
-#include "cli/common/cluster/availability.h"
 #include "cli/common/io/output.h"
 #include "libdynamo/text/words.h"
 
@@ -80,7 +79,7 @@ struct Spoke {
 std::vector<Spoke> spokes_of(const ClusterHealth& health) {
     const RingView& ring = health.ring;
     const Groups groups = groups_of(ring);
-    const auto available = availability_of(health);
+    const auto available = health.availability();
     std::vector<Spoke> spokes;
     for (unsigned partition = 0; partition < ring.owners.size(); ++partition) {
         const auto moving =

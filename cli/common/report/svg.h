@@ -12,7 +12,7 @@
 #include <utility>
 #include <vector>
 
-#include "cli/common/cluster/cluster_health.h"
+#include "dynamo/health.h"
 
 namespace dynamo::cli {
 

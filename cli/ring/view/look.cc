@@ -8,7 +8,6 @@
 #include <cstdlib>
 #include <nlohmann/json.hpp>
 
-#include "cli/common/cluster/cluster_health.h"
 #include "cli/common/cluster/print.h"
 #include "cli/common/io/files.h"
 #include "cli/common/io/output.h"
@@ -19,6 +18,7 @@
 #include "cli/ring/view/difference.h"
 #include "cli/ring/view/round_trip.h"
 #include "cli/ring/view/show.h"
+#include "dynamo/health.h"
 
 namespace dynamo::cli {
 namespace {
@@ -108,7 +108,7 @@ int RingLook::show() {
     }
     if (svg_) {
         auto prompt = common_.open_prompt_admin();
-        const auto seen = prompt ? survey(*prompt) : std::unexpected(prompt.error());
+        const auto seen = prompt ? prompt->health() : std::unexpected(prompt.error());
         const auto written =
             seen ? write_file(*svg_, ring_svg(*seen)) : std::unexpected(seen.error());
         return written ? exits::done : common_.reporter().error(written.error());
@@ -145,7 +145,7 @@ int RingLook::members() {
     if (!admin) {
         return reporter.error(admin.error());
     }
-    const auto seen = survey(*admin);
+    const auto seen = admin->health();
     if (!seen) {
         return reporter.error(seen.error());
     }
@@ -162,12 +162,11 @@ int RingLook::members() {
     for (const MemberReport& member : seen->members) {
         const NodeInfo& node = member.node;
         const Since since = member_since(seen->ring, node.id);
-        const std::string state = member.state(seen->newest_ring);
         table.add({printable(node.name), node.id, node.zone.empty() ? "-" : printable(node.zone),
-                   std::to_string(node.weight), node.client_address, node.peer_address, state,
-                   since_text(since)});
+                   std::to_string(node.weight), node.client_address, node.peer_address,
+                   member.state, since_text(since)});
         nlohmann::ordered_json one = node_json(node);
-        one["state"] = state;
+        one["state"] = member.state;
         one["since_ring"] = since.ring;
         one["since_exact"] = since.exact;
         list.push_back(std::move(one));

@@ -100,6 +100,8 @@ struct RingView {
     std::vector<PrefixRule> rules;   ///< sorted by prefix
 
     [[nodiscard]] Quorums quorums() const { return {copies, read_quorum, write_quorum}; }
+    /// Returns the name of a node, or 8 digits of its id if the ring no longer has it.
+    [[nodiscard]] std::string name_by_id(const std::string& id) const;
     /// The partition of a key, and the indexes of the nodes that are its fallbacks.
     [[nodiscard]] unsigned partition_of(std::string_view key) const;
     [[nodiscard]] std::vector<unsigned> fallbacks(unsigned partition) const;
@@ -247,6 +249,8 @@ struct WhatIf {
 /// refused where a commit would be refused.
 [[nodiscard]] Result<Plan> simulate(std::string_view saved_ring, const WhatIf& change);
 
+struct ClusterHealth;  // in dynamo/health.h
+
 class Admin {
   public:
     [[nodiscard]] static Result<Admin> open(ClientOptions options);
@@ -255,6 +259,10 @@ class Admin {
     ~Admin();
 
     [[nodiscard]] const ClientOptions& options() const;
+
+    /// Asks all nodes, and judges the cluster. Fails only if no node returns the ring. Silent nodes
+    /// delay it by a few timeouts, however many they are.
+    [[nodiscard]] Result<ClusterHealth> health();
 
     /// Asks the first seed that answers, or exactly `address`.
     [[nodiscard]] Result<Hello> hello();

@@ -51,7 +51,7 @@ TEST(report, marks_the_commands_in_every_next_step) {
     reports[2] = fail(Code::unreachable, "refused");
     reports[0]->peers[1].suspected = reports[1]->peers[1].suspected = true;
     const ClusterHealth silent = assess_health(three_nodes(), reports);
-    EXPECT_EQ(commands_of(silent.next.at(0)),
+    EXPECT_EQ(commands_of(silent.reasons.at(0).next),
               "dyn-ring replace n3 127.0.0.1:7103 --lost\ndyn-ring commit\n"
               "dyn-ring remove n3 --lost\ndyn-ring commit\n");
 
@@ -59,8 +59,8 @@ TEST(report, marks_the_commands_in_every_next_step) {
     reports[0]->drained = true;
     reports[0]->peers[0].suspected = true;
     const ClusterHealth drained = assess_health(three_nodes(), reports);
-    EXPECT_EQ(commands_of(drained.next.at(0)), "dyn-ring undrain n1\n");
-    EXPECT_EQ(commands_of(drained.next.at(1)), "dyn-ring rtt\n");
+    EXPECT_EQ(commands_of(drained.reasons.at(0).next), "dyn-ring undrain n1\n");
+    EXPECT_EQ(commands_of(drained.reasons.at(1).next), "dyn-ring rtt\n");
 
     EXPECT_EQ(commands_of("look at my-dyn-1, the dyn-ring, or none"), "dyn-ring\n");
     EXPECT_EQ(shown(html_step("a & b; c")), "a &amp; b;\nc");

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "cli/common/cluster/cluster_health.h"
+#include "libdynamo/health/assess.h"
 
 namespace dynamo::cli {
 

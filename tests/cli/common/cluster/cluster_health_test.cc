@@ -1,5 +1,3 @@
-#include "cli/common/cluster/cluster_health.h"
-
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -19,6 +17,19 @@ using testing::ElementsAre;
 using testing::HasSubstr;
 using testing::IsEmpty;
 
+std::vector<std::string> texts_of(const ClusterHealth& survey,
+                                  std::string ClusterHealth::Reason::* text) {
+    std::vector<std::string> texts;
+    for (const auto& reason : survey.reasons) texts.push_back(reason.*text);
+    return texts;
+}
+auto reasons_of(const ClusterHealth& survey) {
+    return texts_of(survey, &ClusterHealth::Reason::what);
+}
+auto next_steps_of(const ClusterHealth& survey) {
+    return texts_of(survey, &ClusterHealth::Reason::next);
+}
+
 TEST(survey, finds_nothing_wrong_with_a_healthy_ring) {
     const ClusterHealth survey = assess_health(three_nodes(), all_well());
     EXPECT_TRUE(survey.healthy());
@@ -34,10 +45,10 @@ TEST(survey, names_a_node_that_does_not_answer_and_when_it_was_last_heard) {
     reports[0]->hints_held = 5;
     reports[1]->peers[1] = {node("n3").id, true, 4000, 0};
     const ClusterHealth survey = assess_health(three_nodes(), reports);
-    EXPECT_THAT(survey.reasons,
+    EXPECT_THAT(reasons_of(survey),
                 ElementsAre("n3 at 127.0.0.1:7103 does not answer", "n1 holds 5 hints for n3"));
     EXPECT_EQ(survey.members[2].silent_ms, 4000);
-    EXPECT_EQ(survey.members[2].state(2), "down");
+    EXPECT_EQ(survey.members[2].state, "down");
     EXPECT_THAT(status_text(survey), HasSubstr("4s ago"));
 }
 
@@ -57,7 +68,7 @@ TEST(survey, names_a_lost_majority_and_begins_with_what_fails) {
               "keys fail in 4 of 4 partitions; zone h1 is down (2 nodes); no majority: 2 of 3 "
               "members are down, so the ring cannot change");
     EXPECT_THAT(
-        survey.next,
+        next_steps_of(survey),
         ElementsAre("start n1, n3", HasSubstr("dyn-ring remove n1 n3 --lost --without-majority,")));
 }
 
@@ -65,7 +76,7 @@ TEST(survey, names_a_refused_key_pair_instead_of_the_network) {
     auto reports = all_well();
     reports[0]->peers[1].suspected = reports[1]->peers[1].suspected = true;
     for (PeerView& peer : reports[2]->peers) peer.suspected = peer.refuses_key = true;
-    EXPECT_THAT(assess_health(three_nodes(), reports).reasons,
+    EXPECT_THAT(reasons_of(assess_health(three_nodes(), reports)),
                 ElementsAre("a key pair is refused between n3 and n1, n2"));
 }
 
@@ -76,7 +87,7 @@ TEST(survey, takes_other_access_files_for_a_fault_and_other_releases_for_a_note)
               "healthy: 3 of 3 nodes up; releases differ: before 0.8 on n3 and 0.8.0 on n1, n2");
     reports[0]->access = reports[1]->access = "revoked";
     reports[2]->access = "granted";
-    EXPECT_THAT(assess_health(three_nodes(), reports).reasons,
+    EXPECT_THAT(reasons_of(assess_health(three_nodes(), reports)),
                 ElementsAre(HasSubstr("access files differ between n1, n2 and n3")));
 }
 
@@ -95,7 +106,8 @@ TEST(survey, lists_names_as_people_count) {
 TEST(survey, names_nodes_that_do_not_hear_each_other) {
     auto reports = all_well();
     reports[0]->peers[0].suspected = true;
-    EXPECT_THAT(assess_health(three_nodes(), reports).reasons, ElementsAre("n1 does not hear n2"));
+    EXPECT_THAT(reasons_of(assess_health(three_nodes(), reports)),
+                ElementsAre("n1 does not hear n2"));
 }
 
 TEST(survey, names_a_node_with_an_older_ring_or_a_full_disk) {
@@ -103,10 +115,10 @@ TEST(survey, names_a_node_with_an_older_ring_or_a_full_disk) {
     reports[1]->ring = 1;
     reports[2]->writes_refused = true;
     const ClusterHealth survey = assess_health(three_nodes(), reports);
-    EXPECT_THAT(survey.reasons,
+    EXPECT_THAT(reasons_of(survey),
                 ElementsAre("n2 knows ring 1, not 2", "n3 refuses writes: its disk is full"));
-    EXPECT_EQ(survey.members[1].state(2), "behind");
-    EXPECT_EQ(survey.members[2].state(2), "full");
+    EXPECT_EQ(survey.members[1].state, "behind");
+    EXPECT_EQ(survey.members[2].state, "full");
 }
 
 TEST(survey, knows_a_stranger_at_the_address_of_a_member) {
@@ -115,20 +127,20 @@ TEST(survey, knows_a_stranger_at_the_address_of_a_member) {
     reports[1]->ring = 0;
     reports[0]->peers[0].suspected = true;
     const ClusterHealth survey = assess_health(three_nodes(), reports);
-    EXPECT_THAT(survey.reasons, ElementsAre("another daemon answers at 127.0.0.1:7102, the "
-                                            "address of n2"));
-    EXPECT_EQ(survey.members[1].state(2), "stranger");
+    EXPECT_THAT(reasons_of(survey), ElementsAre("another daemon answers at 127.0.0.1:7102, the "
+                                                "address of n2"));
+    EXPECT_EQ(survey.members[1].state, "stranger");
 }
 
 TEST(survey, names_a_node_that_rebuilds_what_it_lost) {
-    EXPECT_THAT(assess_health(three_nodes(), all_well(), {{}, {.rebuilding = 7}}).reasons,
+    EXPECT_THAT(reasons_of(assess_health(three_nodes(), all_well(), {{}, {.rebuilding = 7}})),
                 ElementsAre("n2 rebuilds 7 partitions"));
 }
 
 TEST(survey, counts_hints_for_nodes_that_the_ring_has_lost) {
     auto reports = all_well();
     reports[0]->hints_held = 7;
-    EXPECT_THAT(assess_health(three_nodes(), reports).reasons,
+    EXPECT_THAT(reasons_of(assess_health(three_nodes(), reports)),
                 ElementsAre("n1 holds 7 hints for others"));
 }
 
@@ -137,7 +149,7 @@ TEST(survey, tells_of_a_vote_that_is_open_until_the_ring_is_known) {
     EXPECT_TRUE(status_json(assess_health(three_nodes(), reports))["open_vote"].is_null());
     reports[1]->vote_open = true;
     const ClusterHealth open = assess_health(three_nodes(), reports);
-    EXPECT_THAT(open.reasons, ElementsAre("the vote on ring 3 is open"));
+    EXPECT_THAT(reasons_of(open), ElementsAre("the vote on ring 3 is open"));
     EXPECT_EQ(status_json(open)["open_vote"], 3);
     EXPECT_THAT(
         status_text(open),
@@ -152,9 +164,9 @@ TEST(survey, names_the_way_out_for_a_node_that_was_removed_and_is_silent) {
     ring.leaving = {node("n4")};
     auto reports = all_well();
     reports.push_back(fail(Code::unreachable, "nobody there"));
-    EXPECT_THAT(assess_health(ring, reports).reasons,
+    EXPECT_THAT(reasons_of(assess_health(ring, reports)),
                 ElementsAre("n4 was removed without handing over, and does not answer"));
-    EXPECT_THAT(assess_health(ring, reports).next,
+    EXPECT_THAT(next_steps_of(assess_health(ring, reports)),
                 ElementsAre(HasSubstr("dyn-ring remove n4 --lost")));
 }
 
@@ -163,19 +175,19 @@ TEST(survey, shows_what_several_nodes_report_once_with_its_next_step) {
     const NodeWarning moved{"n3 is at 10.0.0.9:7100", "dyn-ring set n3"};
     reports[0]->warnings = reports[1]->warnings = {moved};
     const ClusterHealth survey = assess_health(three_nodes(), reports);
-    EXPECT_THAT(survey.reasons, ElementsAre(moved.what));
-    EXPECT_THAT(survey.next, ElementsAre(moved.next));
+    EXPECT_THAT(reasons_of(survey), ElementsAre(moved.what));
+    EXPECT_THAT(next_steps_of(survey), ElementsAre(moved.next));
 }
 
 TEST(survey, finds_two_nodes_too_few_for_three_copies_but_not_one) {
     RingView ring = three_nodes();
     ring.nodes.resize(2);
     ring.owners = {{0, 1}};
-    EXPECT_THAT(assess_health(ring, {status_of("n1"), status_of("n2")}).reasons,
+    EXPECT_THAT(reasons_of(assess_health(ring, {status_of("n1"), status_of("n2")})),
                 ElementsAre("2 nodes cannot hold 3 copies of a key"));
     ring.nodes.resize(1);
     ring.owners = {{0}};
-    EXPECT_THAT(assess_health(ring, {status_of("n1")}).reasons, IsEmpty());
+    EXPECT_THAT(reasons_of(assess_health(ring, {status_of("n1")})), IsEmpty());
 }
 
 TEST(survey, does_not_take_staged_changes_for_a_fault) {
@@ -200,10 +212,10 @@ TEST(status, is_one_screen) {
 
 TEST(status, has_the_number_of_keys_that_the_nodes_have_counted) {
     ClusterHealth survey = assess_health(three_nodes(), all_well());
-    survey.members[0].counted = {2, 100};
+    estimate_keys(survey, {2, 100});
     EXPECT_THAT(status_text(survey), HasSubstr("DATA about 200 keys, 6.0 KiB"));
     EXPECT_TRUE(status_json(survey)["keys_estimated"]);
-    for (MemberReport& member : survey.members) member.counted = {4, 203};
+    estimate_keys(survey, {3 * 4, 3 * 203});
     EXPECT_THAT(status_text(survey), HasSubstr("DATA 203 keys, 6.0 KiB"));
     EXPECT_EQ(status_json(survey)["keys"], 203);
     EXPECT_EQ(status_json(survey)["bytes"], 3 * 2048);
@@ -232,8 +244,8 @@ TEST(absence, is_felt_when_too_few_copies_are_left) {
     auto reports = all_well();
     reports[2]->drained = true;
     const ClusterHealth drained = assess_health(three_nodes(), reports);
-    EXPECT_THAT(drained.reasons, ElementsAre("n3 is drained"));
-    EXPECT_EQ(drained.members[2].state(2), "drained");
+    EXPECT_THAT(reasons_of(drained), ElementsAre("n3 is drained"));
+    EXPECT_EQ(drained.members[2].state, "drained");
     EXPECT_EQ(absence_of(drained, {1}).felt,
               "without n2, 4 partitions have too few reachable copies for R=2 W=2: n3 is "
               "drained as well");
@@ -287,7 +299,7 @@ TEST(transfers, have_a_row_for_each_node_that_has_something_left) {
     EXPECT_FALSE(rows[1].gains);
     EXPECT_EQ(rows[1].left, 5u);
     EXPECT_THAT(blockers_of(rows), IsEmpty());
-    EXPECT_THAT(survey.reasons,
+    EXPECT_THAT(reasons_of(survey),
                 ElementsAre("2 partitions are moving", "n4 has left and hands over what it holds"));
     EXPECT_THAT(status_text(survey), HasSubstr("n4    z1       100  leaving   0.0%"));
 }
@@ -336,7 +348,7 @@ TEST(transfers, tell_a_pace_that_was_set_by_hand) {
 }
 
 /// n3 takes over and n4 hands over, and each counts what it does.
-ClusterHealth moving_survey(const Work& taker, const Work& leaver,
+ClusterHealth moving_survey(const NodeWork& taker, const NodeWork& leaver,
                             const RingView& ring = moving_ring()) {
     auto reports = all_well();
     reports.push_back(status_of("n4"));
@@ -399,7 +411,7 @@ TEST(waiting, goes_on_until_every_member_has_heard_that_the_data_has_moved) {
     EXPECT_FALSE(is_at_rest(seen(), 2));
     EXPECT_THAT(obstacles_of(seen(), {}, 2),
                 ElementsAre("n3 has not heard that all data has moved"));
-    EXPECT_EQ(seen().word(), "changing");
+    EXPECT_EQ(seen().state(), "changing");
     EXPECT_EQ(status_json(seen())["moving"], 2);
     EXPECT_THAT(absence_of(seen(), {0}).felt, HasSubstr("may need n1"));
     reports[2] = fail(Code::unreachable, "nobody there");
@@ -468,7 +480,7 @@ TEST(progress, has_the_time_left_at_the_pace_so_far_unless_a_node_is_paused) {
     const auto made = assess_health(ring, reports, {}, lists).progress(7000);
     ASSERT_TRUE(made);
     EXPECT_EQ(std::tuple(made->done, made->total, made->left_ms), std::tuple(3U, 4U, 2000));
-    EXPECT_EQ(assess_health(ring, reports, {{.held_at = 1024}}, lists).progress_text(),
+    EXPECT_EQ(assess_health(ring, reports, {{.fixed_rate = 1024}}, lists).progress_text(),
               "3 of 4 copies have moved (75%)");
 }
 

@@ -3,9 +3,9 @@
 #include <map>
 #include <tuple>
 
-#include "cli/common/cluster/cluster_health.h"
+#include "libdynamo/health/assess.h"
 
-namespace dynamo::cli {
+namespace dynamo {
 namespace {
 
 std::uint64_t number_in(const Admin::Stats& stats, const std::string& name) {
@@ -13,14 +13,14 @@ std::uint64_t number_in(const Admin::Stats& stats, const std::string& name) {
     return found == stats.end() ? 0 : static_cast<std::uint64_t>(found->second);
 }
 
-Work work_of(const Admin::Stats& stats) {
+NodeWork work_of(const Admin::Stats& stats) {
     return {
         .rebuilding = static_cast<unsigned>(number_in(stats, "partitions.rebuilding")),
         .leaving = static_cast<unsigned>(number_in(stats, "partitions.leaving")),
         .offers = number_in(stats, "exchange.offers") + number_in(stats, "exchange.tree_offers"),
         .comparisons = number_in(stats, "exchange.passes") + number_in(stats, "exchange.abandoned"),
         .hints = number_in(stats, "hints.held"),
-        .held_at = number_in(stats, "background.fixed"),
+        .fixed_rate = number_in(stats, "background.fixed"),
         .lost = static_cast<unsigned>(number_in(stats, "partitions.lost")),
         .moving = static_cast<unsigned>(number_in(stats, "partitions.moving"))};
 }
@@ -83,7 +83,8 @@ void look_elsewhere(Admin& admin, Places& places, std::vector<Result<NodeStatus>
 
 /// If a member of this ring has heard of fewer moves that have ended, takes its view instead.
 void take_slowest_view(Admin& admin, RingWithLists& view, const Places& places,
-                       const std::vector<Result<NodeStatus>>& reports, std::vector<Work>& work) {
+                       const std::vector<Result<NodeStatus>>& reports,
+                       std::vector<NodeWork>& work) {
     for (std::size_t at = 0; at < view.ring.nodes.size(); ++at) {
         if (work[at].moving <= view.ring.moving.size() || reports[at]->ring != view.ring.number)
             continue;
@@ -111,20 +112,22 @@ ClusterHealth survey_of(Admin& admin, RingWithLists view) {
     for (std::size_t at = 0; at < reports.size(); ++at)
         if (reports[at]) there.push_back(places.addresses[at]);
     const auto stats = admin.all_stats_at(there);
-    std::vector<Work> work;
-    std::vector<Counted> counted;
+    std::vector<NodeWork> work;
+    CountedRecords counted;
     auto next = stats.begin();
     for (const auto& report : reports) {
         // Of one that does not answer any more nothing is known.
         const Admin::Stats known = report ? (next++)->value_or(Admin::Stats()) : Admin::Stats();
         work.push_back(work_of(known));
-        counted.push_back({number_in(known, "trees.complete"), number_in(known, "trees.records")});
+        if (work.size() > view.ring.nodes.size()) continue;
+        counted.partitions += number_in(known, "trees.complete");
+        counted.records += number_in(known, "trees.records");
     }
     take_slowest_view(admin, view, places, reports, work);
     auto health = assess_health(std::move(view.ring), std::move(reports), work,
                                 std::move(view.lists), places.only_seed);
+    estimate_keys(health, counted);
     for (std::size_t at = 0; at < health.members.size(); ++at) {
-        health.members[at].counted = counted[at];
         if (health.lost > 0 && work[at].lost == health.lost && health.lost_partitions.empty())
             if (const auto losses = admin.losses_at(places.addresses[at]))
                 for (const PartitionLoss& loss : losses->partitions)
@@ -135,17 +138,17 @@ ClusterHealth survey_of(Admin& admin, RingWithLists view) {
 
 }  // namespace
 
-Result<ClusterHealth> survey(Admin& admin) {
-    auto view = admin.ring_with_lists();
+Result<ClusterHealth> Admin::health() {
+    auto view = ring_with_lists();
     if (!view) return std::unexpected(view.error());
-    ClusterHealth health = survey_of(admin, std::move(*view));
+    ClusterHealth found = survey_of(*this, std::move(*view));
     // The seed may be the last to hear of a change.
-    for (const MemberReport& member : health.members)
-        if (member.answers() && member.status->ring > health.ring.number &&
-            member.status->ring == health.newest_ring)
-            if (auto newer = admin.ring_with_lists(member.node.client_address))
-                return survey_of(admin, std::move(*newer));
-    return health;
+    for (const MemberReport& member : found.members)
+        if (member.answers() && member.status->ring > found.ring.number &&
+            member.status->ring == found.newest_ring)
+            if (auto newer = ring_with_lists(member.node.client_address))
+                return survey_of(*this, std::move(*newer));
+    return found;
 }
 
-}  // namespace dynamo::cli
+}  // namespace dynamo

@@ -1,18 +1,15 @@
-#include "cli/common/cluster/reasons.h"
-
-#include <fmt/format.h>
-
+// Names what is wrong with a cluster, and what to do about it.
 #include <algorithm>
 #include <functional>
 #include <map>
 #include <set>
 #include <utility>
 
-#include "cli/common/bulk/losses.h"
-#include "cli/common/cluster/availability.h"
-#include "cli/common/io/output.h"
+#include "libdynamo/health/assess.h"
+#include "libdynamo/text/phrases.h"
+#include "libdynamo/text/utf8.h"
 
-namespace dynamo::cli {
+namespace dynamo {
 namespace {
 
 using Cause = ClusterHealth::Cause;
@@ -22,6 +19,11 @@ using Members = std::vector<const MemberReport*>;
 constexpr std::uint64_t slow_by_hand = 1u << 20;
 /// From this many nodes on, one reason stands for all of them.
 constexpr std::size_t many_nodes = 3;
+
+void add_reason(ClusterHealth& survey, std::string what, std::string next,
+                Cause cause = Cause::fault) {
+    survey.reasons.push_back({std::move(what), std::move(next), cause});
+}
 
 Members members_that(const ClusterHealth& survey,
                      const std::function<bool(const MemberReport&)>& is_such) {
@@ -62,23 +64,22 @@ std::string silent_on_host_of(const ClusterHealth& survey, const MemberReport& m
 std::string step_for_silent(const ClusterHealth& survey, const Members& silent) {
     const MemberReport& first = *silent.front();
     if (std::ranges::all_of(silent, &MemberReport::lives)) {
-        return fmt::format("{} hears {}: check the way from this machine to {}", first.heard_by,
-                           silent.size() == 1 ? "it" : "them", first.node.client_address);
+        return concat(first.heard_by, " hears ", silent.size() == 1 ? "it" : "them",
+                      ": check the way from this machine to ", first.node.client_address);
     }
     if (!survey.has_majority()) {
         return silent.size() == 1 ? "start it" : "start " + names_text(names_of(silent));
     }
     if (silent.size() > 1) {
-        return fmt::format(
-            "start them; if they are gone for good, dyn-ring remove {} --lost, then dyn-ring "
-            "commit",
-            fmt::join(names_of(silent), " "));
+        return concat("start them; if they are gone for good, dyn-ring remove ",
+                      join_texts(names_of(silent), " "), " --lost, then dyn-ring commit");
     }
-    return fmt::format(
+    return concat(
         "start it; if its data is gone for good, start it with an empty data directory, then "
-        "dyn-ring replace {0} {1} --lost, then dyn-ring commit; "
-        "if the host is gone too, dyn-ring remove {2} --lost, then dyn-ring commit",
-        first.node.name, first.node.client_address, silent_on_host_of(survey, first));
+        "dyn-ring replace ",
+        first.node.name, " ", first.node.client_address,
+        " --lost, then dyn-ring commit; if the host is gone too, dyn-ring remove ",
+        silent_on_host_of(survey, first), " --lost, then dyn-ring commit");
 }
 
 void add_silent(ClusterHealth& survey) {
@@ -93,20 +94,22 @@ void add_silent(ClusterHealth& survey) {
         const bool is_down = std::ranges::none_of(
             nodes, [](const MemberReport* node) { return node->status.has_value(); });
         if (is_down && !zone.first.empty() && nodes.size() > 1) {
-            survey.add_reason(
-                fmt::format("zone {} is down ({} nodes)", printable(zone.first), nodes.size()),
+            add_reason(
+                survey,
+                concat("zone ", printable(zone.first), " is down (", nodes.size(), " nodes)"),
                 step_for_silent(survey, nodes));
             std::erase_if(others,
                           [&](const MemberReport* node) { return node->node.zone == zone.first; });
         }
     }
     if (others.size() >= many_nodes) {
-        return survey.add_reason(names_text(names_of(others)) + " do not answer",
-                                 step_for_silent(survey, others));
+        return add_reason(survey, names_text(names_of(others)) + " do not answer",
+                          step_for_silent(survey, others));
     }
     for (const MemberReport* const member : others) {
-        survey.add_reason(
-            fmt::format("{} at {} does not answer", member->node.name, member->node.client_address),
+        add_reason(
+            survey,
+            concat(member->node.name, " at ", member->node.client_address, " does not answer"),
             step_for_silent(survey, {member}));
     }
 }
@@ -114,45 +117,45 @@ void add_silent(ClusterHealth& survey) {
 /// From outside the cluster's network, silence says nothing about a member.
 void add_unreached(ClusterHealth& survey) {
     const std::string seed = names_text(names_of(members_that(survey, &MemberReport::answers)));
-    const std::string reached = fmt::format("only {} can be reached from here, through the seed {}",
-                                            seed, survey.only_seed);
-    const std::string next = fmt::format("run this command where {} can be reached",
-                                         survey.members.front().node.client_address);
+    const std::string reached =
+        concat("only ", seed, " can be reached from here, through the seed ", survey.only_seed);
+    const std::string next = concat("run this command where ",
+                                    survey.members.front().node.client_address, " can be reached");
     const Names heard = names_of(members_that(
         survey, [](const MemberReport& member) { return member.lives() && !member.answers(); }));
     const Names unheard = names_of(members_that(survey, std::not_fn(&MemberReport::lives)));
     if (heard.empty()) {
         survey.notes.push_back(reached + " and not at its address in the ring");
     } else {
-        survey.add_reason(
-            fmt::format("{}; it hears {}, whose health is unknown", reached, names_text(heard)),
-            next);
+        add_reason(survey,
+                   concat(reached, "; it hears ", names_text(heard), ", whose health is unknown"),
+                   next);
     }
     if (!unheard.empty()) {
-        survey.add_reason(fmt::format("{} does not hear {}", seed, names_text(unheard)), next);
+        add_reason(survey, concat(seed, " does not hear ", names_text(unheard)), next);
     }
 }
 
 /// What answers at a member's address is another node.
 void add_stranger(ClusterHealth& survey, const MemberReport& member) {
-    survey.add_reason(
-        fmt::format("another daemon answers at {}, the address of {}", member.node.client_address,
-                    member.node.name),
-        fmt::format("if the disk of {0} is not mounted, mount it and start the daemon again; if "
-                    "its data is gone for good, dyn-ring replace {0} {1} --lost, then dyn-ring "
-                    "commit",
-                    member.node.name, member.node.client_address));
+    add_reason(
+        survey,
+        concat("another daemon answers at ", member.node.client_address, ", the address of ",
+               member.node.name),
+        concat("if the disk of ", member.node.name,
+               " is not mounted, mount it and start the daemon again; if its data is gone for "
+               "good, dyn-ring replace ",
+               member.node.name, " ", member.node.client_address, " --lost, then dyn-ring commit"));
 }
 
 void add_lost_majority(ClusterHealth& survey) {
     const Names gone =
         names_of(members_that(survey, [](const MemberReport& member) { return !member.lives(); }));
-    survey.add_reason(
-        fmt::format("no majority: {} of {} members are down, so the ring cannot change",
-                    gone.size(), survey.members.size()),
-        fmt::format("start some of them; if they are gone for good, dyn-ring remove {} --lost "
-                    "--without-majority, then dyn-ring plan",
-                    fmt::join(gone, " ")));
+    add_reason(survey,
+               concat("no majority: ", gone.size(), " of ", survey.members.size(),
+                      " members are down, so the ring cannot change"),
+               concat("start some of them; if they are gone for good, dyn-ring remove ",
+                      join_texts(gone, " "), " --lost --without-majority, then dyn-ring plan"));
 }
 
 void add_missing(ClusterHealth& survey) {
@@ -168,13 +171,12 @@ void add_missing(ClusterHealth& survey) {
 void add_former(ClusterHealth& survey, const MemberReport& former) {
     const std::string& name = former.node.name;
     if (survey.is_up(former)) {
-        survey.add_reason(name + " has left and hands over what it holds", "dyn-ring wait",
-                          Cause::planned);
+        add_reason(survey, name + " has left and hands over what it holds", "dyn-ring wait",
+                   Cause::planned);
     } else {
-        survey.add_reason(name + " was removed without handing over, and does not answer",
-                          fmt::format("start it; if its data is gone for good, dyn-ring remove {} "
-                                      "--lost, then dyn-ring commit",
-                                      name));
+        add_reason(survey, name + " was removed without handing over, and does not answer",
+                   concat("start it; if its data is gone for good, dyn-ring remove ", name,
+                          " --lost, then dyn-ring commit"));
     }
 }
 
@@ -194,16 +196,16 @@ std::vector<Fault> faults_in(const ClusterHealth& survey) {
         {[ring](Report node) { return node.status->ring != ring; },
          [ring](Report node) {
              return std::pair(
-                 fmt::format("{} knows ring {}, not {}", node.node.name, node.status->ring, ring),
+                 concat(node.node.name, " knows ring ", node.status->ring, ", not ", ring),
                  "it is told within seconds: dyn-ring wait");
          },
-         fmt::format("do not know ring {}", ring), Cause::planned},
+         concat("do not know ring ", ring), Cause::planned},
         {[](Report node) { return node.status->writes_refused; },
          [](Report node) {
              return std::pair(node.node.name + " refuses writes: its disk is full",
-                              fmt::format("make room there, or have it hold less: dyn-ring set {} "
-                                          "--weight {}, then dyn-ring commit",
-                                          node.node.name, std::max(node.node.weight / 2, 1U)));
+                              concat("make room there, or have it hold less: dyn-ring set ",
+                                     node.node.name, " --weight ",
+                                     std::max(node.node.weight / 2, 1U), ", then dyn-ring commit"));
          },
          "refuse writes: their disks are full"},
         {[](Report node) { return node.status->drained; },
@@ -214,15 +216,17 @@ std::vector<Fault> faults_in(const ClusterHealth& survey) {
         {[](Report node) { return node.work.rebuilding > 0; },
          [](Report node) {
              return std::pair(
-                 fmt::format("{} rebuilds {} partitions", node.node.name, node.work.rebuilding),
+                 concat(node.node.name, " rebuilds ", node.work.rebuilding, " partitions"),
                  "the others send it what it lost: dyn-repair status");
          },
          "rebuild partitions"},
         // Paused, that is: a rate that an operator sets is meant to last.
-        {[](Report node) { return node.work.held_at > 0 && node.work.held_at < slow_by_hand; },
+        {[](Report node) {
+             return node.work.fixed_rate > 0 && node.work.fixed_rate < slow_by_hand;
+         },
          [](Report node) {
-             return std::pair(fmt::format("{} is held to {}/s of background work", node.node.name,
-                                          bytes_text(node.work.held_at)),
+             return std::pair(concat(node.node.name, " is held to ",
+                                     bytes_text(node.work.fixed_rate), "/s of background work"),
                               "dyn-ring throttle auto");
          },
          "are held to little background work"}};
@@ -234,13 +238,13 @@ void add_states(ClusterHealth& survey) {
             return member.answers() && fault.has(member);
         });
         if (nodes.size() >= many_nodes) {
-            survey.add_reason(names_text(names_of(nodes)) + " " + fault.of_many,
-                              fault.of_one(*nodes.front()).second, fault.cause);
+            add_reason(survey, names_text(names_of(nodes)) + " " + fault.of_many,
+                       fault.of_one(*nodes.front()).second, fault.cause);
             continue;
         }
         for (const MemberReport* const node : nodes) {
             auto [reason, step] = fault.of_one(*node);
-            survey.add_reason(std::move(reason), std::move(step), fault.cause);
+            add_reason(survey, std::move(reason), std::move(step), fault.cause);
         }
     }
 }
@@ -248,8 +252,8 @@ void add_states(ClusterHealth& survey) {
 /// Names, addresses and identities that do not fit. Several nodes report the same.
 void add_warnings(ClusterHealth& survey, const NodeStatus& status) {
     for (const NodeWarning& warning : status.warnings) {
-        if (std::ranges::find(survey.reasons, warning.what) == survey.reasons.end()) {
-            survey.add_reason(warning.what, warning.next);
+        if (std::ranges::count(survey.reasons, warning.what, &ClusterHealth::Reason::what) == 0) {
+            add_reason(survey, warning.what, warning.next);
         }
     }
 }
@@ -273,20 +277,21 @@ void add_differences(ClusterHealth& survey) {
     }
     if (parts.size() > 1) {
         std::ranges::sort(parts);
-        survey.add_reason(
-            fmt::format("access files differ between {}, so a client may be revoked only on some",
-                        fmt::join(parts, " and ")),
+        add_reason(
+            survey,
+            concat("access files differ between ", join_texts(parts, " and "),
+                   ", so a client may be revoked only on some"),
             "give all nodes the same lines for clients and admins; each reads its file again by "
             "itself");
     }
     parts.clear();
     for (const auto& [release, names] : grouped_by(survey, &NodeStatus::release)) {
-        parts.push_back(fmt::format("{} on {}", release.empty() ? "before 0.8" : printable(release),
-                                    names_text(names)));
+        parts.push_back(
+            concat(release.empty() ? "before 0.8" : printable(release), " on ", names_text(names)));
     }
     // An upgrade waits for "healthy" after each node.
     if (parts.size() > 1) {
-        survey.notes.push_back(fmt::format("releases differ: {}", fmt::join(parts, " and ")));
+        survey.notes.push_back(concat("releases differ: ", join_texts(parts, " and ")));
     }
 }
 
@@ -301,9 +306,10 @@ void add_refused_keys(ClusterHealth& survey, Troubles refusals) {
         const auto worst = std::ranges::max_element(
             refusals, {}, [](const auto& node) { return node.second.size(); });
         const auto node = refusals.extract(worst);
-        survey.add_reason(
-            fmt::format("a key pair is refused between {} and {}", node.key(),
-                        names_text({node.mapped().begin(), node.mapped().end()})),
+        add_reason(
+            survey,
+            concat("a key pair is refused between ", node.key(), " and ",
+                   names_text({node.mapped().begin(), node.mapped().end()})),
             "add the peer line of each to the access file of the other; their logs name the keys");
         for (auto& [name, others] : refusals) {
             others.erase(node.key());
@@ -345,12 +351,11 @@ void add_unheard(ClusterHealth& survey) {
     }
     add_refused_keys(survey, std::move(refusals));
     for (const auto& [deaf, unheard] : unheard_by) {
-        survey.add_reason(
-            fmt::format("{} {} not hear {}", names_text(deaf), deaf.size() == 1 ? "does" : "do",
-                        names_text(names_of(unheard))),
-            fmt::format("check the network between them: {} must be reached from there; to see who "
-                        "answers here: dyn-ring rtt",
-                        unheard.front()->node.peer_address));
+        add_reason(survey,
+                   concat(names_text(deaf), " ", deaf.size() == 1 ? "does" : "do", " not hear ",
+                          names_text(names_of(unheard))),
+                   concat("check the network between them: ", unheard.front()->node.peer_address,
+                          " must be reached from there; to see who answers here: dyn-ring rtt"));
     }
 }
 
@@ -363,7 +368,7 @@ void add_hints(ClusterHealth& survey) {
         for (const PeerView& peer : member->status->peers) {
             named += peer.hints;
             if (peer.hints > 0) {
-                owners.insert(name_by_id(survey.ring, peer.id));
+                owners.insert(survey.ring.name_by_id(peer.id));
             }
         }
         if (const std::uint64_t held = std::max(named, member->status->hints_held); held > 0) {
@@ -374,23 +379,24 @@ void add_hints(ClusterHealth& survey) {
     if (hints == 0) {
         return;
     }
-    survey.add_reason(
-        fmt::format("{} {} hints for {}",
-                    holders.size() == 1 ? holders.front() + " holds"
-                                        : fmt::format("{} nodes hold", holders.size()),
-                    hints, owners.empty() ? "others" : names_text({owners.begin(), owners.end()})),
-        fmt::format("they are delivered {}: dyn-repair hints list", owners.empty() ? "by themselves"
-                                                                    : owners.size() == 1
-                                                                        ? "when it answers"
-                                                                        : "when those answer"),
-        survey.healthy() ? Cause::fault : Cause::follows);
+    add_reason(survey,
+               concat(holders.size() == 1 ? holders.front() + " holds"
+                                          : concat(holders.size(), " nodes hold"),
+                      " ", hints, " hints for ",
+                      owners.empty() ? "others" : names_text({owners.begin(), owners.end()})),
+               concat("they are delivered ",
+                      owners.empty()       ? "by themselves"
+                      : owners.size() == 1 ? "when it answers"
+                                           : "when those answer",
+                      ": dyn-repair hints list"),
+               survey.healthy() ? Cause::fault : Cause::follows);
 }
 
 }  // namespace
 
 void add_reasons(ClusterHealth& survey) {
     if (survey.lost > 0) {
-        survey.add_reason(lost_text(survey.lost) + ": keys may be missing", "dyn-repair lost");
+        add_reason(survey, lost_text(survey.lost) + ": keys may be missing", "dyn-repair lost");
     }
     // Nodes that are gone come first: most of the rest follows from that.
     survey.only_seed.empty() ? add_missing(survey) : add_unreached(survey);
@@ -402,22 +408,21 @@ void add_reasons(ClusterHealth& survey) {
     add_differences(survey);
     // One node alone is a beginning, not a ring that has lost its others.
     if (const std::size_t nodes = survey.members.size(); nodes > 1 && nodes < survey.ring.copies) {
-        survey.add_reason(
-            fmt::format("{} nodes cannot hold {} copies of a key", nodes, survey.ring.copies),
+        add_reason(
+            survey, concat(nodes, " nodes cannot hold ", survey.ring.copies, " copies of a key"),
             "start another daemon with --seeds, then dyn-ring join ADDRESS, then dyn-ring commit");
     }
     if (survey.open_vote > 0) {
-        survey.add_reason(fmt::format("the vote on ring {} is open", survey.open_vote),
-                          "it ends when most members answer: dyn-ring wait", Cause::planned);
+        add_reason(survey, concat("the vote on ring ", survey.open_vote, " is open"),
+                   "it ends when most members answer: dyn-ring wait", Cause::planned);
     }
     if (survey.moving > 0) {
-        survey.add_reason(survey.moving_text(), "dyn-ring wait", Cause::planned);
+        add_reason(survey, moving_text(survey.moving), "dyn-ring wait", Cause::planned);
     }
     for (const MemberReport& former : survey.leaving) {
         add_former(survey, former);
     }
     add_hints(survey);
-    add_effect(survey);
 }
 
-}  // namespace dynamo::cli
+}  // namespace dynamo

@@ -1,12 +1,13 @@
-#include "cli/common/cluster/availability.h"
-
-#include <fmt/format.h>
-
+// What clients can do in each partition, by the rules of a coordinator: a request needs its quorum
+// in each list of owners, and fallbacks stand in for owners that are down.
 #include <algorithm>
 #include <climits>
 #include <set>
 
-namespace dynamo::cli {
+#include "libdynamo/health/assess.h"
+#include "libdynamo/text/phrases.h"
+
+namespace dynamo {
 namespace {
 
 using NodeIds = std::set<std::string>;
@@ -96,9 +97,9 @@ std::vector<std::string> ordinary_failures(const std::vector<Availability>& all)
     const auto add = [&](const std::string& what, const auto& applies) {
         const auto count = std::ranges::count_if(all, applies);
         if (count > 0)
-            parts.push_back(count == std::ssize(all) ? what
-                                                     : fmt::format("{} in {} of {} partitions",
-                                                                   what, count, all.size()));
+            parts.push_back(count == std::ssize(all)
+                                ? what
+                                : concat(what, " in ", count, " of ", all.size(), " partitions"));
     };
     const auto add_quorum = [&](const std::string& what,
                                 std::optional<unsigned> Availability::* max) {
@@ -111,7 +112,7 @@ std::vector<std::string> ordinary_failures(const std::vector<Availability>& all)
     const auto unreadable = std::ranges::count_if(
         all, [](const Availability& one) { return one.live_copies == 0 || one.max_r == 0U; });
     if (unreadable > 0)
-        parts.push_back(fmt::format("{} of {} partitions cannot be read", unreadable, all.size()));
+        parts.push_back(concat(unreadable, " of ", all.size(), " partitions cannot be read"));
     add_quorum("reads fail without -r ", &Availability::max_r);
     add("until copies are rebuilt, reads may fail", &Availability::needs_rebuilder);
     add("writes fail", [](const Availability& one) { return one.max_w == 0U; });
@@ -121,30 +122,30 @@ std::vector<std::string> ordinary_failures(const std::vector<Availability>& all)
 
 }  // namespace
 
-std::vector<Availability> availability_of(const ClusterHealth& survey) {
+std::vector<Availability> ClusterHealth::availability() const {
     using Report = const MemberReport&;
-    const AbleNodes up = able_nodes(survey, [](Report) { return true; });
-    const AbleNodes writable = able_nodes(
-        survey, [](Report node) { return !node.status || !node.status->writes_refused; });
+    const AbleNodes up = able_nodes(*this, [](Report) { return true; });
+    const AbleNodes writable =
+        able_nodes(*this, [](Report node) { return !node.status || !node.status->writes_refused; });
     const NodeIds rebuilding =
-        able_nodes(survey, [](Report node) { return node.work.rebuilding > 0; }).all;
-    std::vector<Availability> all(survey.ring.owners.size());
+        able_nodes(*this, [](Report node) { return node.work.rebuilding > 0; }).all;
+    std::vector<Availability> all(ring.owners.size());
     for (unsigned partition = 0; partition < all.size(); ++partition) {
-        const Lists lists = lists_of(survey, partition);
-        const NodeIds holders = complete_copies(survey.ring, partition, lists);
+        const Lists owners = lists_of(*this, partition);
+        const NodeIds holders = complete_copies(ring, partition, owners);
         Availability& one = all[partition];
         one.live_copies =
-            std::min(count_in(holders, up.all), static_cast<unsigned>(lists.back().owners.size()));
-        NodeIds readers = filled_places(lists, up);
-        one.max_r = max_quorum(lists, readers, &Quorums::read_quorum);
-        one.max_w = max_quorum(lists, filled_places(lists, writable), &Quorums::write_quorum);
-        one.has_majority = std::ranges::all_of(lists, [&](const QuorumList& list) {
+            std::min(count_in(holders, up.all), static_cast<unsigned>(owners.back().owners.size()));
+        NodeIds readers = filled_places(owners, up);
+        one.max_r = max_quorum(owners, readers, &Quorums::read_quorum);
+        one.max_w = max_quorum(owners, filled_places(owners, writable), &Quorums::write_quorum);
+        one.has_majority = std::ranges::all_of(owners, [&](const QuorumList& list) {
             return count_in(list.owners, up.all) > list.owners.size() / 2;
         });
         // No fallback stands in for an owner that rebuilds.
         std::erase_if(readers, [&](const std::string& id) { return rebuilding.contains(id); });
         one.needs_rebuilder = one.live_copies > 0 && !one.max_r &&
-                              (max_quorum(lists, readers, &Quorums::read_quorum) ||
+                              (max_quorum(owners, readers, &Quorums::read_quorum) ||
                                count_in(holders, rebuilding) == count_in(holders, up.all));
     }
     return all;
@@ -152,31 +153,31 @@ std::vector<Availability> availability_of(const ClusterHealth& survey) {
 
 void add_effect(ClusterHealth& survey) {
     if (survey.healthy() || survey.ring.owners.empty()) return;
-    const std::vector<Availability> all = availability_of(survey);
+    const std::vector<Availability> all = survey.availability();
     std::vector<std::string> parts = ordinary_failures(all);
     // Through one seed, full disks and rebuilds of the other nodes are unknown.
     const bool serves = parts.empty() && survey.lost == 0 && survey.only_seed.empty() &&
                         all_hear_each_other(survey);
     const auto without_majority = std::ranges::count(all, false, &Availability::has_majority);
     if (without_majority > 0)
-        parts.push_back(fmt::format("locks and consistent keys fail in {} of {} partitions",
-                                    without_majority, all.size()));
+        parts.push_back(concat("locks and consistent keys fail in ", without_majority, " of ",
+                               all.size(), " partitions"));
     survey.is_outage = !parts.empty();
 
     const auto [min, max] = std::ranges::minmax(all, {}, &Availability::live_copies);
     const std::size_t owners = survey.ring.owners.front().size();
     const std::string left =
-        fmt::format(", with {}{} of {} copies",
-                    min.live_copies == max.live_copies ? "" : "at least ", min.live_copies, owners);
+        concat(", with ", min.live_copies == max.live_copies ? "" : "at least ", min.live_copies,
+               " of ", owners, " copies");
     const bool all_write = std::ranges::all_of(survey.members, [](const MemberReport& member) {
         return member.answers() && !member.status->writes_refused;
     });
     if (serves && survey.is_outage)
         parts.push_back("other keys can be read and written" + left);
-    else if (serves && (!all_write || survey.word() == "changing"))
+    else if (serves && (!all_write || survey.state() == "changing"))
         parts.push_back("all keys can be read and written" +
                         (min.live_copies < owners ? left : ""));
-    survey.effect = fmt::format("{}", fmt::join(parts, "; "));
+    survey.effect = join_texts(parts, "; ");
 }
 
-}  // namespace dynamo::cli
+}  // namespace dynamo

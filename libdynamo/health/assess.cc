@@ -1,27 +1,30 @@
-#include "cli/common/cluster/cluster_health.h"
-
-#include <fmt/format.h>
+#include "libdynamo/health/assess.h"
 
 #include <algorithm>
 #include <cmath>
 #include <map>
-#include <tuple>
 #include <utility>
 
-#include "cli/common/cluster/reasons.h"
-#include "cli/common/io/output.h"
-#include "libdynamo/text/words.h"
+#include "libdynamo/os/clocks.h"
+#include "libdynamo/text/phrases.h"
 
-namespace dynamo::cli {
+namespace dynamo {
 namespace {
 
 /// A member gossips with another each second.
 constexpr std::int64_t heard_lately_ms = 10'000;
 
-void count_shares(const RingView& ring, std::vector<MemberReport>& members) {
+std::size_t copies_in(const RingView& ring) {
     std::size_t copies = 0;
     for (const auto& list : ring.owners) {
         copies += list.size();
+    }
+    return copies;
+}
+
+void count_shares(const RingView& ring, std::vector<MemberReport>& members) {
+    const std::size_t copies = copies_in(ring);
+    for (const auto& list : ring.owners) {
         for (const unsigned owner : list) {
             ++members[owner].partitions;
         }
@@ -64,99 +67,48 @@ void note_silences(std::vector<MemberReport>& members, std::vector<MemberReport>
 /// vote on the present one ended.
 std::uint64_t open_vote_of(const ClusterHealth& survey) {
     const bool is_open = std::ranges::any_of(survey.members, [&](const MemberReport& member) {
-        return member.status && !member.is_stranger() && member.status->vote_open &&
+        return member.answers() && member.status->vote_open &&
                member.status->ring == survey.newest_ring;
     });
     return is_open ? survey.newest_ring + 1 : 0;
 }
 
+std::string state_of(const MemberReport& member, std::uint64_t ring) {
+    return !member.status                  ? "down"
+           : member.is_stranger()          ? "stranger"
+           : member.status->writes_refused ? "full"
+           : member.status->drained        ? "drained"
+           : member.status->ring == ring   ? "up"
+                                           : "behind";
+}
+
 }  // namespace
-
-std::string name_by_id(const RingView& ring, const std::string& id) {
-    for (const auto* nodes : {&ring.nodes, &ring.leaving}) {
-        const auto found = std::ranges::find(*nodes, id, &NodeInfo::id);
-        if (found != nodes->end()) {
-            return found->name;
-        }
-    }
-    return id.substr(0, 8);
-}
-
-std::string names_text(std::vector<std::string> names) {
-    constexpr std::size_t max_named = 6;
-    std::ranges::sort(names, is_named_before);
-    const std::size_t more = names.size() > max_named + 1 ? names.size() - max_named : 0;
-    names.resize(names.size() - more);
-    return fmt::format("{}{}", fmt::join(names, ", "),
-                       more == 0 ? "" : fmt::format(" and {} more", more));
-}
-
-Result<NodeInfo> find_member(const RingView& ring, const std::string& name, bool former) {
-    const auto member = std::ranges::find(ring.nodes, name, &NodeInfo::name);
-    if (member != ring.nodes.end()) {
-        return *member;
-    }
-    const auto left = std::ranges::find(ring.leaving, name, &NodeInfo::name);
-    if (former && left != ring.leaving.end()) {
-        return *left;
-    }
-    std::vector<std::string> names;
-    std::ranges::transform(ring.nodes, std::back_inserter(names), &NodeInfo::name);
-    return fail(Code::bad_request,
-                fmt::format("no member is named {}; there are {}", name, fmt::join(names, ", ")));
-}
-
-bool MemberReport::lives() const { return answers() || !heard_by.empty(); }
 
 bool MemberReport::is_stranger() const {
     return status && !status->node.id.empty() && status->node.id != node.id;
 }
 
-std::string MemberReport::state(std::uint64_t ring) const {
-    if (!status) {
-        return "down";
-    }
-    if (is_stranger()) {
-        return "stranger";
-    }
-    if (status->writes_refused) {
-        return "full";
-    }
-    if (status->drained) {
-        return "drained";
-    }
-    return status->ring == ring ? "up" : "behind";
-}
-
-std::string MemberReport::leaving_state() const {
-    return status && !is_stranger() ? "leaving" : "gone";
-}
-
-void ClusterHealth::add_reason(std::string reason, std::string next_step, Cause cause) {
-    reasons.push_back(std::move(reason));
-    next.push_back(std::move(next_step));
-    causes.push_back(cause);
-}
+bool ClusterHealth::serves_all_keys() const { return !is_outage && lost == 0; }
 
 bool ClusterHealth::has_majority() const {
     return static_cast<std::size_t>(std::ranges::count_if(members, &MemberReport::lives)) >
            members.size() / 2;
 }
 
-std::string ClusterHealth::word() const {
-    return healthy()                                       ? "healthy"
-           : std::ranges::count(causes, Cause::fault) == 0 ? "changing"
-                                                           : "degraded";
+std::string ClusterHealth::state() const {
+    return healthy()                                                        ? "healthy"
+           : std::ranges::count(reasons, Cause::fault, &Reason::cause) == 0 ? "changing"
+                                                                            : "degraded";
 }
 
 std::string ClusterHealth::verdict() const {
     std::vector<std::string> parts;
     if (healthy()) {
-        parts.push_back(fmt::format("{0} of {0} nodes up", members.size()));
+        parts.push_back(concat(members.size(), " of ", members.size(), " nodes up"));
     }
-    for (std::size_t at = 0; at < reasons.size(); ++at) {
-        if (causes[at] != Cause::follows) {
-            parts.push_back(reasons[at]);
+    for (const Reason& reason : reasons) {
+        if (reason.cause != Cause::follows) {
+            parts.push_back(reason.what);
         }
     }
     if (std::string text = progress_text(); !text.empty()) {
@@ -166,7 +118,7 @@ std::string ClusterHealth::verdict() const {
         parts.insert(is_outage ? parts.begin() : parts.end(), effect);
     }
     parts.insert(parts.end(), notes.begin(), notes.end());
-    return fmt::format("{}: {}", word(), fmt::join(parts, "; "));
+    return concat(state(), ": ", join_texts(parts, "; "));
 }
 
 std::optional<ClusterHealth::Progress> ClusterHealth::progress(std::int64_t now_ms) const {
@@ -190,7 +142,7 @@ std::optional<ClusterHealth::Progress> ClusterHealth::progress(std::int64_t now_
     const bool goes_on = std::ranges::all_of(members, [](const MemberReport& member) {
         constexpr std::uint64_t paused = 1024;
         return member.answers() && !member.status->writes_refused &&
-               (member.work.held_at == 0 || member.work.held_at > paused);
+               (member.work.fixed_rate == 0 || member.work.fixed_rate > paused);
     });
     if (made.done > 0 && left > 0 && elapsed_ms > 0 && goes_on) {
         made.left_ms = elapsed_ms * left / made.done;
@@ -201,43 +153,26 @@ std::optional<ClusterHealth::Progress> ClusterHealth::progress(std::int64_t now_
 std::string ClusterHealth::progress_text() const {
     const auto made = progress(wall_now_ms());
     return !made ? ""
-                 : fmt::format("{} of {} copies have moved ({}%){}", made->done, made->total,
-                               100 * made->done / made->total,
-                               made->left_ms
-                                   ? ", about " +
-                                         age_text(std::max<std::int64_t>(*made->left_ms, 1000)) +
-                                         " left"
-                                   : "");
-}
-
-std::string ClusterHealth::moving_text() const {
-    return moving == 1 ? "1 partition is moving" : fmt::format("{} partitions are moving", moving);
+                 : concat(made->done, " of ", made->total, " copies have moved (",
+                          100 * made->done / made->total, "%)",
+                          made->left_ms
+                              ? ", about " +
+                                    age_text(std::max<std::int64_t>(*made->left_ms, 1000)) + " left"
+                              : "");
 }
 
 /// Keys are spread evenly, so the partitions that were counted stand for the others.
-ClusterHealth::Data ClusterHealth::data() const {
-    Data data;
-    Counted all;
-    for (const MemberReport& member : members) {
-        data.bytes += member.status ? member.status->stored_bytes : 0;
-        all.partitions += member.counted.partitions;
-        all.records += member.counted.records;
+void estimate_keys(ClusterHealth& health, CountedRecords counted) {
+    health.data.is_estimate = counted.partitions != copies_in(health.ring);
+    if (counted.partitions > 0) {
+        health.data.keys = static_cast<std::uint64_t>(std::llround(
+            static_cast<double>(counted.records) / static_cast<double>(counted.partitions) *
+            static_cast<double>(health.ring.partitions)));
     }
-    std::size_t copies = 0;
-    for (const auto& owners : ring.owners) {
-        copies += owners.size();
-    }
-    data.is_estimate = all.partitions != copies;
-    if (all.partitions > 0) {
-        data.keys = static_cast<std::uint64_t>(
-            std::llround(static_cast<double>(all.records) / static_cast<double>(all.partitions) *
-                         static_cast<double>(ring.partitions)));
-    }
-    return data;
 }
 
 ClusterHealth assess_health(RingView ring, std::vector<Result<NodeStatus>> reports,
-                            const std::vector<Work>& work, QuorumLists lists,
+                            const std::vector<NodeWork>& work, QuorumLists lists,
                             std::string only_seed) {
     ClusterHealth survey;
     survey.lists = std::move(lists);
@@ -248,13 +183,13 @@ ClusterHealth assess_health(RingView ring, std::vector<Result<NodeStatus>> repor
     const auto report_of = [&](const NodeInfo& node, std::size_t at) {
         return MemberReport{.node = node,
                             .status = std::move(reports[at]),
-                            .work = at < work.size() ? work[at] : Work{}};
+                            .work = at < work.size() ? work[at] : NodeWork{}};
     };
     const std::size_t nodes = survey.ring.nodes.size();
     for (std::size_t at = 0; at < nodes; ++at) {
         survey.members.push_back(report_of(survey.ring.nodes[at], at));
         const MemberReport& member = survey.members.back();
-        if (member.status && !member.is_stranger()) {
+        if (member.answers()) {
             survey.newest_ring = std::max(survey.newest_ring, member.status->ring);
             survey.lost = std::max(survey.lost, member.work.lost);
             if (member.status->ring >= survey.ring.number) {
@@ -264,12 +199,18 @@ ClusterHealth assess_health(RingView ring, std::vector<Result<NodeStatus>> repor
     }
     for (std::size_t at = 0; at < survey.ring.leaving.size(); ++at) {
         survey.leaving.push_back(report_of(survey.ring.leaving[at], nodes + at));
+        survey.leaving.back().state = survey.leaving.back().answers() ? "leaving" : "gone";
+    }
+    for (MemberReport& member : survey.members) {
+        member.state = state_of(member, survey.newest_ring);
+        survey.data.bytes += member.status ? member.status->stored_bytes : 0;
     }
     survey.open_vote = open_vote_of(survey);
     count_shares(survey.ring, survey.members);
     note_silences(survey.members, survey.leaving, !survey.only_seed.empty());
     add_reasons(survey);
+    add_effect(survey);
     return survey;
 }
 
-}  // namespace dynamo::cli
+}  // namespace dynamo

@@ -1,0 +1,33 @@
+// Judges a cluster by what its nodes have reported. Sends no request.
+//
+// Threads: any
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "dynamo/health.h"
+
+namespace dynamo {
+
+/// `reports` and `work` are in the order of the ring's nodes, and then of the removed ones. `work`
+/// may be shorter.
+[[nodiscard]] ClusterHealth assess_health(RingView ring, std::vector<Result<NodeStatus>> reports,
+                                          const std::vector<NodeWork>& work = {},
+                                          QuorumLists lists = {}, std::string only_seed = {});
+
+/// What the members together have counted, while they built the trees of partitions.
+struct CountedRecords {
+    std::uint64_t partitions = 0;
+    std::uint64_t records = 0;  ///< in these partitions, deleted keys included
+};
+/// Fills in the number of keys.
+void estimate_keys(ClusterHealth& health, CountedRecords counted);
+
+/// Adds the notes, and one reason for each cause, however many nodes report it.
+void add_reasons(ClusterHealth& survey);
+/// Fills in the effect and is_outage. Call it after the reasons were added.
+void add_effect(ClusterHealth& survey);
+
+}  // namespace dynamo

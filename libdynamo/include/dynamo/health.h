@@ -1,0 +1,131 @@
+// The health of a cluster, as Admin::health() returns it and dyn-ring check prints it.
+//
+//     const auto health = admin->health();
+//     if (!health) return std::unexpected(health.error());
+//     for (const auto& reason : health->reasons)
+//         std::cerr << reason.what << "; next: " << reason.next << "\n";
+//
+// Sentences are for people, and their wording may change.
+//
+// Threads: value types
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "dynamo/admin.h"
+
+namespace dynamo {
+
+/// What a node counts of its background work.
+struct NodeWork {
+    /// Partitions whose copy it lost and has not got back: it answers no reads for them.
+    unsigned rebuilding = 0;
+    unsigned leaving = 0;           ///< partitions that it serves no more, and has to hand over
+    std::uint64_t offers = 0;       ///< of records to other nodes, to be compared with theirs
+    std::uint64_t comparisons = 0;  ///< of a whole partition, that have ended in any way
+    std::uint64_t hints = 0;        ///< copies that it keeps for other nodes
+    std::uint64_t fixed_rate = 0;   ///< bytes a second that an operator has set; 0: none
+    unsigned lost = 0;              ///< partitions of the whole cluster
+    unsigned moving = 0;            ///< partitions of the whole cluster, as far as it has heard
+    bool operator==(const NodeWork&) const = default;
+};
+
+/// One node of the ring, by its own account and that of the other members.
+struct MemberReport {
+    NodeInfo node;
+    Result<NodeStatus> status;
+    NodeWork work;  ///< all zero if it does not answer
+    /// "up", "down", "behind" (it knows an older ring), "full" (it refuses writes), "drained" or
+    /// "stranger". A removed node is "leaving", or "gone" if it does not answer.
+    std::string state;
+    unsigned partitions = 0;      ///< number of preference lists that it is in
+    double share = 0;             ///< of all copies in the ring, 0 to 1
+    std::int64_t silent_ms = -1;  ///< since any other member heard it last; -1: none has
+    std::string heard_by;         ///< a member that has heard it within seconds; empty: none
+
+    /// Whether another node answers at its address, perhaps one that has lost its identity.
+    [[nodiscard]] bool is_stranger() const;
+    [[nodiscard]] bool answers() const { return status && !is_stranger(); }
+    /// Whether it answers, or another member hears it: the caller alone may be cut off from it.
+    [[nodiscard]] bool lives() const { return answers() || !heard_by.empty(); }
+};
+
+/// What clients can do in one partition.
+struct Availability {
+    unsigned live_copies = 0;       ///< complete ones, on nodes that are up
+    std::optional<unsigned> max_r;  ///< set if the default R is not met: the highest that is, or 0
+    std::optional<unsigned> max_w;  ///< likewise for W
+    bool has_majority = true;       ///< strongly consistent keys need one
+    bool needs_rebuilder = false;   ///< reads fail if the nodes that rebuild lack this partition
+};
+
+struct ClusterHealth {
+    enum class Cause : std::uint8_t {
+        fault,
+        planned,  ///< a part of a change that an operator has committed
+        follows,  ///< from another reason, so verdict() leaves it out
+    };
+    struct Reason {
+        std::string what;
+        /// What to do. A command in it begins with dyn- and ends before a comma or a semicolon.
+        std::string next;
+        Cause cause = Cause::fault;
+    };
+    struct Data {
+        std::optional<std::uint64_t> keys;  ///< tombstones included; none: not counted yet
+        bool is_estimate = true;            ///< some copies of partitions were not counted
+        std::uint64_t bytes = 0;            ///< of all copies, on the members that answer
+    };
+    /// Of the last change of the ring, in copies of partitions.
+    struct Progress {
+        unsigned done = 0;
+        unsigned total = 0;
+        std::optional<std::int64_t> left_ms;  ///< at the pace so far; none while it may be blocked
+    };
+
+    std::vector<Reason> reasons;  ///< why it is not healthy
+    /// What clients can still do, while nodes are down or full; otherwise empty.
+    std::string effect;
+    bool is_outage = false;          ///< some requests fail
+    std::vector<std::string> notes;  ///< worth knowing, and no fault
+
+    /// As the member knows it that has heard of the fewest finished moves.
+    RingView ring;
+    QuorumLists lists;
+    std::vector<MemberReport> members;  ///< in the order of ring.nodes
+    std::vector<MemberReport> leaving;  ///< in the order of ring.leaving
+    /// Set if no member answers at its own address: the seed through which one does.
+    std::string only_seed;
+    std::uint64_t newest_ring = 0;       ///< that any member knows
+    std::uint64_t open_vote = 0;         ///< on the ring of that number; 0: there is none
+    std::size_t moving = 0;              ///< partitions that still need their old owners
+    unsigned lost = 0;                   ///< partitions with a loss that is not accepted
+    std::set<unsigned> lost_partitions;  ///< which ones; empty if no member tells
+    Data data;
+
+    [[nodiscard]] bool healthy() const { return reasons.empty(); }
+    /// Returns "healthy", "changing" (no reason is a fault) or "degraded".
+    [[nodiscard]] std::string state() const;
+    /// Returns one line: the state, the reasons, the progress, the effect and the notes.
+    [[nodiscard]] std::string verdict() const;
+    /// Whether there is no outage and no loss, healthy or not.
+    [[nodiscard]] bool serves_all_keys() const;
+    /// By partition.
+    [[nodiscard]] std::vector<Availability> availability() const;
+    /// Whether more than half of the members live, as a change of the ring needs it.
+    [[nodiscard]] bool has_majority() const;
+    /// Whether the node counts for availability().
+    [[nodiscard]] bool is_up(const MemberReport& node) const {
+        return only_seed.empty() ? node.answers() : node.lives();
+    }
+    /// Returns none if nothing moves. `now_ms`: since 1970.
+    [[nodiscard]] std::optional<Progress> progress(std::int64_t now_ms) const;
+    /// Returns "12 of 48 copies have moved (25%), about 3m00s left"; empty if nothing moves.
+    [[nodiscard]] std::string progress_text() const;
+};
+
+}  // namespace dynamo

@@ -1,0 +1,44 @@
+// Builds messages, and the phrases that the library and the tools both use. The library does
+// without fmt, which its users would have to install.
+//
+// Threads: thread-safe
+#pragma once
+
+#include <concepts>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace dynamo {
+
+/// Returns texts and integers, one after the other.
+template <typename... Parts>
+[[nodiscard]] std::string concat(const Parts&... parts) {
+    std::string text;
+    const auto append = [&text]<typename Part>(const Part& part) {
+        if constexpr (std::integral<Part>)
+            text += std::to_string(part);
+        else
+            text += part;
+    };
+    (append(parts), ...);
+    return text;
+}
+
+[[nodiscard]] std::string join_texts(const std::vector<std::string>& texts,
+                                     std::string_view separator);
+
+/// Returns "n1, n2, n10", or the first names and the number of the others.
+[[nodiscard]] std::string names_text(std::vector<std::string> names);
+/// Returns "1 partition is lost" or "3 partitions are lost".
+[[nodiscard]] std::string lost_text(std::uint64_t partitions);
+/// Returns "1 partition is moving" or "3 partitions are moving".
+[[nodiscard]] std::string moving_text(std::uint64_t partitions);
+
+/// Returns "12.3 KiB".
+[[nodiscard]] std::string bytes_text(std::uint64_t bytes);
+/// Returns an age, such as "3s" or "2m10s".
+[[nodiscard]] std::string age_text(std::int64_t milliseconds);
+
+}  // namespace dynamo
