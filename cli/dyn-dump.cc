@@ -445,12 +445,13 @@ Result<void> DumpTool::dump_all(Client& client, CommonOptions::Operator& with,
     const unsigned first = head.partition.value_or(0);
     const unsigned last = head.partition.value_or(head.partitions - 1);
     ChangedRanges changed(with.admin, with.ring);
-    const auto losses = chain_ ? known_losses(with.admin) : std::vector<PartitionLoss>();
+    const auto losses = chain_ ? with.admin.losses() : std::vector<PartitionLoss>();
     const auto ranges_of = [&](unsigned partition) {
         const PartitionTree dumped = chain_->tree(partition);
         // Only a listing tells of a loss.
-        const bool is_lost = std::ranges::count(losses, partition, &PartitionLoss::partition) > 0;
-        return full_ || is_lost ? ChangedRanges::all(dumped) : changed.find(dumped);
+        const bool may_be_lost =
+            !losses || std::ranges::count(*losses, partition, &PartitionLoss::partition) > 0;
+        return full_ || may_be_lost ? ChangedRanges::all(dumped) : changed.find(dumped);
     };
     for (unsigned at = first; at <= last && !interrupted(); ++at) {
         KeyQuery query;

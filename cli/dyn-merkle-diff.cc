@@ -313,16 +313,9 @@ FileSides MerkleDiff::file_sides() {
              .style = style_}};
 }
 
-/// Equal copies of a lost partition can lack the same keys.
 int MerkleDiff::conclude(int exit) const {
-    auto admin = common_.open_admin();
-    if (!admin || (exit != exits::done && exit != exits::no)) {
-        return exit;
-    }
-    const bool is_lost = std::ranges::any_of(known_losses(*admin), [&](const PartitionLoss& loss) {
-        return partition_.value_or(loss.partition) == loss.partition;
-    });
-    return is_lost ? report_lost_keys(common_.reporter(), exit) : exit;
+    return exit == exits::done || exit == exits::no ? check_losses(common_, exit, partition_)
+                                                    : exit;
 }
 
 int MerkleDiff::run() {

@@ -391,14 +391,8 @@ int RepairTool::finish(const KeyRun& keys) {
     return dry_run_ && different > 0 ? exits::no : exits::done;
 }
 
-/// Equal copies of a lost partition can lack the same keys.
 int RepairTool::conclude(int exit) const {
-    if (exit != exits::done || jobs_.detached()) {
-        return exit;
-    }
-    auto admin = common_.open_admin();
-    return admin && !known_losses(*admin).empty() ? report_lost_keys(common_.reporter(), exit)
-                                                  : exit;
+    return exit == exits::done && !jobs_.detached() ? check_losses(common_, exit) : exit;
 }
 
 int RepairTool::run() {

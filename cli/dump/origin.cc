@@ -1,7 +1,5 @@
 #include "cli/dump/origin.h"
 
-#include "cli/common/bulk/losses.h"
-
 namespace dynamo::cli {
 
 DumpOrigin origin_of(Client& client, CommonOptions::Operator& with, const std::string& prefix,
@@ -10,7 +8,8 @@ DumpOrigin origin_of(Client& client, CommonOptions::Operator& with, const std::s
     // A listing hides keys without a word. Only a client that may read all of them gets the first.
     const auto first = client.state(prefix.empty() ? std::string(1, '\0') : prefix, 1);
     origin.is_limited = !first && first.error().code == Code::not_permitted;
-    if ((r != 0 && r < with.ring.read_quorum) || !known_losses(with.admin).empty()) {
+    const auto losses = with.admin.losses();
+    if ((r != 0 && r < with.ring.read_quorum) || !losses || !losses->empty()) {
         return origin;
     }
     for (const NodeInfo& node : with.ring.nodes) {

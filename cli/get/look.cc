@@ -82,7 +82,7 @@ int print_replicas(const CommonOptions& common, const std::vector<std::string>& 
     if (!with) {
         return reporter.error(with.error());
     }
-    const auto losses = known_losses(with->admin);
+    const auto losses = with->admin.losses();
     bool lost = false;
     bool silent = false;
     bool absent = false;
@@ -92,7 +92,8 @@ int print_replicas(const CommonOptions& common, const std::vector<std::string>& 
         auto all = replicas_of_each(common, *with, some);
         for (std::size_t next = 0; next < some.size(); ++next) {
             std::vector<Replica>& replicas = all[next];
-            lost = mark_lost(replicas, with->ring.partition_of(some[next]), losses) || lost;
+            lost = (losses && mark_lost(replicas, with->ring.partition_of(some[next]), *losses)) ||
+                   lost;
             const auto refused = std::ranges::find_if(replicas, [](const Replica& replica) {
                 return replica.error && replica.error->code == Code::not_permitted;
             });
@@ -120,6 +121,9 @@ int print_replicas(const CommonOptions& common, const std::vector<std::string>& 
     }
     if (lost) {
         return reporter.error(lost_keys_error());
+    }
+    if (absent && !losses) {
+        return report_unknown_losses(reporter, losses.error());
     }
     return silent ? exits::partial : absent ? exits::no : exits::done;
 }

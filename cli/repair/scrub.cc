@@ -297,11 +297,17 @@ int Scrub::scrub() {
         }
     }
     const std::uint64_t left = wait_for_repair(with->admin, with->ring, std::move(damaged));
-    auto losses = known_losses(with->admin);
-    std::erase_if(losses, [&](const PartitionLoss& loss) {
+    auto losses = with->admin.losses();
+    if (!losses) {
+        ++failed_;
+        progress_.clear();
+        static_cast<void>(report_unknown_losses(common_.reporter(), losses.error()));
+        return report(left, 0);
+    }
+    std::erase_if(*losses, [&](const PartitionLoss& loss) {
         return partition_ && *partition_ != loss.partition;
     });
-    return report(left, losses.size());
+    return report(left, losses->size());
 }
 
 // ----------------------------------------------------------------------------------------- trees

@@ -1,6 +1,6 @@
 #include "cli/common/bulk/losses.h"
 
-#include <utility>
+#include <algorithm>
 
 namespace dynamo::cli {
 
@@ -20,13 +20,22 @@ int report_lost_keys(const Reporter& reporter, int exit) {
     return exit == exits::done || exit == exits::no ? exits::partial : exit;
 }
 
-std::vector<PartitionLoss> known_losses(Admin& admin) {
-    const auto hello = admin.hello();
-    if (!hello) {
-        return {};
+int report_unknown_losses(const Reporter& reporter, Error error) {
+    error.message = "cannot tell whether data is lost: " + error.message;
+    reporter.error(error, {}, "see dyn-repair lost");
+    return exits::partial;
+}
+
+int check_losses(const CommonOptions& common, int exit, std::optional<unsigned> partition) {
+    auto admin = common.open_admin();
+    const auto losses = admin ? admin->losses() : std::unexpected(admin.error());
+    if (!losses) {
+        return report_unknown_losses(common.reporter(), losses.error());
     }
-    auto report = admin.losses_at(hello->node.client_address);
-    return report ? std::move(report->partitions) : std::vector<PartitionLoss>();
+    const bool is_lost = std::ranges::any_of(*losses, [&](const PartitionLoss& loss) {
+        return partition.value_or(loss.partition) == loss.partition;
+    });
+    return is_lost ? report_lost_keys(common.reporter(), exit) : exit;
 }
 
 }  // namespace dynamo::cli

@@ -3,10 +3,10 @@
 // Threads: any
 #pragma once
 
-#include <vector>
+#include <optional>
 
 #include "cli/common/io/exit.h"
-#include "dynamo/admin.h"
+#include "cli/common/tool/options.h"
 
 namespace dynamo::cli {
 
@@ -16,7 +16,11 @@ namespace dynamo::cli {
 [[nodiscard]] Error few_owners_error();
 /// Reports that keys may be missing. Returns `exit` if it is a failure, otherwise 7.
 [[nodiscard]] int report_lost_keys(const Reporter& reporter, int exit);
-/// Returns the lost partitions that the first answering seed knows of; none if it does not tell.
-[[nodiscard]] std::vector<PartitionLoss> known_losses(Admin& admin);
+/// Reports that the query for losses has failed. Returns 7.
+[[nodiscard]] int report_unknown_losses(const Reporter& reporter, Error error);
+/// Returns `exit`, or 7 and a message if the partition may be lost; without one, any partition.
+/// Equal copies of a lost partition can lack the same keys.
+[[nodiscard]] int check_losses(const CommonOptions& common, int exit,
+                               std::optional<unsigned> partition = {});
 
 }  // namespace dynamo::cli

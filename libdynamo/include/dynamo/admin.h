@@ -263,6 +263,9 @@ class Admin {
     /// Asks all nodes, and judges the cluster. Fails only if no node returns the ring. Silent nodes
     /// delay it by a few timeouts, however many they are.
     [[nodiscard]] Result<ClusterHealth> health();
+    /// Returns the lost partitions that the first answering seed knows of; an older daemon knows
+    /// none. If there are any, a client that is limited to some keys gets not_permitted.
+    [[nodiscard]] Result<std::vector<PartitionLoss>> losses();
 
     /// Asks the first seed that answers, or exactly `address`.
     [[nodiscard]] Result<Hello> hello();
