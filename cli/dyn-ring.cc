@@ -166,7 +166,7 @@ int RingTool::cleanup() {
     for (const auto* reports : {&seen->members, &seen->leaving}) {
         for (const MemberReport& report : *reports) {
             // The number is unknown for a node that does not answer.
-            const bool tells = report.status && !report.is_stranger();
+            const bool tells = report.answers() && report.work.error.empty();
             if (report.work.leaving > 0 || !tells) {
                 nodes.push_back({{"name", as_utf8(report.node.name)}, {"partitions", nullptr}});
                 if (tells) {

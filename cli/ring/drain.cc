@@ -20,7 +20,7 @@ constexpr std::uint64_t idle_enough_ms = 500;
 /// Returns why a member's copies cannot be used; empty if they can.
 std::string fault_of(const MemberReport& member) {
     const std::string& name = member.node.name;
-    if (!member.status || member.is_stranger()) {
+    if (!member.answers() || !member.work.error.empty()) {
         return name + " does not answer";
     }
     if (member.status->drained) {

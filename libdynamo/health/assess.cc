@@ -88,7 +88,11 @@ bool MemberReport::is_stranger() const {
     return status && !status->node.id.empty() && status->node.id != node.id;
 }
 
-bool ClusterHealth::serves_all_keys() const { return !is_outage && lost == 0; }
+bool ClusterHealth::serves_all_keys() const {
+    return !is_outage && lost == 0 && std::ranges::any_of(members, [](const MemberReport& member) {
+        return member.answers() && member.work.error.empty();
+    });
+}
 
 bool ClusterHealth::has_majority() const {
     return static_cast<std::size_t>(std::ranges::count_if(members, &MemberReport::lives)) >

@@ -157,7 +157,10 @@ void add_effect(ClusterHealth& survey) {
     std::vector<std::string> parts = ordinary_failures(all);
     // Through one seed, full disks and rebuilds of the other nodes are unknown.
     const bool serves = parts.empty() && survey.lost == 0 && survey.only_seed.empty() &&
-                        all_hear_each_other(survey);
+                        all_hear_each_other(survey) &&
+                        std::ranges::all_of(survey.members, [](const MemberReport& member) {
+                            return member.work.error.empty();
+                        });
     const auto without_majority = std::ranges::count(all, false, &Availability::has_majority);
     if (without_majority > 0)
         parts.push_back(concat("locks and consistent keys fail in ", without_majority, " of ",

@@ -213,6 +213,13 @@ std::vector<Fault> faults_in(const ClusterHealth& survey) {
              return std::pair(node.node.name + " is drained", "dyn-ring undrain " + node.node.name);
          },
          "are drained"},
+        {[](Report node) { return !node.work.error.empty(); },
+         [](Report node) {
+             return std::pair(concat(node.node.name, " does not tell whether data is lost: ",
+                                     printable(node.work.error)),
+                              "try again, or see its log");
+         },
+         "do not tell whether data is lost"},
         {[](Report node) { return node.work.rebuilding > 0; },
          [](Report node) {
              return std::pair(
@@ -423,6 +430,11 @@ void add_reasons(ClusterHealth& survey) {
         add_former(survey, former);
     }
     add_hints(survey);
+    // The newer ring could not be fetched, so its new members were not asked.
+    if (survey.healthy() && survey.ring.number < survey.newest_ring) {
+        add_reason(survey, concat("ring ", survey.newest_ring, " was committed meanwhile"),
+                   "dyn-ring wait", Cause::planned);
+    }
 }
 
 }  // namespace dynamo

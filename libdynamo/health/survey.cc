@@ -116,9 +116,11 @@ ClusterHealth survey_of(Admin& admin, RingWithLists view) {
     CountedRecords counted;
     auto next = stats.begin();
     for (const auto& report : reports) {
-        // Of one that does not answer any more nothing is known.
-        const Admin::Stats known = report ? (next++)->value_or(Admin::Stats()) : Admin::Stats();
+        const Result<Admin::Stats> told = report ? *next++ : Admin::Stats();
+        const Admin::Stats known = told.value_or(Admin::Stats());
         work.push_back(work_of(known));
+        if (!told && told.error().code != Code::unknown_op)
+            work.back().error = told.error().message;
         if (work.size() > view.ring.nodes.size()) continue;
         counted.partitions += number_in(known, "trees.complete");
         counted.records += number_in(known, "trees.records");

@@ -97,6 +97,11 @@ class FailedQueries(unittest.TestCase):
                 with self.subTest(line, code=code):
                     self.tools.ok(*line.split(), code=status)
 
+    def test_a_node_that_does_not_tell_its_statistics_is_not_healthy(self):
+        self.proxy.errors = {"stats": STORAGE}
+        self.says("dyn-ring check", 1, "n1 does not tell whether data is lost: it broke")
+        self.says("dyn-ring cleanup", 1, "n1")
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -59,7 +59,7 @@ bool Headway::is_made_in(const ClusterHealth& survey) {
     least_ = made ? left : least_;
     ring_ = survey.ring.number;
     for (const TransferRow& row : transfers_of(survey)) {
-        if (!row.goes_on || row.work == NodeWork{}) {
+        if (!row.goes_on || row.work == NodeWork{} || !row.work.error.empty()) {
             continue;
         }
         const auto [last, is_first] = last_.try_emplace({row.node, row.gains}, row.work);
@@ -73,7 +73,9 @@ bool is_at_rest(const ClusterHealth& survey, std::uint64_t ring) {
     const std::uint64_t newest = std::max(ring, survey.newest_ring);
     return survey.ring.number >= newest && survey.open_vote == 0 && survey.moving == 0 &&
            std::ranges::none_of(survey.members,
-                                [&](const MemberReport& one) { return is_behind(one, newest); }) &&
+                                [&](const MemberReport& one) {
+                                    return is_behind(one, newest) || !one.work.error.empty();
+                                }) &&
            std::ranges::none_of(survey.leaving,
                                 [&](const MemberReport& former) { return survey.is_up(former); });
 }
@@ -90,6 +92,8 @@ std::vector<std::string> obstacles_of(const ClusterHealth& survey, std::vector<T
                                             member.status->ring, newest));
         } else if (survey.ring.moving.empty() && member.answers() && member.work.moving > 0) {
             sentences.push_back(member.node.name + " has not heard that all data has moved");
+        } else if (!member.work.error.empty()) {
+            sentences.push_back(member.node.name + " does not tell whether all data has moved");
         }
     }
     if (survey.open_vote > 0) {

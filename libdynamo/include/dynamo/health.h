@@ -31,6 +31,8 @@ struct NodeWork {
     std::uint64_t fixed_rate = 0;   ///< bytes a second that an operator has set; 0: none
     unsigned lost = 0;              ///< partitions of the whole cluster
     unsigned moving = 0;            ///< partitions of the whole cluster, as far as it has heard
+    /// Set if the node has told its status, but not these numbers: they are unknown, not zero.
+    std::string error = {};
     bool operator==(const NodeWork&) const = default;
 };
 
@@ -112,7 +114,7 @@ struct ClusterHealth {
     [[nodiscard]] std::string state() const;
     /// Returns one line: the state, the reasons, the progress, the effect and the notes.
     [[nodiscard]] std::string verdict() const;
-    /// Whether there is no outage and no loss, healthy or not.
+    /// Whether there is no outage, and a member has told that nothing is lost.
     [[nodiscard]] bool serves_all_keys() const;
     /// By partition.
     [[nodiscard]] std::vector<Availability> availability() const;

@@ -137,6 +137,24 @@ TEST(survey, names_a_node_that_rebuilds_what_it_lost) {
                 ElementsAre("n2 rebuilds 7 partitions"));
 }
 
+TEST(survey, takes_numbers_that_a_node_has_not_told_for_unknown) {
+    const NodeWork untold{.error = "timed out"};
+    const ClusterHealth one = assess_health(three_nodes(), all_well(), {{}, untold});
+    EXPECT_EQ(one.verdict(), "degraded: n2 does not tell whether data is lost: timed out");
+    EXPECT_TRUE(one.serves_all_keys());
+    EXPECT_FALSE(is_at_rest(one, 2));
+    EXPECT_NE(absence_of(one, {0}).felt, "");
+    EXPECT_FALSE(
+        assess_health(three_nodes(), all_well(), {untold, untold, untold}).serves_all_keys());
+}
+
+TEST(survey, does_not_call_a_ring_healthy_that_all_members_have_left_behind) {
+    auto reports = all_well();
+    for (auto& report : reports) report->ring = 3;
+    EXPECT_THAT(reasons_of(assess_health(three_nodes(), reports)),
+                ElementsAre("ring 3 was committed meanwhile"));
+}
+
 TEST(survey, counts_hints_for_nodes_that_the_ring_has_lost) {
     auto reports = all_well();
     reports[0]->hints_held = 7;
