@@ -5,6 +5,7 @@
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <array>
+#include <list>
 #include <map>
 #include <utility>
 
@@ -13,18 +14,6 @@
 
 namespace dynamo::cli {
 namespace {
-
-constexpr char plain_mark = '\x1f';    // an operand or a value
-constexpr char literal_mark = '\x1e';  // an operand after `--`
-
-/// Words resolved against the tree, marked for CLI11.
-struct Resolved {
-    App* command = nullptr;
-    std::vector<std::string> words;
-    bool help = false;
-    bool version = false;
-    bool ends_with_dashes = false;  ///< nothing follows `--`
-};
 
 std::vector<std::string> names_of_options(const App& app) {
     std::vector<std::string> names;
@@ -56,22 +45,50 @@ std::vector<std::string> names_of_verbs(const App& app) {
     return names;
 }
 
-/// Reads the words once; `next_` is the first unread one.
-class Resolver {
-  public:
-    Resolver(App& root, const std::vector<std::string>& words) : words_(words) {
-        out_.command = &root;
+/// The options and operands of a command line.
+struct Given {
+    /// One for the root, and one for the chosen command.
+    std::list<CLI::App> commands;
+    std::map<const Option*, CLI::Option*> options;
+    std::vector<Operand> operands;
+    bool ends_with_dashes = false;  ///< nothing follows `--`
+
+    void declare(const App& app) {
+        CLI::App& command = commands.emplace_back();
+        command.set_help_flag();
+        for (const auto& option : app.options()) {
+            options[option.get()] = command.add_option(option->display())->take_all();
+        }
+        for (const auto& option : app.options()) {
+            for (const std::string& other : option->excludes) {
+                options.at(option.get())->excludes(other);
+            }
+        }
     }
 
-    Result<Resolved> run() {
+    /// A switch has an empty value for each time that it was given.
+    [[nodiscard]] const std::vector<std::string>& values_of(const Option& option) const {
+        return options.at(&option)->results();
+    }
+};
+
+/// The one pass over the words; `next_` is the first unread one.
+class Scanner {
+  public:
+    Scanner(const std::vector<std::string>& words, Parsed& out, Given& given)
+        : words_(words), out_(out), given_(given) {}
+
+    Result<void> run() {
+        given_.declare(*out_.command);
+        bool is_literal = false;
         while (next_ < words_.size()) {
             const std::string& word = words_[next_++];
             Result<void> taken;
-            if (literal_) {
-                out_.words.push_back(literal_mark + word);
+            if (is_literal) {
+                given_.operands.push_back({word, true});
             } else if (word == "--") {
-                literal_ = true;
-                out_.ends_with_dashes = next_ == words_.size();
+                is_literal = true;
+                given_.ends_with_dashes = next_ == words_.size();
             } else if (word.starts_with("--")) {
                 taken = take_long(word);
             } else if (word.size() > 1 && word.starts_with("-") && !is_number(word)) {
@@ -80,16 +97,16 @@ class Resolver {
                 taken = take_operand(word);
             }
             if (!taken) {
-                return std::unexpected(taken.error());
+                return taken;
             }
         }
-        return std::move(out_);
+        return {};
     }
 
   private:
     [[nodiscard]] bool is_number(const std::string& word) const {
         const auto& operand = out_.command->operand_text();
-        return has_operand_ && operand->takes_numbers && word != "-0" &&
+        return !given_.operands.empty() && operand->takes_numbers && word != "-0" &&
                word.find_first_not_of("0123456789.,", 1) == std::string::npos;
     }
 
@@ -100,14 +117,12 @@ class Resolver {
         if (!option) {
             return unknown_option(*out_.command, name);
         }
-        const bool is_switch = option->text.value.empty();
         if (equals == std::string::npos) {
-            return is_switch ? take_switch(*option) : take_next_word(*option);
+            return take_option(*option);
         }
-        if (is_switch) {
+        if (option->text.value.empty()) {
             return fail(Code::bad_request, fmt::format("{} takes no value", name));
         }
-        // CLI11 would use the next word, perhaps a key, as the value.
         if (equals + 1 == word.size()) {
             return fail(Code::bad_request,
                         fmt::format("{0} has no value; write {0}={1}", name, option->text.value));
@@ -125,14 +140,12 @@ class Resolver {
                                       at == 1 ? word : fmt::format("{} in {}", letter, word));
             }
             if (option->text.value.empty()) {
-                if (const auto taken = take_switch(*option); !taken) {
-                    return taken;
-                }
+                take_value(*option, "");
                 continue;
             }
             const std::string value = word.substr(at + 1);
             if (value.empty()) {
-                return take_next_word(*option);
+                return take_option(*option);
             }
             if (value.front() == '=') {
                 return fail(Code::bad_request,
@@ -149,8 +162,7 @@ class Resolver {
             if (!out_.command->operand_text()) {
                 return fail(Code::bad_request, fmt::format("one word too many: '{}'", word));
             }
-            out_.words.push_back(plain_mark + word);
-            has_operand_ = true;
+            given_.operands.push_back({word});
             return {};
         }
         App* verb = out_.command->find_verb(word);
@@ -163,20 +175,15 @@ class Resolver {
                             : fmt::format("unknown command '{}'; did you mean {}?", word, near));
         }
         out_.command = verb;
-        out_.words.push_back(word);
+        given_.declare(*verb);
         return {};
     }
 
-    Result<void> take_switch(const Option& option) {
-        out_.help = out_.help || option.display() == "--help";
-        out_.version = out_.version || option.display() == "--version";
-        out_.words.push_back(option.display());
-        return {};
-    }
-
-    Result<void> take_next_word(const Option& option) {
-        if (!option.text.implied.empty() &&
-            (next_ == words_.size() || !option.text.fits(words_[next_]))) {
+    /// Takes an option whose value, if it has one, is the next word.
+    Result<void> take_option(const Option& option) {
+        if (option.text.value.empty() ||
+            (!option.text.implied.empty() &&
+             (next_ == words_.size() || !option.text.fits(words_[next_])))) {
             take_value(option, option.text.implied);
             return {};
         }
@@ -189,52 +196,32 @@ class Resolver {
     }
 
     void take_value(const Option& option, const std::string& value) {
-        out_.words.push_back(option.display());
-        out_.words.push_back(plain_mark + value);
+        out_.help = out_.help || option.display() == "--help";
+        out_.version = out_.version || option.display() == "--version";
+        given_.options.at(&option)->add_result(value);
     }
 
     const std::vector<std::string>& words_;
     std::size_t next_ = 0;
-    bool literal_ = false;
-    bool has_operand_ = false;
-    Resolved out_;
+    Parsed& out_;
+    Given& given_;
 };
 
-/// The CLI11 objects for one command of the tree.
-struct Mirror {
-    App* app = nullptr;
-    std::vector<std::pair<Option*, CLI::Option*>> options;
-    CLI::Option* operands = nullptr;
-};
-
-void mirror(CLI::App& to, App& from, std::vector<Mirror>& mirrors) {
-    Mirror made{&from, {}, nullptr};
-    to.set_help_flag();
-    std::map<std::string, CLI::Option*> by_name;
-    for (const auto& option : from.options()) {
-        CLI::Option* added = option->text.value.empty()
-                                 ? to.add_flag(option->display())
-                                 : to.add_option(option->display())->expected(1);
-        if (!option->text.value.empty()) {
-            option->text.repeated ? added->take_all() : added->take_last();
+/// Refuses options that exclude each other, and words after `--` for a command without operands.
+Result<void> check_given(const App& chosen, Given& given) {
+    try {
+        for (CLI::App& command : given.commands) {
+            command.parse(std::vector<std::string>());  // it has all values already
         }
-        by_name[option->display()] = added;
-        made.options.emplace_back(option.get(), added);
+    } catch (const CLI::ParseError& error) {
+        return fail(Code::bad_request, error.what());
     }
-    for (const auto& [option, added] : made.options) {
-        for (const std::string& other : option->excludes) {
-            added->excludes(by_name.at(other));
-        }
+    if (chosen.operand_text() || given.operands.empty()) {
+        return {};
     }
-    if (from.operand_text()) {
-        made.operands = to.add_option("operands")
-                            ->expected(0, CLI::detail::expected_max_vector_size)
-                            ->allow_extra_args();
-    }
-    mirrors.push_back(std::move(made));
-    for (const auto& verb : from.verbs()) {
-        mirror(*to.add_subcommand(verb->name())->fallthrough(), *verb, mirrors);
-    }
+    std::vector<std::string> extras;
+    std::ranges::transform(given.operands, std::back_inserter(extras), &Operand::text);
+    return fail(Code::bad_request, CLI::ExtrasError(extras).what());
 }
 
 /// Errors name `source`: the option, or the variable that replaces it.
@@ -268,83 +255,67 @@ Result<void> set_from_environment(const Option& option) {
                          : set_option(option, value, tool_profile().source_of(variable));
 }
 
-Result<void> hand_out(const Mirror& made) {
-    for (const auto& [option, parsed] : made.options) {
-        if (parsed->count() == 0) {
-            if (const auto set = set_from_environment(*option); !set) {
-                return set;
-            }
-            continue;
-        }
-        auto values = parsed->results();
-        if (!option->text.repeated) {
-            values = {values.back()};
-        }
+/// The root comes first.
+std::vector<const Option*> options_in_order(const App& command) {
+    auto options =
+        command.parent() ? options_in_order(*command.parent()) : std::vector<const Option*>();
+    for (const auto& option : command.options()) {
+        options.push_back(option.get());
+    }
+    return options;
+}
+
+Result<void> set_options(const App& command, const Given& given) {
+    for (const Option* option : options_in_order(command)) {
+        const auto& values = given.values_of(*option);
+        Result<void> set = values.empty() ? set_from_environment(*option) : Result<void>();
         for (const std::string& value : values) {
-            const bool is_flag = option->text.value.empty();
-            const auto set = set_option(*option, is_flag ? "" : value.substr(1), option->display());
-            if (!set) {
-                return set;
+            if (set && (option->text.repeated || &value == &values.back())) {
+                set = set_option(*option, value, option->display());
             }
+        }
+        if (!set) {
+            return set;
         }
     }
     return {};
 }
 
-Result<void> hand_out_operands(const Mirror& made, bool ends_with_dashes) {
-    std::vector<Operand> operands;
-    if (made.operands && made.operands->count() > 0) {
-        for (const std::string& word : made.operands->results()) {
-            operands.push_back({word.substr(1), word.front() == literal_mark});
-        }
+Result<void> set_operands(App& command, Given& given) {
+    const OperandText text = command.operand_text().value_or(OperandText());
+    if (given.operands.size() < text.least) {
+        return fail(Code::bad_request, fmt::format("{} is missing", text.name));
     }
-    if (const auto& text = made.app->operand_text()) {
-        if (operands.size() < text->least) {
-            return fail(Code::bad_request, fmt::format("{} is missing", text->name));
-        }
-        if (operands.size() > text->most) {
-            return fail(Code::bad_request,
-                        fmt::format("one word too many: '{}'", operands[text->most].text));
-        }
-        if (ends_with_dashes && text->last_is_optional && !operands.empty()) {
-            return fail(Code::bad_request,
-                        "nothing follows --; write -- before words that begin with -");
-        }
+    if (given.operands.size() > text.most) {
+        return fail(Code::bad_request,
+                    fmt::format("one word too many: '{}'", given.operands[text.most].text));
     }
-    made.app->take_operands(std::move(operands));
+    if (given.ends_with_dashes && text.last_is_optional && !given.operands.empty()) {
+        return fail(Code::bad_request,
+                    "nothing follows --; write -- before words that begin with -");
+    }
+    command.take_operands(std::move(given.operands));
     return {};
 }
 
 /// Only what was typed counts: the environment and profiles are meant for all commands.
-Result<void> check_modes(const std::vector<Mirror>& mirrors, Parsed& parsed) {
-    std::set<std::string> given = {parsed.command->name()};
-    for (const Mirror& made : mirrors) {
-        for (const auto& [option, typed] : made.options) {
-            if (typed->count() > 0) {
-                given.insert({option->display(),
-                              option->display() + " " + typed->results().back().substr(1)});
-            }
+Result<void> check_modes(const Given& given, Parsed& parsed) {
+    std::set<std::string> modes = {parsed.command->name()};
+    for (const auto& [option, typed] : given.options) {
+        if (typed->count() > 0) {
+            modes.insert({option->display(), option->display() + " " + typed->results().back()});
         }
     }
     for (const App* app : {parsed.command->parent(), &std::as_const(*parsed.command)}) {
         if (app == nullptr) {
             continue;
         }
-        app->modes().add_selected(given);
-        if (auto checked = app->modes().check(given, parsed.warnings); !checked) {
+        app->modes().add_selected(modes);
+        if (auto checked = app->modes().check(modes, parsed.warnings); !checked) {
             return checked;
         }
     }
     return {};
-}
-
-/// Returns the message of CLI11 without our marks.
-std::string sentence_of(const CLI::ParseError& error) {
-    std::string text = error.what();
-    std::erase(text, plain_mark);
-    std::erase(text, literal_mark);
-    std::ranges::replace(text, '\n', ' ');
-    return text;
 }
 
 }  // namespace
@@ -368,43 +339,21 @@ std::string nearest(const std::string& word, const std::vector<std::string>& amo
 }
 
 Result<Parsed> parse(App& root, const std::vector<std::string>& words) {
-    const auto resolved = Resolver(root, words).run();
-    if (!resolved) {
-        return std::unexpected(resolved.error());
-    }
-    Parsed parsed{resolved->command, resolved->help, resolved->version};
-    if (parsed.help || parsed.version) {
+    Parsed parsed{&root};
+    Given given;
+    Result<void> done = Scanner(words, parsed, given).run();
+    if (done && (parsed.help || parsed.version)) {
         return parsed;
     }
-    if (!resolved->command->verbs().empty()) {
+    if (done && !parsed.command->verbs().empty()) {
         return fail(Code::bad_request, fmt::format("a command is missing; there are {}",
                                                    fmt::join(names_of_verbs(root), ", ")));
     }
-    CLI::App cli;
-    std::vector<Mirror> mirrors;
-    mirror(cli, root, mirrors);
-    try {
-        std::vector<std::string> reversed(resolved->words.rbegin(), resolved->words.rend());
-        cli.parse(std::move(reversed));
-    } catch (const CLI::ParseError& error) {
-        return fail(Code::bad_request, sentence_of(error));
-    }
-    for (const Mirror& made : mirrors) {
-        const bool chosen = made.app == resolved->command || made.app == &root;
-        if (!chosen) {
-            continue;
-        }
-        if (const auto given = hand_out(made); !given) {
-            return std::unexpected(given.error());
-        }
-        if (made.app == resolved->command) {
-            if (const auto given = hand_out_operands(made, resolved->ends_with_dashes); !given) {
-                return std::unexpected(given.error());
-            }
-        }
-    }
-    const auto checked = check_modes(mirrors, parsed);
-    return checked ? Result<Parsed>(parsed) : std::unexpected(checked.error());
+    if (done) done = check_given(*parsed.command, given);
+    if (done) done = set_options(*parsed.command, given);
+    if (done) done = set_operands(*parsed.command, given);
+    if (done) done = check_modes(given, parsed);
+    return done ? Result<Parsed>(parsed) : std::unexpected(done.error());
 }
 
 }  // namespace dynamo::cli

@@ -1,9 +1,8 @@
 // Parses a command line into an App. Only this file uses CLI11.
 //
-// CLI11 splits `[a,b]`, takes `--node= k` as `--node k`, gives `-r=3` the value `=3`, and finds
-// commands among keys. So the words are first resolved against the tree, and each operand and value
-// is marked with one leading byte that CLI11 ignores. Then CLI11 counts, checks exclusions, and
-// distributes the values.
+// One pass over the words gives each value to its option in CLI11, which collects the values and
+// checks exclusions. CLI11 does not scan the words: it would split `[a,b]`, take `--node= k` as
+// `--node k`, give `-r=3` the value `=3`, and find commands among keys.
 //
 // Threads: one owner
 // Errors:  bad_request with the text for the user

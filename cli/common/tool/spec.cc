@@ -107,7 +107,8 @@ Result<void> check_keys(const App& command, const Result<void>& profile) {
     return keys ? Result<void>{} : std::unexpected(keys.error());
 }
 
-int run_words(const Spec& spec, const std::vector<std::string>& arguments) {
+int run_words(const Spec& spec, const std::vector<std::string>& arguments,
+              const Reporter& reporter) {
     // It has the defaults of the options.
     const auto profile = tool_profile().load();
     App app(spec.name, spec.brief);
@@ -124,8 +125,7 @@ int run_words(const Spec& spec, const std::vector<std::string>& arguments) {
     }
     const auto parsed = parse(app, arguments);
     if (!parsed) {
-        return Reporter(spec.name, wants_json(arguments))
-            .usage(parsed.error(), fmt::format("see {} --help", spec.name));
+        return reporter.usage(parsed.error(), fmt::format("see {} --help", spec.name));
     }
     if (parsed->help) {
         return print(help_of(spec, *parsed->command));
@@ -134,10 +134,10 @@ int run_words(const Spec& spec, const std::vector<std::string>& arguments) {
         return print(fmt::format("{} {}\n", spec.name, release_text()));
     }
     for (const auto& [option, warning] : parsed->warnings) {
-        Reporter(spec.name, wants_json(arguments)).warn(warning);
+        reporter.warn(warning);
     }
     if (const auto ready = check_keys(*parsed->command, profile); !ready) {
-        return Reporter(spec.name, wants_json(arguments)).error(ready.error());
+        return reporter.error(ready.error());
     }
     return parsed->command->run();
 }
@@ -172,8 +172,8 @@ int run_tool(const Spec& spec, int count, char** words) {
     std::signal(SIGPIPE, SIG_DFL);
     occupy_standard_descriptors();
     const std::vector<std::string> arguments(words + (count > 0 ? 1 : 0), words + count);
-    const int exit = run_words(spec, arguments);
-    return end_tool(Reporter(spec.name, wants_json(arguments)), exit);
+    const Reporter reporter(spec.name, wants_json(arguments));
+    return end_tool(reporter, run_words(spec, arguments, reporter));
 }
 
 }  // namespace dynamo::cli
