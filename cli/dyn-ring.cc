@@ -8,6 +8,7 @@
 
 #include "cli/common/cluster/pace.h"
 #include "cli/common/cluster/print.h"
+#include "cli/common/tool/connected.h"
 #include "cli/common/tool/only_seed.h"
 #include "cli/common/tool/options.h"
 #include "cli/common/tool/spec.h"
@@ -23,18 +24,21 @@
 namespace dynamo::cli {
 namespace {
 
+Result<ClusterHealth> ask_health(const CommonOptions& common) {
+    auto admin = common.open_prompt_admin();
+    return admin ? admin->health() : std::unexpected(admin.error());
+}
+
 class RingTool {
   public:
     Spec spec();
 
   private:
     void build(App& app);
-    int status();
-    int check();
-    int cleanup();
-    [[nodiscard]] Result<ClusterHealth> seen() const;
-    int where();
-    [[nodiscard]] int show_survey(const ClusterHealth& survey) const;
+    int status(const ClusterHealth& survey);
+    int check(const ClusterHealth& seen);
+    int cleanup(const ClusterHealth& seen);
+    int where(CommonOptions::Operator& with);
 
     CommonOptions common_{"dyn-ring"};
     RingLook look_{common_};
@@ -111,19 +115,19 @@ Spec RingTool::spec() {
 
 void RingTool::build(App& app) {
     app.verb("status", "print the nodes, their shares, staged changes, and a one-line verdict")
-        .action([this] { return status(); });
+        .action(connected(common_, this, &RingTool::status, ask_health));
     app.verb("check", "exit 0 if the cluster is healthy, else print the reasons and exit 1")
-        .action([this] { return check(); });
+        .action(connected(common_, this, &RingTool::check, ask_health));
     probe_.build(app);
     app.verb("cleanup",
              "exit 0 if no node holds copies that other nodes own now, else list those nodes and "
              "exit 1. The nodes deliver and drop such copies on their own")
-        .action([this] { return cleanup(); });
+        .action(connected(common_, this, &RingTool::cleanup, ask_health));
     App& where = app.verb("where", "print position, partition and nodes of keys");
     where.operands(
         {.name = "KEY...", .help = "the keys", .least = 1, .most = 1'000'000, .keys = 1'000'000},
         operands_);
-    where.action([this] { return this->where(); });
+    where.action(connected(common_, this, &RingTool::where));
     look_.build(app);
     staging_.build(app);
     prefix_.build(app);
@@ -140,30 +144,16 @@ void RingTool::build(App& app) {
     explain_only_seed(app, common_);
 }
 
-int RingTool::show_survey(const ClusterHealth& survey) const {
+int RingTool::status(const ClusterHealth& survey) {
     return print(common_.json()                    ? dumped(status_json(survey)) + "\n"
                  : common_.format() == Format::tsv ? status_tsv(survey)
                                                    : status_text(survey));
 }
 
-Result<ClusterHealth> RingTool::seen() const {
-    auto admin = common_.open_prompt_admin();
-    return admin ? admin->health() : std::unexpected(admin.error());
-}
-
-int RingTool::status() {
-    const auto seen = this->seen();
-    return seen ? show_survey(*seen) : common_.reporter().error(seen.error());
-}
-
-int RingTool::cleanup() {
-    const auto seen = this->seen();
-    if (!seen) {
-        return common_.reporter().error(seen.error());
-    }
+int RingTool::cleanup(const ClusterHealth& seen) {
     auto nodes = nlohmann::ordered_json::array();
     Table table({{"NODE"}, {"PARTITIONS", true}});
-    for (const auto* reports : {&seen->members, &seen->leaving}) {
+    for (const auto* reports : {&seen.members, &seen.leaving}) {
         for (const MemberReport& report : *reports) {
             // The number is unknown for a node that does not answer.
             const bool tells = report.answers() && report.work.error.empty();
@@ -186,44 +176,36 @@ int RingTool::cleanup() {
     return printed == exits::done && !clean ? exits::no : printed;
 }
 
-int RingTool::check() {
-    const auto seen = this->seen();
-    if (!seen) {
-        return common_.reporter().error(seen.error());
-    }
+int RingTool::check(const ClusterHealth& seen) {
     std::string out;
     if (common_.json()) {
         nlohmann::ordered_json object = {{"schema", common_.reporter().schema()}};
-        put_reasons(object, *seen);
-        put_verdict(object, *seen);
+        put_reasons(object, seen);
+        put_verdict(object, seen);
         out = dumped(object) + "\n";
-    } else if (seen->healthy()) {
+    } else if (seen.healthy()) {
         out = "healthy\n";
     } else {
-        for (const ClusterHealth::Reason& reason : seen->reasons) {
+        for (const ClusterHealth::Reason& reason : seen.reasons) {
             out += fmt::format("{}; next: {}\n", reason.what, reason.next);
         }
-        if (!seen->effect.empty()) {
-            out.insert(seen->is_outage ? 0 : out.size(), seen->effect + "\n");
+        if (!seen.effect.empty()) {
+            out.insert(seen.is_outage ? 0 : out.size(), seen.effect + "\n");
         }
     }
     const int printed = print(out);
-    if (const std::string progress = seen->progress_text(); !progress.empty()) {
+    if (const std::string progress = seen.progress_text(); !progress.empty()) {
         common_.reporter().remark(progress);
     }
-    for (const std::string& note : seen->notes) {
+    for (const std::string& note : seen.notes) {
         common_.reporter().remark(note);
     }
-    return printed == exits::done && !seen->healthy() ? exits::no : printed;
+    return printed == exits::done && !seen.healthy() ? exits::no : printed;
 }
 
-int RingTool::where() {
+int RingTool::where(CommonOptions::Operator& with) {
     const Reporter reporter = common_.reporter();
-    const auto with = common_.open_with_ring();
-    if (!with) {
-        return reporter.error(with.error());
-    }
-    const RingView& ring = with->ring;
+    const RingView& ring = with.ring;
     const auto names = [](const std::vector<NodeInfo>& nodes) {
         std::vector<std::string> list;
         std::ranges::transform(nodes, std::back_inserter(list), &NodeInfo::name);

@@ -12,6 +12,7 @@
 #include "cli/common/cluster/transfers.h"
 #include "cli/common/cluster/wait.h"
 #include "cli/common/io/files.h"
+#include "cli/common/tool/connected.h"
 #include "cli/ring/estimate.h"
 #include "libdynamo/text/phrases.h"
 
@@ -99,9 +100,8 @@ void RingCommit::build(App& app) {
     build_plan(app);
     build_commit(app);
     app.verb("wait", "wait until no change is under way").action([this] { return wait(); });
-    app.verb("transfers", "print what a change still moves, and what blocks it").action([this] {
-        return transfers();
-    });
+    app.verb("transfers", "print what a change still moves, and what blocks it")
+        .action(connected(common_, this, &RingCommit::transfers));
 }
 
 void RingCommit::build_plan(App& app) {
@@ -159,7 +159,7 @@ void RingCommit::build_plan(App& app) {
     plan.action([this] { return this->plan(); });
     App& save = app.verb("save", "write the ring to a file for plan --simulate");
     save.operands({.name = "FILE", .help = "the file to write", .least = 1, .most = 1}, operands_);
-    save.action([this] { return this->save(); });
+    save.action(connected(common_, this, &RingCommit::save));
 }
 
 void RingCommit::build_commit(App& app) {
@@ -187,7 +187,7 @@ void RingCommit::build_commit(App& app) {
                  .help = "continue although some partitions cannot move, or be written to, while "
                          "nodes are down or a disk is full"},
                 accept_outage_);
-    commit.action([this] { return this->commit(); });
+    commit.action(connected(common_, this, &RingCommit::commit));
 
     App& cancel = app.verb("cancel", "undo a change that is under way, and discard staged changes");
     declare_accept_loss(cancel);
@@ -195,7 +195,7 @@ void RingCommit::build_commit(App& app) {
                  .name = "--wait",
                  .help = "wait until every node knows the ring and all data has moved back"},
                 wait_);
-    cancel.action([this] { return this->cancel(); });
+    cancel.action(connected(common_, this, &RingCommit::cancel));
 }
 
 void RingCommit::declare_accept_loss(App& verb) {
@@ -298,38 +298,30 @@ int RingCommit::simulated() {
     return show_plan(*plan, not_asked(*plan));
 }
 
-int RingCommit::save() {
+int RingCommit::save(CommonOptions::Operator& with) {
     const Reporter reporter = common_.reporter();
-    auto with = common_.open_with_ring();
-    if (!with) {
-        return reporter.error(with.error());
-    }
-    const auto octets = with->admin.saved_ring();
+    const auto octets = with.admin.saved_ring();
     if (!octets) {
         return reporter.error(octets.error());
     }
     const auto written = write_file(operands_.front().text, *octets);
-    return written ? say({{"ring", with->ring.number}}) : reporter.error(written.error());
+    return written ? say({{"ring", with.ring.number}}) : reporter.error(written.error());
 }
 
-int RingCommit::commit() {
+int RingCommit::commit(Admin& admin) {
     const Reporter reporter = common_.reporter();
-    auto admin = common_.open_admin();
-    if (!admin) {
-        return reporter.error(admin.error());
-    }
-    const auto plan = plan_of_staged(*admin);
+    const auto plan = plan_of_staged(admin);
     if (!plan && !plan_id_) {
         return reporter.error(plan.error());
     }
     // The plan does not exist, or was committed already: let the daemon decide.
     if (plan_id_ && (!plan || !*plan || (*plan)->id != *plan_id_)) {
-        return make(*admin, *plan_id_);
+        return make(admin, *plan_id_);
     }
     if (!*plan) {
-        return nothing_staged(*admin);
+        return nothing_staged(admin);
     }
-    const Estimate costs = estimate(*admin, **plan, 0);
+    const Estimate costs = estimate(admin, **plan, 0);
     if (!reporter.json() && !plan_id_) {
         write_note(plan_text(**plan, costs));
     }
@@ -345,28 +337,24 @@ int RingCommit::commit() {
     if (plan_id_) {
         warn(costs);
     }
-    const int exit = make(*admin, (*plan)->id, &costs.down);
+    const int exit = make(admin, (*plan)->id, &costs.down);
     if (exit == exits::done && (*plan)->losses) {
         reporter.warn("keys that are not found now read as lost; next: dyn-repair lost");
     }
     return exit;
 }
 
-int RingCommit::cancel() {
-    auto admin = common_.open_admin();
-    if (!admin) {
-        return common_.reporter().error(admin.error());
-    }
-    if (const auto staged = admin->stage_discard(true, {}); !staged) {
+int RingCommit::cancel(Admin& admin) {
+    if (const auto staged = admin.stage_discard(true, {}); !staged) {
         return common_.reporter().error(staged.error());
     }
-    const auto plan = admin->plan();
+    const auto plan = admin.plan();
     if (!plan) {
         return common_.reporter().error(plan.error());
     }
-    const Estimate costs = estimate(*admin, *plan, 0);
+    const Estimate costs = estimate(admin, *plan, 0);
     warn(costs);
-    return make(*admin, plan->id, &costs.down);
+    return make(admin, plan->id, &costs.down);
 }
 
 void RingCommit::warn(const Estimate& costs) const {
@@ -448,17 +436,13 @@ int RingCommit::told(const Error& still_moves) const {
                                     "see dyn-ring status and dyn-ring transfers");
 }
 
-int RingCommit::transfers() {
+int RingCommit::transfers(Admin& admin) {
     const Reporter reporter = common_.reporter();
-    auto admin = common_.open_admin();
-    if (!admin) {
-        return reporter.error(admin.error());
-    }
-    const auto seen = admin->health();
+    const auto seen = admin.health();
     if (!seen) {
         return reporter.error(seen.error());
     }
-    const auto rows = transfers_of(*admin, *seen);
+    const auto rows = transfers_of(admin, *seen);
     if (seen->lost > 0) {
         reporter.warn(lost_text(seen->lost) + ": keys may be missing; see dyn-repair lost");
     }

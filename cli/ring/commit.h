@@ -28,11 +28,11 @@ class RingCommit {
     int plan();
     int simulated();
     [[nodiscard]] int show_plan(const Plan& plan, const Estimate& costs) const;
-    int save();
-    int commit();
-    int cancel();
+    int save(CommonOptions::Operator& with);
+    int commit(Admin& admin);
+    int cancel(Admin& admin);
     int wait();
-    int transfers();
+    int transfers(Admin& admin);
     /// Prints what waits for nodes that are down.
     void warn(const Estimate& costs) const;
     /// Commits a plan. `down`: null for a plan that was committed already or does not exist.

@@ -10,6 +10,7 @@
 #include <thread>
 
 #include "cli/common/cluster/pairs.h"
+#include "cli/common/tool/connected.h"
 
 namespace dynamo::cli {
 namespace {
@@ -268,19 +269,16 @@ void RingDrain::build(App& app) {
                 .name = "--accept-outage",
                 .help = "continue although requests may fail while the nodes are stopped"},
                accept_outage_);
-    drain.action([this] { return this->drain(); });
+    drain.action(connected(common_, this, &RingDrain::drain, &CommonOptions::open_prompt_admin));
     App& undrain = app.verb("undrain", "end the drain of nodes");
     undrain.operands(nodes, operands_);
-    undrain.action([this] { return this->undrain(); });
+    undrain.action(
+        connected(common_, this, &RingDrain::undrain, &CommonOptions::open_prompt_admin));
 }
 
-int RingDrain::drain() {
+int RingDrain::drain(Admin& admin) {
     const Reporter reporter = common_.reporter();
-    auto admin = common_.open_prompt_admin();
-    if (!admin) {
-        return reporter.error(admin.error());
-    }
-    auto group = look_for(*admin, operands_);
+    auto group = look_for(admin, operands_);
     if (!group) {
         return reporter.error(group.error().error, group.error().node);
     }
@@ -288,15 +286,15 @@ int RingDrain::drain() {
         !absence.felt.empty() && !accept_outage_) {
         return reporter.error(Error{Code::refused, absence.felt}, {}, way_out(*group));
     }
-    if (const auto failed = set_drained(*admin, *group, true)) {
+    if (const auto failed = set_drained(admin, *group, true)) {
         return reporter.error(failed->error, failed->node);
     }
     const auto statuses =
-        wait_for(*admin, *group, common_.timeout() + std::chrono::milliseconds(idle_enough_ms));
+        wait_for(admin, *group, common_.timeout() + std::chrono::milliseconds(idle_enough_ms));
     if (!statuses) {
         return reporter.error(statuses.error().error, statuses.error().node);
     }
-    group = look_for(*admin, operands_);
+    group = look_for(admin, operands_);
     if (!group) {
         return reporter.error(group.error().error, group.error().node);
     }
@@ -323,17 +321,13 @@ int RingDrain::drain() {
         {{"drained", true}, {"partitions", absence.partitions}, {"copies_left", absence.copies}});
 }
 
-int RingDrain::undrain() {
+int RingDrain::undrain(Admin& admin) {
     const Reporter reporter = common_.reporter();
-    auto admin = common_.open_prompt_admin();
-    if (!admin) {
-        return reporter.error(admin.error());
-    }
-    const auto group = look_for(*admin, operands_);
+    const auto group = look_for(admin, operands_);
     if (!group) {
         return reporter.error(group.error().error, group.error().node);
     }
-    if (const auto failed = set_drained(*admin, *group, false)) {
+    if (const auto failed = set_drained(admin, *group, false)) {
         return reporter.error(failed->error, failed->node);
     }
     reporter.remark(fmt::format("{} {} not drained any more", listed(group->names()),

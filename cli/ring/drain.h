@@ -36,8 +36,8 @@ class RingDrain {
     void build(App& app);
 
   private:
-    int drain();
-    int undrain();
+    int drain(Admin& admin);
+    int undrain(Admin& admin);
     /// Prints the nodes and these fields in JSON, and otherwise nothing.
     [[nodiscard]] int say(const std::vector<std::string>& nodes,
                           const nlohmann::ordered_json& fields) const;

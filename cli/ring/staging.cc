@@ -11,6 +11,7 @@
 #include "cli/common/cluster/pairs.h"
 #include "cli/common/cluster/print.h"
 #include "cli/common/io/output.h"
+#include "cli/common/tool/connected.h"
 #include "cli/common/tool/only_seed.h"
 #include "dynamo/health.h"
 
@@ -76,13 +77,13 @@ void RingStaging::build(App& app) {
     App& leave = app.verb("leave", "stage that members hand over what they hold, and go");
     declare_nodes(leave);
     declare_note(leave);
-    leave.action([this] { return this->leave(); });
+    leave.action(connected(common_, this, &RingStaging::leave));
 
     App& remove = app.verb("remove", "stage the removal of members that will not come back");
     declare_nodes(remove);
     declare_lost(remove);
     declare_note(remove);
-    remove.action([this] { return this->remove(); });
+    remove.action(connected(common_, this, &RingStaging::remove));
 
     App& replace = app.verb("replace", "stage that waiting daemons take the places of members");
     replace.operands({.name = "OLD HOST:PORT...",
@@ -116,10 +117,11 @@ void RingStaging::build(App& app) {
     App& rebalance =
         app.verb("rebalance", "stage a new placement of all partitions; exit 1 if none would move");
     declare_note(rebalance);
-    rebalance.action([this] { return this->rebalance(); });
+    rebalance.action(connected(common_, this, &RingStaging::rebalance));
 
     build_replication(app);
-    app.verb("discard", "discard what is staged").action([this] { return discard(); });
+    app.verb("discard", "discard what is staged")
+        .action(connected(common_, this, &RingStaging::discard));
 }
 
 void RingStaging::declare_nodes(App& verb) {
@@ -191,7 +193,7 @@ void RingStaging::build_replication(App& app) {
                            {"--note"});
     verb.modes().not_with({"--copies", "--read-quorum", "--write-quorum"}, Elsewhere::warned,
                           {"--format tsv"});
-    verb.action([this] { return replication(); });
+    verb.action(connected(common_, this, &RingStaging::replication));
 }
 
 Admin::Leaving RingStaging::how_they_leave() const {
@@ -226,12 +228,8 @@ std::optional<int> RingStaging::refused_loss(Admin& admin,
     return std::nullopt;
 }
 
-int RingStaging::replication() {
-    auto with = common_.open_with_ring();
-    if (!with) {
-        return common_.reporter().error(with.error());
-    }
-    Quorums wanted = with->ring.quorums();
+int RingStaging::replication(CommonOptions::Operator& with) {
+    Quorums wanted = with.ring.quorums();
     if (quorums_ == Quorums{}) {
         nlohmann::ordered_json object = {{"schema", common_.reporter().schema()}};
         object.update(quorums_json(wanted));
@@ -241,7 +239,7 @@ int RingStaging::replication() {
                                        wanted.write_quorum)
                          : quorums_text(wanted) + "\n");
     }
-    for (const StagedChange& change : with->ring.staged) {
+    for (const StagedChange& change : with.ring.staged) {
         wanted = change.kind == "replication" ? change.quorums : wanted;
     }
     if (quorums_.copies != 0 && quorums_.copies != wanted.copies) {
@@ -249,8 +247,8 @@ int RingStaging::replication() {
     }
     wanted.read_quorum = quorums_.read_quorum != 0 ? quorums_.read_quorum : wanted.read_quorum;
     wanted.write_quorum = quorums_.write_quorum != 0 ? quorums_.write_quorum : wanted.write_quorum;
-    return stage(*with, {{quorums_text(wanted),
-                          [&] { return with->admin.stage_replication(wanted, note_); }}});
+    return stage(with, {{quorums_text(wanted),
+                         [&] { return with.admin.stage_replication(wanted, note_); }}});
 }
 
 int RingStaging::join() {
@@ -279,20 +277,16 @@ int RingStaging::join() {
     return stage(*with, steps);
 }
 
-int RingStaging::leave() {
+int RingStaging::leave(CommonOptions::Operator& with) {
     const Reporter reporter = common_.reporter();
-    auto with = common_.open_with_ring();
-    if (!with) {
-        return reporter.error(with.error());
-    }
     std::vector<Step> steps;
     for (const Operand& name : operands_) {
-        const auto node = find_member(with->ring, name.text);
+        const auto node = find_member(with.ring, name.text);
         if (!node) {
             return reporter.usage(node.error());
         }
         // Another daemon may have taken the address of one that is gone.
-        if (const auto there = with->admin.hello_at(node->client_address);
+        if (const auto there = with.admin.hello_at(node->client_address);
             !there || there->node.id != node->id) {
             return reporter.error(
                 Error{Code::refused, name.text + " does not answer, so it cannot hand over",
@@ -302,24 +296,20 @@ int RingStaging::leave() {
                     ? "start it first, or do without it: dyn-ring remove " + name.text
                     : "");
         }
-        steps.push_back(leaving(with->admin, *node, Admin::Leaving::hands_over));
+        steps.push_back(leaving(with.admin, *node, Admin::Leaving::hands_over));
     }
-    return stage(*with, steps);
+    return stage(with, steps);
 }
 
-int RingStaging::remove() {
+int RingStaging::remove(CommonOptions::Operator& with) {
     const Reporter reporter = common_.reporter();
-    auto with = common_.open_with_ring();
-    if (!with) {
-        return reporter.error(with.error());
-    }
     std::vector<NodeInfo> nodes;
     for (const Operand& name : operands_) {
-        const auto node = find_member(with->ring, name.text, lost_);
+        const auto node = find_member(with.ring, name.text, lost_);
         if (!node) {
             return reporter.usage(node.error());
         }
-        const auto there = with->admin.hello_at(node->client_address);
+        const auto there = with.admin.hello_at(node->client_address);
         if (there && there->node.id == node->id) {
             return reporter.error(
                 Error{Code::refused, name.text + " answers, and may hold what nobody else does",
@@ -329,14 +319,14 @@ int RingStaging::remove() {
         }
         nodes.push_back(*node);
     }
-    if (const auto refused = refused_loss(with->admin, nodes)) {
+    if (const auto refused = refused_loss(with.admin, nodes)) {
         return *refused;
     }
     std::vector<Step> steps;
     for (const NodeInfo& node : nodes) {
-        steps.push_back(leaving(with->admin, node, how_they_leave()));
+        steps.push_back(leaving(with.admin, node, how_they_leave()));
     }
-    return stage(*with, steps);
+    return stage(with, steps);
 }
 
 int RingStaging::replace() {
@@ -436,13 +426,9 @@ int RingStaging::set() {
     return stage(*with, steps);
 }
 
-int RingStaging::rebalance() {
+int RingStaging::rebalance(Admin& admin) {
     const Reporter reporter = common_.reporter();
-    auto admin = common_.open_admin();
-    if (!admin) {
-        return reporter.error(admin.error());
-    }
-    const auto staged = admin->stage_rebalance(note_);
+    const auto staged = admin.stage_rebalance(note_);
     if (!staged) {
         return reporter.error(staged.error());
     }
@@ -453,12 +439,8 @@ int RingStaging::rebalance() {
     return said == exits::done ? exits::no : said;
 }
 
-int RingStaging::discard() {
-    auto admin = common_.open_admin();
-    if (!admin) {
-        return common_.reporter().error(admin.error());
-    }
-    const auto staged = admin->stage_discard(false, note_);
+int RingStaging::discard(Admin& admin) {
+    const auto staged = admin.stage_discard(false, note_);
     return staged ? say("staged", *staged, "what was staged is discarded")
                   : common_.reporter().error(staged.error());
 }

@@ -33,13 +33,13 @@ class RingStaging {
     [[nodiscard]] std::optional<int> refused_loss(Admin& admin,
                                                   const std::vector<NodeInfo>& nodes) const;
     int join();
-    int leave();
-    int remove();
+    int leave(CommonOptions::Operator& with);
+    int remove(CommonOptions::Operator& with);
     int replace();
     int set();
-    int rebalance();
-    int replication();
-    int discard();
+    int rebalance(Admin& admin);
+    int replication(CommonOptions::Operator& with);
+    int discard(Admin& admin);
     /// One change of one node. `about`: its name or address.
     struct Step {
         std::string about;

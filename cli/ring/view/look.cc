@@ -14,6 +14,7 @@
 #include "cli/common/io/terminal.h"
 #include "cli/common/report/report.h"
 #include "cli/common/report/svg.h"
+#include "cli/common/tool/connected.h"
 #include "cli/common/tool/only_seed.h"
 #include "cli/ring/view/difference.h"
 #include "cli/ring/view/round_trip.h"
@@ -59,10 +60,10 @@ void RingLook::build(App& app) {
                 svg_)
         .excludes = {"--partition", "--node"};
     show.modes().not_with({"--svg"}, Elsewhere::warned, {"--format tsv"});
-    show.action([this] { return this->show(); });
+    show.action(connected(common_, this, &RingLook::show));
     app.verb("members",
              "print the members, their addresses, and since which ring they belong to it")
-        .action([this] { return members(); });
+        .action(connected(common_, this, &RingLook::members));
     App& rtt = app.verb("rtt", "print the round-trip time to each node");
     rtt.option({.letter = "",
                 .name = "--count",
@@ -77,15 +78,14 @@ void RingLook::build(App& app) {
                    count_ = static_cast<unsigned>(*number);
                    return {};
                });
-    rtt.action([this] { return round_trips(); });
-    app.verb("history", "print the remembered rings and what each of them changed").action([this] {
-        return history();
-    });
+    rtt.action(connected(common_, this, &RingLook::round_trips));
+    app.verb("history", "print the remembered rings and what each of them changed")
+        .action(connected(common_, this, &RingLook::history));
     App& diff = app.verb("diff", "compare two rings of the history; exit 1 if they differ");
     diff.operands(
         {.name = "V1 V2", .help = "ring versions from the history: 2 or v2", .least = 2, .most = 2},
         versions_);
-    diff.action([this] { return this->diff(); });
+    diff.action(connected(common_, this, &RingLook::diff));
     App& report =
         app.verb("report", "write a page with what is wrong, the nodes, the ring and its history");
     report.option({.letter = "",
@@ -101,11 +101,7 @@ int RingLook::print_as(const std::string& json, const std::string& tsv,
     return print(common_.json() ? json + "\n" : common_.format() == Format::tsv ? tsv : text);
 }
 
-int RingLook::show() {
-    auto admin = common_.open_admin();
-    if (!admin) {
-        return common_.reporter().error(admin.error());
-    }
+int RingLook::show(Admin& admin) {
     if (svg_) {
         auto prompt = common_.open_prompt_admin();
         const auto seen = prompt ? prompt->health() : std::unexpected(prompt.error());
@@ -113,7 +109,7 @@ int RingLook::show() {
             seen ? write_file(*svg_, ring_svg(*seen)) : std::unexpected(seen.error());
         return written ? exits::done : common_.reporter().error(written.error());
     }
-    const auto ring = admin->ring();
+    const auto ring = admin.ring();
     return ring ? show_ring(*ring) : common_.reporter().error(ring.error());
 }
 
@@ -139,13 +135,9 @@ int RingLook::show_ring(const RingView& ring) {
                     map_text(ring, columns_wanted(), colour_wanted()));
 }
 
-int RingLook::members() {
+int RingLook::members(Admin& admin) {
     const Reporter reporter = common_.reporter();
-    auto admin = common_.open_admin();
-    if (!admin) {
-        return reporter.error(admin.error());
-    }
-    const auto seen = admin->health();
+    const auto seen = admin.health();
     if (!seen) {
         return reporter.error(seen.error());
     }
@@ -175,16 +167,12 @@ int RingLook::members() {
     return print_as(dumped(object), table.tsv(), table.text());
 }
 
-int RingLook::round_trips() {
+int RingLook::round_trips(CommonOptions::Operator& with) {
     const Reporter reporter = common_.reporter();
-    auto with = common_.open_with_ring();
-    if (!with) {
-        return reporter.error(with.error());
-    }
-    const RingView& ring = with->ring;
+    const RingView& ring = with.ring;
     std::vector<RoundTrips> measured;
     for (const NodeInfo& node : ring.nodes) {
-        measured.push_back(measure_round_trips(with->admin, node, count_));
+        measured.push_back(measure_round_trips(with.admin, node, count_));
     }
     const int printed =
         print_as(dumped(round_trips_json(measured)), round_trips_table(measured).tsv(),
@@ -202,12 +190,8 @@ int RingLook::round_trips() {
     return printed == exits::done && !all ? exits::no : printed;
 }
 
-int RingLook::diff() {
+int RingLook::diff(Admin& admin) {
     const Reporter reporter = common_.reporter();
-    auto admin = common_.open_admin();
-    if (!admin) {
-        return reporter.error(admin.error());
-    }
     std::vector<RingView> rings;
     for (const Operand& version : versions_) {
         const auto number = number_from_text(
@@ -216,7 +200,7 @@ int RingLook::diff() {
             return reporter.usage(Error{
                 Code::bad_request, "'" + version.text + "' is not a ring version; write 2 or v2"});
         }
-        auto ring = admin->ring_version(*number);
+        auto ring = admin.ring_version(*number);
         if (!ring) {
             return reporter.error(ring.error());
         }
@@ -245,13 +229,8 @@ int RingLook::report() {
     return written ? exits::done : reporter.error(written.error());
 }
 
-int RingLook::history() {
-    const Reporter reporter = common_.reporter();
-    const auto with = common_.open_with_ring();
-    if (!with) {
-        return reporter.error(with.error());
-    }
-    const RingView& ring = with->ring;
+int RingLook::history(CommonOptions::Operator& with) {
+    const RingView& ring = with.ring;
     return print_as(dumped(history_json(ring)), history_table(ring).tsv(),
                     history_table(ring).text());
 }

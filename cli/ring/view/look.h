@@ -18,12 +18,12 @@ class RingLook {
     void build(App& app);
 
   private:
-    int show();
+    int show(Admin& admin);
     int show_ring(const RingView& ring);
-    int members();
-    int round_trips();
-    int history();
-    int diff();
+    int members(Admin& admin);
+    int round_trips(CommonOptions::Operator& with);
+    int history(CommonOptions::Operator& with);
+    int diff(Admin& admin);
     int report();
     [[nodiscard]] int print_as(const std::string& json, const std::string& tsv,
                                const std::string& text) const;
