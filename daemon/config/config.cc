@@ -107,8 +107,8 @@ Result<Given> split_arguments(std::span<const std::string> arguments) {
         const auto& extra = extras.front();
         if (!extra.starts_with("-"))
             return fail(Code::bad_request, fmt::format("unexpected argument '{}'", extra));
-        const auto name = extra.substr(extra.find_first_not_of('-'),
-                                       extra.find('=') - extra.find_first_not_of('-'));
+        auto name = extra.substr(0, extra.find('='));
+        name.erase(0, name.find_first_not_of('-'));
         return fail(Code::bad_request, fmt::format("unknown option '{}'{}", extra,
                                                    did_you_mean(name, flag_names(), "--")));
     }

@@ -223,6 +223,7 @@ INSTANTIATE_TEST_SUITE_P(
         BadCase{"single_dash", {"-x"}, {"unknown option '-x'"}},
         BadCase{"positional", {"start"}, {"unexpected argument 'start'"}},
         BadCase{"double_dash", {"--"}, {"unexpected argument '--'"}},
+        BadCase{"only_dashes", {"---"}, {"unknown option '---'"}},
         BadCase{"empty_value", {"--name=", "x"}, {"--name= needs a value"}},
         BadCase{"no_value", {"--name"}, {"--name"}},
         BadCase{"twice", {"--name", "a", "--name", "b"}, {"--name: given 2 times"}},
