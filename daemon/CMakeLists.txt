@@ -3,11 +3,9 @@ add_subdirectory(node)
 add_subdirectory(shell)
 dynamo_layer(dynamo_salvage FOLDERS salvage LINKS dynamo_node dynamo_storage_salvage COLD)
 
-find_path(CLI11_INCLUDE_DIR CLI/CLI.hpp REQUIRED)
 find_path(TOMLPLUSPLUS_INCLUDE_DIR toml++/toml.h REQUIRED)
 dynamo_layer(dynamo_config FOLDERS config LINKS dynamo_shell dynamo_release COLD)
-target_include_directories(dynamo_config SYSTEM PRIVATE ${CLI11_INCLUDE_DIR}
-                                                        ${TOMLPLUSPLUS_INCLUDE_DIR})
+target_include_directories(dynamo_config SYSTEM PRIVATE ${TOMLPLUSPLUS_INCLUDE_DIR})
 target_compile_definitions(dynamo_config PUBLIC DYNAMO_VERSION="${PROJECT_VERSION}")
 
 add_executable(dynamod main.cc)

@@ -1,18 +1,18 @@
-// The only file that uses CLI11, as file.cc is the only one that uses toml++. Both only
-// split the input into names and texts; the option table (options.cc) interprets the texts,
-// so an option means the same on the command line and in the file.
+// Splits the command line into names and texts, as file.cc does with a file. The option table
+// (options.cc) interprets the texts, so an option means the same in both.
 #include "daemon/config/config.h"
 
 #include <fmt/format.h>
 #include <unistd.h>
 
-#include <CLI/CLI.hpp>
 #include <algorithm>
 #include <array>
+#include <charconv>
 #include <cstdlib>
 #include <map>
 #include <sstream>
 #include <thread>
+#include <utility>
 
 #include "daemon/config/file.h"
 #include "daemon/config/options.h"
@@ -67,53 +67,66 @@ std::string did_you_mean(std::string_view name, std::span<const std::string> nam
     return closest ? fmt::format("; did you mean {}{}?", prefix, *closest) : std::string();
 }
 
-/// Catches what CLI11 handles badly: it takes x as the value in `--name= x`, and its error for a
-/// repeated option does not name the option.
-Result<void> scan(std::span<const std::string> arguments) {
-    for (const auto& argument : arguments) {
-        if (argument == "--" || argument == "-")
-            return fail(Code::bad_request, fmt::format("unexpected argument '{}'", argument));
-        if (argument.starts_with("--") && argument.ends_with('='))
-            return fail(Code::bad_request, fmt::format("{} needs a value after '='", argument));
-    }
-    return {};
+/// Interprets the text after `--switch=`.
+std::optional<bool> switch_state(std::string_view text) {
+    constexpr std::array<std::string_view, 7> on = {"true", "yes", "on", "enable", "t", "y", "+"};
+    constexpr std::array<std::string_view, 7> off = {"false", "no", "off", "disable",
+                                                     "f",     "n",  "-"};
+    const auto word = lower_case(text);
+    if (std::ranges::find(on, word) != on.end()) return true;
+    if (std::ranges::find(off, word) != off.end()) return false;
+    long long number = 0;
+    if (std::from_chars(text.data(), text.data() + text.size(), number).ec != std::errc{})
+        return std::nullopt;
+    return number > 0;
+}
+
+/// Returns the name of an option's value; empty: it is a switch; nothing: there is no such option.
+std::optional<std::string_view> value_of(std::string_view name) {
+    for (const auto& option : options())
+        if (option.name == name) return option.value;
+    for (const auto& command : commands)
+        if (command.name == name) return command.value;
+    return std::nullopt;
 }
 
 Result<Given> split_arguments(std::span<const std::string> arguments) {
-    if (const auto scanned = scan(arguments); !scanned) return std::unexpected(scanned.error());
-    CLI::App app;
-    app.set_help_flag();
-    app.allow_extras();
-    std::map<std::string, std::vector<std::string>> values;
-    const auto add = [&](std::string_view name, std::string_view value) {
-        auto& texts = values[std::string(name)];
-        const auto flag = "--" + std::string(name);
-        if (value.empty())
-            app.add_flag_callback(flag, [&texts] { texts.emplace_back("true"); });
-        else
-            app.add_option(flag, texts)->expected(1)->take_all()->allow_extra_args(false);
-    };
-    for (const auto& option : options()) add(option.name, option.value);
-    for (const auto& command : commands) add(command.name, command.value);
-
-    try {
-        // CLI11 expects the arguments in reverse order.
-        std::vector<std::string> reversed(arguments.rbegin(), arguments.rend());
-        app.parse(reversed);
-    } catch (const CLI::ParseError& error) {
-        return fail(Code::bad_request, error.what());
+    Given given;
+    std::string pending;  // the option whose value is the next argument
+    for (const auto& argument : arguments) {
+        if (argument == "--" || argument == "-" || (pending.empty() && !argument.starts_with('-')))
+            return fail(Code::bad_request, fmt::format("unexpected argument '{}'", argument));
+        if (argument.starts_with("--") && argument.ends_with('='))
+            return fail(Code::bad_request, fmt::format("{} needs a value after '='", argument));
+        if (!pending.empty()) {
+            given[std::exchange(pending, {})].push_back(argument);
+            continue;
+        }
+        const auto equals = argument.find('=');
+        const auto flag = argument.substr(0, equals);
+        const auto name = flag.substr(std::min(flag.find_first_not_of('-'), flag.size()));
+        const auto value = value_of(name);
+        if (!value || flag != "--" + name)
+            return fail(Code::bad_request, fmt::format("unknown option '{}'{}", argument,
+                                                       did_you_mean(name, flag_names(), "--")));
+        const bool has_text = equals != std::string::npos;
+        const auto text = has_text ? argument.substr(equals + 1) : "true";
+        if (value->empty()) {
+            const auto is_on = switch_state(text);
+            if (!is_on)
+                return fail(Code::bad_request,
+                            fmt::format("Could not convert: {} = {}", flag, text));
+            given.erase(name);
+            if (*is_on) given[name] = {"true"};
+        } else if (has_text) {
+            given[name].push_back(text);
+        } else {
+            pending = name;
+        }
     }
-    if (const auto extras = app.remaining(); !extras.empty()) {
-        const auto& extra = extras.front();
-        if (!extra.starts_with("-"))
-            return fail(Code::bad_request, fmt::format("unexpected argument '{}'", extra));
-        auto name = extra.substr(0, extra.find('='));
-        name.erase(0, name.find_first_not_of('-'));
-        return fail(Code::bad_request, fmt::format("unknown option '{}'{}", extra,
-                                                   did_you_mean(name, flag_names(), "--")));
-    }
-    std::erase_if(values, [](const auto& entry) { return entry.second.empty(); });
-    return values;
+    if (!pending.empty())
+        return fail(Code::bad_request, fmt::format("--{}: 1 required TEXT missing", pending));
+    return given;
 }
 
 // --------------------------------------------------------------------------------------- the file
@@ -185,7 +198,7 @@ Result<void> apply_flags(PartialConfig& draft, const Given& given) {
     for (const auto& option : options()) {
         const auto found = given.find(std::string(option.name));
         if (found == given.end()) continue;
-        const bool repeatable = option.name == "seeds" || option.value.empty();
+        const bool repeatable = option.name == "seeds";
         if (found->second.size() > 1 && !repeatable)
             return fail(Code::bad_request,
                         fmt::format("--{}: given {} times", option.name, found->second.size()));

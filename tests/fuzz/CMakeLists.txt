@@ -54,7 +54,7 @@ if(DYNAMO_FUZZ)
     set_source_files_properties(../libdynamo/wire/samples.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
     target_link_libraries(dynamo_fuzzed PUBLIC dynamo_flags dynamo_release md xxhash zmq fmt::fmt)
     target_include_directories(dynamo_fuzzed SYSTEM PRIVATE
-        ${MSGPACK_INCLUDE_DIR} ${CLI11_INCLUDE_DIR} ${TOMLPLUSPLUS_INCLUDE_DIR})
+        ${MSGPACK_INCLUDE_DIR} ${TOMLPLUSPLUS_INCLUDE_DIR})
     target_compile_definitions(dynamo_fuzzed PRIVATE DYNAMO_VERSION="${PROJECT_VERSION}" ${places})
     target_compile_options(dynamo_fuzzed PRIVATE -fsanitize=fuzzer-no-link ${checks})
     target_precompile_headers(dynamo_fuzzed PRIVATE <daemon/node/runtime/runtime.h>)

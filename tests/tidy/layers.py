@@ -102,7 +102,7 @@ LIBRARIES = {
     "msgpack": ["libdynamo/wire/codec*"],
     "db": ["daemon/storage/bdb/*", "daemon/storage/format/*"],
     "db_cxx": ["daemon/storage/bdb/*"],
-    "CLI": ["cli/common/args/*", "daemon/config/*"],
+    "CLI": ["cli/common/args/*"],
     "toml++": ["daemon/config/*"],
     "nlohmann": ["cli/*", "libdynamo/recipes/holder.*"],
     "http_parser": ["cli/http/*"],

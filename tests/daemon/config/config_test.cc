@@ -226,6 +226,8 @@ INSTANTIATE_TEST_SUITE_P(
         BadCase{"only_dashes", {"---"}, {"unknown option '---'"}},
         BadCase{"empty_value", {"--name=", "x"}, {"--name= needs a value"}},
         BadCase{"no_value", {"--name"}, {"--name"}},
+        BadCase{"one_dash", {"-name", "a"}, {"'-name'", "did you mean --name?"}},
+        BadCase{"switch", {"--offer-keys=perhaps"}, {"--offer-keys = perhaps"}},
         BadCase{"twice", {"--name", "a", "--name", "b"}, {"--name: given 2 times"}},
         BadCase{"weight", {"--weight", "0"}, {"--weight: '0'", "1 to 10000"}},
         BadCase{"weight_text", {"--weight", "12x"}, {"--weight: '12x'"}},
