@@ -90,6 +90,11 @@ std::optional<std::string_view> value_of(std::string_view name) {
     return std::nullopt;
 }
 
+bool is_switched_on(const Given& given, const std::string& name) {
+    const auto found = given.find(name);
+    return found != given.end() && found->second.front() == "true";
+}
+
 Result<Given> split_arguments(std::span<const std::string> arguments) {
     Given given;
     std::string pending;  // the option whose value is the next argument
@@ -116,8 +121,7 @@ Result<Given> split_arguments(std::span<const std::string> arguments) {
             if (!is_on)
                 return fail(Code::bad_request,
                             fmt::format("Could not convert: {} = {}", flag, text));
-            given.erase(name);
-            if (*is_on) given[name] = {"true"};
+            given[name] = {*is_on ? "true" : "false"};
         } else if (has_text) {
             given[name].push_back(text);
         } else {
@@ -255,7 +259,7 @@ Result<Config> make_config(const Given& given, const Environment& environment) {
         return std::unexpected(applied.error());
     if (const auto applied = apply_flags(draft, given); !applied)
         return std::unexpected(applied.error());
-    draft.config.check_only = given.contains("check-config");
+    draft.config.check_only = is_switched_on(given, "check-config");
     const auto places = draft.places;
     auto config = finish(std::move(draft), environment);
     if (!config) return std::unexpected(error_in_file(config.error(), places));
@@ -345,11 +349,11 @@ CommandLine read_command_line(std::span<const std::string> arguments,
     CommandLine line;
     const auto given = split_arguments(arguments);
     if (!given) return usage_error(given.error());
-    if (given->contains("help")) {
+    if (is_switched_on(*given, "help")) {
         line.out = help_text();
         return line;
     }
-    if (given->contains("version")) {
+    if (is_switched_on(*given, "version")) {
         line.out = fmt::format("dynamod {}\n", release_text());
         return line;
     }

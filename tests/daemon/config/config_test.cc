@@ -309,6 +309,12 @@ TEST(config_file, loses_against_flags) {
     EXPECT_THAT(config.seeds, testing::ElementsAre("c:7101"));
 }
 
+TEST(config_file, loses_against_a_flag_that_turns_a_switch_off) {
+    const TemporaryDirectory directory;
+    const auto file = directory.write("c.toml", "allow-insecure = true\n");
+    EXPECT_FALSE(good({"--config", file, "--allow-insecure=false"}).allow_insecure);
+}
+
 class BadFiles : public testing::TestWithParam<std::pair<const char*, const char*>> {};
 
 TEST_P(BadFiles, are_refused_with_line_and_column) {
