@@ -71,7 +71,8 @@ set_target_properties(dyn-docgen PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_CUR
 set(docgen_places ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} ${CMAKE_CURRENT_SOURCE_DIR}/../man
                   ${CMAKE_CURRENT_SOURCE_DIR}/../completions ${DYNAMO_TOOLS})
 set(DYNAMO_DOCGEN_PLACES ${docgen_places} PARENT_SCOPE)
-add_custom_target(docs COMMAND dyn-docgen ${docgen_places} DEPENDS dyn dyn-bench dyn-http VERBATIM)
+add_custom_target(docs COMMAND dyn-docgen ${docgen_places} DEPENDS dyn dyn-bench dyn-http dynamod
+                  VERBATIM)
 
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/man/ DESTINATION ${CMAKE_INSTALL_MANDIR}/man7 COMPONENT tools
         FILES_MATCHING PATTERN "*.7" PATTERN markdown EXCLUDE PATTERN render EXCLUDE)

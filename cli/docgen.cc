@@ -1,11 +1,11 @@
-// dyn-docgen: keeps the manual pages and the completions at what the tools say of themselves.
+// dyn-docgen: keeps the manual pages and the completions at what the programs say of themselves.
 //
 //     dyn-docgen [--check] BIN MAN COMPLETIONS TOOL...
 //
 // In MAN/TOOL.1 each region between `.\" BEGIN PART` and `.\" END PART` becomes what the tool
-// prints for DYN_DOC=PART. MAN/dyn.1 gets the options of all tools from the first TOOL. In
-// COMPLETIONS the list of tools is written where each shell wants it.
-// With --check nothing is written; the exit is 1 when anything would have been.
+// prints for DYN_DOC=PART. MAN/dyn.1 gets the options of all tools from the first TOOL, and the
+// two pages of dynamod get its options. In COMPLETIONS the list of tools is written where each
+// shell wants it. With --check nothing is written; the exit is 1 when anything would have been.
 #include <fmt/format.h>
 
 #include <cstdio>
@@ -71,7 +71,7 @@ void fail(Run& run, const std::string& why) {
 
 void update_page(Run& run, const std::string& page, const std::string& tool,
                  const std::vector<std::string>& parts) {
-    const std::string path = run.man + "/" + page + ".1";
+    const std::string path = run.man + "/" + page;
     const auto before = read(path);
     if (!before) {
         fail(run, path + " is missing");
@@ -131,9 +131,11 @@ int main(int count, char** words) {
     run.completions = arguments[2];
     run.tools.assign(arguments.begin() + 3, arguments.end());
     for (const std::string& tool : run.tools) {
-        update_page(run, tool, tool, {"options", "exits", "examples"});
+        update_page(run, tool + ".1", tool, {"options", "exits", "examples"});
     }
-    update_page(run, "dyn", run.tools.front(), {"common"});
+    update_page(run, "dyn.1", run.tools.front(), {"common"});
+    update_page(run, "dynamod.8", "dynamod", {"options"});
+    update_page(run, "dynamod.conf.5", "dynamod", {"keys"});
     update_list(run, "dyn.bash", "complete -o default -o nosort -F _dyn ");
     update_list(run, "_dyn", "#compdef ");
     update_list(run, "dyn.fish", "for tool in ");

@@ -43,12 +43,12 @@ namespace {
 /// clusters.
 Result<void> compare_with_ring(const Config& config, const RingState& ring, Log& log) {
     const auto& settings = ring.settings;
-    if (config.cluster_given && config.founding.name != settings.name)
-        return fail(
-            Code::refused,
-            fmt::format("{} belongs to cluster '{}', but --cluster is '{}'; give the "
-                        "other name, or another --data-dir",
-                        config.data_directory.string(), settings.name, config.founding.name));
+    const auto& founding = config.node.founding;
+    if (config.node.refuse_other_name && founding.name != settings.name)
+        return fail(Code::refused,
+                    fmt::format("{} belongs to cluster '{}', but --cluster is '{}'; give the "
+                                "other name, or another --data-dir",
+                                config.data_directory.string(), settings.name, founding.name));
     const auto compare = [&](std::string_view option, const auto& given, const auto& present) {
         if (std::ranges::find(config.founding_given, option) != config.founding_given.end() &&
             given != present)
@@ -58,23 +58,18 @@ Result<void> compare_with_ring(const Config& config, const RingState& ring, Log&
                           wire::has_replication(ring) ? "has" : "was created with", present));
     };
     const Replication replication = replication_of(settings, ring.head());
-    compare("copies", config.founding.copies, replication.copies);
-    compare("partitions", config.founding.partitions, settings.partitions);
-    compare("read-quorum", config.founding.read_quorum, replication.read_quorum);
-    compare("write-quorum", config.founding.write_quorum, replication.write_quorum);
+    compare("copies", founding.copies, replication.copies);
+    compare("partitions", founding.partitions, settings.partitions);
+    compare("read-quorum", founding.read_quorum, replication.read_quorum);
+    compare("write-quorum", founding.write_quorum, replication.write_quorum);
     const auto how = [](bool last_wins) { return last_wins ? "last-write-wins" : "siblings"; };
-    compare("conflicts", how(config.founding.last_write_wins), how(settings.last_write_wins));
+    compare("conflicts", how(founding.last_write_wins), how(settings.last_write_wins));
     return {};
 }
 
 StorageOptions storage_options(const Config& config, std::uint16_t partitions,
                                const RowRules& rules, Log& log) {
-    StorageOptions options;
-    options.engine = config.engine;
-    // A page holds dozens of rows, and mostly only one of them is needed. So most is for rows.
-    options.buffer_bytes = config.cache_bytes / 4 * 3;
-    options.cache_bytes = std::max(config.cache_bytes - options.buffer_bytes, least_cache_bytes);
-    options.page_bytes = static_cast<std::uint32_t>(config.page_bytes);
+    StorageOptions options = config.storage;
     options.partitions = partitions;
     options.rules = &rules;
     options.log = [&log](StorageNotice notice, const std::string& text) {
@@ -91,41 +86,15 @@ NodeOptions node_options(const Config& config, const NodeId& id, const Transport
         if (advertised.port == 0) advertised.port = bound.port;
         return to_string(advertised);
     };
-    NodeOptions options;
+    NodeOptions options = config.node;
     options.self.id = id;
-    options.self.name = config.name.empty() ? fmt::format("{}-{}", config.host_name,
-                                                          transport.client_address().port)
-                                            : config.name;
-    options.self.zone = config.zone;
-    options.self.weight = config.weight;
+    if (options.self.name.empty())
+        options.self.name = fmt::format("{}-{}", config.host_name, transport.client_address().port);
     options.self.client_address = complete(config.advertise, transport.client_address());
     options.self.peer_address = complete(config.advertise_peer, transport.peer_address());
-    options.name_given = config.name_given;
-    options.seeds = config.seeds;
     if (config.is_first_seed)
         options.seeds.insert(options.seeds.begin(), options.self.peer_address);
-    options.create_anyway = config.create_cluster;
-    options.listen_before_founding = config.listen_before_creating;
-    options.founding = config.founding;
-    options.refuse_other_name = config.cluster_given;
-    options.limits = config.limits;
-    options.request_timeout = config.request_timeout;
-    options.replica_timeout = config.replica_timeout;
-    options.gossip_interval = config.gossip_interval;
-    options.probe_interval = config.probe_interval;
-    options.handback_interval = config.handback_interval;
-    options.exchange_interval = config.exchange_interval;
-    options.exchange_pass = config.exchange_pass;
-    options.purge_interval = config.purge_interval;
-    options.scrub_interval = config.scrub_interval;
-    options.reports_losses = config.engine != "memory";
-    options.background_p99 = config.background_p99;
-    options.slow = config.slow;
-    options.strict_contexts = config.strict_contexts;
     options.version = DYNAMO_VERSION;
-    options.durability = name_of(config.durability);
-    options.kept_free = config.min_free_bytes;
-    options.max_index_bytes = config.cache_bytes / 2;
     return options;
 }
 
@@ -141,7 +110,7 @@ Result<std::optional<TransportKeys>> keys_of(const Config& config, std::optional
         return fail(Code::bad_request,
                     fmt::format("{} does not name this node; add the line 'peer {}'",
                                 config.access_file, own->public_key));
-    if (config.strict_contexts && access->peers().size() > KeyedTags::most_tags)
+    if (config.node.strict_contexts && access->peers().size() > KeyedTags::most_tags)
         return fail(Code::bad_request,
                     fmt::format("--strict-contexts: {} names {} keys of peers, but contexts can "
                                 "have tags for {}; give several nodes the same key",
@@ -168,11 +137,11 @@ void announce(const Config& config, const DataDirectory& directory,
               const std::optional<RingState>& ring, Log& log) {
     const auto cluster =
         ring ? fmt::format("cluster '{}' {}", ring->settings.name, ring->cluster.brief())
-        : config.seeds.empty()
-            ? fmt::format("creates cluster '{}'", config.founding.name)
-            : fmt::format("waiting to join a cluster, seeds {}", fmt::join(config.seeds, ", "));
+        : config.node.seeds.empty() ? fmt::format("creates cluster '{}'", config.node.founding.name)
+                                    : fmt::format("waiting to join a cluster, seeds {}",
+                                                  fmt::join(config.node.seeds, ", "));
     log.announce(fmt::format("dynamod {}: node '{}' {}, {}, data in {}", DYNAMO_VERSION,
-                             config.name, directory.node().brief(), cluster,
+                             config.node.self.name, directory.node().brief(), cluster,
                              config.data_directory.string()));
     const bool is_open = config.key_file.empty() || config.offer_keys;
     if (config.allow_insecure)
@@ -202,7 +171,7 @@ Result<void> serve(const Config& config, int signals, Log& log, bool& restarts) 
     for (const std::string& damage : directory->scrub()) log.write(Severity::warning, damage);
 
     const auto partitions =
-        ring->has_value() ? (*ring)->settings.partitions : config.founding.partitions;
+        ring->has_value() ? (*ring)->settings.partitions : config.node.founding.partitions;
     notify_starting();
     // Lives until the storage is closed, because the last checkpoint can take long.
     std::optional<LongStep> step(std::in_place, LongStep::Kind::start, signals, log);
@@ -213,14 +182,11 @@ Result<void> serve(const Config& config, int signals, Log& log, bool& restarts) 
                                config.set_aside_limit, now_of_system().wall_ms);
     if (!storage) return std::unexpected(storage.error());
 
-    auto transport = Transport::open(
-        {.listen = config.listen,
-         .listen_peer = config.listen_peer,
-         .max_clients = config.max_clients,
-         .client_memory = config.client_memory,
-         .descriptors_kept = partitions + descriptors_for_logs * static_cast<int>(config.loops),
-         .keys = *keys},
-        log);
+    TransportOptions transport_options = config.transport;
+    transport_options.descriptors_kept =
+        partitions + descriptors_for_logs * static_cast<int>(config.loops);
+    if (*keys) transport_options.keys.emplace(**keys);
+    auto transport = Transport::open(transport_options, log);
     if (!transport) return std::unexpected(transport.error());
 
     auto options = node_options(config, directory->node(), **transport);
@@ -230,26 +196,19 @@ Result<void> serve(const Config& config, int signals, Log& log, bool& restarts) 
               now_of_system());
     node.recall(std::move(*vote));
     MemoryKeeper memory;
-    Loop loop(
-        node, storage->set, *directory, **transport, log,
-        {.durability = config.durability,
-         .limits = config.limits,
-         .request_timeout = config.request_timeout,
-         .min_free_bytes = config.min_free_bytes,
-         .shards_set_aside = shards.set_aside(),
-         .slow = config.slow,
-         .on_ready =
-             [&] {
-                 log.announce(fmt::format("ready: clients at {}, peers at {}",
-                                          options.self.client_address, options.self.peer_address));
-                 notify_ready();
-             },
-         .still_runs =
-             [&](Instant now) {
-                 shards.still_runs(now);
-                 memory.look(now);
-             },
-         .on_access = [&] { tags->follow(*access); }});
+    LoopOptions loop_options = config.loop;
+    loop_options.shards_set_aside = shards.set_aside();
+    loop_options.on_ready = [&] {
+        log.announce(fmt::format("ready: clients at {}, peers at {}", options.self.client_address,
+                                 options.self.peer_address));
+        notify_ready();
+    };
+    loop_options.still_runs = [&](Instant now) {
+        shards.still_runs(now);
+        memory.look(now);
+    };
+    loop_options.on_access = [&] { tags->follow(*access); };
+    Loop loop(node, storage->set, *directory, **transport, log, std::move(loop_options));
     auto ended = loop.begin();
     step.reset();
     if (ended) {

@@ -10,11 +10,11 @@
 #include <charconv>
 #include <cstdlib>
 #include <map>
-#include <sstream>
 #include <thread>
 #include <utility>
 
 #include "daemon/config/file.h"
+#include "daemon/config/manual.h"
 #include "daemon/config/options.h"
 #include "daemon/config/text.h"
 #include "daemon/shell/process/process.h"
@@ -30,40 +30,25 @@ constexpr unsigned most_instances = 100;
 /// The texts that were given for each option, in order.
 using Given = std::map<std::string, std::vector<std::string>>;
 
-/// Options that are not settings.
-struct Command {
-    std::string_view name;
-    std::string_view value;
-    std::string_view help;
-};
-constexpr std::array<Command, 5> commands = {
-    {{"config", "FILE", "Read options from this file (dynamod.conf(5)); flags win over it"},
-     {"instance", "NUMBER",
-      "Run as this node of several on the machine: derives its ports, data directory, name and "
-      "zone from those in --config"},
-     {"check-config", "",
-      "Print the options in force, in the format of such a file, check the files that they name, "
-      "and exit"},
-     {"help", "", "Print this text and exit"},
-     {"version", "", "Print the version and exit"}}};
+using Options = std::span<const Option>;
 
-std::vector<std::string> option_names() {
+std::vector<std::string> names_of(Options options) {
     std::vector<std::string> names;
-    for (const auto& option : options()) names.emplace_back(option.name);
+    for (const auto& option : options) names.emplace_back(option.name);
     return names;
 }
 
-std::vector<std::string> flag_names() {
-    auto names = option_names();
-    for (const auto& command : commands) names.emplace_back(command.name);
-    return names;
+/// Returns the options that a file can give too.
+std::vector<Option> settings_of(PartialConfig& draft) {
+    auto settings = options_of(draft);
+    std::erase_if(settings, [](const Option& option) { return !option.is_setting(); });
+    return settings;
 }
 
 // ------------------------------------------------------------------------------- the command line
 
-std::string did_you_mean(std::string_view name, std::span<const std::string> names,
-                         std::string_view prefix) {
-    const auto closest = closest_name(name, names);
+std::string did_you_mean(std::string_view name, Options options, std::string_view prefix) {
+    const auto closest = closest_name(name, names_of(options));
     return closest ? fmt::format("; did you mean {}{}?", prefix, *closest) : std::string();
 }
 
@@ -81,21 +66,14 @@ std::optional<bool> switch_state(std::string_view text) {
     return number > 0;
 }
 
-/// Returns the name of an option's value; empty: it is a switch; nothing: there is no such option.
-std::optional<std::string_view> value_of(std::string_view name) {
-    for (const auto& option : options())
-        if (option.name == name) return option.value;
-    for (const auto& command : commands)
-        if (command.name == name) return command.value;
-    return std::nullopt;
-}
-
 bool is_switched_on(const Given& given, const std::string& name) {
     const auto found = given.find(name);
     return found != given.end() && found->second.front() == "true";
 }
 
 Result<Given> split_arguments(std::span<const std::string> arguments) {
+    PartialConfig defaults;
+    const auto options = options_of(defaults);
     Given given;
     std::string pending;  // the option whose value is the next argument
     for (const auto& argument : arguments) {
@@ -110,13 +88,13 @@ Result<Given> split_arguments(std::span<const std::string> arguments) {
         const auto equals = argument.find('=');
         const auto flag = argument.substr(0, equals);
         const auto name = flag.substr(std::min(flag.find_first_not_of('-'), flag.size()));
-        const auto value = value_of(name);
-        if (!value || flag != "--" + name)
+        const auto option = std::ranges::find(options, name, &Option::name);
+        if (option == options.end() || flag != "--" + name)
             return fail(Code::bad_request, fmt::format("unknown option '{}'{}", argument,
-                                                       did_you_mean(name, flag_names(), "--")));
+                                                       did_you_mean(name, options, "--")));
         const bool has_text = equals != std::string::npos;
         const auto text = has_text ? argument.substr(equals + 1) : "true";
-        if (value->empty()) {
+        if (option->value.empty()) {
             const auto is_on = switch_state(text);
             if (!is_on)
                 return fail(Code::bad_request,
@@ -144,30 +122,30 @@ std::string letters_of(std::string_view name) {
     return lower_case(letters);
 }
 
-const Option* find_option(std::string_view key) {
+const Option* find_option(Options options, std::string_view key) {
     const auto letters = letters_of(key);
     const auto found = std::ranges::find_if(
-        options(), [&](const Option& option) { return letters_of(option.name) == letters; });
-    return found == options().end() ? nullptr : &*found;
+        options, [&](const Option& option) { return letters_of(option.name) == letters; });
+    return found == options.end() ? nullptr : &*found;
 }
 
 /// A whole number may be written as 0x1f or 4_096; a name that looks like a number is kept as
 /// written.
 std::string text_of(const Setting& setting, const Option& option) {
-    constexpr std::array<std::string_view, 6> counting = {"NUMBER", "SIZE", "Q", "N", "R", "W"};
-    const bool counts = std::ranges::find(counting, option.value) != counting.end();
+    const bool counts = option.binding.type == "number" || option.binding.type == "size";
     return setting.number && counts ? fmt::format("{}", *setting.number) : setting.text;
 }
 
 Result<void> apply_file(PartialConfig& draft, const std::string& file) {
     const auto settings = read_settings(file);
     if (!settings) return std::unexpected(settings.error());
+    const auto options = settings_of(draft);
     for (const auto& setting : *settings) {
-        const auto* option = find_option(setting.key);
+        const auto* option = find_option(options, setting.key);
         if (option == nullptr)
             return fail(Code::bad_request,
                         fmt::format("{}: unknown option '{}'{}", setting.key_place, setting.key,
-                                    did_you_mean(setting.key, option_names(), "")));
+                                    did_you_mean(setting.key, options, "")));
         const auto refuse = [&](const std::string& place, const std::string& why) {
             return fail(Code::bad_request, fmt::format("{}: {}: {}", place, option->name, why));
         };
@@ -177,8 +155,8 @@ Result<void> apply_file(PartialConfig& draft, const std::string& file) {
                           fmt::format("{} gives it already; keep one of them", before->second));
         // An empty list of seeds is the same as none.
         if (setting.text.empty() && setting.is_list) continue;
-        if (option->name == "seeds") draft.config.seeds.clear();
-        if (const auto set = option->set(draft, text_of(setting, *option)); !set)
+        if (option->binding.clear) option->binding.clear();
+        if (const auto set = option->binding.set(text_of(setting, *option)); !set)
             return refuse(setting.value_place, set.error().message);
         draft.given.emplace_back(option->name);
         draft.places.insert_or_assign(std::string(option->name), setting.value_place);
@@ -199,16 +177,16 @@ Error error_in_file(Error error, const PartialConfig::Places& places) {
 // ---------------------------------------------------------------------------------------- together
 
 Result<void> apply_flags(PartialConfig& draft, const Given& given) {
-    for (const auto& option : options()) {
+    for (const auto& option : settings_of(draft)) {
         const auto found = given.find(std::string(option.name));
         if (found == given.end()) continue;
-        const bool repeatable = option.name == "seeds";
-        if (found->second.size() > 1 && !repeatable)
+        if (option.binding.clear)
+            option.binding.clear();
+        else if (found->second.size() > 1)
             return fail(Code::bad_request,
                         fmt::format("--{}: given {} times", option.name, found->second.size()));
-        if (option.name == "seeds") draft.config.seeds.clear();
         for (const auto& text : found->second)
-            if (const auto set = option.set(draft, text); !set)
+            if (const auto set = option.binding.set(text); !set)
                 return fail(Code::bad_request,
                             fmt::format("--{}: {}", option.name, set.error().message));
         draft.given.emplace_back(option.name);
@@ -243,18 +221,6 @@ Result<void> apply_files(PartialConfig& draft, const Given& given, const Environ
 
 Result<Config> make_config(const Given& given, const Environment& environment) {
     PartialConfig draft;
-    const NodeOptions defaults;
-    draft.config.request_timeout = defaults.request_timeout;
-    draft.config.slow = defaults.slow;
-    draft.config.replica_timeout = defaults.replica_timeout;
-    draft.config.gossip_interval = defaults.gossip_interval;
-    draft.config.probe_interval = defaults.probe_interval;
-    draft.config.handback_interval = defaults.handback_interval;
-    draft.config.exchange_interval = defaults.exchange_interval;
-    draft.config.exchange_pass = defaults.exchange_pass;
-    draft.config.purge_interval = defaults.purge_interval;
-    draft.config.background_p99 = defaults.background_p99;
-
     if (const auto applied = apply_files(draft, given, environment); !applied)
         return std::unexpected(applied.error());
     if (const auto applied = apply_flags(draft, given); !applied)
@@ -264,55 +230,6 @@ Result<Config> make_config(const Given& given, const Environment& environment) {
     auto config = finish(std::move(draft), environment);
     if (!config) return std::unexpected(error_in_file(config.error(), places));
     return config;
-}
-
-/// Appends two columns; the second is wrapped.
-void append_row(std::string& out, const std::string& left, std::string_view right) {
-    constexpr std::size_t indent = 29;
-    constexpr std::size_t width = 79;
-    out += fmt::format("  {:<{}}", left, indent - 2);
-    if (left.size() + 4 > indent) out += fmt::format("\n{:{}}", "", indent);
-    std::size_t column = indent;
-    std::istringstream words{std::string(right)};
-    for (std::string word; words >> word;) {
-        if (column + word.size() + 1 > width && column > indent) {
-            out += fmt::format("\n{:{}}", "", indent);
-            column = indent;
-        }
-        out += (column > indent ? " " : "") + word;
-        column += word.size() + 1;
-    }
-    out += '\n';
-}
-
-std::string flag_text(std::string_view name, std::string_view value) {
-    return fmt::format("--{}{}{}", name, value.empty() ? "" : " ", value);
-}
-
-std::string help_text() {
-    std::string out =
-        "dynamod - a node of a Dynamo cluster: stores keys and values, replicates them\n"
-        "to other nodes, answers clients.\n"
-        "\n"
-        "Usage: dynamod [OPTION]...\n"
-        "\n"
-        "Examples:\n"
-        "  dynamod\n"
-        "      A cluster of one node on this machine, clients on 127.0.0.1:7100.\n"
-        "  dynamod --data-dir /tmp/n2 --listen 127.0.0.1:7110 --seeds 127.0.0.1:7101\n"
-        "      A second node, which waits for 'dyn-ring join 127.0.0.1:7110'.\n";
-    for (const auto& option : options()) {
-        if (!option.group.empty()) out += fmt::format("\n{}:\n", option.group);
-        append_row(out, flag_text(option.name, option.value), option.help);
-    }
-    out += "\nGeneral:\n";
-    for (const auto& command : commands)
-        append_row(out, flag_text(command.name, command.value), command.help);
-    out +=
-        "\nSIZE is in bytes, or has KiB, MiB, GiB or TiB; TIME has us, ms, s, m or h.\n"
-        "Exit: 0 stopped as asked, 2 usage or configuration, 6 refused by a safety rule,\n"
-        "8 storage or system error. More: dynamod(8), dynamod.conf(5).\n";
-    return out;
 }
 
 CommandLine usage_error(const Error& error) {
@@ -347,6 +264,10 @@ Environment Environment::of_process() {
 CommandLine read_command_line(std::span<const std::string> arguments,
                               const Environment& environment) {
     CommandLine line;
+    if (const auto part = environment.variable("DYN_DOC").and_then(manual_part)) {
+        line.out = *part;
+        return line;
+    }
     const auto given = split_arguments(arguments);
     if (!given) return usage_error(given.error());
     if (is_switched_on(*given, "help")) {
@@ -359,14 +280,15 @@ CommandLine read_command_line(std::span<const std::string> arguments,
     }
     auto config = make_config(*given, environment);
     if (!config) return usage_error(config.error());
-    line.config = std::move(*config);
+    line.config.emplace(std::move(*config));
     return line;
 }
 
 std::string to_toml(const Config& config) {
     std::string out;
-    for (const auto& option : options()) {
-        const auto value = option.show(config);
+    PartialConfig shown{.config = config};
+    for (const auto& option : settings_of(shown)) {
+        const auto value = option.binding.show();
         // An empty text means "none"; that is the default, so the option is left out.
         if (value == "\"\"" || value == "[]") continue;
         out += fmt::format("{} = {}\n", option.name, value);

@@ -44,7 +44,7 @@ Result<void> check_keys(const Config& config) {
         if (!config.key_file.empty()) return {};
         if (config.offer_keys)
             return fail(Code::bad_request, "--offer-keys: there is no --key to offer");
-        if (config.strict_contexts)
+        if (config.node.strict_contexts)
             return fail(Code::bad_request,
                         "--strict-contexts: only nodes with a --key can tell who made a context");
         return {};
@@ -60,31 +60,30 @@ Result<void> check_keys(const Config& config) {
 /// Completes the four addresses.
 Result<void> finish_addresses(PartialConfig& draft) {
     auto& config = draft.config;
-    config.listen = *parse_address(draft.listen, default_client_port);
-    if (const auto done = finish_listening("listen", config.listen); !done) return done;
-    if (config.listen.port == 65535 && draft.listen_peer.empty())
+    auto& listen = config.transport.listen;
+    auto& listen_peer = config.transport.listen_peer;
+    listen = *parse_address(draft.listen, default_client_port);
+    if (const auto done = finish_listening("listen", listen); !done) return done;
+    if (listen.port == 65535 && draft.listen_peer.empty())
         return fail(Code::bad_request,
                     "--listen: no port follows 65535 for peers; give --listen-peer");
-    const auto next =
-        static_cast<std::uint16_t>(config.listen.port == 0 ? 0 : config.listen.port + 1);
-    config.listen_peer = draft.listen_peer.empty() ? Address{config.listen.host, next}
-                                                   : *parse_address(draft.listen_peer, next);
-    if (const auto done = finish_listening("listen-peer", config.listen_peer); !done) return done;
-    config.advertise = draft.advertise.empty()
-                           ? config.listen
-                           : *parse_address(draft.advertise, config.listen.port);
-    const Address for_peers{
-        draft.advertise.empty() ? config.listen_peer.host : config.advertise.host,
-        config.listen_peer.port};
+    const auto next = static_cast<std::uint16_t>(listen.port == 0 ? 0 : listen.port + 1);
+    listen_peer = draft.listen_peer.empty() ? Address{listen.host, next}
+                                            : *parse_address(draft.listen_peer, next);
+    if (const auto done = finish_listening("listen-peer", listen_peer); !done) return done;
+    config.advertise =
+        draft.advertise.empty() ? listen : *parse_address(draft.advertise, listen.port);
+    const Address for_peers{draft.advertise.empty() ? listen_peer.host : config.advertise.host,
+                            listen_peer.port};
     config.advertise_peer = draft.advertise_peer.empty()
                                 ? for_peers
                                 : *parse_address(draft.advertise_peer, for_peers.port);
 
-    if (config.listen == config.listen_peer && config.listen.port != 0)
+    if (listen == listen_peer && listen.port != 0)
         return fail(Code::bad_request,
                     fmt::format("--listen-peer: clients have {} already; peers need another port",
-                                to_string(config.listen)));
-    for (const auto* address : {&config.listen, &config.listen_peer})
+                                to_string(listen)));
+    for (const auto* address : {&listen, &listen_peer})
         if (!is_loopback(address->host) && !config.allow_insecure &&
             (config.key_file.empty() || config.offer_keys))
             return fail(Code::bad_request,
@@ -109,7 +108,7 @@ constexpr std::uint64_t most_cache = 4ull << 30;
 constexpr Duration longest_look = std::chrono::seconds(3);
 
 Result<void> finish_founding(PartialConfig& draft) {
-    auto& founding = draft.config.founding;
+    auto& founding = draft.config.node.founding;
     if ((founding.partitions & (founding.partitions - 1)) != 0)
         return fail(Code::bad_request,
                     fmt::format("--partitions: {} is not a power of two (128, 256, 512)",
@@ -185,6 +184,23 @@ Address first_instance(const PartialConfig& draft) {
     return address;
 }
 
+/// A row sets the field of one layer. These options concern a second one too.
+void share_between_layers(Config& config) {
+    auto& node = config.node;
+    auto& storage = config.storage;
+    auto& loop = config.loop;
+    // A page holds dozens of rows, and mostly only one of them is needed. So most is for rows.
+    storage.buffer_bytes = config.cache_bytes / 4 * 3;
+    storage.cache_bytes = std::max(config.cache_bytes - storage.buffer_bytes, least_cache_bytes);
+    node.max_index_bytes = config.cache_bytes / 2;
+    node.reports_losses = storage.engine != "memory";
+    node.durability = name_of(loop.durability);
+    node.kept_free = loop.min_free_bytes;
+    loop.limits = node.limits;
+    loop.request_timeout = node.request_timeout;
+    loop.slow = node.slow;
+}
+
 }  // namespace
 
 Result<void> make_instance(PartialConfig& draft, unsigned number, const Environment& environment) {
@@ -194,7 +210,8 @@ Result<void> make_instance(PartialConfig& draft, unsigned number, const Environm
         return fail(Code::bad_request,
                     "--instance: its port is derived from that of --listen, which is 0");
     // Without seeds each of them would create a cluster.
-    if (number > 1 && config.seeds.empty()) config.seeds = {to_string(first_instance(draft))};
+    if (number > 1 && config.node.seeds.empty())
+        config.node.seeds = {to_string(first_instance(draft))};
     constexpr unsigned ports_between = 10;
     const unsigned by = ports_between * (number - 1);
     if (const auto moved = move_port(draft.listen, default_client_port, by); !moved) return moved;
@@ -205,17 +222,19 @@ Result<void> make_instance(PartialConfig& draft, unsigned number, const Environm
     if (directory.empty()) directory = default_data_directory(environment);
     if (!directory.has_filename()) directory = directory.parent_path();
     directory += fmt::format("-{}", number);
-    config.name =
-        fmt::format("{}-{}", config.name.empty() ? environment.host_name : config.name, number);
-    if (config.zone.empty()) config.zone = environment.host_name;
+    config.node.self.name = fmt::format(
+        "{}-{}", config.node.self.name.empty() ? environment.host_name : config.node.self.name,
+        number);
+    if (config.node.self.zone.empty()) config.node.self.zone = environment.host_name;
     return {};
 }
 
 Result<Config> finish(PartialConfig draft, const Environment& environment) {
     auto& config = draft.config;
-    if (!std::has_single_bit(config.page_bytes))
-        return fail(Code::bad_request,
-                    fmt::format("--page-size: {} is not a power of two", config.page_bytes));
+    auto& node = config.node;
+    if (!std::has_single_bit(config.storage.page_bytes))
+        return fail(Code::bad_request, fmt::format("--page-size: {} is not a power of two",
+                                                   config.storage.page_bytes));
     if (!draft.has("cache-size")) {
         // As many nodes as cores may use half of the memory.
         const std::uint64_t parts = draft.is_instance ? std::max(2 * environment.cores, 8U) : 8;
@@ -225,23 +244,25 @@ Result<Config> finish(PartialConfig draft, const Environment& environment) {
     if (const auto done = finish_addresses(draft); !done) return std::unexpected(done.error());
     // The list of seeds is often the same for all nodes.
     config.is_first_seed =
-        !config.seeds.empty() && config.seeds.front() == to_string(config.advertise_peer);
-    std::erase(config.seeds, to_string(config.advertise_peer));
-    if (!config.create_cluster && !is_loopback(config.listen_peer.host))
-        config.listen_before_creating = longest_look;
+        !node.seeds.empty() && node.seeds.front() == to_string(config.advertise_peer);
+    std::erase(node.seeds, to_string(config.advertise_peer));
+    if (!node.create_anyway && !is_loopback(config.transport.listen_peer.host))
+        node.listen_before_founding = longest_look;
     if (const auto done = finish_founding(draft); !done) return std::unexpected(done.error());
-    if (!draft.has("replica-timeout") && config.replica_timeout > config.request_timeout)
-        config.replica_timeout = config.request_timeout / 2;
-    if (config.replica_timeout > config.request_timeout)
+    if (!draft.has("replica-timeout") && node.replica_timeout > node.request_timeout)
+        node.replica_timeout = node.request_timeout / 2;
+    if (node.replica_timeout > node.request_timeout)
         return fail(Code::bad_request,
                     "--replica-timeout: is longer than --request-timeout, so no fallback "
                     "would ever be asked");
     if (const auto done = finish_data_directory(config.data_directory, environment); !done)
         return std::unexpected(done.error());
     config.host_name = environment.host_name;
-    config.name_given = draft.has("name");
-    if (config.name.empty() && config.listen.port != 0)
-        config.name = fmt::format("{}-{}", environment.host_name, config.listen.port);
+    node.name_given = draft.has("name");
+    if (node.self.name.empty() && config.transport.listen.port != 0)
+        node.self.name = fmt::format("{}-{}", environment.host_name, config.transport.listen.port);
+    node.refuse_other_name = draft.has("cluster");
+    share_between_layers(config);
     return std::move(config);
 }
 

@@ -1,447 +1,289 @@
+// After a change of a row or of a default, build the target `docs`.
 #include "daemon/config/options.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
-#include <array>
-#include <charconv>
-#include <ranges>
-
-#include "daemon/config/text.h"
-#include "daemon/shell/process/log.h"
 
 namespace dynamo {
 
 namespace {
 
-/// Returns one of a few words in a common form: "last-write-wins", "Last_Write_Wins".
-std::string choice_of(std::string_view text) {
-    auto choice = lower_case(trimmed(text));
-    std::ranges::replace(choice, '_', '-');
-    std::ranges::replace(choice, ' ', '-');
-    return choice;
-}
-
-/// Sets a member of the configuration from a number within bounds.
-template <auto member, std::uint64_t least, std::uint64_t most>
-Result<void> set_number(PartialConfig& draft, const std::string& text) {
-    const auto number = parse_number(text, least, most);
-    if (!number) return std::unexpected(number.error());
-    auto& target = draft.config.*member;
-    target = static_cast<std::remove_reference_t<decltype(target)>>(*number);
-    return {};
-}
-
-template <auto member, std::uint64_t least, std::uint64_t most>
-Result<void> set_founding(PartialConfig& draft, const std::string& text) {
-    const auto number = parse_number(text, least, most);
-    if (!number) return std::unexpected(number.error());
-    draft.config.founding.*member = static_cast<std::uint16_t>(*number);
-    return {};
-}
-
-template <auto member, std::uint64_t least, std::uint64_t most>
-Result<void> set_size(PartialConfig& draft, const std::string& text) {
-    const auto size = parse_size(text);
-    if (!size) return std::unexpected(size.error());
-    if (*size < least || *size > most)
-        return fail(Code::bad_request,
-                    fmt::format("{} is outside {} to {} bytes", text, least, most));
-    draft.config.*member = *size;
-    return {};
-}
-
-template <auto member, int most_hours = 24>
-Result<void> set_duration(PartialConfig& draft, const std::string& text) {
-    const auto duration = parse_duration(text);
-    if (!duration) return std::unexpected(duration.error());
-    if (*duration < std::chrono::milliseconds(1) || *duration > std::chrono::hours(most_hours))
-        return fail(Code::bad_request, fmt::format("{} is outside 1ms to {}h", text, most_hours));
-    draft.config.*member = *duration;
-    return {};
-}
-
-template <auto member>
-Result<void> set_address(PartialConfig& draft, const std::string& text) {
-    const auto address = trimmed(text);
-    if (const auto parsed = parse_address(address, default_client_port); !parsed)
-        return std::unexpected(parsed.error());
-    draft.*member = address;
-    return {};
-}
-
-/// Names are shown in tables and typed in commands, so only letters, digits and a few signs are
-/// allowed.
-template <auto member>
-Result<void> set_word(PartialConfig& draft, const std::string& text) {
-    const auto is_fit = [](char octet) {
-        return (octet >= 'a' && octet <= 'z') || (octet >= 'A' && octet <= 'Z') ||
-               (octet >= '0' && octet <= '9') || octet == '-' || octet == '_' || octet == '.';
-    };
-    if (text.empty() || text.size() > 64 || !std::ranges::all_of(text, is_fit))
-        return fail(
-            Code::bad_request,
-            fmt::format("'{}' is not a name: write 1 to 64 letters, digits, '-', '_' or '.'",
-                        text));
-    if constexpr (std::is_same_v<decltype(member), std::string ClusterSettings::*>)
-        draft.config.founding.*member = text;
-    else
-        draft.config.*member = text;
-    return {};
-}
-
-Result<void> set_data_directory(PartialConfig& draft, const std::string& text) {
-    if (text.empty()) return fail(Code::bad_request, "a directory is needed");
-    draft.config.data_directory = text;
-    return {};
-}
-
-template <auto member>
-Result<void> set_file(PartialConfig& draft, const std::string& text) {
-    if (text.empty()) return fail(Code::bad_request, "a file is needed");
-    draft.config.*member = text;
-    return {};
-}
-
-Result<void> set_cluster(PartialConfig& draft, const std::string& text) {
-    draft.config.cluster_given = true;
-    return set_word<&ClusterSettings::name>(draft, text);
-}
-
-Result<void> set_seeds(PartialConfig& draft, const std::string& text) {
-    for (const auto part : std::views::split(text, ',')) {
-        const auto seed = trimmed(std::string_view(part.begin(), part.end()));
-        const auto address = parse_address(seed, default_peer_port);
-        if (!address)
-            return fail(Code::bad_request,
-                        address.error().message + "; seeds are peer addresses (default port 7101)");
-        if (address->port == 0)
-            return fail(Code::bad_request, fmt::format("seed '{}' has port 0", seed));
-        draft.config.seeds.push_back(to_string(*address));
-    }
-    return {};
-}
-
-Result<void> set_durability(PartialConfig& draft, const std::string& text) {
-    const auto choice = choice_of(text);
-    for (const Durability durability : {Durability::sync, Durability::os, Durability::one}) {
-        if (choice != name_of(durability)) continue;
-        draft.config.durability = durability;
-        return {};
-    }
-    return fail(Code::bad_request,
-                fmt::format("'{}' is not a durability: write sync (safe from power loss), os (safe "
-                            "from kill -9 only) or one (as os, but a sync follows at once)",
-                            text));
-}
-
-Result<void> set_conflicts(PartialConfig& draft, const std::string& text) {
-    const auto choice = choice_of(text);
-    if (choice != "siblings" && choice != "last-write-wins")
-        return fail(
-            Code::bad_request,
-            fmt::format("'{}' is not a way to resolve conflicts: write siblings (readers "
-                        "get all concurrent values) or last-write-wins (the latest by wall clock; "
-                        "the others are lost)",
-                        text));
-    draft.config.founding.last_write_wins = choice == "last-write-wins";
-    return {};
-}
-
-Result<void> set_engine(PartialConfig& draft, const std::string& text) {
-    const auto choice = choice_of(text);
-    if (choice != "bdb" && choice != "memory")
-        return fail(
-            Code::bad_request,
-            fmt::format("'{}' is not an engine: write bdb, or memory (lost at exit)", text));
-    draft.config.engine = choice;
-    return {};
-}
-
-Result<void> set_log_level(PartialConfig& draft, const std::string& text) {
-    const auto choice = choice_of(text);
-    const auto severity = severity_from(choice == "warn" ? "warning" : choice);
-    if (!severity) return std::unexpected(severity.error());
-    draft.config.log_level = *severity;
-    return {};
-}
-
-Result<void> set_max_value(PartialConfig& draft, const std::string& text) {
-    const auto size = parse_size(text);
-    if (!size) return std::unexpected(size.error());
-    if (*size < 1 || *size > (8u << 20))
-        return fail(Code::bad_request, fmt::format("{} is outside 1 to 8388608 bytes", text));
-    draft.config.limits.value_bytes = *size;
-    return {};
-}
-
-Result<void> set_switch(const std::string& text, bool& target) {
-    constexpr std::array<std::string_view, 4> on = {"true", "yes", "on", "1"};
-    constexpr std::array<std::string_view, 4> off = {"false", "no", "off", "0"};
-    const auto choice = choice_of(text);
-    target = std::ranges::find(on, choice) != on.end();
-    if (!target && std::ranges::find(off, choice) == off.end())
-        return fail(Code::bad_request, fmt::format("'{}' is neither true nor false", text));
-    return {};
-}
-
-template <auto Member>
-Result<void> set_switch(PartialConfig& draft, const std::string& text) {
-    return set_switch(text, draft.config.*Member);
-}
-
-template <auto Member>
-std::string show_switch(const Config& config) {
-    return config.*Member ? "true" : "false";
-}
-
-/// Returns a TOML basic string.
-std::string toml_string(std::string_view text) {
-    std::string out = "\"";
-    for (const char octet : text) {
-        if (octet == '"' || octet == '\\')
-            out += fmt::format("\\{}", octet);
-        else if (static_cast<unsigned char>(octet) < 0x20)
-            out += fmt::format("\\u{:04x}", static_cast<unsigned char>(octet));
-        else
-            out += octet;
-    }
-    return out + '"';
-}
-
-template <auto member>
-std::string show_number(const Config& config) {
-    return fmt::format("{}", config.*member);
-}
-template <auto member>
-std::string show_founding(const Config& config) {
-    return fmt::format("{}", config.founding.*member);
-}
-template <auto member>
-std::string show_text(const Config& config) {
-    return toml_string(config.*member);
-}
-template <auto member>
-std::string show_address(const Config& config) {
-    return toml_string(to_string(config.*member));
-}
-template <auto member>
-std::string show_duration(const Config& config) {
-    const auto duration = config.*member;
-    if (duration.count() % 1000 != 0) return fmt::format("\"{}us\"", duration.count());
-    return fmt::format("\"{}ms\"", duration.count() / 1000);
-}
-
-Result<void> set_background_p99(PartialConfig& draft, const std::string& text) {
-    draft.config.background_p99 = Duration{0};
-    return choice_of(text) == "auto" ? Result<void>{}
-                                     : set_duration<&Config::background_p99>(draft, text);
-}
-std::string show_background_p99(const Config& config) {
-    return config.background_p99 == Duration{0} ? toml_string("auto")
-                                                : show_duration<&Config::background_p99>(config);
-}
-template <auto member, int... max_hours>
-Result<void> set_duration_or_off(PartialConfig& draft, const std::string& text) {
-    const bool is_off = trimmed(text) == "0" || parse_duration(text) == Duration{0};
-    if (!is_off) return set_duration<member, max_hours...>(draft, text);
-    draft.config.*member = Duration{0};
-    return {};
-}
-
-std::string show_seeds(const Config& config) {
-    std::string out;
-    for (const auto& seed : config.seeds) out += (out.empty() ? "" : ", ") + toml_string(seed);
-    return "[" + out + "]";
-}
-
 constexpr std::uint64_t mebi = 1u << 20;
 constexpr std::uint64_t tebi = 1ULL << 40;
+constexpr std::chrono::hours year{8760};
 
-// A table with one row per option.
-// NOLINTNEXTLINE(readability-function-size)
-std::vector<Option> make_options() {
-    return {
-        {"Storage", "data-dir", "DIR",
-         "Directory of this node's identity, ring and data; created if missing; default "
-         "$XDG_DATA_HOME/dynamo, else ~/.local/share/dynamo, else /var/lib/dynamo",
-         set_data_directory,
-         [](const Config& config) { return toml_string(config.data_directory.native()); }},
-        {"", "engine", "NAME",
-         "Storage engine: bdb (Berkeley DB) or memory (lost at exit); default bdb", set_engine,
-         show_text<&Config::engine>},
-        {"", "durability", "MODE",
+OptionGroup storage_group(Config& config) {
+    std::vector<Option> rows = {
+        {"data-dir", "DIR",
+         with_default(bind_directory(config.data_directory),
+                      "$XDG_DATA_HOME/dynamo, else ~/.local/share/dynamo, else /var/lib/dynamo"),
+         "Directory of this node's identity, ring and data; created if missing",
+         "A new one gets mode 0700. An existing one must be empty or belong to this node."},
+        {"engine", "NAME",
+         bind_choice(config.storage.engine, {{"bdb", "bdb"}, {"memory", "memory"}},
+                     "an engine: write bdb, or memory (lost at exit)"),
+         "Storage engine: bdb (Berkeley DB) or memory (lost at exit)"},
+        {"durability", "MODE",
+         bind_choice(config.loop.durability,
+                     {{"sync", Durability::sync}, {"os", Durability::os}, {"one", Durability::one}},
+                     "a durability: write sync (safe from power loss), os (safe from kill -9 only) "
+                     "or one (as os, but a sync follows at once)"),
          "What an acknowledged write survives: sync (power loss), os (kill -9 only) or one (as os, "
-         "but a sync on one replica follows at once); default sync",
-         set_durability,
-         [](const Config& config) { return toml_string(std::string(name_of(config.durability))); }},
-        {"", "loops", "NUMBER",
+         "but a sync on one replica follows at once)",
+         "\nWith `os` a sync begins after each second and each MiB of log. With `one` the "
+         "coordinator syncs its copy at once. No request waits for these syncs, so a power loss of "
+         "all replicas loses the writes of the last second, or with `one` and a fast disk of the "
+         "last milliseconds. dynamo-paper(7) compares the latency. Nodes of a cluster may differ. "
+         "Identity, ring, strongly consistent keys and locks are always synced."},
+        {"loops", "NUMBER", bind_number(config.loops, 1, most_shards),
          "Threads that serve requests, each with a part of the data; another number moves the "
-         "data at the start; up to 64, default 1",
-         set_number<&Config::loops, 1, most_shards>, show_number<&Config::loops>},
-        {"", "cache-size", "SIZE",
-         "Memory for records, and a quarter of it for pages of the storage engine; default an "
-         "eighth of the machine's memory, up to 4GiB",
-         set_size<&Config::cache_bytes, mebi, tebi>, show_number<&Config::cache_bytes>},
-        {"", "page-size", "SIZE",
-         "Page size of new tables, a power of two from 4KiB to 64KiB; default 8KiB",
-         set_size<&Config::page_bytes, 4096, 65536>, show_number<&Config::page_bytes>},
-        {"", "min-free", "SIZE",
-         "Refuse writes while less than this is free on the disk, and deletes below half of it; "
-         "default 64MiB",
-         set_size<&Config::min_free_bytes, 0, 1024 * tebi>, show_number<&Config::min_free_bytes>},
-        {"", "set-aside-limit", "NUMBER",
+         "data at the start; up to {max}",
+         "Each has a shard with its own log and tables. See A MACHINE WITH MANY CORES in "
+         "dynamo-operations(7)."},
+        {"cache-size", "SIZE",
+         with_default(bind_size(config.cache_bytes, mebi, tebi),
+                      "an eighth of the machine's memory, up to 4GiB"),
+         "Memory for records, and a quarter of it for pages of the storage engine",
+         "A service's `MemoryMax=` or `MemoryHigh=` counts as the machine's memory. With "
+         "--instance and more than four cores, the default is half of the memory divided by the "
+         "number of cores. All loops share the cache. It holds recently used records of up to "
+         "16KiB, and at least 1MiB of pages. Most of it is allocated when data arrives; an empty "
+         "node uses 70 MiB more with 4GiB than with 128MiB."},
+        {"page-size", "SIZE", bind_size(config.storage.page_bytes, 4096, 65536),
+         "Page size of new tables, a power of two from {min} to {max}",
+         "Most disks write only 4 KiB atomically. A power loss can damage a larger page; its rows "
+         "then come from the log or from other nodes. Use 4KiB for a node whose data has no other "
+         "replica."},
+        {"min-free", "SIZE", bind_size(config.loop.min_free_bytes, 0, 1024 * tebi),
+         "Refuse writes while less than this is free on the disk, and deletes below half of it",
+         "Reads continue, and writes resume when there is room."},
+        {"set-aside-limit", "NUMBER", bind_number(config.set_aside_limit, 0, 1'000'000),
          "Damaged shards per hour that are quarantined and rebuilt from what is left; 0: none, the "
-         "daemon exits instead; default 2",
-         set_number<&Config::set_aside_limit, 0, 1'000'000>, show_number<&Config::set_aside_limit>},
+         "daemon exits instead",
+         "A rebuild that loses nothing does not count."},
+    };
+    return {"Storage", "", std::move(rows)};
+}
 
-        {"Addresses", "listen", "HOST[:PORT]",
-         "Address for clients; port 0: any free port; default 127.0.0.1:7100",
-         set_address<&PartialConfig::listen>, show_address<&Config::listen>},
-        {"", "listen-peer", "HOST[:PORT]",
-         "Address for other nodes; default the host of --listen and the next port",
-         set_address<&PartialConfig::listen_peer>, show_address<&Config::listen_peer>},
-        {"", "advertise", "HOST[:PORT]",
-         "Address that clients connect to, if it differs from --listen",
-         set_address<&PartialConfig::advertise>, show_address<&Config::advertise>},
-        {"", "advertise-peer", "HOST[:PORT]",
-         "Address that other nodes connect to; default the host of --advertise and the port of "
-         "--listen-peer",
-         set_address<&PartialConfig::advertise_peer>, show_address<&Config::advertise_peer>},
-        {"", "allow-insecure", "",
+OptionGroup addresses_group(PartialConfig& draft) {
+    auto& config = draft.config;
+    std::vector<Option> rows = {
+        {"listen", "HOST[:PORT]", bind_address(draft.listen, config.transport.listen),
+         "Address for clients; port 0: any free port"},
+        {"listen-peer", "HOST[:PORT]",
+         with_default(bind_address(draft.listen_peer, config.transport.listen_peer),
+                      "the host of --listen and the next port"),
+         "Address for other nodes"},
+        {"advertise", "HOST[:PORT]", bind_address(draft.advertise, config.advertise),
+         "Address that clients connect to, if it differs from --listen"},
+        {"advertise-peer", "HOST[:PORT]",
+         with_default(bind_address(draft.advertise_peer, config.advertise_peer),
+                      "the host of --advertise and the port of --listen-peer"),
+         "Address that other nodes connect to"},
+        {"allow-insecure", "", bind_switch(config.allow_insecure),
          "Allow addresses beyond loopback, without authentication or encryption",
-         set_switch<&Config::allow_insecure>, show_switch<&Config::allow_insecure>},
-        {"", "key", "FILE",
+         "Anybody who can connect can read and write everything. Without this option such an "
+         "address needs --key."},
+        {"key", "FILE", bind_file(config.key_file),
          "Key of this node, made by dyn-keygen; clients and nodes then need a key too",
-         set_file<&Config::key_file>, show_text<&Config::key_file>},
-        {"", "access", "FILE", "Who may connect, a line for each key; read again when it changes",
-         set_file<&Config::access_file>, show_text<&Config::access_file>},
-        {"", "offer-keys", "",
-         "With --key: still accept those without a key, while a running cluster gets keys",
-         set_switch<&Config::offer_keys>, show_switch<&Config::offer_keys>},
-        {"", "strict-contexts", "",
+         "All traffic is encrypted. All nodes of a cluster may have the same key pair."},
+        {"access", "FILE", bind_file(config.access_file),
+         "Who may connect, a line for each key; read again when it changes",
+         "A line has a role, a public key and a name: `client` reads and writes records, `limited` "
+         "only those with certain prefixes, `admin` also changes the ring and repairs, and `peer` "
+         "is a node. Nothing more is sent to a peer whose key is taken out."},
+        {"offer-keys", "", bind_switch(config.offer_keys),
+         "With --key: still accept those without a key, while a running cluster gets keys"},
+        {"strict-contexts", "", bind_switch(config.node.strict_contexts),
          "With --key: refuse writes whose context no daemon of this cluster has made",
-         set_switch<&Config::strict_contexts>, show_switch<&Config::strict_contexts>},
+         "Such a context can delete versions that the client never read."},
+    };
+    return {"Addresses",
+            "An IPv6 host stands in brackets. The `ready` line shows the ports in use. KEYS in "
+            "dynamo-operations(7) has the steps for "
+            "authentication and encryption.",
+            std::move(rows)};
+}
 
-        {"Identity", "name", "NAME",
-         "Name of this node, unique in its ring; default the host name and the client port",
-         set_word<&Config::name>, show_text<&Config::name>},
-        {"", "zone", "NAME",
-         "Failure domain (rack, room); the copies of a key go to different zones; default none",
-         set_word<&Config::zone>, show_text<&Config::zone>},
-        {"", "weight", "NUMBER",
-         "Share of the data relative to other nodes, 1 to 10000; default 100",
-         set_number<&Config::weight, 1, 10000>, show_number<&Config::weight>},
+OptionGroup identity_group(Member& self) {
+    std::vector<Option> rows = {
+        {"name", "NAME", with_default(bind_name(self.name), "the host name and the client port"),
+         "Name of this node, unique in its ring",
+         "The 16 random bytes in `DIR/identity` identify a node, not its name."},
+        {"zone", "NAME", with_default(bind_name(self.zone), "none"),
+         "Failure domain (rack, room); the copies of a key go to different zones",
+         "With too few zones, copies share one."},
+        {"weight", "NUMBER", bind_number(self.weight, 1, 10000),
+         "Share of the data relative to other nodes, {min} to {max}"},
+    };
+    return {"Identity", "", std::move(rows)};
+}
 
-        {"Cluster", "seeds", "HOST[:PORT],...",
+OptionGroup cluster_group(NodeOptions& node) {
+    auto& founding = node.founding;
+    std::vector<Option> rows = {
+        {"seeds", "HOST[:PORT],...", bind_seeds(node.seeds),
          "Peer addresses (default port 7101) of the cluster to join; without seeds, a new data "
          "directory creates a cluster",
-         set_seeds, show_seeds},
-        {"", "create-cluster", "",
+         "The node ignores its own address, so all nodes can have the same list; a list of only "
+         "that address counts as none."},
+        {"create-cluster", "", bind_switch(node.create_anyway),
          "Create a cluster at once, even if members of another one look for a node at this "
          "address",
-         set_switch<&Config::create_cluster>, show_switch<&Config::create_cluster>},
-        {"", "cluster", "NAME",
-         "Name of the cluster to create or join; if given, any other is refused; default dynamo",
-         set_cluster, [](const Config& config) { return toml_string(config.founding.name); }},
-        {"", "partitions", "Q",
-         "New cluster: partitions of the key space, a power of two up to 16384; default 256",
-         set_founding<&ClusterSettings::partitions, 1, 16384>,
-         show_founding<&ClusterSettings::partitions>},
-        {"", "copies", "N", "New cluster: nodes that hold each key, 1 to 16; default 3",
-         set_founding<&ClusterSettings::copies, 1, max_copies>,
-         show_founding<&ClusterSettings::copies>},
-        {"", "read-quorum", "R",
-         "New cluster: nodes that a read waits for by default; default 2, or N if less",
-         set_founding<&ClusterSettings::read_quorum, 1, max_copies>,
-         show_founding<&ClusterSettings::read_quorum>},
-        {"", "write-quorum", "W",
-         "New cluster: nodes that a write waits for by default; default 2, or N if less",
-         set_founding<&ClusterSettings::write_quorum, 1, max_copies>,
-         show_founding<&ClusterSettings::write_quorum>},
-        {"", "conflicts", "HOW",
+         "Without this option the node refuses clients then, because the disk of its data "
+         "directory may not be mounted. Beyond loopback it first listens for such members for "
+         "three seconds."},
+        {"cluster", "NAME", bind_name(founding.name),
+         "Name of the cluster to create or join; if given, any other is refused"},
+        {"partitions", "Q", bind_number(founding.partitions, 1, max_partitions),
+         "New cluster: partitions of the key space, a power of two up to {max}"},
+        {"copies", "N", bind_number(founding.copies, 1, max_copies),
+         "New cluster: nodes that hold each key, {min} to {max}"},
+        {"read-quorum", "R",
+         with_default(bind_number(founding.read_quorum, 1, max_copies), "{}, or N if less"),
+         "New cluster: nodes that a read waits for by default"},
+        {"write-quorum", "W",
+         with_default(bind_number(founding.write_quorum, 1, max_copies), "{}, or N if less"),
+         "New cluster: nodes that a write waits for by default"},
+        {"conflicts", "HOW",
+         bind_choice(founding.last_write_wins, {{"siblings", false}, {"last-write-wins", true}},
+                     "a way to resolve conflicts: write siblings (readers get all concurrent "
+                     "values) or last-write-wins (the latest by wall clock; the others are lost)"),
          "New cluster: siblings (keep concurrent writes until a client merges them) or "
-         "last-write-wins (keep the latest by wall clock); default siblings",
-         set_conflicts,
-         [](const Config& config) {
-             return toml_string(config.founding.last_write_wins ? "last-write-wins" : "siblings");
-         }},
-
-        {"Limits", "max-value", "SIZE", "Largest value, up to 8MiB; default 1MiB", set_max_value,
-         [](const Config& config) { return fmt::format("{}", config.limits.value_bytes); }},
-        {"", "max-clients", "NUMBER", "Most client connections at one time; default 4096",
-         set_number<&Config::max_clients, 1, 1'000'000>, show_number<&Config::max_clients>},
-        {"", "client-memory", "SIZE",
-         "Memory for incomplete requests and unread replies; beyond it connections are closed; "
-         "default 256MiB",
-         set_size<&Config::client_memory, 32 * mebi, tebi>, show_number<&Config::client_memory>},
-
-        {"Timing", "request-timeout", "TIME", "Timeout of requests that name none; default 2s",
-         set_duration<&Config::request_timeout>, show_duration<&Config::request_timeout>},
-        {"", "replica-timeout", "TIME",
-         "Time without an answer before a fallback replaces an owner; default 400ms",
-         set_duration<&Config::replica_timeout>, show_duration<&Config::replica_timeout>},
-        {"", "gossip-interval", "TIME",
-         "Time between two exchanges of ring state with a random node; default 1s",
-         set_duration<&Config::gossip_interval>, show_duration<&Config::gossip_interval>},
-        {"", "probe-interval", "TIME", "Time between two probes of a suspected node; default 500ms",
-         set_duration<&Config::probe_interval>, show_duration<&Config::probe_interval>},
-        {"", "handback-interval", "TIME",
-         "Time between two attempts to deliver hints; default 500ms",
-         set_duration<&Config::handback_interval>, show_duration<&Config::handback_interval>},
-        {"", "exchange-interval", "TIME",
-         "Time between two comparisons with another owner; default 1s",
-         set_duration<&Config::exchange_interval>, show_duration<&Config::exchange_interval>},
-        {"", "exchange-pass", "TIME",
-         "Longest time between two comparisons of a partition with the same owner; default 1h",
-         set_duration<&Config::exchange_pass, 8760>, show_duration<&Config::exchange_pass>},
-        {"", "purge-interval", "TIME",
-         "Time between two steps towards removing tombstones; default 60s",
-         set_duration<&Config::purge_interval, 8760>, show_duration<&Config::purge_interval>},
-        {"", "background-p99", "TIME|auto",
-         "Request latency (p99) above which background work slows down; default auto: 1.5 times "
-         "the p99 without background work",
-         set_background_p99, show_background_p99},
-        {"", "scrub-interval", "TIME",
-         "Time between two reads of all files, which find and repair damage; default 24h, 0: only "
-         "by dyn-repair scrub",
-         set_duration_or_off<&Config::scrub_interval, 8760>,
-         show_duration<&Config::scrub_interval>},
-        {"", "stall-timeout", "TIME",
-         "End the process when a loop makes no progress for this long; 0: never; default 2m",
-         set_duration_or_off<&Config::stall_timeout>, show_duration<&Config::stall_timeout>},
-
-        {"Logging", "log-level", "LEVEL",
-         "Lowest level that is logged: debug, info, warning or error; default info", set_log_level,
-         [](const Config& config) { return toml_string(name_of(config.log_level)); }},
-        {"", "slow", "TIME",
-         "Log gets, puts and deletes that take longer, and which nodes they waited for; 0: none; "
-         "default 300ms",
-         set_duration_or_off<&Config::slow>, show_duration<&Config::slow>},
+         "last-write-wins (keep the latest by wall clock)",
+         "`last-write-wins` uses the clocks of the nodes that took the writes, and loses "
+         "acknowledged writes. It is the timestamp mode of section 6 of the paper."},
     };
+    return {"Cluster",
+            "In an existing cluster the options for a new one have no effect; the daemon warns if "
+            "they differ. `dyn-ring replication` changes N, R and W later.",
+            std::move(rows)};
+}
+
+OptionGroup limits_group(Config& config) {
+    std::vector<Option> rows = {
+        {"max-value", "SIZE", bind_size(config.node.limits.value_bytes, 1, 8 * mebi),
+         "Largest value, up to {max}"},
+        {"max-clients", "NUMBER", bind_number(config.transport.max_clients, 1, 1'000'000),
+         "Most client connections at one time",
+         "Further connections are closed.\n"
+         "A client needs one file descriptor, another node four, and a partition one. The daemon "
+         "raises its limit of open files as far as allowed, and logs at the start if it needs "
+         "more: use `ulimit -n` or the service's `LimitNOFILE=`. When only the descriptors "
+         "reserved for storage are left, it refuses new connections and logs a warning."},
+        {"client-memory", "SIZE", bind_size(config.transport.client_memory, 32 * mebi, tebi),
+         "Memory for incomplete requests and unread replies; beyond it connections are closed",
+         "At least {min}. The connections that use most are closed first, and any whose unread "
+         "replies take a quarter. Up to half as much again can stay with the process for some "
+         "seconds."},
+    };
+    return {"Limits", "", std::move(rows)};
+}
+
+OptionGroup timing_group(Config& config) {
+    auto& node = config.node;
+    std::vector<Option> rows = {
+        {"request-timeout", "TIME", bind_duration(node.request_timeout),
+         "Timeout of requests that name none"},
+        {"replica-timeout", "TIME", bind_duration(node.replica_timeout),
+         "Time without an answer before a fallback replaces an owner"},
+        {"gossip-interval", "TIME", bind_duration(node.gossip_interval),
+         "Time between two exchanges of ring state with a random node"},
+        {"probe-interval", "TIME", bind_duration(node.probe_interval),
+         "Time between two probes of a suspected node"},
+        {"handback-interval", "TIME", bind_duration(node.handback_interval),
+         "Time between two attempts to deliver hints"},
+        {"exchange-interval", "TIME", bind_duration(node.exchange_interval),
+         "Time between two comparisons with another owner"},
+        {"exchange-pass", "TIME", bind_duration(node.exchange_pass, ZeroDuration::refused, year),
+         "Longest time between two comparisons of a partition with the same owner",
+         "Comparisons start more often than --exchange-interval if a pair would otherwise get "
+         "fewer than two in this time. `dyn-repair status` shows late pairs."},
+        {"purge-interval", "TIME", bind_duration(node.purge_interval, ZeroDuration::refused, year),
+         "Time between two steps towards removing tombstones",
+         "After a node has lost data, some steps follow at once. See Deletes in dynamo(7)."},
+        {"background-p99", "TIME|auto",
+         with_default(bind_duration(node.background_p99, ZeroDuration::automatic),
+                      "{}: 1.5 times the p99 without background work"),
+         "Request latency (p99) above which background work slows down",
+         "`auto` is at least 1ms.\n"
+         "Background work is comparing, building trees, delivering hints and copying data. Above "
+         "this latency its rate halves every second; well below, it grows by a quarter. It never "
+         "falls below 8 MiB of records per second, or 64 MiB while a ring change moves data to or "
+         "from this node. With fewer than ten requests per second it is not limited. "
+         "`dyn-repair throttle` sets it by hand."},
+        {"scrub-interval", "TIME", bind_duration(node.scrub_interval, ZeroDuration::off, year),
+         "Time between two reads of all files, which find and repair damage; 0: only by dyn-repair "
+         "scrub",
+         "A scrub is background work."},
+        {"stall-timeout", "TIME", bind_duration(config.stall_timeout, ZeroDuration::off),
+         "End the process when a loop makes no progress for this long; 0: never",
+         "The daemon logs an error, writes `DIR/shard-suspect`, and exits 8. A loop makes progress "
+         "while it begins iterations, waits for work, reads from the disk or writes. Time in which "
+         "the process is stopped or the machine is suspended does not count, nor does a start or "
+         "a stop."},
+    };
+    return {"Timing", "", std::move(rows)};
+}
+
+OptionGroup logging_group(Config& config) {
+    std::vector<Option> rows = {
+        {"log-level", "LEVEL", bind_severity(config.log_level),
+         "Lowest level that is logged: debug, info, warning or error",
+         "The first lines up to `ready` are always written."},
+        {"slow", "TIME", bind_duration(config.node.slow, ZeroDuration::off),
+         "Log gets, puts and deletes that take longer, and which nodes they waited for; 0: none",
+         "The coordinator writes a warning with the first 24 bytes of the key:\n"
+         "  slow put of 'cart:7' took 412 ms: n1 coordinates (0 ms);\n"
+         "  n1 stored (0 ms); n2 has not answered; n3 stored (412 ms)\n"
+         "There is at most one such line in ten seconds, which says how many were left out; "
+         "`requests.slow` in dyn-stats(1) counts all. A commit that takes longer is logged too, "
+         "because all requests wait for it."},
+    };
+    return {"Logging",
+            "The daemon logs to standard error, one line per event. Under systemd(1) each line has "
+            "a level for the journal.",
+            std::move(rows)};
+}
+
+OptionGroup general_group() {
+    std::vector<Option> rows = {
+        {"config", "FILE", Binding{},
+         "Read options from this file (dynamod.conf(5)); flags win over it"},
+        {"instance", "NUMBER", Binding{},
+         "Run as this node of several on the machine: derives its ports, data directory, name and "
+         "zone from those in --config",
+         "From 1 to 100. Ports are higher by ten than those of the node before. Directory and name "
+         "end in `-NUMBER`. Name and zone default to the host name, the seed to the first node. "
+         "Flags, and options in `dynamod-NUMBER.conf` beside `dynamod.conf`, win and are not "
+         "changed."},
+        {"check-config", "", Binding{},
+         "Print the options in force, in the format of such a file, check the files that they "
+         "name, and exit",
+         "Run it as the user of the daemon."},
+        {"help", "", Binding{}, "Print a summary of the options and exit"},
+        {"version", "", Binding{}, "Print the version and exit", "It names the commit too."},
+    };
+    return {"General", "", std::move(rows)};
 }
 
 }  // namespace
-
-Result<std::uint64_t> parse_number(const std::string& given, std::uint64_t least,
-                                   std::uint64_t most) {
-    const auto text = trimmed(given);
-    std::uint64_t number = 0;
-    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-    const bool whole = end == text.data() + text.size() && !text.empty();
-    if (error != std::errc{} || !whole || number < least || number > most)
-        return fail(Code::bad_request,
-                    fmt::format("'{}' is not a whole number from {} to {}", text, least, most));
-    return number;
-}
 
 bool PartialConfig::has(std::string_view name) const {
     return std::ranges::find(given, name) != given.end();
 }
 
-const std::vector<Option>& options() {
-    static const std::vector<Option> table = make_options();
-    return table;
+std::vector<OptionGroup> option_groups(PartialConfig& draft) {
+    auto& config = draft.config;
+    return {storage_group(config),      addresses_group(draft), identity_group(config.node.self),
+            cluster_group(config.node), limits_group(config),   timing_group(config),
+            logging_group(config),      general_group()};
+}
+
+std::vector<Option> options_of(PartialConfig& draft) {
+    std::vector<Option> options;
+    for (auto& group : option_groups(draft))
+        for (auto& option : group.options) options.push_back(std::move(option));
+    return options;
 }
 
 }  // namespace dynamo

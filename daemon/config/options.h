@@ -1,7 +1,10 @@
-// The table of options, from which command line, file, help and checks are made.
+// The table of options, from which command line, file, help and manual pages are made.
 //
-// Threads: value type
-// Errors:  a setter says what is wrong with the text; the reader adds where it was given
+// A row names the field that an option sets, in the struct of the layer that uses it. The default
+// is the initial value of that field.
+//
+// Shape:   rows refer to the fields of a PartialConfig, which has to outlive them
+// Threads: one owner at a time
 #pragma once
 
 #include <functional>
@@ -10,6 +13,7 @@
 #include <string_view>
 #include <vector>
 
+#include "daemon/config/binding.h"
 #include "daemon/config/config.h"
 
 namespace dynamo {
@@ -29,24 +33,26 @@ struct PartialConfig {
     [[nodiscard]] bool has(std::string_view name) const;
 };
 
+/// In the texts, {min} and {max} are the bounds. The default is added to `help`.
 struct Option {
-    using Set = Result<void> (*)(PartialConfig& draft, const std::string& text);
-    using Show = std::string (*)(const Config& config);
-
-    std::string_view group;  ///< heading in --help; empty: that of the option before
     std::string_view name;
-    std::string_view value;  ///< name of its value in the help; empty: a switch
-    std::string_view help;
-    Set set;
-    Show show;  ///< returns the value as TOML
+    std::string_view value;    ///< name of its value in the help; empty: a switch
+    Binding binding;           ///< empty: a command, which no file can give
+    std::string_view help;     ///< for --help and dynamod(8)
+    std::string_view details;  ///< only for dynamod(8); manual.h has the markup
+
+    [[nodiscard]] bool is_setting() const { return binding.set != nullptr; }
 };
 
-/// Returns all options, in the order of the help.
-[[nodiscard]] const std::vector<Option>& options();
+struct OptionGroup {
+    std::string_view title;
+    std::string_view introduction;  ///< only for dynamod(8)
+    std::vector<Option> options;
+};
 
-/// Returns a whole number within bounds.
-[[nodiscard]] Result<std::uint64_t> parse_number(const std::string& given, std::uint64_t least,
-                                                 std::uint64_t most);
+/// Both return all options, in the order of the help.
+[[nodiscard]] std::vector<OptionGroup> option_groups(PartialConfig& draft);
+[[nodiscard]] std::vector<Option> options_of(PartialConfig& draft);
 
 /// Turns the options that the nodes of a machine share into those of node `number`: its own ports,
 /// directory and name, and the machine as its zone.

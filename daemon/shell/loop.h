@@ -32,6 +32,7 @@
 #include "daemon/node/round.h"
 #include "daemon/node/runtime/stalls.h"
 #include "daemon/shell/data_dir/data_directory.h"
+#include "daemon/shell/loop_options.h"
 #include "daemon/shell/process/log.h"
 #include "daemon/shell/request_sampler.h"
 #include "daemon/shell/shard_loop.h"
@@ -40,21 +41,6 @@
 #include "libdynamo/wire/peer_frames.h"
 
 namespace dynamo {
-
-struct LoopOptions {
-    Durability durability = Durability::sync;
-    wire::Limits limits;
-    Duration request_timeout = NodeOptions{}.request_timeout;  ///< if a client names none
-    std::uint64_t min_free_bytes = 0;
-    std::size_t shards_set_aside = 0;  ///< shown among the gauges
-    Duration slow{0};                  ///< commits that take longer are logged; 0: none
-    /// Called once, when clients are served or told why they are not.
-    std::function<void()> on_ready;
-    /// Called about once a second, while the storage engine works.
-    std::function<void(Instant now)> still_runs = [](Instant) {};
-    /// Called when the file of --access has changed, while no shard takes a step.
-    std::function<void()> on_access = [] {};
-};
 
 class Loop final : private NodeRoundIo {
   public:

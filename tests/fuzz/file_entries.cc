@@ -55,15 +55,15 @@ CommandLine read_options(BytesView text) {
 /// The ring that a daemon with these options would found; none would start again otherwise.
 std::string check_founding(const Config& config) {
     constexpr std::size_t most_places = 1024;  // more only take longer
-    if (config.founding.partitions * config.founding.copies > most_places) return "";
+    if (config.node.founding.partitions * config.node.founding.copies > most_places) return "";
     const Member self{wire::node(1),
                       "n",
-                      config.zone,
-                      config.weight,
+                      config.node.self.zone,
+                      config.node.self.weight,
                       to_string(config.advertise),
                       to_string(config.advertise_peer)};
-    const auto ring =
-        wire::decode_ring(wire::encode(found(wire::sample_cluster(), config.founding, self, 1)));
+    const auto ring = wire::decode_ring(
+        wire::encode(found(wire::sample_cluster(), config.node.founding, self, 1)));
     return ring ? "" : "accepted, and founds a ring that nobody reads: " + ring.error().message;
 }
 

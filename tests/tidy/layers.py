@@ -64,8 +64,8 @@ LAYERS = {
     "daemon/shell/data_dir": ["daemon/shell/process", "daemon/node/local"],
     "daemon/shell/transport": ["daemon/shell/auth", "daemon/shell/process"],
     "daemon/shell": ["daemon/shell/transport", "daemon/shell/data_dir", "daemon/node"],
-    "daemon/config": ["daemon/shell/process"],
-    "daemon": ["daemon/config", "daemon/shell"],
+    "daemon/config": ["daemon/shell"],
+    "daemon": ["daemon/config"],
 
     "cli/common/io": ["libdynamo/recipes"],
     "cli/common/lists": ["cli/common/io"],

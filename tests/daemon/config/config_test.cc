@@ -46,17 +46,17 @@ std::string bad(std::vector<std::string> arguments) {
 
 TEST(config, without_options_is_one_node_on_loopback) {
     const auto config = good({});
-    EXPECT_EQ(to_string(config.listen), "127.0.0.1:7100");
-    EXPECT_EQ(to_string(config.listen_peer), "127.0.0.1:7101");
+    EXPECT_EQ(to_string(config.transport.listen), "127.0.0.1:7100");
+    EXPECT_EQ(to_string(config.transport.listen_peer), "127.0.0.1:7101");
     EXPECT_EQ(to_string(config.advertise), "127.0.0.1:7100");
     EXPECT_EQ(to_string(config.advertise_peer), "127.0.0.1:7101");
     EXPECT_EQ(config.data_directory, "/home/someone/.local/share/dynamo");
-    EXPECT_EQ(config.name, "host-7100");
-    EXPECT_EQ(config.founding, ClusterSettings{});
-    EXPECT_FALSE(config.cluster_given);
+    EXPECT_EQ(config.node.self.name, "host-7100");
+    EXPECT_EQ(config.node.founding, ClusterSettings{});
+    EXPECT_FALSE(config.node.refuse_other_name);
     EXPECT_TRUE(config.founding_given.empty());
-    EXPECT_EQ(config.durability, Durability::sync);
-    EXPECT_EQ(config.request_timeout, NodeOptions{}.request_timeout);
+    EXPECT_EQ(config.loop.durability, Durability::sync);
+    EXPECT_EQ(config.node.request_timeout, NodeOptions{}.request_timeout);
 }
 
 TEST(config, default_data_directory_follows_the_environment) {
@@ -84,11 +84,26 @@ TEST(config, takes_a_share_of_the_memory_that_there_is) {
         << "16 of them take half";
 }
 
+TEST(config, gives_an_option_to_each_layer_that_needs_it) {
+    const auto config =
+        good({"--max-value", "2MiB", "--request-timeout", "7s", "--slow", "9ms", "--min-free", "5",
+              "--durability", "os", "--engine", "memory", "--cache-size", "64MiB"});
+    EXPECT_EQ(config.loop.limits.value_bytes, 2u << 20);
+    EXPECT_EQ(config.loop.request_timeout, std::chrono::seconds(7));
+    EXPECT_EQ(config.loop.slow, std::chrono::milliseconds(9));
+    EXPECT_EQ(config.node.kept_free, 5u);
+    EXPECT_EQ(config.node.durability, "os");
+    EXPECT_FALSE(config.node.reports_losses);
+    EXPECT_EQ(config.node.max_index_bytes, 32u << 20);
+    EXPECT_EQ(config.storage.buffer_bytes, 48u << 20);
+    EXPECT_EQ(config.storage.cache_bytes, 16u << 20);
+}
+
 TEST(config, peers_use_the_port_after_the_clients) {
     const auto config = good({"--listen", "127.0.0.2:7200"});
-    EXPECT_EQ(to_string(config.listen_peer), "127.0.0.2:7201");
+    EXPECT_EQ(to_string(config.transport.listen_peer), "127.0.0.2:7201");
     EXPECT_EQ(to_string(config.advertise_peer), "127.0.0.2:7201");
-    EXPECT_EQ(config.name, "host-7200");
+    EXPECT_EQ(config.node.self.name, "host-7200");
 }
 
 TEST(config, advertises_what_it_is_told_and_its_own_ports) {
@@ -99,31 +114,33 @@ TEST(config, advertises_what_it_is_told_and_its_own_ports) {
 }
 
 TEST(config, an_ipv6_host_in_brackets_is_not_a_list) {
-    EXPECT_EQ(to_string(good({"--listen", "[::1]"}).listen), "[::1]:7100");
-    EXPECT_EQ(to_string(good({"--listen=[::1]:7300"}).listen_peer), "[::1]:7301");
+    EXPECT_EQ(to_string(good({"--listen", "[::1]"}).transport.listen), "[::1]:7100");
+    EXPECT_EQ(to_string(good({"--listen=[::1]:7300"}).transport.listen_peer), "[::1]:7301");
 }
 
 TEST(config, localhost_is_an_address_to_listen_on) {
     const auto config = good({"--listen", "localhost:7300"});
-    EXPECT_EQ(to_string(config.listen), "127.0.0.1:7300");
+    EXPECT_EQ(to_string(config.transport.listen), "127.0.0.1:7300");
     EXPECT_EQ(to_string(config.advertise_peer), "127.0.0.1:7301");
 }
 
 TEST(config, conflicts_are_kept_as_siblings_unless_the_last_write_is_to_win) {
-    EXPECT_FALSE(good({}).founding.last_write_wins);
-    EXPECT_TRUE(good({"--conflicts", "last-write-wins"}).founding.last_write_wins);
+    EXPECT_FALSE(good({}).node.founding.last_write_wins);
+    EXPECT_TRUE(good({"--conflicts", "last-write-wins"}).node.founding.last_write_wins);
 }
 
 TEST(config, quorums_shrink_with_the_copies_unless_they_are_given) {
     const auto config = good({"--copies", "1"});
-    EXPECT_EQ(config.founding.read_quorum, 1);
-    EXPECT_EQ(config.founding.write_quorum, 1);
+    EXPECT_EQ(config.node.founding.read_quorum, 1);
+    EXPECT_EQ(config.node.founding.write_quorum, 1);
     EXPECT_THAT(config.founding_given, testing::ElementsAre("copies"));
 }
 
 TEST(config, a_short_request_timeout_shortens_that_of_replicas_unless_it_is_given) {
-    EXPECT_EQ(good({"--request-timeout", "300ms"}).replica_timeout, std::chrono::milliseconds(150));
-    EXPECT_EQ(good({"--request-timeout", "1s"}).replica_timeout, std::chrono::milliseconds(400));
+    EXPECT_EQ(good({"--request-timeout", "300ms"}).node.replica_timeout,
+              std::chrono::milliseconds(150));
+    EXPECT_EQ(good({"--request-timeout", "1s"}).node.replica_timeout,
+              std::chrono::milliseconds(400));
 }
 
 TEST(config, a_tilde_is_the_home_directory_where_no_shell_has_seen_it) {
@@ -131,29 +148,29 @@ TEST(config, a_tilde_is_the_home_directory_where_no_shell_has_seen_it) {
 }
 
 TEST(config, a_free_port_leaves_the_name_open) {
-    EXPECT_EQ(good({"--listen", "127.0.0.1:0"}).name, "");
-    EXPECT_EQ(good({"--listen", "127.0.0.1:0"}).listen_peer.port, 0);
+    EXPECT_EQ(good({"--listen", "127.0.0.1:0"}).node.self.name, "");
+    EXPECT_EQ(good({"--listen", "127.0.0.1:0"}).transport.listen_peer.port, 0);
 }
 
 TEST(config, seeds_are_peer_addresses_and_never_this_node) {
     const auto config =
         good({"--seeds", "127.0.0.1,127.0.0.1:7111,127.0.0.1:7101", "--listen", "127.0.0.1:7110"});
-    EXPECT_THAT(config.seeds, testing::ElementsAre("127.0.0.1:7101", "127.0.0.1:7101"));
-    EXPECT_TRUE(good({"--seeds", "127.0.0.1:7101"}).seeds.empty()) << "it creates the cluster";
+    EXPECT_THAT(config.node.seeds, testing::ElementsAre("127.0.0.1:7101", "127.0.0.1:7101"));
+    EXPECT_TRUE(good({"--seeds", "127.0.0.1:7101"}).node.seeds.empty()) << "it creates the cluster";
 }
 
 // ------------------------------------------------------------------------------------ --instance
 
 TEST(instance, has_its_own_ports_directory_and_name_and_the_host_as_its_zone) {
     const auto config = good({"--instance", "3"});
-    EXPECT_EQ(to_string(config.listen), "127.0.0.1:7120");
-    EXPECT_EQ(to_string(config.listen_peer), "127.0.0.1:7121");
+    EXPECT_EQ(to_string(config.transport.listen), "127.0.0.1:7120");
+    EXPECT_EQ(to_string(config.transport.listen_peer), "127.0.0.1:7121");
     EXPECT_EQ(config.data_directory, "/home/someone/.local/share/dynamo-3");
-    EXPECT_EQ(config.name, "host-3");
-    EXPECT_EQ(config.zone, "host");
-    EXPECT_THAT(config.seeds, testing::ElementsAre("127.0.0.1:7101")) << "it joins the first";
-    EXPECT_TRUE(good({"--instance", "1"}).seeds.empty()) << "it creates the cluster";
-    EXPECT_EQ(good({"--instance", "1"}).listen, good({}).listen);
+    EXPECT_EQ(config.node.self.name, "host-3");
+    EXPECT_EQ(config.node.self.zone, "host");
+    EXPECT_THAT(config.node.seeds, testing::ElementsAre("127.0.0.1:7101")) << "it joins the first";
+    EXPECT_TRUE(good({"--instance", "1"}).node.seeds.empty()) << "it creates the cluster";
+    EXPECT_EQ(good({"--instance", "1"}).transport.listen, good({}).transport.listen);
 }
 
 TEST(instance, derives_from_the_file_that_all_share) {
@@ -163,14 +180,14 @@ TEST(instance, derives_from_the_file_that_all_share) {
                                       "listen-peer = '127.0.0.1:7600'\nadvertise = 'db4:7500'\n"
                                       "name = 'db4'\nzone = 'rack-1'\nallow-insecure = true\n");
     const auto config = good({"--config", file, "--instance", "2"});
-    EXPECT_EQ(to_string(config.listen), "0.0.0.0:7510");
-    EXPECT_EQ(to_string(config.listen_peer), "127.0.0.1:7610");
+    EXPECT_EQ(to_string(config.transport.listen), "0.0.0.0:7510");
+    EXPECT_EQ(to_string(config.transport.listen_peer), "127.0.0.1:7610");
     EXPECT_EQ(to_string(config.advertise), "db4:7510");
     EXPECT_EQ(to_string(config.advertise_peer), "db4:7610");
     EXPECT_EQ(config.data_directory, "/srv/dynamo-2");
-    EXPECT_EQ(config.name, "db4-2");
-    EXPECT_EQ(config.zone, "rack-1");
-    EXPECT_THAT(config.seeds, testing::ElementsAre("127.0.0.1:7600"));
+    EXPECT_EQ(config.node.self.name, "db4-2");
+    EXPECT_EQ(config.node.self.zone, "rack-1");
+    EXPECT_THAT(config.node.seeds, testing::ElementsAre("127.0.0.1:7600"));
 }
 
 TEST(instance, takes_its_own_file_and_flags_as_they_are) {
@@ -178,12 +195,12 @@ TEST(instance, takes_its_own_file_and_flags_as_they_are) {
     const auto file = directory.write("d.conf", "weight = 50\nzone = 'a'\nseeds = ['x']\n");
     (void)directory.write("d-2.conf", "weight = 70\ndata-dir = '/disk2'\nseeds = ['y', 'z']\n");
     const auto config = good({"--config", file, "--instance", "2", "--listen", "127.0.0.1:9000"});
-    EXPECT_EQ(config.weight, 70U);
-    EXPECT_EQ(config.zone, "a");
+    EXPECT_EQ(config.node.self.weight, 70U);
+    EXPECT_EQ(config.node.self.zone, "a");
     EXPECT_EQ(config.data_directory, "/disk2");
-    EXPECT_EQ(to_string(config.listen_peer), "127.0.0.1:9001");
-    EXPECT_THAT(config.seeds, testing::ElementsAre("y:7101", "z:7101"));
-    EXPECT_EQ(good({"--config", file, "--instance", "1"}).weight, 50U);
+    EXPECT_EQ(to_string(config.transport.listen_peer), "127.0.0.1:9001");
+    EXPECT_THAT(config.node.seeds, testing::ElementsAre("y:7101", "z:7101"));
+    EXPECT_EQ(good({"--config", file, "--instance", "1"}).node.self.weight, 50U);
 }
 
 TEST(instance, needs_ports_to_count_from) {
@@ -289,13 +306,13 @@ log-level = "debug"
 )");
     const auto config = good({"--config", file});
     EXPECT_EQ(config.data_directory, "/data");
-    EXPECT_EQ(config.listen.port, 7500);
-    EXPECT_THAT(config.seeds, testing::ElementsAre("127.0.0.1:7601", "[::1]:7101"));
+    EXPECT_EQ(config.transport.listen.port, 7500);
+    EXPECT_THAT(config.node.seeds, testing::ElementsAre("127.0.0.1:7601", "[::1]:7101"));
     EXPECT_EQ(config.cache_bytes, 1u << 30);
-    EXPECT_EQ(config.min_free_bytes, 4096u);
-    EXPECT_EQ(config.weight, 250u);
+    EXPECT_EQ(config.loop.min_free_bytes, 4096u);
+    EXPECT_EQ(config.node.self.weight, 250u);
     EXPECT_TRUE(config.allow_insecure);
-    EXPECT_EQ(config.gossip_interval, std::chrono::milliseconds(50));
+    EXPECT_EQ(config.node.gossip_interval, std::chrono::milliseconds(50));
     EXPECT_EQ(config.log_level, Severity::debug);
 }
 
@@ -304,9 +321,9 @@ TEST(config_file, loses_against_flags) {
     const auto file =
         directory.write("c.toml", "weight = 250\nname = 'file'\nseeds = ['a', 'b']\n");
     const auto config = good({"--weight", "7", "--config", file, "--seeds", "c"});
-    EXPECT_EQ(config.weight, 7u);
-    EXPECT_EQ(config.name, "file");
-    EXPECT_THAT(config.seeds, testing::ElementsAre("c:7101"));
+    EXPECT_EQ(config.node.self.weight, 7u);
+    EXPECT_EQ(config.node.self.name, "file");
+    EXPECT_THAT(config.node.seeds, testing::ElementsAre("c:7101"));
 }
 
 TEST(config_file, loses_against_a_flag_that_turns_a_switch_off) {
@@ -345,8 +362,8 @@ TEST(config_file, is_what_check_config_prints) {
     const auto again = good({"--config", directory.write("c.toml", text)});
     EXPECT_EQ(to_toml(again), text);
     EXPECT_EQ(again.data_directory, config.data_directory);
-    EXPECT_EQ(again.gossip_interval, std::chrono::microseconds(1500));
-    EXPECT_EQ(again.durability, Durability::os);
+    EXPECT_EQ(again.node.gossip_interval, std::chrono::microseconds(1500));
+    EXPECT_EQ(again.loop.durability, Durability::os);
 }
 
 // ------------------------------------------------------------------------------------ texts
@@ -357,10 +374,24 @@ TEST(help, says_what_it_is_and_gives_two_examples) {
     EXPECT_EQ(line.exit, 0);
     EXPECT_THAT(line.out, StartsWith("dynamod - "));
     EXPECT_THAT(line.out, AllOf(HasSubstr("\n  dynamod\n"), HasSubstr("\n  dynamod --data-dir")));
-    for (const auto& option : options())
+    PartialConfig defaults;
+    for (const auto& option : options_of(defaults))
         EXPECT_THAT(line.out, HasSubstr("\n  --" + std::string(option.name)));
     std::istringstream lines(line.out);
     for (std::string row; std::getline(lines, row);) EXPECT_LE(row.size(), 80u) << row;
+}
+
+TEST(help, shows_the_value_of_a_field_as_its_default) {
+    PartialConfig draft;
+    draft.config.node.gossip_interval = std::chrono::seconds(90);
+    draft.config.node.founding.read_quorum = 5;
+    draft.config.transport.client_memory = 3ULL << 30;
+    std::map<std::string_view, std::string> defaults;
+    for (const auto& option : options_of(draft))
+        defaults[option.name] = option.binding.default_text;
+    EXPECT_EQ(defaults["gossip-interval"], "90s");
+    EXPECT_EQ(defaults["read-quorum"], "5, or N if less");
+    EXPECT_EQ(defaults["client-memory"], "3GiB");
 }
 
 TEST(version, is_one_line) {

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""The options of dynamod are those of its manual pages, in the same order.
+"""The manual pages of dynamod and the packaged configuration file agree with the program.
 
 Usage: options_documented_test.py DYNAMOD MAN-FOLDER
 """
@@ -17,6 +17,19 @@ DYNAMOD, MAN = None, None
 def read(name):
     with open(os.path.join(MAN, name), encoding="utf-8") as page:
         return page.read()
+
+
+def generated(name):
+    return re.search(r"BEGIN \w+\n(.*)END \w+\n", read(name), re.DOTALL).group(1)
+
+
+def in_force(settings):
+    """What --check-config prints for a file with these lines."""
+    with tempfile.NamedTemporaryFile("w", suffix=".conf") as file:
+        file.write("".join(f"{key} = {value}\n" for key, value in settings))
+        file.flush()
+        return subprocess.run([DYNAMOD, "--config", file.name, "--check-config", "--data-dir", "/x"],
+                              capture_output=True, check=True, text=True).stdout
 
 
 def help_options():
@@ -38,25 +51,23 @@ class Documented(unittest.TestCase):
             self.assertIn(f".Ss {group}\n", read("dynamod.8"))
 
     def test_dynamod_conf_5_lists_the_options_that_are_no_commands(self):
-        page = re.findall(r"^\.It Ic ([a-z0-9-]+)", read("dynamod.conf.5"), re.MULTILINE)
+        page = re.findall(r"^\.Ic ([a-z0-9-]+)", generated("dynamod.conf.5"), re.MULTILINE)
         commands = {"config", "instance", "check-config", "help", "version"}
-        self.assertEqual(page, [name for name, _ in help_options() if name not in commands])
+        self.assertCountEqual(page, [name for name, _ in help_options() if name not in commands])
 
-    def test_defaults_are_the_same_everywhere(self):
-        text = subprocess.run([DYNAMOD, "--check-config", "--data-dir", "/x", "--name", "n"],
-                              capture_output=True, check=True, text=True).stdout
-        in_force = dict(re.findall(r"^([a-z0-9-]+) = (.*)$", text, re.MULTILINE))
-        units = {"KiB": 1 << 10, "MiB": 1 << 20, "h": 3600000, "m": 60000, "s": 1000, "ms": 1}
-        for key, kind, default in re.findall(r"^\.It Ic (\S+) Ta (.*) Ta (.*)$",
-                                             read("dynamod.conf.5"), re.MULTILINE):
-            value = in_force.get(key, "none")
-            shown = default.removeprefix("Qq ")
-            if kind in ("size", "time", "time or 0") and default.startswith("Qq "):
-                number, unit = re.fullmatch(r"(\d+)([A-Za-z]+)", shown).groups()
-                value = value.strip('"').removesuffix("ms")
-                self.assertEqual(int(value), int(number) * units[unit], key)
-            elif default.startswith("Qq ") or default in ("none", "false") or shown.isdigit():
-                self.assertEqual(value.strip('"'), shown, key)
+    def test_the_defaults_of_dynamod_8_are_those_in_force(self):
+        shown = re.findall(r"^\.It Fl -(\S+)(?:(?!^\.It ).)*?^Default: ([\w.:]+?)(?:\.$|, |: )",
+                           read("dynamod.8"), re.MULTILINE | re.DOTALL)
+        shown = [(key, value) for key, value in shown if value != "none"]
+        self.assertGreater(len(shown), 25)
+        self.assertEqual(in_force(shown), in_force([]))
+
+    def test_the_defaults_of_the_packaged_file_are_those_in_force(self):
+        shown = [setting for paragraph in read("../daemon/packaging/dynamod.conf").split("\n\n")
+                 if "example" not in paragraph
+                 for setting in re.findall(r"^#([a-z0-9-]+) = (.*)$", paragraph, re.MULTILINE)]
+        self.assertGreater(len(shown), 10)
+        self.assertEqual(in_force(shown), in_force([]))
 
     def test_the_example_of_dynamod_conf_5_is_good(self):
         example = re.search(r"\.Bd -literal.*?\n(.*?)\.Ed", read("dynamod.conf.5"), re.DOTALL)
