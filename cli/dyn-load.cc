@@ -325,10 +325,10 @@ std::string LoadTool::summary_text(const ChainInput& input) const {
     return (args_.dry_run ? fmt::format("{} of {} records would change something", changed, merged_)
                           : fmt::format("{} records merged, {} changed something, {} failed",
                                         merged_, changed, failed_)) +
-           (away == 0 ? ""
-                      : fmt::format(
-                            ", {} kept away by newer deletes (--restore deleted brings them back)",
-                            away));
+           (away == 0
+                ? ""
+                : fmt::format(", {} skipped for newer deletes (--restore deleted brings them back)",
+                              away));
 }
 
 int LoadTool::summarise(const ChainInput& input) const {

@@ -99,10 +99,10 @@ std::string DiffReport::text_of(const Sides& sides, Kind kind) const {
             text = fmt::format("only {}", second);
             break;
         case Kind::first_newer:
-            text = fmt::format("{} newer", first);
+            text = fmt::format("newer in {}", first);
             break;
         case Kind::second_newer:
-            text = fmt::format("{} newer", second);
+            text = fmt::format("newer in {}", second);
             break;
         case Kind::concurrent:
             text = "concurrent";

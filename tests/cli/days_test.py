@@ -250,7 +250,7 @@ class Mistakes(Day):
         self.ok("dyn-del", "--prefix", "cart:", "--yes")
         self.ok("dyn-del", "other")
         self.ok("dyn-put", "cart:kept", "new")
-        self.assertIn("7 kept away by newer deletes", self.says(0, "dyn-load", "monday.dump"))
+        self.assertIn("7 skipped for newer deletes", self.says(0, "dyn-load", "monday.dump"))
         self.ok("dyn-cluster", "kill", "n2")
         self.assertEqual(len(self.exits(1, "dyn-load", "--restore", "deleted", "--dry-run", "monday.dump").split()), 7)
         with self.checked_writer():
