@@ -8,7 +8,7 @@ set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
 set(DYNAMO_SANITIZE "" CACHE STRING "Sanitizers to build with, as -fsanitize= takes them")
-# Most of a file's time goes into headers, which several files compiled as one read once.
+# Most of a file's time goes into headers and their templates, so each layer is compiled as one file.
 if(PROJECT_IS_TOP_LEVEL)
     option(CMAKE_UNITY_BUILD "Compile several source files as one" ON)
     option(DYNAMO_LIBRARY_ONLY "Build libdynamo alone, and install nothing" OFF)
@@ -26,6 +26,15 @@ if(PROJECT_IS_TOP_LEVEL)
         set(CMAKE_CXX_COMPILER_LAUNCHER
             env CCACHE_SLOPPINESS=pch_defines,time_macros ${DYNAMO_CCACHE})
     endif()
+    # The largest layer takes 2 GiB to compile, and Ninja alone would count only cores.
+    cmake_host_system_information(RESULT machine QUERY NUMBER_OF_LOGICAL_CORES TOTAL_PHYSICAL_MEMORY)
+    list(POP_FRONT machine cores mebibytes)
+    math(EXPR jobs "${mebibytes} / 2048 + 1")
+    if(jobs GREATER cores)
+        set(jobs ${cores})
+    endif()
+    set_property(GLOBAL APPEND PROPERTY JOB_POOLS compilers=${jobs})
+    set(CMAKE_JOB_POOL_COMPILE compilers)
     include(GNUInstallDirs)
 else()
     # Inside another project these hold for this folder alone.
@@ -58,18 +67,6 @@ if(DYNAMO_SANITIZE)
     target_link_options(dynamo_flags INTERFACE -fsanitize=${DYNAMO_SANITIZE})
 endif()
 
-# dynamo_unite_folders(TARGET): each folder of its sources is compiled as one file.
-function(dynamo_unite_folders target)
-    set_target_properties(${target} PROPERTIES UNITY_BUILD_MODE GROUP)
-    get_target_property(sources ${target} SOURCES)
-    foreach(source ${sources})
-        cmake_path(ABSOLUTE_PATH source NORMALIZE)
-        cmake_path(GET source PARENT_PATH folder)
-        cmake_path(GET folder FILENAME folder)
-        set_source_files_properties(${source} PROPERTIES UNITY_GROUP ${folder})
-    endforeach()
-endfunction()
-
 # dynamo_layer(NAME sources... FOLDERS folders... LINKS targets... [COLD]): a static library of these
 # sources and of all in these folders. COLD code is on the path of no request and no batch, so it is
 # compiled quickly rather than well.
@@ -82,7 +79,7 @@ function(dynamo_layer name)
     endforeach()
     add_library(${name} STATIC ${sources})
     target_link_libraries(${name} PUBLIC dynamo_flags ${LAYER_LINKS})
-    dynamo_unite_folders(${name})
+    set_target_properties(${name} PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
     if(LAYER_COLD AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
         # At this level g++ takes the members of a std::variant for uninitialized.
         target_compile_options(${name} PRIVATE $<$<NOT:$<CONFIG:Debug>>:-Og> -Wno-maybe-uninitialized)

@@ -22,9 +22,9 @@ using std::chrono::milliseconds;
 
 // A signal handler can use only a global variable.
 // NOLINTNEXTLINE(cppcoreguidelines-avoid-non-const-global-variables)
-volatile std::sig_atomic_t interrupted = 0;
+volatile std::sig_atomic_t was_signalled = 0;
 
-void on_interrupt(int) { interrupted = 1; }
+void on_interrupt(int) { was_signalled = 1; }
 
 /// While this object exists, Ctrl-C only sets a flag, so that the started daemons are stopped
 /// first.
@@ -82,7 +82,7 @@ Result<void> ask_until(
                 return std::unexpected(last);
             }
         }
-        if (interrupted != 0) {
+        if (was_signalled != 0) {
             return std::unexpected(interrupted_error());
         }
         if (std::chrono::steady_clock::now() >= end && !goes_on()) {

@@ -12,14 +12,14 @@
 namespace dynamo::cli {
 namespace {
 
-constexpr auto between_looks = std::chrono::milliseconds(200);
+constexpr auto read_wait = std::chrono::milliseconds(200);
 
 }  // namespace
 
 Result<bool> is_saved_tree(Source& source) {
     constexpr std::string_view magic = TreeFileReader::magic;
     while (source.here().size() < magic.size() && !source.ended() && !interrupted()) {
-        if (const auto filled = source.fill(between_looks); !filled) {
+        if (const auto filled = source.fill(read_wait); !filled) {
             return std::unexpected(filled.error());
         }
     }
@@ -80,7 +80,7 @@ Result<TreeFileReader::Part> TreeSide::next(Source& source) {
         if (!part || !std::holds_alternative<std::monostate>(*part)) {
             return part;
         }
-        if (const auto filled = source.fill(between_looks); !filled) {
+        if (const auto filled = source.fill(read_wait); !filled) {
             return std::unexpected(filled.error());
         }
     }

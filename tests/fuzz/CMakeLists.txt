@@ -49,7 +49,15 @@ if(DYNAMO_FUZZ)
         ${PROJECT_SOURCE_DIR}/daemon/shell/auth/key_limit.cc ${PROJECT_SOURCE_DIR}/daemon/shell/data_dir/mirrored_file.cc
         ${PROJECT_SOURCE_DIR}/daemon/shell/process/log.cc ${PROJECT_SOURCE_DIR}/daemon/shell/process/process.cc
         )
-    dynamo_unite_folders(dynamo_fuzzed)
+    # Each folder is compiled as one file.
+    set_target_properties(dynamo_fuzzed PROPERTIES UNITY_BUILD_MODE GROUP)
+    get_target_property(sources dynamo_fuzzed SOURCES)
+    foreach(source ${sources})
+        cmake_path(ABSOLUTE_PATH source NORMALIZE)
+        cmake_path(GET source PARENT_PATH folder)
+        cmake_path(GET folder FILENAME folder)
+        set_source_files_properties(${source} PROPERTIES UNITY_GROUP ${folder})
+    endforeach()
     # Its folder has the name of a layer, whose private names it repeats.
     set_source_files_properties(../libdynamo/wire/samples.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
     target_link_libraries(dynamo_fuzzed PUBLIC dynamo_flags dynamo_release md xxhash zmq fmt::fmt)

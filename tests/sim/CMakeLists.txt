@@ -14,7 +14,7 @@ add_custom_command(OUTPUT ${copies} bug_list.inc
 add_custom_target(dynamo_sim_bugs DEPENDS bug_list.inc)
 
 # dynamo_with_bugs(NAME originals... LINKS targets... [COLD]): a layer of these sources, or their
-# copies. The others are compiled as the product's are, so that ccache has them already.
+# copies.
 function(dynamo_with_bugs name)
     set(arguments)
     foreach(argument ${ARGN})

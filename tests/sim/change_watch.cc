@@ -15,7 +15,7 @@ using std::chrono::seconds;
 constexpr Duration between_steps = milliseconds(20);
 constexpr Duration wait_at_node = milliseconds(400);
 constexpr Duration watch_timeout = seconds(1);
-constexpr Duration to_catch_up = seconds(12);
+constexpr Duration watchers_catch_up = seconds(12);
 /// For each thousand keys. Each is read once for every owner, and a lost answer costs a timeout.
 constexpr Duration longest_catching_up = seconds(600);
 
@@ -148,7 +148,7 @@ void ChangeWatch::list_keys() {
 
 void ChangeWatch::finish(const Scene& scene) {
     if (!follower_ || scene.alive.size() < cluster_.size()) return;
-    world_.run_for(to_catch_up);
+    world_.run_for(watchers_catch_up);
     // A watcher that is restarted begins to catch up again, and thousands of keys take minutes.
     is_ending_ = true;
     // It lists one partition in a step, and may pause for seconds after each.

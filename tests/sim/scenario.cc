@@ -23,7 +23,7 @@ namespace {
 
 using LineWords = std::vector<std::string>;
 
-constexpr std::int64_t hour_ms = 3'600'000;
+constexpr std::int64_t clock_jump_ms = 3'600'000;
 
 class Story {
   public:
@@ -248,8 +248,8 @@ std::string Story::fault(const LineWords& words) {
     if (words[0] == "room") struck.fill_disk(Disk::Full::no, true);
     if (words[0] == "unreadable") struck.disk().fail_reads(1, Random(1));
     if (words[0] == "readable") struck.disk().fail_reads(0, Random(1));
-    if (words[0] == "ahead") struck.jump_clock(hour_ms);
-    if (words[0] == "back") struck.jump_clock(-hour_ms);
+    if (words[0] == "ahead") struck.jump_clock(clock_jump_ms);
+    if (words[0] == "back") struck.jump_clock(-clock_jump_ms);
     if (words[0] == "flush") struck.disk().flush();
     if (words[0] == "damage") struck.disk().damage(key_, Random(1));
     if (words[0] == "break") struck.disk().break_engine();

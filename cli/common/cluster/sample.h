@@ -40,7 +40,7 @@ struct Sample {
 };
 
 /// The change of a statistic between two samples.
-struct Change {
+struct Delta {
     double difference = 0;
     double per_second = 0;
 };
@@ -50,7 +50,7 @@ struct NodeChanges {
     double seconds = 0;
     /// A counter went down: the daemon was restarted, and the changes of its counters are unknown.
     bool restarted = false;
-    std::map<std::string, Change> changes;
+    std::map<std::string, Delta> changes;
 };
 
 /// Returns the changes; none if one of the samples lacks the node.

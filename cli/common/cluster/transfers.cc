@@ -85,7 +85,7 @@ bool is_owner(const RingView& ring, unsigned partition, const std::string& id) {
                                [&](unsigned owner) { return ring.nodes[owner].id == id; });
 }
 
-std::string count_text(const std::optional<unsigned>& count) {
+std::string known_count_text(const std::optional<unsigned>& count) {
     return count ? std::to_string(*count) : "-";
 }
 
@@ -201,8 +201,8 @@ std::vector<std::string> blockers_of(const std::vector<TransferRow>& rows) {
 Table transfers_table(const std::vector<TransferRow>& rows) {
     Table table({{"NODE"}, {"DOES"}, {"LEFT", true}, {"DONE", true}, {"FROM"}, {"STATE"}});
     for (const TransferRow& row : rows) {
-        table.add({row.node, row.gains ? "takes over" : "hands over", count_text(row.left),
-                   count_text(row.done),
+        table.add({row.node, row.gains ? "takes over" : "hands over", known_count_text(row.left),
+                   known_count_text(row.done),
                    row.partners.empty() ? "-" : fmt::format("{}", fmt::join(row.partners, ",")),
                    state_text(row)});
     }

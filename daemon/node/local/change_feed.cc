@@ -7,7 +7,7 @@ namespace dynamo {
 namespace {
 
 /// What an entry needs besides its key: the nodes of both maps.
-constexpr std::size_t entry_bytes = 168;
+constexpr std::size_t change_bytes = 168;
 /// One request holds the loop no longer than this takes.
 constexpr std::size_t changes_examined = 10'000;
 constexpr std::size_t changes_returned = 1'000;
@@ -48,14 +48,14 @@ void ChangeFeed::add(BytesView key, Instant now, WallMs written_ms) {
     const auto entry =
         changes_.emplace_hint(changes_.end(), ++last_, Change{Bytes(key), written_ms});
     number_.emplace(entry->second.key, last_);
-    bytes_ += entry_bytes + key.size();
+    bytes_ += change_bytes + key.size();
     while (bytes_ > most_bytes) drop_oldest();
 }
 
 void ChangeFeed::drop_oldest() {
     const auto oldest = changes_.begin();
     dropped_ = oldest->first;
-    bytes_ -= entry_bytes + oldest->second.key.size();
+    bytes_ -= change_bytes + oldest->second.key.size();
     number_.erase(oldest->second.key);
     changes_.erase(oldest);
 }

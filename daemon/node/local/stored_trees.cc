@@ -10,7 +10,7 @@ namespace dynamo {
 namespace {
 
 /// Version of the rows and of tree_sum().
-constexpr std::uint64_t version = 1;
+constexpr std::uint64_t tree_format = 1;
 constexpr std::size_t header_bytes = 3uz * 8;                      // version, depth, checksum
 constexpr std::size_t part_bytes = (1 + 2 * part_leaves + 1) * 8;  // records, sums, checksum
 constexpr std::size_t number_bytes = 4;
@@ -55,7 +55,7 @@ Result<StoredTrees::Known*> StoredTrees::known(std::uint16_t partition) {
     if (!stored) return std::unexpected(stored.error());
     Known found;
     if (stored->has_value() && is_sealed(row, **stored, header_bytes) &&
-        number_at(**stored, 0) == version) {
+        number_at(**stored, 0) == tree_format) {
         const std::uint64_t depth = number_at(**stored, 8);
         if (depth >= part_levels && depth <= max_tree_depth) {
             found.depth = static_cast<unsigned>(depth);
@@ -160,7 +160,7 @@ Result<void> StoredTrees::begin(std::uint16_t partition, unsigned depth) {
     if (auto dropped = drop(partition); !dropped) return dropped;
     const Bytes row = partition_key(partition);
     Bytes value;
-    append_number(value, version);
+    append_number(value, tree_format);
     append_number(value, depth);
     seal(row, value);
     if (auto put = storage_.put(Table::trees(), row, value); !put) return put;

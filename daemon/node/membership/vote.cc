@@ -18,7 +18,7 @@ constexpr Duration longest_vote = std::chrono::minutes(5);
 constexpr int greeting = 4;
 /// After this many failed ballots the time for the next one is no longer doubled. Disks may need
 /// longer than a message.
-constexpr int most_doublings = 3;
+constexpr int max_doublings = 3;
 
 }  // namespace
 
@@ -131,7 +131,7 @@ void Vote::ask_all() {
 
 Duration Vote::pause() {
     const Duration least =
-        runtime_.options.replica_timeout * (1 << std::min(proposal_->ballots - 1, most_doublings));
+        runtime_.options.replica_timeout * (1 << std::min(proposal_->ballots - 1, max_doublings));
     return least + Duration(static_cast<Duration::rep>(
                        runtime_.random.below(static_cast<std::uint64_t>(least.count()))));
 }

@@ -12,7 +12,7 @@ namespace {
 /// A ring change may move all partitions of a node at once.
 constexpr std::size_t most_jobs = 16;
 /// Most registers of a partition that are being written anew.
-constexpr std::size_t most_keys = 64;
+constexpr std::size_t max_begun_keys = 64;
 constexpr Duration settle_interval = std::chrono::milliseconds(20);
 
 }  // namespace
@@ -150,7 +150,7 @@ void RegisterCopies::work_on(std::uint16_t partition, Job& job) {
     DYN_CHECK(!job.lost || job.keys.empty());
     if (job.listed) {
         for (const Bytes& key : job.keys) {
-            if (job.begun.size() >= most_keys) break;
+            if (job.begun.size() >= max_begun_keys) break;
             if (job.begun.insert(key).second) keys_.push_back(key);
         }
         return;

@@ -11,7 +11,7 @@ namespace {
 
 /// A coordinator that lives has published by then.
 constexpr Duration publish_timeout = std::chrono::seconds(2);
-constexpr Duration between_looks = std::chrono::milliseconds(200);
+constexpr Duration poll_interval = std::chrono::milliseconds(200);
 constexpr std::size_t max_keys_at_once = 64;
 constexpr std::size_t max_partitions_at_once = 64;
 
@@ -31,7 +31,7 @@ std::vector<Bytes> UnpublishedRegisters::take_due() {
     std::vector<Bytes> keys;
     const Instant now = runtime_.now.instant;
     if (now < next_look_) return keys;
-    next_look_ = now + between_looks;
+    next_look_ = now + poll_interval;
     scan_some();
     for (auto at = pending_.begin(); at != pending_.end() && keys.size() < max_keys_at_once;) {
         auto& [key, pending] = *at;

@@ -19,8 +19,8 @@ using wire::RegisterBallot;
 namespace {
 
 constexpr std::size_t ballot_bytes = 24;
-constexpr std::size_t head_bytes = 3 * ballot_bytes + 8;
-constexpr std::size_t checksum_bytes = 8;
+constexpr std::size_t register_head_bytes = 3 * ballot_bytes + 8;
+constexpr std::size_t register_checksum_bytes = 8;
 /// A register is three ballots, a count, so many ballots, and its object. From format 8 on, this
 /// bit of the count says that `forgotten_ms`, the size of `calls` and `calls` come before the
 /// object.
@@ -40,8 +40,8 @@ RegisterBallot ballot_at(BytesView bytes, std::size_t offset) {
 
 /// Removes and checks the checksum at the end, which also covers the row's key.
 Result<BytesView> checked(BytesView key, BytesView stored, std::size_t least) {
-    if (stored.size() >= least + checksum_bytes) {
-        const BytesView body = stored.substr(0, stored.size() - checksum_bytes);
+    if (stored.size() >= least + register_checksum_bytes) {
+        const BytesView body = stored.substr(0, stored.size() - register_checksum_bytes);
         if (number_at(stored, body.size()) == checksum(body, checksum(key))) return body;
     }
     return fail(Code::corrupt, "a stored register is damaged");
@@ -83,12 +83,12 @@ Result<void> RegisterVoter::scan(std::uint16_t partition, BytesView first,
 }
 
 Result<Register> RegisterVoter::decode(std::uint16_t partition, BytesView row, BytesView stored) {
-    const auto body = checked(register_key(partition, row), stored, head_bytes);
+    const auto body = checked(register_key(partition, row), stored, register_head_bytes);
     if (!body) return std::unexpected(body.error());
     Register held{ballot_at(*body, 0),
                   ballot_at(*body, ballot_bytes),
                   {ballot_at(*body, 2 * ballot_bytes), {}, {}}};
-    std::size_t at = head_bytes;
+    std::size_t at = register_head_bytes;
     const std::uint64_t count = number_at(*body, 3 * ballot_bytes);
     for (std::uint64_t left = count & ~has_calls_bit; left > 0; --left) {
         held.value.before.push_back(ballot_at(*body, at));
@@ -156,8 +156,9 @@ Result<void> RegisterVoter::store(std::uint16_t partition, BytesView row, const 
     if (auto locked = runtime_.storage.lock_out_older_releases(format); !locked) return locked;
     Bytes body;
     const auto& before = changed.value.before;
-    body.reserve(head_bytes + before.size() * ballot_bytes + 16 + changed.value.calls.size() +
-                 changed.value.object.size() + checksum_bytes);
+    body.reserve(register_head_bytes + before.size() * ballot_bytes + 16 +
+                 changed.value.calls.size() + changed.value.object.size() +
+                 register_checksum_bytes);
     for (const RegisterBallot* ballot : {&changed.promised, &changed.accepted, &changed.value.made})
         append(body, *ballot);
     append_number(body, before.size() | (has_calls ? has_calls_bit : 0));
@@ -345,7 +346,8 @@ wire::RegisterRowsReply RegisterVoter::rows(const wire::RegisterRowsAsk& ask) {
         auto held = decode(ask.partition, row, stored);
         damaged = damaged || !held;
         if (held && !held->value.is_none()) {
-            size += row.size() + held->value.object.size() + held->value.calls.size() + head_bytes;
+            size += row.size() + held->value.object.size() + held->value.calls.size() +
+                    register_head_bytes;
             reply.rows.push_back({Bytes(row), held->accepted, std::move(held->value)});
         }
         return true;

@@ -9,7 +9,7 @@ namespace {
 constexpr std::size_t max_keys_per_step = 256;
 constexpr Duration step_interval = std::chrono::milliseconds(5);
 
-constexpr Duration retry_interval = std::chrono::seconds(1);
+constexpr Duration failure_interval = std::chrono::seconds(1);
 
 }  // namespace
 
@@ -101,7 +101,7 @@ std::vector<Bytes> Expiries::tick() {
         if (*first != 0 && *first <= now) expired.push_back(key);
         add(key, *next);
     }
-    next_step_ = runtime_.now.instant + (has_failed ? retry_interval : step_interval);
+    next_step_ = runtime_.now.instant + (has_failed ? failure_interval : step_interval);
     return expired;
 }
 

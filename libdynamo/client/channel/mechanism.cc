@@ -15,7 +15,7 @@
 namespace dynamo {
 namespace {
 
-constexpr Duration patience = std::chrono::milliseconds(250);
+constexpr Duration greeting_timeout = std::chrono::milliseconds(250);
 constexpr std::size_t signature_bytes = 10;
 constexpr std::size_t greeting_bytes = 64;
 constexpr std::size_t mechanism_place = 12;
@@ -28,7 +28,7 @@ bool wait_for(const Descriptor& socket, short events, Instant until) {
 }
 
 Bytes greeting_of(const addrinfo& place) {
-    const Instant until = steady_now() + patience;
+    const Instant until = steady_now() + greeting_timeout;
     const Descriptor socket(
         ::socket(place.ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
     (void)::connect(socket.get(), place.ai_addr, place.ai_addrlen);
