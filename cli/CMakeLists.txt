@@ -56,11 +56,16 @@ install(FILES http/openapi.json DESTINATION ${CMAKE_INSTALL_DATADIR}/dynamo COMP
 install(TARGETS dyn dyn-bench dyn-http RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT tools)
 
 # What nearly every file of the tools reads, and reads for longer than it is compiled.
-target_precompile_headers(cli_io PRIVATE <fmt/format.h> <nlohmann/json.hpp> <cli/common/io/output.h>
-                                         <dynamo/admin.h> <dynamo/client.h>)
-foreach(target cli_tool cli_bulk cli_common cli_bulk_tools cli_other_tools cli_bench dyn-bench
-               cli_http dyn-http)
+# Cold layers have their own copy: g++ 14 takes none from another level of optimisation.
+foreach(target cli_io cli_tool)
+    target_precompile_headers(${target} PRIVATE <fmt/format.h> <nlohmann/json.hpp>
+                              <cli/common/io/output.h> <dynamo/admin.h> <dynamo/client.h>)
+endforeach()
+foreach(target cli_bulk cli_bulk_tools cli_bench dyn-bench cli_http dyn-http)
     target_precompile_headers(${target} REUSE_FROM cli_io)
+endforeach()
+foreach(target cli_common cli_other_tools)
+    target_precompile_headers(${target} REUSE_FROM cli_tool)
 endforeach()
 
 # The manual pages and the completions repeat what the tools say of themselves: `docs` writes it
