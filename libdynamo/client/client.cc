@@ -12,7 +12,7 @@ namespace dynamo {
 
 namespace {
 
-constexpr std::chrono::hours longest{24 * 365};
+constexpr std::chrono::hours max_wait{24 * 365};
 
 /// Refuses what the daemon would refuse anyway, and frames for which it would close the connection.
 Result<wire::ClientRequest> sendable(Result<wire::ClientRequest> given) {
@@ -39,7 +39,7 @@ void enqueue(std::shared_ptr<Parts> parts, Result<wire::ClientRequest> request,
              std::chrono::milliseconds timeout, typename Parts::Done done) {
     if (timeout.count() < 0) request = fail(Code::bad_request, "the timeout is negative");
     parts->enqueue(sendable(std::move(request)),
-                   std::min<std::chrono::milliseconds>(timeout, longest), std::move(done));
+                   std::min<std::chrono::milliseconds>(timeout, max_wait), std::move(done));
 }
 
 /// A host with a colon must be IPv6, perhaps with a zone: "fe80::1%eth0".
@@ -95,8 +95,8 @@ Result<ClientOptions> checked(ClientOptions options) {
     if (options.ring_refresh < std::chrono::milliseconds(1))
         return fail(Code::bad_request, "the refresh interval of the ring must be 1 ms or more");
     // A caller without a limit may use milliseconds::max(), which cannot be added to a time.
-    options.timeout = std::min<std::chrono::milliseconds>(options.timeout, longest);
-    options.ring_refresh = std::min<std::chrono::milliseconds>(options.ring_refresh, longest);
+    options.timeout = std::min<std::chrono::milliseconds>(options.timeout, max_wait);
+    options.ring_refresh = std::min<std::chrono::milliseconds>(options.ring_refresh, max_wait);
     return options;
 }
 
