@@ -98,7 +98,7 @@ Result<Given> split_arguments(std::span<const std::string> arguments) {
             const auto is_on = switch_state(text);
             if (!is_on)
                 return fail(Code::bad_request,
-                            fmt::format("Could not convert: {} = {}", flag, text));
+                            fmt::format("{}: '{}' is neither true nor false", flag, text));
             given[name] = {*is_on ? "true" : "false"};
         } else if (has_text) {
             given[name].push_back(text);
@@ -107,7 +107,7 @@ Result<Given> split_arguments(std::span<const std::string> arguments) {
         }
     }
     if (!pending.empty())
-        return fail(Code::bad_request, fmt::format("--{}: 1 required TEXT missing", pending));
+        return fail(Code::bad_request, fmt::format("--{} needs a value", pending));
     return given;
 }
 
