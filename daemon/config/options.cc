@@ -47,7 +47,8 @@ OptionGroup storage_group(Config& config) {
          "--instance and more than four cores, the default is half of the memory divided by the "
          "number of cores. All loops share the cache. It holds recently used records of up to "
          "16KiB, and at least 1MiB of pages. Most of it is allocated when data arrives; an empty "
-         "node uses 70 MiB more with 4GiB than with 128MiB."},
+         "node uses 70 MiB more with 4GiB than with 128MiB. The index of keys for listings takes "
+         "up to half as much again."},
         {"page-size", "SIZE", bind_size(config.storage.page_bytes, 4096, 65536),
          "Page size of new tables, a power of two from {min} to {max}",
          "Most disks write only 4 KiB atomically. A power loss can damage a larger page; its rows "
@@ -185,7 +186,8 @@ OptionGroup timing_group(Config& config) {
         {"request-timeout", "TIME", bind_duration(node.request_timeout),
          "Timeout of requests that name none"},
         {"replica-timeout", "TIME", bind_duration(node.replica_timeout),
-         "Time without an answer before a fallback replaces an owner"},
+         "Time without an answer before a fallback replaces an owner",
+         "At most --request-timeout; if that is below the default, the default is half of it."},
         {"gossip-interval", "TIME", bind_duration(node.gossip_interval),
          "Time between two exchanges of ring state with a random node"},
         {"probe-interval", "TIME", bind_duration(node.probe_interval),
