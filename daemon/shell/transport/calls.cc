@@ -13,10 +13,6 @@
 #include <cerrno>
 #include <map>
 #include <mutex>
-#include <set>
-#include <span>
-#include <utility>
-#include <vector>
 
 namespace dynamo {
 namespace {
@@ -78,60 +74,6 @@ int accept_below_ceiling(int listener, sockaddr* address, socklen_t* size, int f
 constexpr std::uint64_t without_input = std::uint64_t{1} << 63;
 constexpr std::uint64_t without_anything = std::uint64_t{1} << 62;
 
-/// libzmq asks for EPOLLOUT before each message, writes it at once, and takes the wish back at the
-/// event that follows. So that event is made up here, and the kernel hears of the wish only if it
-/// lasts. libzmq's thread alone changes and waits for its descriptors.
-class OutputWishes {
-  public:
-    /// Returns true if the kernel need not be told.
-    bool absorbs(int epoll, int operation, int descriptor, const epoll_event* event) {
-        const bool was_wished = std::erase_if(wishes_, [&](const Wish& wish) {
-                                    return wish.epoll == epoll && wish.descriptor == descriptor;
-                                }) > 0;
-        const std::pair key(epoll, descriptor);
-        if (operation == EPOLL_CTL_MOD && event->events == (EPOLLIN | EPOLLOUT) &&
-            only_reads_.contains(key)) {
-            wishes_.push_back({epoll, descriptor, *event});
-            return true;
-        }
-        if (operation == EPOLL_CTL_MOD && event->events == EPOLLIN) {
-            only_reads_.insert(key);
-            return was_wished;
-        }
-        only_reads_.erase(key);
-        return false;
-    }
-    /// Returns the number of events that it has made up.
-    int grant(int epoll, std::span<epoll_event> events) {
-        std::size_t count = 0;
-        std::erase_if(wishes_, [&](Wish& wish) {
-            if (wish.epoll != epoll) return false;
-            if (!std::exchange(wish.was_granted, true) && count < events.size()) {
-                events[count++] = {EPOLLOUT, wish.event.data};
-                return false;
-            }
-            only_reads_.erase({epoll, wish.descriptor});
-            (void)::syscall(SYS_epoll_ctl, epoll, EPOLL_CTL_MOD, wish.descriptor, &wish.event);
-            return true;
-        });
-        return static_cast<int>(count);
-    }
-
-  private:
-    struct Wish {
-        int epoll = -1;
-        int descriptor = -1;
-        epoll_event event{};
-        bool was_granted = false;
-    };
-    std::vector<Wish> wishes_;
-    std::set<std::pair<int, int>> only_reads_;  ///< as the kernel has them
-};
-OutputWishes& output_wishes() {
-    thread_local OutputWishes wishes;
-    return wishes;
-}
-
 /// What one call moves of a large frame.
 constexpr std::size_t piece_bytes = 128u << 10;
 
@@ -169,7 +111,6 @@ int accept4(int listener, sockaddr* address, socklen_t* size, int flags) {
 }
 
 int epoll_ctl(int epoll, int operation, int descriptor, epoll_event* event) noexcept {
-    if (dynamo::output_wishes().absorbs(epoll, operation, descriptor, event)) return 0;
     epoll_event marked{};
     if (operation != EPOLL_CTL_DEL && (event->events & EPOLLIN) == 0) {
         marked = *event;
@@ -186,10 +127,6 @@ int epoll_ctl(int epoll, int operation, int descriptor, epoll_event* event) noex
 }
 
 int epoll_wait(int epoll, epoll_event* events, int most, int milliseconds) {
-    if (const int granted =
-            dynamo::output_wishes().grant(epoll, {events, static_cast<std::size_t>(most)});
-        granted > 0)
-        return granted;
     const auto count =
         static_cast<int>(::syscall(SYS_epoll_pwait, epoll, events, most, milliseconds, nullptr, 0));
     int kept = 0;

@@ -9,8 +9,6 @@
 //   told that the connection has broken, it gives the descriptor up. If it finds a PING among the
 //   bytes that it had read before, it tries to answer, and aborts ("Assertion failed: !_io_error").
 //   So it is not told before it reads again, and finds the end by reading.
-//   And for each message that it sends, libzmq changes what it waits for twice, and waits once
-//   more. Those three calls are left out unless the connection is full.
 // - accept4: libzmq accepts connections until no descriptor is left, and then storage cannot open
 //   its next log file. So connections are closed at once while only a reserve is left.
 // - send: a firewall that rejects IPv6 packets causes EACCES, which libzmq treats as a bug of its
