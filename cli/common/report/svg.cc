@@ -189,10 +189,15 @@ std::string band(const std::vector<Spoke>& spokes, double radius,
             ++end;
         }
         if (!name.empty()) {
+            // In true lengths, because librsvg ignores pathLength.
+            const double around = 2 * std::numbers::pi * radius;
+            const double each = around / static_cast<double>(spokes.size());
             out += fmt::format(
-                "<circle class=\"band {0}\" cx=\"{1}\" cy=\"{1}\" r=\"{2}\" pathLength=\"{3}\" "
-                "stroke-dasharray=\"0 {4} {5} {3}\" transform=\"rotate(-90 {1} {1})\"/>\n",
-                name, centre, radius, spokes.size(), first, end - first);
+                "<circle class=\"band {0}\" cx=\"{1}\" cy=\"{1}\" r=\"{2}\" "
+                "stroke-dasharray=\"0 {4:.2f} {5:.2f} {3:.2f}\" transform=\"rotate(-90 {1} "
+                "{1})\"/>\n",
+                name, centre, radius, around, each * static_cast<double>(first),
+                each * static_cast<double>(end - first));
         }
     }
     return out;

@@ -89,6 +89,12 @@ TEST(report, shows_text_of_others_as_text) {
     EXPECT_THAT(page, HasSubstr("&lt;script&gt;alert(1)&lt;/script&gt;&quot;"));
 }
 
+TEST(report, draws_a_band_without_what_only_browsers_know) {
+    const std::string page = report_html({.health = assess_health(three_nodes(), all_well())});
+    EXPECT_THAT(page, HasSubstr("<circle class=\"band "));
+    EXPECT_THAT(page, Not(HasSubstr("pathLength")));
+}
+
 TEST(report, counts_the_keys_if_that_is_known) {
     Report report{.health = assess_health(three_nodes(), all_well())};
     EXPECT_THAT(report_html(report), Not(HasSubstr("keys</span>")));
