@@ -154,6 +154,9 @@ std::string run_identity(BytesView input) {
 constexpr std::string_view sound_identity = "node 11111111111111111111111111111111\nring yes\n";
 
 std::string run_ring_file_once(const FileInMemory& file, DataDirectory& data, BytesView input) {
+    // The last load may have replaced the link by a file of another format.
+    std::filesystem::remove(data.path() / "ring");
+    std::filesystem::create_symlink(file.path(), data.path() / "ring");
     file.write(input);
     std::filesystem::remove(data.path() / "ring.copy");
     const auto ring = data.load_ring();
