@@ -3,6 +3,7 @@
 #include <fcntl.h>
 
 #include <algorithm>
+#include <array>
 #include <bit>
 #include <cerrno>
 
@@ -35,12 +36,20 @@ bool verifies(BytesView file, std::size_t at) {
                                     size) == native_at(file, at + 8);
 }
 
+/// Returns the offset of the first byte from `at` on that is not zero; the end if there is none.
+/// Each start passes up to 32 MiB of zeros, which takes long byte by byte.
+std::size_t skip_zeros(BytesView file, std::size_t at) {
+    static constexpr std::array<char, 1024> zeros{};
+    while (file.substr(at).starts_with(BytesView(zeros.data(), zeros.size()))) at += zeros.size();
+    return std::min(file.find_first_not_of('\0', at), file.size());
+}
+
 /// Returns the offset of the first record after `from` that verifies; the end if there is none.
 std::size_t next_record(BytesView file, std::size_t from) {
     for (std::size_t at = from + 1; at + min_record_bytes <= file.size(); ++at) {
         // Recovery fills the rest of a file with zeros.
         if (native_at<std::uint64_t>(file, at) == 0 && native_at(file, at + 8) == 0) {
-            at = std::min(file.find_first_not_of('\0', at), file.size()) - 8;
+            at = skip_zeros(file, at) - 8;
             continue;
         }
         const std::size_t before = native_at(file, at);
@@ -176,7 +185,7 @@ std::optional<std::uint32_t> read_log_file(BytesView content, std::uint32_t numb
             show(LogPiece::Kind::record, at + size, body_of(content, at, size));
             continue;
         }
-        if (content.find_first_not_of('\0', at) == BytesView::npos) break;
+        if (skip_zeros(content, at) == content.size()) break;
         const std::size_t next = next_record(content, at);
         // The wrong byte may be in the size.
         if (next < content.size()) size = native_at(content, next) == at ? next - at : 0;
