@@ -13,7 +13,7 @@ build_preset() {
 long_tests() {
     need_packages chromium prometheus
     build_release
-    test_release -E '^released_'
+    test_release -L long -E '^released_'
 }
 
 long_upgrades() {
