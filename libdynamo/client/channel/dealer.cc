@@ -177,6 +177,7 @@ void Dealer::replace_monitor() {
     zmq_socket_monitor(dealer_.get(), nullptr, 0);
     read_monitor();
     monitor_.reset();
+    is_drained_ = false;
 }
 
 void Dealer::read_monitor() {
@@ -231,6 +232,7 @@ void Dealer::reset_on_close() {
 }
 
 bool Dealer::send(const wire::Frames& frames) {
+    is_drained_ = false;
     if (!dealer_ || !send_part(dealer_.get(), wire::magic, ZMQ_SNDMORE)) return false;
     // From here on the message may have been sent, so the result must not deny it.
     std::ignore = send_part(dealer_.get(), frames.header, ZMQ_SNDMORE) &&
@@ -241,14 +243,16 @@ bool Dealer::send(const wire::Frames& frames) {
 std::optional<std::vector<std::string>> Dealer::receive() {
     if (!dealer_) return std::nullopt;
     auto parts = read(dealer_.get());
-    if (parts.empty()) return std::nullopt;
+    is_drained_ = parts.empty();
+    if (is_drained_) return std::nullopt;
     return parts;
 }
 
 std::vector<pollfd> Dealer::awaited() {
-    if (fate_ != Fate::unchanged || is_readable(dealer_.get()) ||
-        (monitor_ && is_readable(monitor_.get())))
-        return {};
+    if (fate_ != Fate::unchanged) return {};
+    // To ask costs two system calls. While the monitor runs, nobody may be receiving.
+    if (!is_drained_ || monitor_) is_drained_ = !is_readable(dealer_.get());
+    if (!is_drained_ || (monitor_ && is_readable(monitor_.get()))) return {};
     std::vector<pollfd> items{descriptor_of(dealer_.get())};
     if (monitor_)
         items.push_back(descriptor_of(monitor_.get()));

@@ -97,6 +97,8 @@ class Dealer {
     bool had_socket_ = false;
     bool greeted_ = false;
     bool hung_up_ = false;
+    /// The last call into libzmq found no message, so its descriptor will tell of the next one.
+    bool is_drained_ = false;
     int tcp_ = -1;              ///< libzmq's descriptor of the connection
     std::uint64_t cookie_ = 0;  ///< of its socket, once the monitor has ended
     Fate fate_ = Fate::unchanged;
