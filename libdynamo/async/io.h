@@ -95,6 +95,8 @@ using Cancel = std::function<void()>;
 bool post(const SharedClient& client, std::function<void()> job);
 /// Returns bad_request in the client's own thread.
 [[nodiscard]] Result<void> may_block(const SharedClient& client);
+/// `start` submits one request. The calling thread may then serve it for a short time.
+void run_here(const SharedClient& client, const std::function<void()>& start);
 /// Runs a job that blocks for listings, in one of a few threads of the process.
 [[nodiscard]] Result<void> run_listing(std::function<void()> job);
 

@@ -58,8 +58,12 @@ template <typename Submit>
 dynamo_future* request(SharedClient& client, const dynamo_options* options, const Submit& submit) {
     return start_with(options, [&](const Future& future, const dynamo_options& given) {
         future->goes_on_when_freed = true;
-        const RequestId id = submit(given, completing(future));
-        future->on_cancel([client, id]() mutable { client.cancel(id); });
+        const auto start = [&] {
+            const RequestId id = submit(given, completing(future));
+            future->on_cancel([client, id]() mutable { client.cancel(id); });
+        };
+        // With a copy, because another thread may close the client meanwhile.
+        has(given, DYNAMO_MAY_BLOCK) ? async::run_here(SharedClient(client), start) : start();
     });
 }
 
@@ -75,7 +79,7 @@ async::Task<> complete_with(Future future, Moment deadline, const Steps& steps, 
 }  // namespace
 
 Result<void> check(const dynamo_options& options) {
-    if (options.flags < 2 * DYNAMO_CONSISTENT && std::ranges::max(options.reserved) == 0) return {};
+    if (options.flags < 2 * DYNAMO_MAY_BLOCK && std::ranges::max(options.reserved) == 0) return {};
     return fail(Code::bad_request,
                 "the options have a flag or a reserved field that libdynamo " DYNAMO_VERSION
                 " does not know; zero them first, or upgrade the library");

@@ -170,6 +170,7 @@ struct ClientAccess {
     /// Never waits, so that a call can always be cancelled.
     [[nodiscard]] static Result<void> post(const SharedClient& client,
                                            std::function<void(Client&)> job);
+    static void run_here(const SharedClient& client, const std::function<void()>& start);
     [[nodiscard]] static Result<void> may_block(const SharedClient& client);
 };
 

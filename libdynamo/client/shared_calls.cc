@@ -84,6 +84,10 @@ bool post(const SharedClient& client, std::function<void()> job) {
     return ClientAccess::post(client, [job = std::move(job)](Client&) { job(); }).has_value();
 }
 
+void run_here(const SharedClient& client, const std::function<void()>& start) {
+    ClientAccess::run_here(client, start);
+}
+
 Result<void> may_block(const SharedClient& client) { return ClientAccess::may_block(client); }
 
 Result<Cancel> spawn(const SharedClient& client, std::function<Task<>(Io&)> call) {

@@ -47,6 +47,9 @@ std::unexpected<Error> blocks_itself() {
 }  // namespace
 
 /// The thread and the clients of one process.
+///
+/// While its client has nothing to do, the thread rests. A caller that would wait for it anyway may
+/// borrow the client then, which saves two switches between threads.
 class SharedClient::Worker {
   public:
     using Job = std::function<void(Client&)>;
@@ -69,7 +72,7 @@ class SharedClient::Worker {
         {
             const std::scoped_lock lock(worker->mutex_);
             worker->ends_ = true;
-            worker->wakeup_.wake();
+            worker->wake();
         }
         if (worker->is_this_thread()) {
             worker->destroys_itself_ = true;
@@ -88,15 +91,35 @@ class SharedClient::Worker {
         std::unique_lock lock(mutex_);
         if (!is_this_thread()) has_room_.wait(lock, [this] { return bytes_ <= max_inbox_bytes; });
         bytes_ += bytes + request_bytes;
-        if (inbox_.empty()) wakeup_.wake();
+        if (inbox_.empty() && borrower_ != std::this_thread::get_id()) wake();
         inbox_.emplace_back(++last_request_, std::move(job));
         return last_request_;
     }
 
     void post(Job job) {
         const std::scoped_lock lock(mutex_);
-        if (inbox_.empty()) wakeup_.wake();
+        if (inbox_.empty()) wake();
         inbox_.emplace_back(0, std::move(job));
+    }
+
+    /// `start` submits one request. If the client has nothing else to do, the caller's thread polls
+    /// it, until the request has ended, another one comes, or a short time is over.
+    void run_here(const std::function<void()>& start) {
+        const Loan loan(*this);
+        start();
+        if (!loan.is_granted) return;
+        Jobs jobs;
+        {
+            const std::scoped_lock lock(mutex_);
+            // The callbacks of other callers belong into the client's thread.
+            if (inbox_.size() != 1) return;
+            take_jobs(jobs);
+        }
+        run_jobs(jobs);
+        const Instant until = steady_now() + longest_loan;
+        for (Instant now = steady_now();
+             now < until && client_.parts()->in_flight() > 0 && !has_jobs(); now = steady_now())
+            client_.parts()->poll(until - now);
     }
 
     /// Runs a listing in the caller's thread, so that it holds up no request.
@@ -113,16 +136,70 @@ class SharedClient::Worker {
     static constexpr std::size_t request_bytes = 512;
     static constexpr RequestId first_step_id = RequestId{1} << 63;
 
-    /// Returns false when the last handle has ended, and no job came.
-    bool run_jobs(Jobs& jobs) {
-        bool ends = false;
-        {
-            const std::scoped_lock lock(mutex_);
-            if (!inbox_.empty() || ends_) wakeup_.clear();
-            jobs.swap(inbox_);
-            ends = ends_;
-            if (std::exchange(bytes_, 0) > max_inbox_bytes) has_room_.notify_all();
+    /// Python runs its signal handlers only between two calls.
+    static constexpr Duration longest_loan = std::chrono::milliseconds(50);
+    /// The session closes connections that have ended or are unused only in a poll.
+    static constexpr auto longest_rest = std::chrono::seconds(1);
+
+    /// Gives the client to this thread while it exists, if the client's thread rests.
+    class Loan {
+      public:
+        explicit Loan(Worker& worker) : worker_(worker) {
+            const std::scoped_lock lock(worker_.mutex_);
+            is_granted = worker_.rests_ && !worker_.borrower_ && !worker_.has_work();
+            if (is_granted) worker_.borrower_ = std::this_thread::get_id();
         }
+        ~Loan() {
+            if (!is_granted) return;
+            const std::scoped_lock lock(worker_.mutex_);
+            worker_.borrower_.reset();
+            if (worker_.has_work()) worker_.to_work_.notify_one();
+        }
+        Loan(const Loan&) = delete;
+        Loan& operator=(const Loan&) = delete;
+
+        bool is_granted = false;
+
+      private:
+        Worker& worker_;
+    };
+
+    /// Only for the thread that has the client.
+    [[nodiscard]] bool is_idle() {
+        const Client::Parts& parts = *client_.parts();
+        return parts.session.is_idle() && parts.in_flight() == 0 && !parts.feeds.has_unsent() &&
+               parts.alarms.first() == Instant::max();
+    }
+    [[nodiscard]] bool has_jobs() {
+        const std::scoped_lock lock(mutex_);
+        return !inbox_.empty();
+    }
+
+    // These three require `mutex_`.
+    [[nodiscard]] bool has_work() { return ends_ || !inbox_.empty() || !is_idle(); }
+    void wake() {
+        if (rests_ && !borrower_) return to_work_.notify_one();
+        if (!std::exchange(is_woken_, true)) wakeup_.wake();
+    }
+    void take_jobs(Jobs& jobs) {
+        if (std::exchange(is_woken_, false)) wakeup_.clear();
+        jobs.swap(inbox_);
+        if (std::exchange(bytes_, 0) > max_inbox_bytes) has_room_.notify_all();
+    }
+
+    /// Rests while there is nothing to do. Returns false when the last handle has ended.
+    bool await_jobs(Jobs& jobs) {
+        std::unique_lock lock(mutex_);
+        rests_ = true;
+        do {
+            to_work_.wait_for(lock, longest_rest, [this] { return !borrower_ && has_work(); });
+        } while (borrower_);
+        rests_ = false;
+        take_jobs(jobs);
+        return !ends_;
+    }
+
+    void run_jobs(Jobs& jobs) {
         // As in a callback, so that a full queue does not make the client poll.
         const SoleUser sole(client_.parts()->user);
         RequestId& taken = client_.parts()->requests_taken;
@@ -133,7 +210,6 @@ class SharedClient::Worker {
             taken = first_step_id;
         }
         jobs.clear();
-        return !ends;
     }
 
     void work() {
@@ -141,8 +217,11 @@ class SharedClient::Worker {
         Client::Parts& parts = *client_.parts();
         Jobs jobs;
         parts.requests_taken = first_step_id;
-        while (run_jobs(jobs)) {
-            client_.poll(std::chrono::hours(1));
+        for (;;) {
+            const bool goes_on = await_jobs(jobs);
+            run_jobs(jobs);
+            if (!goes_on) break;
+            client_.poll(is_idle() ? std::chrono::hours(0) : std::chrono::hours(1));
             if (!parts.backlog.is_full()) continue;
             parts.channel.wake_on(-1);
             while (parts.backlog.is_full()) client_.poll(std::chrono::hours(1));
@@ -169,6 +248,10 @@ class SharedClient::Worker {
     Jobs inbox_;
     std::size_t bytes_ = 0;
     RequestId last_request_ = 0;
+    std::condition_variable to_work_;
+    std::optional<std::thread::id> borrower_;
+    bool rests_ = false;
+    bool is_woken_ = false;  ///< `wakeup_` can be read
     bool ends_ = false;
     std::thread thread_;
 };
@@ -222,6 +305,12 @@ class SharedClient::Handle {
         Awaited<T> awaited(1);
         start(awaited.receiver(0));
         return std::move(awaited.wait().front());
+    }
+
+    /// The same for a single request.
+    template <typename T, typename Start>
+    Result<T> call(const Start& start) {
+        return wait_for<T>([&](auto done) { worker().run_here([&] { start(std::move(done)); }); });
     }
 
     template <typename T>
@@ -307,30 +396,30 @@ void SharedClient::cancel(RequestId request) {
 }
 
 Result<Got> SharedClient::get(std::string_view key, const GetOptions& options) {
-    return handle_->wait_for<Got>(
+    return handle_->call<Got>(
         [&](auto done) { get_async(std::string(key), options, std::move(done)); });
 }
 
 Result<Stored> SharedClient::put(std::string_view key, std::string_view value,
                                  const PutOptions& options) {
-    return handle_->wait_for<Stored>([&](auto done) {
+    return handle_->call<Stored>([&](auto done) {
         put_async(std::string(key), std::string(value), options, std::move(done));
     });
 }
 
 Result<Stored> SharedClient::del(std::string_view key, const DelOptions& options) {
-    return handle_->wait_for<Stored>(
+    return handle_->call<Stored>(
         [&](auto done) { del_async(std::string(key), options, std::move(done)); });
 }
 
 Result<Added> SharedClient::add(std::string_view key, std::int64_t by, const AddOptions& options) {
-    return handle_->wait_for<Added>(
+    return handle_->call<Added>(
         [&](auto done) { add_async(std::string(key), by, options, std::move(done)); });
 }
 
 Result<Added> SharedClient::set_counter(std::string_view key, std::int64_t total,
                                         const AddOptions& options) {
-    return handle_->wait_for<Added>(
+    return handle_->call<Added>(
         [&](auto done) { set_counter_async(std::string(key), total, options, std::move(done)); });
 }
 
@@ -366,7 +455,7 @@ RequestId SharedClient::touch_async(std::string key, std::chrono::milliseconds t
 
 Result<bool> SharedClient::touch(std::string_view key, std::chrono::milliseconds ttl,
                                  const TouchOptions& options) {
-    return handle_->wait_for<bool>(
+    return handle_->call<bool>(
         [&](auto done) { touch_async(std::string(key), ttl, options, std::move(done)); });
 }
 
@@ -387,6 +476,10 @@ Result<void> ClientAccess::post(const SharedClient& client, std::function<void(C
     if (worker.failure()) return std::unexpected(*worker.failure());
     worker.post(std::move(job));
     return {};
+}
+
+void ClientAccess::run_here(const SharedClient& client, const std::function<void()>& start) {
+    client.handle_->worker().run_here(start);
 }
 
 Result<void> ClientAccess::may_block(const SharedClient& client) {

@@ -76,6 +76,8 @@ typedef enum dynamo_flag {
     DYNAMO_NO_RESEND = 256,        ///< open: never resend a write whose outcome is unknown
     DYNAMO_LAST_WRITE_WINS = 512,  ///< require
     DYNAMO_CONSISTENT = 1024,      ///< require
+    /// get, put, del, add, touch: the call may block for 50 ms. Quicker if the caller waits anyway.
+    DYNAMO_MAY_BLOCK = 2048,
 } dynamo_flag;
 
 /// All zero, or NULL in its place: the defaults. A call ignores what it has no use for, but

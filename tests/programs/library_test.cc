@@ -209,6 +209,29 @@ TEST(shared, cancels_at_its_end_and_refuses_to_block_itself) {
     EXPECT_EQ(codes, (std::vector{Code::cancelled, Code::bad_request, Code::cancelled}));
 }
 
+TEST(shared, runs_no_callback_in_the_thread_of_a_blocking_call) {
+    auto client = SharedClient::open(cluster()).value();
+    std::atomic<bool> ends = false;
+    const std::jthread blocking([&] {
+        while (!ends) EXPECT_TRUE(client.put("borrowed", "v", {.overwrite = true}));
+    });
+    for (int n = 0; n < 300; ++n) {
+        std::promise<std::thread::id> called;
+        client.get_async("k", {},
+                         [&](const auto&) { called.set_value(std::this_thread::get_id()); });
+        EXPECT_NE(called.get_future().get(), blocking.get_id());
+        // Now and then the other thread finds the client idle.
+        EXPECT_TRUE(n % 2 == 0 || client.put("own", "v"));
+    }
+    ends = true;
+}
+
+TEST(shared, goes_on_with_a_blocking_call_that_takes_long) {
+    const Silent silent;
+    auto client = SharedClient::open(silent.options).value();
+    for (int n = 0; n < 3; ++n) EXPECT_FALSE(client.get("k", {.timeout = milliseconds(120)}));
+}
+
 TEST(fork, leaves_the_queue_to_the_parent) {
     auto client = Client::open(cluster()).value();
     auto shared = SharedClient::open(cluster()).value();

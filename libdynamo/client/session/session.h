@@ -110,6 +110,8 @@ class Session {
     [[nodiscard]] const std::string& address_of(EndpointIndex index) const;
     /// Returns the number of requests that are submitted and not completed.
     [[nodiscard]] std::size_t in_flight() const { return in_flight_; }
+    /// Returns whether no request is open, not even one of its own.
+    [[nodiscard]] bool is_idle() const { return requests_.empty(); }
     /// Returns the cached ring; it has no members before the first one has arrived.
     [[nodiscard]] const Routes& routes() const { return router_.routes(); }
 

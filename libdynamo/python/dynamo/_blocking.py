@@ -9,7 +9,7 @@ from typing import Any, Concatenate, ParamSpec, TypeVar
 
 from . import _calls as calls
 from ._calls import BaseClient, BaseCursor, Lock
-from ._native import Call, Error, Waiters, lib
+from ._native import MAY_BLOCK, Call, Error, Waiters, lib
 from ._steps import Steps, describe
 from ._values import Data, Got, Seconds
 
@@ -107,6 +107,9 @@ class Client(BaseClient):
     get_many = blocking(calls.get_many)
     put_many = blocking(calls.put_many)
     delete_many = blocking(calls.delete_many)
+
+    def _waits(self) -> int:
+        return MAY_BLOCK if gevent_hub() is None else 0
 
     def __enter__(self) -> "Client":
         return self

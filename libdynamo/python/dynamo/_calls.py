@@ -49,6 +49,10 @@ class BaseClient:
         Call(lib.dynamo_open(*self._settings, pointer)).checked()
         return Handle(pointer.value, lib.dynamo_close)
 
+    def _waits(self) -> int:
+        """Returns the flags of a single request for which the caller will wait at once."""
+        return 0
+
     def _keyed(self, key: Data) -> tuple[Handle, bytes, int]:
         if (handle := self._handle) is None:
             raise ValueError("the client is closed")
@@ -70,7 +74,7 @@ def require(client: BaseClient, prefix: Data, *, last_write_wins: bool = False,
 def get(client: BaseClient, key: Data, *, r: int = 0, timeout: Seconds | None = None) -> Steps[Got]:
     """Returns all values of the key, and the context for the next write."""
     keyed = client._keyed(key)
-    yield (call := Call(lib.dynamo_get(*keyed, options(r=r, timeout=timeout))))
+    yield (call := Call(lib.dynamo_get(*keyed, options(client._waits(), r, timeout=timeout))))
     return got_of(call, keyed[1])
 
 
@@ -78,7 +82,7 @@ def value(client: BaseClient, key: Data, resolve: Resolver | None = None, *, r: 
           timeout: Seconds | None = None) -> Steps[bytes | None]:
     """Returns the one value of the key, or None. Siblings go to `resolve`, or raise Conflict."""
     keyed = client._keyed(key)
-    yield (call := Call(lib.dynamo_get(*keyed, options(r=r, timeout=timeout))))
+    yield (call := Call(lib.dynamo_get(*keyed, options(client._waits(), r, timeout=timeout))))
     return Got(keyed[1], values_of(call), b"").value(resolve)
 
 
@@ -99,7 +103,7 @@ def put(client: BaseClient, key: Data, value: Data, *, context: bytes | None = N
             warnings.warn("several writers at once can all win if_absent; for one winner: " +
                           rule_command(encoded(key), "--consistent"), RuntimeWarning, stacklevel=4)
     yield (call := Call(lib.dynamo_put(*client._keyed(key), value, len(value),
-                                       options(flags, 0, w, timeout, ttl, context))))
+                                       options(flags | client._waits(), 0, w, timeout, ttl, context))))
     return context_of(call)
 
 
@@ -107,7 +111,7 @@ def delete(client: BaseClient, key: Data, *, context: bytes | None = None, w: in
            timeout: Seconds | None = None) -> Steps[bool]:
     """Returns whether the key had a value."""
     yield (call := Call(lib.dynamo_del(*client._keyed(key),
-                                       options(w=w, timeout=timeout, context=context))))
+                                       options(client._waits(), 0, w, timeout, context=context))))
     return bool(number_of(call))
 
 
@@ -115,7 +119,7 @@ def touch(client: BaseClient, key: Data, ttl: Seconds | None, *, w: int = 0,
           timeout: Seconds | None = None) -> Steps[bool]:
     """Gives the key a new TTL, or none, and returns whether it has a value.
     It never undoes a concurrent write or delete."""
-    flags = native.PERSIST if ttl is None else 0
+    flags = client._waits() | (native.PERSIST if ttl is None else 0)
     yield (call := Call(lib.dynamo_touch(*client._keyed(key), options(flags, 0, w, timeout, ttl))))
     return bool(number_of(call))
 
@@ -125,8 +129,8 @@ def add(client: BaseClient, key: Data, by: int = 1, *, replace: bool = False,
     """Adds to a counter and returns its total. With `replace` the counter starts anew at `by`."""
     if not -1 << 63 <= operator.index(by) < 1 << 63:
         raise OverflowError("a counter has 64 bits")
-    yield (call := Call(lib.dynamo_add(*client._keyed(key), by,
-                                       options(replace * native.SET, 0, w, timeout, ttl))))
+    flags = client._waits() | replace * native.SET
+    yield (call := Call(lib.dynamo_add(*client._keyed(key), by, options(flags, 0, w, timeout, ttl))))
     return number_of(call)
 
 
