@@ -57,9 +57,9 @@ long_asan_tools() {
 long_tsan() {
     local units=(shell_loop_test shell_transport_test storage_bdb_test storage_bdb_repack_test
                  storage_bdb_read_ahead_test client_test resources_test)
-    local others=(dynamod_test dynamod_loops_test programs_cpp cli_cluster_batches cli_cluster_dumps
+    local others=(dynamod_test dynamod_loops_test dynamod_syncs_test programs_cpp cli_cluster_batches cli_cluster_dumps
                   cli_cluster_http cli_cluster_locks cli_cluster_watches)
-    build_preset tsan dynamod dyn dyn-bench dyn-http library_test "${units[@]}"
+    build_preset tsan dynamod dyn dyn-bench dyn-http slow_disk library_test "${units[@]}"
     local IFS='|'
     ctest --preset tsan -j 2 -R "^(${units[*]}|${others[*]})\$"
 }

@@ -238,8 +238,9 @@ OptionGroup logging_group(Config& config) {
          "  slow put of 'cart:7' took 412 ms: n1 coordinates (0 ms);\n"
          "  n1 stored (0 ms); n2 has not answered; n3 stored (412 ms)\n"
          "There is at most one such line in ten seconds, which says how many were left out; "
-         "`requests.slow` in dyn-stats(1) counts all. A commit that takes longer is logged too, "
-         "because all requests wait for it."},
+         "`requests.slow` in dyn-stats(1) counts all. Commits and syncs that take longer are "
+         "logged "
+         "too."},
     };
     return {"Logging",
             "The daemon logs to standard error, one line per event. Under systemd(1) each line has "

@@ -430,6 +430,10 @@ Instant Node::own_wake_at() const {
 
 ShardParts& Node::shard(unsigned number) { return parts_->shards[number]; }
 
+std::span<ShardParts* const> Node::shards() { return parts_->shards.all(); }
+
+HeldMessages& Node::held() { return parts_->held; }
+
 void Node::recall(wire::Ballots ballots) { parts_->vote.recall(std::move(ballots)); }
 
 Outbox& Node::outbox() {

@@ -6,7 +6,7 @@
 //     drain → step → commit → send
 //
 //     on_client / on_peer / on_unreachable / on_load / tick     any number of times
-//     finish_round()                      commits, and sends the outbox (round.h)
+//     finish_round()                      commits, and sends what is durable (round.h)
 //
 // A node may divide its partitions among several shards, each with a storage of its own. The steps
 // above are then those of the whole node, and commit all shards (local/shard_set.h). Between two
@@ -27,6 +27,7 @@
 #include <span>
 #include <vector>
 
+#include "daemon/node/runtime/held_messages.h"
 #include "daemon/node/runtime/options.h"
 #include "daemon/node/runtime/outbox.h"
 #include "daemon/storage/storage.h"
@@ -63,6 +64,7 @@ class Node {
     [[nodiscard]] std::optional<unsigned> shard_for(const wire::PeerEnvelope& envelope,
                                                     const wire::PeerMessage& message, Instant now);
     [[nodiscard]] ShardParts& shard(unsigned number);
+    [[nodiscard]] std::span<ShardParts* const> shards();
 
     /// The client has disconnected.
     void on_gone(ClientHandle client);
@@ -79,6 +81,8 @@ class Node {
 
     /// Returns the messages that the present steps want to send.
     [[nodiscard]] Outbox& outbox();
+    /// Returns those of earlier steps of the whole node that wait for syncs.
+    [[nodiscard]] HeldMessages& held();
     /// Returns the envelope for every frame that is sent now, without `to`.
     [[nodiscard]] wire::PeerEnvelope envelope() const;
     /// All of `outbox` was sent now, which ends the latency of the requests answered in it.

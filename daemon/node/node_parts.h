@@ -192,7 +192,7 @@ struct Node::Parts {
     template <typename Reply>
     void answer(const Origin& origin, Result<Reply> result, bool after_write = false) {
         if (result)
-            services.answer(origin, std::move(*result), after_write);
+            services.answer(origin, std::move(*result), {.after_write = after_write});
         else
             services.answer(origin, result.error());
     }
@@ -260,6 +260,7 @@ struct Node::Parts {
     std::size_t known_peers = 0;       ///< under one ring they only become fewer
     std::uint64_t split_told = 0;      ///< ring version of the last split that was logged
     std::set<Bytes> foreign_clusters;  ///< clusters whose messages were refused and logged once
+    HeldMessages held;                 ///< of steps of the whole node
     Messages held_back;
     std::optional<std::uint64_t> formed_in;  ///< the commit that precedes the first ring
 };

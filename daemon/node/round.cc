@@ -1,7 +1,11 @@
 #include "daemon/node/round.h"
 
+#include <algorithm>
+#include <bitset>
+#include <span>
 #include <string>
 #include <utility>
+#include <variant>
 
 #include "daemon/node/shards/shard_parts.h"
 #include "libdynamo/base/check.h"
@@ -9,16 +13,103 @@
 namespace dynamo {
 namespace {
 
-Durability durability_of(const Outbox& outbox, Durability configured) {
-    if (outbox.sync) return Durability::sync;
-    return configured == Durability::one && !outbox.has_own_write ? Durability::os : configured;
+using RoundShards = std::span<ShardParts* const>;
+
+/// Beyond these a round waits for the disk, so that the senders have to wait too.
+constexpr std::size_t max_held_bytes = 16U << 20;
+constexpr std::size_t max_unsynced_records = 1U << 17;
+
+bool is_syncing(RoundShards shards) {
+    return std::ranges::any_of(shards, [](const ShardParts* shard) {
+        return shard->runtime.unsynced.synced() < shard->runtime.unsynced.awaited();
+    });
 }
 
-Result<void> commit_round(Outbox& outbox, RoundIo& io, Durability configured) {
-    if (will_sync(outbox, io, configured)) io.send_early(outbox.take_early());
-    auto committed = io.commit(durability_of(outbox, configured), outbox.has_node_notes);
-    DYN_CHECK(!committed || !io.has_changes());
+bool waits_for_disk(const Outbox& outbox, const HeldMessages& held, RoundShards shards) {
+    if (outbox.sync || outbox.ring || outbox.vote) return true;
+    return held.bytes() > max_held_bytes || std::ranges::any_of(shards, [](const ShardParts* one) {
+               return one->runtime.unsynced.records() > max_unsynced_records;
+           });
+}
+
+Result<void> commit_round(Outbox& outbox, const HeldMessages& held, RoundShards shards, RoundIo& io,
+                          Durability configured) {
+    const bool needs_sync = outbox.sync || outbox.has_ballot || configured == Durability::sync;
+    Durability durability =
+        configured == Durability::one && outbox.has_own_write ? Durability::one : Durability::os;
+    if (waits_for_disk(outbox, held, shards) && (needs_sync || is_syncing(shards)))
+        durability = Durability::sync;
+    std::bitset<most_shards> to_sync;
+    for (std::size_t at = 0; needs_sync && at < shards.size(); ++at)
+        to_sync[at] = shards[at]->runtime.storage.has_changes();
+
+    auto committed = io.commit(durability, outbox.has_node_notes);
+    for (std::size_t at = 0; at < shards.size(); ++at) {
+        NodeRuntime& runtime = shards[at]->runtime;
+        DYN_CHECK(!committed || !runtime.storage.has_changes());
+        // Also after a failure: some of several shards may have committed.
+        runtime.unsynced.close(to_sync[at] ? runtime.storage.begin_sync() : 0);
+        // The ring may be saved next, and the process may end after the errors are sent.
+        if (!committed) (void)runtime.storage.commit(Durability::sync);
+    }
     return committed;
+}
+
+bool may_leave(const Outbox::ToClient& to) {
+    return to.is_durable || wire::traits_of(to.reply.body).leaves_early;
+}
+
+bool may_leave(const Outbox::ToPeer& to, const NodeRuntime& runtime) {
+    // A value counts as chosen as soon as this node has voted for it.
+    const auto* const write = std::get_if<wire::WriteRequest>(&to.message);
+    if (write != nullptr && runtime.is_consistent(write->key)) return false;
+    return to.is_durable || wire::traits_of(to.message).leaves_early;
+}
+
+template <typename Item, typename Stays>
+void move_others(std::vector<Item>& from, std::vector<Item>& to, const Stays& stays) {
+    auto kept = from.begin();
+    for (auto item = from.begin(); item != from.end(); ++item) {
+        if (!stays(*item))
+            to.push_back(std::move(*item));
+        else if (kept++ != item)
+            *std::prev(kept) = std::move(*item);
+    }
+    from.erase(kept, from.end());
+}
+
+void hold_promises(Outbox& outbox, HeldMessages& held, RoundShards shards) {
+    if (!is_syncing(shards)) return;
+    const NodeRuntime& runtime = shards.front()->runtime;
+    HeldMessages::Batch batch;
+    move_others(outbox.clients, batch.clients, [](const auto& to) { return may_leave(to); });
+    move_others(outbox.peers, batch.peers, [&](const auto& to) { return may_leave(to, runtime); });
+    if (batch.clients.empty() && batch.peers.empty()) return;
+    move_others(outbox.answered, batch.answered, [](const auto& one) { return one.is_durable; });
+    batch.commits.reserve(shards.size());
+    for (const ShardParts* shard : shards)
+        batch.commits.push_back(shard->runtime.unsynced.awaited());
+    held.add(std::move(batch));
+}
+
+bool is_oldest_due(const HeldMessages& held, RoundShards shards) {
+    const HeldMessages::Batch* const batch = held.oldest();
+    if (batch == nullptr) return false;
+    for (std::size_t at = 0; at < shards.size(); ++at)
+        if (shards[at]->runtime.storage.synced() < batch->commits[at]) return false;
+    return true;
+}
+
+void release_due(HeldMessages& held, RoundShards shards, Outbox& outbox) {
+    while (is_oldest_due(held, shards)) held.release_oldest(outbox);
+}
+
+/// Writes whose own copy has become durable may put their replies into the shard's outbox.
+void follow_disk(ShardParts& shard) {
+    NodeRuntime& runtime = shard.runtime;
+    runtime.unsynced.advance(runtime.storage.synced());
+    while (const auto operation = runtime.unsynced.take_durable_copy())
+        shard.coordinator.on_durable(*operation);
 }
 
 std::unexpected<Error> not_saved(const std::string& what, Error error) {
@@ -35,13 +126,12 @@ void send_round(Part& part, Outbox& outbox, RoundIo& io) {
 
 }  // namespace
 
-bool will_sync(const Outbox& outbox, const RoundIo& io, Durability configured) {
-    return io.has_changes() && durability_of(outbox, configured) == Durability::sync;
-}
-
 Result<void> finish_round(Node& node, NodeRoundIo& io, Durability configured) {
-    if (const auto committed = commit_round(node.outbox(), io, configured); !committed)
+    const RoundShards shards = node.shards();
+    if (const auto committed = commit_round(node.outbox(), node.held(), shards, io, configured);
+        !committed)
         node.commit_failed(committed.error());
+    for (ShardParts* shard : shards) follow_disk(*shard);
     Outbox& outbox = node.outbox();
     if (outbox.ring) {
         if (const auto saved = io.save_ring(*outbox.ring); !saved)
@@ -51,6 +141,10 @@ Result<void> finish_round(Node& node, NodeRoundIo& io, Durability configured) {
         if (const auto saved = io.save_vote(*outbox.vote); !saved)
             return not_saved("a vote", saved.error());
     }
+    hold_promises(outbox, node.held(), shards);
+    for (std::size_t at = 0; at < shards.size(); ++at)
+        release_due(shards[at]->held, shards.subspan(at, 1), outbox);
+    release_due(node.held(), shards, outbox);
     send_round(node, outbox, io);
     return {};
 }
@@ -59,9 +153,17 @@ Result<void> finish_round(ShardParts& shard, RoundIo& io, Durability configured)
     Outbox& outbox = shard.runtime.outbox;
     // Only a round of the whole node would save them.
     DYN_CHECK(!outbox.ring && !outbox.vote);
-    auto committed = commit_round(outbox, io, configured);
-    if (committed) send_round(shard, outbox, io);
-    return committed;
+    ShardParts* const only = &shard;
+    const RoundShards shards(&only, 1);
+    auto committed = commit_round(outbox, shard.held, shards, io, configured);
+    if (!committed) return committed;
+    follow_disk(shard);
+    hold_promises(outbox, shard.held, shards);
+    release_due(shard.held, shards, outbox);
+    send_round(shard, outbox, io);
+    return {};
 }
+
+bool has_due_messages(Node& node) { return is_oldest_due(node.held(), node.shards()); }
 
 }  // namespace dynamo

@@ -1,19 +1,27 @@
-// The second half of a round: what the steps wrote becomes durable, and then their messages leave.
-// Both loops of the daemon, the simulator and the test cluster call it.
+// The second half of a round: what the steps wrote is committed, and their messages leave as soon
+// as they are true. Both loops of the daemon, the simulator and the test cluster call it.
 //
-//     requests to peers ─► commit ─┬─► save ring and vote ─► send all ─► clear the outbox
-//     (if the commit syncs)        │            ▲
-//                                  └ failed ─► Node::commit_failed()
+//     commit ─┬─► begin a sync ─► save ring and vote ─┬─► send ─► clear the outbox
+//             │        ▲                              │    ▲
+//             └ failed ─► Node::commit_failed()       └─► hold, until a round after that sync
 //
-// No reply leaves before its write, the ring and the vote are durable. Requests to peers promise
-// nothing, so peers can work while this node waits for its disk. If it does not wait, one frame
-// after the commit costs less than two.
+// Nothing is acknowledged, promised or shown before it is durable. So a message is held until all
+// that was written before it is synced, unless it rests on none of that:
+//
+//     requests to peers about ordinary keys, and the verdict on a conditional write
+//     probes, gossip, and what a node says about itself
+//     reads of records without an unsynced change
+//     the reply to a write: each copy counts towards W when it is durable, this node's too
+//
+// If a node loses power, only its peers may know a dot that it has sent. Its next run uses a new
+// actor, so no other write ever gets that dot.
+//
+// A round waits for the disk only if it changes the ring, a vote on it, or anything else with
+// Outbox::sync: every envelope names some of that. It also waits when too much is held.
 //
 // Threads: the owner of the node, or of the shard
 // Errors:  an error means that no reply was sent
 #pragma once
-
-#include <vector>
 
 #include "daemon/node/node.h"
 
@@ -22,10 +30,8 @@ namespace dynamo {
 /// The disk and the network of a shard.
 class RoundIo {
   public:
-    [[nodiscard]] virtual bool has_changes() const = 0;
     /// After an error the changes are undone.
     [[nodiscard]] virtual Result<void> commit(Durability durability, bool has_node_notes) = 0;
-    virtual void send_early(std::vector<Outbox::ToPeer> requests) = 0;
     /// May take the messages and the log out of the outbox. Returns when they have left.
     [[nodiscard]] virtual Instant send(Outbox& outbox) = 0;
 
@@ -45,15 +51,17 @@ class NodeRoundIo : public RoundIo {
     [[nodiscard]] virtual Result<void> save_vote(const wire::Ballots& vote) = 0;
 };
 
-/// Returns whether the commit of this round would wait for the disk.
-[[nodiscard]] bool will_sync(const Outbox& outbox, const RoundIo& io, Durability configured);
-
-/// A failed commit turns the replies into errors, which are sent. If the ring or the vote cannot be
-/// saved, it returns the error, and the process has to end.
+/// Call it after steps, and when a sync has ended. A failed commit turns the replies into errors,
+/// which are sent. If the ring or the vote cannot be saved, it returns the error, and the process
+/// has to end.
 [[nodiscard]] Result<void> finish_round(Node& node, NodeRoundIo& io, Durability configured);
 
 /// If the commit fails, it returns the error and keeps the outbox. The shard may take no step
 /// before Node::commit_failed() and a round of the whole node.
 [[nodiscard]] Result<void> finish_round(ShardParts& shard, RoundIo& io, Durability configured);
+
+/// Returns whether a round of the whole node would send messages that an earlier one has held. The
+/// node's owner may call it while shards take steps.
+[[nodiscard]] bool has_due_messages(Node& node);
 
 }  // namespace dynamo

@@ -78,6 +78,13 @@ groups:
         annotations:
           summary: 'more than one request in a hundred fails'
           next: 'dyn-ring check names the cause, dyn-top the nodes'
+      - alert: DynamoDiskSlow
+        expr: dynamo_storage_sync_seconds{quantile="0.5"} >= 0.25
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'the disk of {{ $labels.node }} takes a quarter of a second or more for a sync'
+          next: 'check that disk, and what else uses it'
       - alert: DynamoSlowWrites
         expr: dynamo_put_latency_seconds{quantile="0.99"} > 0.5
         for: 10m

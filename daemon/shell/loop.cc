@@ -11,7 +11,7 @@
 #include <utility>
 
 #include "daemon/fs/files.h"
-#include "daemon/shell/message_parts.h"
+#include "daemon/node/runtime/message_parts.h"
 #include "daemon/shell/packing.h"
 #include "daemon/shell/process/process.h"
 #include "daemon/shell/process/watchdog.h"
@@ -29,8 +29,7 @@ constexpr std::size_t drain_bytes = 1u << 20;
 /// much waits, and not the others.
 constexpr auto longest_drain = std::chrono::milliseconds(20);
 constexpr std::size_t few_messages = 8;
-/// Further steps that one commit may include, while messages keep arriving.
-constexpr int shared_steps = 2;
+
 /// If two commits fail within this time, the loop ends.
 constexpr auto failure_memory = std::chrono::minutes(1);
 
@@ -110,10 +109,17 @@ Loop::Loop(Node& node, ShardSet& storage, DataDirectory& directory, Transport& t
       options_(std::move(options)),
       stalls_(options_.request_timeout) {}
 
+Loop::~Loop() {
+    for (Storage* shard : storage_.shards()) shard->call_after_sync({});
+}
+
 Result<void> Loop::begin() {
+    if (auto opened = bell_.open(); !opened) return opened;
+    for (Storage* shard : storage_.shards()) shard->call_after_sync([this] { bell_.ring(); });
     sample_load(now_of_system().instant);
     if (auto settled = settle(); !settled) return settled;
-    return storage_.shards().size() > 1 ? start_shards() : Result<void>{};
+    if (storage_.shards().size() > 1) start_shards();
+    return {};
 }
 
 Result<void> Loop::run(int signals) {
@@ -121,11 +127,11 @@ Result<void> Loop::run(int signals) {
     for (;;) {
         if (options_.on_ready && node_.is_ready()) std::exchange(options_.on_ready, nullptr)();
         heartbeat.idle();
-        bool signalled = wait(patience(now_of_system().instant), signals);
+        const bool signalled = wait(patience(now_of_system().instant), signals);
         heartbeat.busy();
-        const auto turned = shard_loops_.empty() ? turn(signals, signalled) : route(signalled);
-        // Everything that had arrived before the signal has been answered.
-        if (!turned || signalled) return turned;
+        auto turned = shard_loops_.empty() ? turn() : route(signalled);
+        if (!turned) return turned;
+        if (signalled) return answer_held();
     }
 }
 
@@ -157,19 +163,18 @@ Instant Loop::next_due() const {
     return std::min(due, node_wakes_at_);
 }
 
-Result<void> Loop::turn(int signals, bool& signalled) {
+Result<void> Loop::turn() {
+    bell_.clear();
     const auto began = now_of_system();
     step(began);
-    // A commit that waits for the disk includes messages that have arrived since. But it costs less
-    // than one large value.
-    for (int more = 0; more < shared_steps && took_ && !took_much_; ++more) {
-        if (!will_sync(node_.outbox(), *this, options_.durability)) break;
-        const Now now = now_of_system();
-        if (now.instant - began.instant >= longest_drain) break;
-        signalled = wait(Duration(0), signals) || signalled;
-        step(now);
-    }
     return finish(began.instant);
+}
+
+/// Everything that had arrived before the signal is answered.
+Result<void> Loop::answer_held() {
+    if (auto halted = halt_shards(); !halted) return halted;
+    node_.outbox().sync = true;
+    return settle();
 }
 
 Result<void> Loop::finish(Instant began) {
@@ -206,7 +211,7 @@ void Loop::forget(const std::vector<ClientHandle>& gone) {
 }
 
 void Loop::receive() {
-    took_ = took_much_ = false;
+    took_much_ = false;
     // Peers come first, because clients mostly wait for a peer's answer.
     const bool peers_done = receive_peers(!shard_loops_.empty());
     const bool clients_done = drain([&] {
@@ -252,7 +257,6 @@ bool Loop::drain(const std::function<bool()>& receive) {
 }
 
 void Loop::take_peer_frame(const Received& received, bool passes_on) {
-    took_ = true;
     taken_bytes_ += received.body.size();
     if (received.fault != nullptr || received.role < Role::peer) return;
     auto frame = wire::decode_peer(received.header, received.body);
@@ -302,7 +306,6 @@ bool Loop::refer_client(const Received& received) {
 }
 
 void Loop::take_client_frame(Received received) {
-    took_ = true;
     const auto client = received.sender;
     taken_bytes_ += received.body.size();
     if (received.fault != nullptr) return reject(client, {0, {Code::bad_request, received.fault}});
@@ -423,7 +426,6 @@ Result<void> Loop::commit(Durability durability, bool has_node_notes) {
 }
 
 void Loop::count_commit(Duration took) {
-    last_commit_ = took;
     stats_.commit.record(took);
     ++stats_.commits;
     if (options_.slow > Duration(0) && took >= options_.slow)
@@ -507,6 +509,10 @@ void Loop::sample_load(Instant now) {
         usage_ = *usage;
         sample.free_bytes = usage->free_bytes;
         sample.stored_bytes = usage->stored_bytes;
+        if (options_.slow > Duration(0) && usage->sync_time >= options_.slow)
+            log_.write_rarely(
+                "slow sync", Severity::warning,
+                fmt::format("the disk takes {} ms for a sync", in_milliseconds(usage->sync_time)));
         const bool was_full = is_full_;
         // Writes are accepted again only above a slightly higher mark, so that the state does not
         // change with every file.
@@ -528,7 +534,7 @@ void Loop::sample_load(Instant now) {
     }
     sample.refuse_writes = is_full_;
     sample.refuse_deletes = is_full_ && sample.free_bytes < options_.min_free_bytes / 2;
-    sample.last_commit = last_commit_;
+
     sample.gauges = gauges();
     node_.on_load(sample);
 }
@@ -547,6 +553,7 @@ std::vector<std::pair<std::string, double>> Loop::gauges() const {
     gauges.emplace_back("storage.repaired_copies",
                         static_cast<double>(directory_.repaired_copies()));
     gauges.emplace_back("storage.merged_records", static_cast<double>(usage_.merged_rows));
+    gauges.emplace_back("storage.sync.p50", static_cast<double>(usage_.sync_time.count()));
     gauges.emplace_back("storage.checkpoints", static_cast<double>(usage_.checkpoints));
     return gauges;
 }
@@ -571,13 +578,11 @@ void Loop::tidy() {
 // What the loop does if the shards have loops of their own: it routes messages to them, sends what
 // they have packed, and halts them for the steps of the whole node.
 
-Result<void> Loop::start_shards() {
-    if (auto opened = bell_.open(); !opened) return opened;
+void Loop::start_shards() {
     for (unsigned shard = 0; shard < storage_.shards().size(); ++shard)
         shard_loops_.push_back(
             std::make_unique<ShardLoop>(node_, shard, options_.durability, bell_));
     resume_shards();
-    return {};
 }
 
 Result<void> Loop::route(bool is_last) {
@@ -585,8 +590,11 @@ Result<void> Loop::route(bool is_last) {
     const Now began = now_of_system();
     receive();
     for (const auto& loop : shard_loops_) wait_for([&] { return loop->hand_over(); });
-    const bool is_quiet = noticed_.empty() && from_peers_.empty() && arrived_.empty() &&
-                          rejections_.empty() && taken_bytes_ < bytes_between_looks();
+    // After the bell was cleared for the last time.
+    for (const auto& loop : shard_loops_) loop->follow_disk();
+    const bool is_quiet = !has_due_messages(node_) && noticed_.empty() && from_peers_.empty() &&
+                          arrived_.empty() && rejections_.empty() &&
+                          taken_bytes_ < bytes_between_looks();
     if (is_quiet && !is_last && now_of_system().instant < next_due()) return {};
 
     if (auto halted = halt_shards(); !halted) return halted;

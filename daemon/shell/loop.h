@@ -7,7 +7,8 @@
 // Everything that arrived together is handled in one step, committed as one transaction, and
 // answered with one frame to each peer and one batch to each client that sends batches. So a busy
 // node forms batches by itself. A drain is bounded in messages and bytes, for peers and clients
-// alike, so that neither waits for the other. Nothing is sent before it is durable.
+// alike, so that neither waits for the other. The loop does not wait for syncs: what depends on one
+// is sent in a later round (daemon/node/round.h).
 //
 // With several shards, each has a loop of its own (shard_loop.h). This one still owns all sockets.
 // It decodes what arrives, and routes the messages about keys to the shards. For all others, and
@@ -46,6 +47,7 @@ class Loop final : private NodeRoundIo {
   public:
     Loop(Node& node, ShardSet& storage, DataDirectory& directory, Transport& transport, Log& log,
          LoopOptions options);
+    ~Loop() override;
 
     /// Commits and sends what the node produced when it was created: call it once, before run().
     [[nodiscard]] Result<void> begin();
@@ -63,7 +65,8 @@ class Loop final : private NodeRoundIo {
 
     /// Returns true if a stop was requested.
     [[nodiscard]] bool wait(Duration at_most, int signals);
-    [[nodiscard]] Result<void> turn(int signals, bool& signalled);
+    [[nodiscard]] Result<void> turn();
+    [[nodiscard]] Result<void> answer_held();
     [[nodiscard]] Result<void> finish(Instant began);
     void step(Now now);
     /// Call it after a message was received, and before it is handled.
@@ -97,7 +100,7 @@ class Loop final : private NodeRoundIo {
     void scrub_directory(Instant now);
     [[nodiscard]] std::uint64_t bytes_between_looks() const;
     [[nodiscard]] Result<void> settle();
-    [[nodiscard]] bool has_changes() const override { return storage_.has_changes(); }
+
     [[nodiscard]] Result<void> commit(Durability durability, bool has_node_notes) override;
     [[nodiscard]] Result<void> save_ring(const RingState& ring) override {
         return directory_.save_ring(ring);
@@ -105,7 +108,7 @@ class Loop final : private NodeRoundIo {
     [[nodiscard]] Result<void> save_vote(const wire::Ballots& vote) override {
         return directory_.save_vote(vote);
     }
-    void send_early(std::vector<Outbox::ToPeer> requests) override { send_to_peers(requests); }
+
     [[nodiscard]] Instant send(Outbox& outbox) override;
     void count_commit(Duration took);
     /// Sets `fatal_` if the loop has to end.
@@ -120,7 +123,7 @@ class Loop final : private NodeRoundIo {
     [[nodiscard]] Instant next_due() const;
 
     // With several shards.
-    [[nodiscard]] Result<void> start_shards();
+    void start_shards();
     /// Takes the place of turn(). `is_last`: the process is about to stop.
     [[nodiscard]] Result<void> route(bool is_last);
     void pass_on(wire::PeerFrame frame, Instant now);
@@ -146,13 +149,13 @@ class Loop final : private NodeRoundIo {
     std::vector<Arrived> arrived_;  // frames of clients that are not handled yet
     std::vector<BytesView> keys_;   // of messages that are handled one after the other
     bool more_ = false;             // a drain stopped at its bounds
-    bool took_ = false;             // the last step took a message
-    bool took_much_ = false;        // and many bytes, or read as many
+
+    bool took_much_ = false;  // the last step took many bytes, or read as many
     bool is_full_ = false;
     Usage usage_;  // at the last look at the load
     std::optional<Instant> last_failure_;
     std::optional<Error> fatal_;  // ends the loop when the replies are sent
-    Duration last_commit_{0};
+
     Instant next_load_{};
     std::uint64_t taken_bytes_ = 0;  // since the last look at the load
     Instant next_turn_{};
@@ -160,8 +163,8 @@ class Loop final : private NodeRoundIo {
     bool is_tidy_idle_ = false;  ///< the last call had nothing to do
     Instant next_directory_scrub_{};
 
-    Bell bell_;
-    Transport::Noticed noticed_;                           // waits for a step of the whole node
+    Bell bell_;                   // rings after a sync, and for the loops of the shards
+    Transport::Noticed noticed_;  // waits for a step of the whole node
     std::vector<wire::PeerFrame> from_peers_;              // wait for a step of the whole node
     Instant node_wakes_at_{};                              // as of its last step
     std::vector<std::unique_ptr<ShardLoop>> shard_loops_;  // none if there is one shard

@@ -5,7 +5,7 @@
 #include <numeric>
 #include <utility>
 
-#include "daemon/shell/message_parts.h"
+#include "daemon/node/runtime/message_parts.h"
 #include "libdynamo/wire/peer_frames.h"
 
 namespace dynamo {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "daemon/shell/message_parts.h"
+#include "daemon/node/runtime/message_parts.h"
 
 namespace dynamo {
 namespace {

@@ -7,7 +7,7 @@
 #include <span>
 #include <utility>
 
-#include "daemon/shell/message_parts.h"
+#include "daemon/node/runtime/message_parts.h"
 #include "daemon/shell/packing.h"
 #include "daemon/shell/process/process.h"
 #include "daemon/shell/process/watchdog.h"
@@ -83,6 +83,16 @@ bool ShardLoop::hand_over() {
     return true;
 }
 
+void ShardLoop::follow_disk() {
+    const std::uint64_t synced = shard_.runtime.storage.synced();
+    if (std::exchange(synced_, synced) == synced) return;
+    {
+        const std::lock_guard hold(lock_);
+        has_work_ = has_synced_ = true;
+    }
+    to_work_.notify_one();
+}
+
 void ShardLoop::tell(std::span<const Pace> paces) {
     const std::lock_guard hold(lock_);
     paces_.insert(paces_.end(), paces.begin(), paces.end());
@@ -117,6 +127,7 @@ void ShardLoop::run(unsigned shard) {
             return stops_ || (has_work_ && !failure_ && report_.bytes < most_reported_bytes);
         });
         if (stops_) return;
+        has_synced_ = false;
         const bool makes_room = taken_.messages.empty() && is_full();
         if (taken_.messages.empty()) std::swap(taken_, queued_);
         for (const auto& [client, is_slow] : std::exchange(paces_, {}))
@@ -128,7 +139,7 @@ void ShardLoop::run(unsigned shard) {
         heartbeat.idle();
         hold.lock();
         failure_ = std::move(failure);
-        has_work_ = !taken_.messages.empty() || !queued_.messages.empty();
+        has_work_ = has_synced_ || !taken_.messages.empty() || !queued_.messages.empty();
         hold.unlock();
         bell_.ring();
         hold.lock();
@@ -147,14 +158,6 @@ std::optional<Error> ShardLoop::step() {
         finished && !shard_.runtime.storage.broken() ? shard_.wake_at() : commit_ended_;
     publish(std::exchange(round_, {}));
     return finished ? std::nullopt : std::optional(std::move(finished.error()));
-}
-
-void ShardLoop::send_early(std::vector<Outbox::ToPeer> requests) {
-    Report early;
-    pack(requests, early);
-    if (early.peers.empty()) return;
-    publish(std::move(early));
-    bell_.ring();
 }
 
 Result<void> ShardLoop::commit(Durability durability, bool /*has_node_notes*/) {

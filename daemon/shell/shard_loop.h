@@ -61,6 +61,8 @@ class ShardLoop final : private RoundIo {
     void add(const Sender& from, wire::PeerMessage&& message);
     /// Gives the thread what was added. Returns false if its queue has no room now.
     [[nodiscard]] bool hand_over();
+    /// Has the thread finish a round if a sync has ended since the last call.
+    void follow_disk();
     /// Takes effect before the messages that wait in the queue.
     void tell(std::span<const Pace> paces);
     [[nodiscard]] Report take_report();
@@ -97,9 +99,9 @@ class ShardLoop final : private RoundIo {
     /// Handles taken messages until a step is full. Returns the error of its commit.
     [[nodiscard]] std::optional<Error> step();
     void handle_next_few(Now now);
-    [[nodiscard]] bool has_changes() const override { return shard_.runtime.storage.has_changes(); }
+
     [[nodiscard]] Result<void> commit(Durability durability, bool has_node_notes) override;
-    void send_early(std::vector<Outbox::ToPeer> requests) override;
+
     [[nodiscard]] Instant send(Outbox& outbox) override;
     void pack(const std::vector<Outbox::ToPeer>& messages, Report& report) const;
     void publish(Report report);
@@ -111,6 +113,7 @@ class ShardLoop final : private RoundIo {
 
     // Of the main loop.
     Queue added_;
+    std::uint64_t synced_ = 0;
     Instant wake_at_;
 
     // Of the thread.
@@ -128,6 +131,7 @@ class ShardLoop final : private RoundIo {
     std::vector<Pace> paces_;
     Report report_;
     bool has_work_ = false;
+    bool has_synced_ = false;  // since the last step began
     std::optional<Error> failure_;
     bool stops_ = false;
     std::thread thread_;

@@ -15,6 +15,7 @@
 //          caller ends the process; the next open recovers.
 #pragma once
 
+#include <chrono>
 #include <compare>
 #include <cstddef>
 #include <cstdint>
@@ -109,6 +110,8 @@ struct Usage {
     // Work besides requests, since the store was opened.
     std::uint64_t merged_rows = 0;  ///< written from a journal to their tables
     std::uint64_t checkpoints = 0;
+    /// What a sync of the log takes now; 0 if there was none lately.
+    std::chrono::microseconds sync_time{0};
 };
 
 /// What an engine may do in its upkeep.
@@ -146,8 +149,16 @@ class Storage {
     [[nodiscard]] virtual Result<void> drop(Table table) = 0;
 
     /// Makes everything since the last commit durable, as one transaction. Cheap when nothing was
-    /// written.
+    /// written, but with `sync` it still waits for what begin_sync() has begun.
     [[nodiscard]] virtual Result<void> commit(Durability durability) = 0;
+    /// Has a helper thread sync all commits so far, and returns the number of the last one. A sync
+    /// that fails ends the process.
+    [[nodiscard]] virtual std::uint64_t begin_sync() { return 0; }
+    /// Returns a number up to which the disk has all commits. Thread-safe.
+    [[nodiscard]] virtual std::uint64_t synced() const { return 0; }
+    /// The helper thread calls it when such a sync has ended. It replaces the one before, which is
+    /// not running any more when this returns.
+    virtual void call_after_sync(const std::function<void()>& /*call*/) {}
     /// Whether anything was written since the last commit.
     [[nodiscard]] virtual bool has_changes() const = 0;
     /// Undoes everything since the last commit.

@@ -256,6 +256,22 @@ void add_states(ClusterHealth& survey) {
     }
 }
 
+/// No fault: nothing is lost, and writes do not wait for it while W other disks are quick.
+void add_slow_disks(ClusterHealth& survey) {
+    const Members slow = members_that(survey, [](const MemberReport& member) {
+        return member.answers() && member.work.slow_sync_ms > 0;
+    });
+    if (slow.empty()) {
+        return;
+    }
+    const auto time_of = [](const MemberReport* member) { return member->work.slow_sync_ms; };
+    const std::uint64_t longest = time_of(std::ranges::max(slow, {}, time_of));
+    survey.notes.push_back(
+        concat(slow.size() == 1 ? "the disk of " : "the disks of ", names_text(names_of(slow)),
+               slow.size() == 1 ? " is slow: a sync takes " : " are slow: a sync takes up to ",
+               longest, " ms"));
+}
+
 /// Names, addresses and identities that do not fit. Several nodes report the same.
 void add_warnings(ClusterHealth& survey, const NodeStatus& status) {
     for (const NodeWarning& warning : status.warnings) {
@@ -408,6 +424,7 @@ void add_reasons(ClusterHealth& survey) {
     // Nodes that are gone come first: most of the rest follows from that.
     survey.only_seed.empty() ? add_missing(survey) : add_unreached(survey);
     add_states(survey);
+    add_slow_disks(survey);
     add_unheard(survey);
     for (const MemberReport* const member : members_that(survey, &MemberReport::answers)) {
         add_warnings(survey, *member->status);

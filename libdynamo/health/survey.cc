@@ -13,7 +13,11 @@ std::uint64_t number_in(const Admin::Stats& stats, const std::string& name) {
     return found == stats.end() ? 0 : static_cast<std::uint64_t>(found->second);
 }
 
+/// A network disk takes tens of milliseconds. Much more is near the timeout for replicas.
+constexpr std::uint64_t slow_sync_ms = 250;
+
 NodeWork work_of(const Admin::Stats& stats) {
+    const std::uint64_t sync_ms = number_in(stats, "storage.sync.p50") / 1000;
     return {
         .rebuilding = static_cast<unsigned>(number_in(stats, "partitions.rebuilding")),
         .leaving = static_cast<unsigned>(number_in(stats, "partitions.leaving")),
@@ -22,7 +26,8 @@ NodeWork work_of(const Admin::Stats& stats) {
         .hints = number_in(stats, "hints.held"),
         .fixed_rate = number_in(stats, "background.fixed"),
         .lost = static_cast<unsigned>(number_in(stats, "partitions.lost")),
-        .moving = static_cast<unsigned>(number_in(stats, "partitions.moving"))};
+        .moving = static_cast<unsigned>(number_in(stats, "partitions.moving")),
+        .slow_sync_ms = sync_ms >= slow_sync_ms ? sync_ms : 0};
 }
 
 /// Members, and where they are asked.

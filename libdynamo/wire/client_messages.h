@@ -57,6 +57,7 @@ struct HelloReply {
     std::uint64_t ring = 0;       ///< current ring version; 0 when the daemon has not joined
     std::uint64_t steady_us = 0;  ///< its steady clock, for Attempt::deadline_us
     std::int64_t time_ms = 0;     ///< cluster time, for Attempt::began_ms
+    static constexpr Traits traits{.leaves_early = true};
     static constexpr auto fields(auto&& use) {
         return use(field("proto_min", &HelloReply::proto_min),
                    field("proto_max", &HelloReply::proto_max), str("server", &HelloReply::server),

@@ -31,6 +31,7 @@ struct RingRequest {
 };
 struct RingReply {
     Bytes state;  ///< encode(RingState) of state_codec.h
+    static constexpr Traits traits{.leaves_early = true};
     static constexpr auto fields(auto&& use) { return use(bin("state", &RingReply::state)); }
 };
 
@@ -64,6 +65,7 @@ struct StatsReply {
     std::vector<SampledRequest> samples;
     std::uint64_t sampled = 0;     ///< the number of requests that the samples stand for
     std::uint64_t sampled_us = 0;  ///< the time in which they came
+    static constexpr Traits traits{.leaves_early = true};
     static constexpr auto fields(auto&& use) {
         return use(field("stats", &StatsReply::stats), field("samples", &StatsReply::samples),
                    field("sampled", &StatsReply::sampled),
@@ -116,6 +118,7 @@ struct StatusReply {
     bool announcing = false;      ///< a member has yet to confirm a change that was staged here
     std::string release;
     std::string access;  ///< digest of what its access file grants to clients; empty: it has none
+    static constexpr Traits traits{.leaves_early = true};
     static constexpr auto fields(auto&& use) {
         return use(bin("node_id", &StatusReply::node_id), field("ring", &StatusReply::ring),
                    field("stored_bytes", &StatusReply::stored_bytes),

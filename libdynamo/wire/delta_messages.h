@@ -44,6 +44,7 @@ struct GossipSummary {
     std::uint64_t released = 0;  ///< checksum
     bool answer = false;         ///< the receiver sends its own summary too
     bool operator==(const GossipSummary&) const = default;
+    static constexpr Traits traits{.leaves_early = true};
     static constexpr auto fields(auto&& use) {
         return use(
             bin("root", &GossipSummary::root), field("first", &GossipSummary::first),
@@ -74,6 +75,7 @@ struct GossipDelta {
     std::vector<Bytes> epochs;  ///< encode(Epoch), up to `last`
     std::vector<SyncedPartitions> synced;
     std::vector<NodeNumber> released;
+    static constexpr Traits traits{.leaves_early = true};
     static constexpr auto fields(auto&& use) {
         return use(field("first", &GossipDelta::first), field("last", &GossipDelta::last),
                    bin("head", &GossipDelta::head), bin("history", &GossipDelta::history),

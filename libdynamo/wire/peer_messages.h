@@ -92,7 +92,7 @@ struct ConditionalWrite : WriteRequest {
 };
 struct ConditionalReply {
     enum class Verdict : std::uint8_t {
-        accepted = 0,  ///< a WriteReply follows after the commit
+        accepted = 0,  ///< a WriteReply follows when it is durable
         declined = 1,  ///< it is not stored, and never will be
         unknown = 2,   ///< it may have been stored
     };
@@ -145,7 +145,7 @@ struct ForwardReply {
 /// Asks whether the receiver is up. There is no regular heartbeat (paper section 4.8.3).
 struct Ping {
     std::uint64_t id = 0;
-    static constexpr Traits traits{.for_any_node = true};
+    static constexpr Traits traits{.for_any_node = true, .leaves_early = true};
     static constexpr auto fields(auto&& use) { return use(field("id", &Ping::id)); }
 };
 struct Pong {
@@ -153,7 +153,7 @@ struct Pong {
     /// How many of the changes that were staged at the receiver the sender knows. Older releases do
     /// not say, and nobody waits for them to.
     std::uint64_t last_change = UINT64_MAX;
-    static constexpr Traits traits{.for_any_node = true, .is_answer = true};
+    static constexpr Traits traits{.for_any_node = true, .leaves_early = true, .is_answer = true};
     static constexpr auto fields(auto&& use) {
         return use(field("id", &Pong::id), field("last_change", &Pong::last_change));
     }
@@ -168,7 +168,7 @@ struct GossipDigest {
     /// The last of wire::Stores that the sender knows (state_codec.h).
     std::uint32_t objects = 1;
     std::uint64_t losses = 0;  ///< checksum of the sender's LossTable; 0: it is empty
-    static constexpr Traits traits{.for_any_node = true};
+    static constexpr Traits traits{.for_any_node = true, .leaves_early = true};
     static constexpr auto fields(auto&& use) {
         return use(bin("root", &GossipDigest::root), field("wall_ms", &GossipDigest::wall_ms),
                    field("objects", &GossipDigest::objects),
@@ -178,7 +178,7 @@ struct GossipDigest {
 struct GossipState {
     Bytes state;          ///< encode(RingState)
     bool answer = false;  ///< the receiver sends its own state if it knows more
-    static constexpr Traits traits{.for_any_node = true};
+    static constexpr Traits traits{.for_any_node = true, .leaves_early = true};
     static constexpr auto fields(auto&& use) {
         return use(bin("state", &GossipState::state), field("answer", &GossipState::answer));
     }

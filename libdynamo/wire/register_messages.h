@@ -65,7 +65,6 @@ struct RegisterAsk {
     /// The ring version of the oldest list in force, as the sender knows it. Owners refuse others:
     /// a list that has ended may still hold what the present owners have removed.
     std::uint64_t base = 0;
-    static constexpr Traits traits{.leaves_early = true};
     static constexpr auto fields(auto&& use) {
         return use(field("id", &RegisterAsk::id), field("kind", &RegisterAsk::kind),
                    bin("key", &RegisterAsk::key), field("ballot", &RegisterAsk::ballot),
@@ -115,7 +114,6 @@ struct RegisterRowsAsk {
     /// The receiver raises its own to these (RegisterReply).
     RegisterBallot floor = {};
     std::int64_t forgotten_ms = 0;
-    static constexpr Traits traits{.leaves_early = true};
     static constexpr auto fields(auto&& use) {
         return use(field("id", &RegisterRowsAsk::id),
                    field("partition", &RegisterRowsAsk::partition),

@@ -15,7 +15,7 @@ struct Traits {
     enum class Changes : std::uint8_t { nothing, records, ring };
     Changes changes = Changes::nothing;
     bool repeatable = true;     ///< sending it twice has the effect of sending it once
-    bool leaves_early = false;  ///< contains no promise, so it is sent before the commit
+    bool leaves_early = false;  ///< contains no promise, so it waits for no sync
     bool by_admins = false;     ///< refused to clients whose key has only the role `client`
     /// A request without a key whose reply names none either, so that clients which are limited to
     /// some keys may send it.

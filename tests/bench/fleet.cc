@@ -20,19 +20,13 @@ class Fleet::Round final : public NodeRoundIo {
   public:
     Round(Fleet& fleet, std::size_t index) : fleet_(fleet), index_(index) {}
 
-    [[nodiscard]] bool has_changes() const override {
-        return fleet_[index_].storage->has_changes();
-    }
     Result<void> commit(Durability durability, bool /*has_node_notes*/) override {
         return fleet_[index_].storage->commit(durability);
     }
     Result<void> save_ring(const RingState& /*ring*/) override { return {}; }
     Result<void> save_vote(const wire::Ballots& /*vote*/) override { return {}; }
-    void send_early(std::vector<Outbox::ToPeer> requests) override {
-        for (Outbox::ToPeer& to : requests) fleet_.send(index_, std::move(to));
-    }
     Instant send(Outbox& outbox) override {
-        send_early(std::move(outbox.peers));
+        for (Outbox::ToPeer& to : outbox.peers) fleet_.send(index_, std::move(to));
         for (Outbox::ToClient& to : outbox.clients)
             if (to.reply.id == fleet_.requests_) fleet_.last_reply_ = std::move(to.reply);
         return fleet_.now();

@@ -7,19 +7,25 @@ promtool repeats a scrape for as long as the alert waits.
 import json
 import pathlib
 import re
+import sys
 import tempfile
 import unittest
 
 from harness import BIN, Daemon, LocalCluster, eventually
 from disks_test import zero_leaf
 
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "cluster"))
+
+import slow_disk  # noqa: E402
+
 RULES = pathlib.Path(__file__).resolve().parents[2] / "daemon/packaging/alerts.yml"
 
 
 class Alerts(unittest.TestCase):
-    def start(self, nodes, *options):
+    def start(self, nodes, *options, environment=None):
         self.scratch = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         self.cluster = LocalCluster(BIN, self.scratch, nodes, spare=1)
+        self.cluster.environment.update(environment or {})
         self.addCleanup(self.cluster.clean)
         self.cluster.start("--partitions", "4", *options)
 
@@ -119,6 +125,12 @@ class Alerts(unittest.TestCase):
         before = self.scrape()
         self.do("dyn-cluster kill n2; dyn-cluster kill n3; dyn-put k v || true")
         self.fires(before=before)
+
+    def test_DynamoDiskSlow(self):
+        self.start(1, environment=slow_disk.environment(BIN))
+        slow_disk.delay(self.scratch, 300)
+        self.do("for n in 1 2 3 4 5; do dyn-put k v --timeout 20s; done")
+        self.fires()
 
     def test_DynamoSlowWrites(self):
         self.start(2, "--replica-timeout", "10s", "--request-timeout", "20s")

@@ -82,6 +82,14 @@ tests:
     promql_expr_test:
       - {expr: 'count(ALERTS{alertname="DynamoRequestsFail", alertstate="firing"})', eval_time: 10m, exp_samples: []}
       - {expr: 'count(ALERTS{alertname="DynamoRequestsFail", alertstate="firing"})', eval_time: 20m, exp_samples: [{labels: '{}', value: 1}]}
+  - name: DynamoDiskSlow
+    interval: 1m
+    input_series:
+      - {series: 'dynamo_storage_sync_seconds{node="n1", quantile="0.5"}', values: '0.001 0.5+0x20'}
+      - {series: 'dynamo_storage_sync_seconds{node="n2", quantile="0.5"}', values: '0.04+0x21'}
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertname="DynamoDiskSlow", alertstate="firing"})', eval_time: 4m, exp_samples: []}
+      - {expr: 'count(ALERTS{alertname="DynamoDiskSlow", alertstate="firing"})', eval_time: 7m, exp_samples: [{labels: '{}', value: 1}]}
   - name: DynamoSlowWrites
     interval: 1m
     input_series:

@@ -9,6 +9,7 @@
 #include "libdynamo/base/check.h"
 #include "libdynamo/wire/peer_frames.h"
 #include "libdynamo/wire/state_codec.h"
+#include "tests/daemon/node/take_round.h"
 #include "tests/libdynamo/ring/settled.h"
 #include "tests/libdynamo/wire/samples.h"
 
@@ -162,18 +163,12 @@ void Session::take_peer(std::uint8_t kind, BytesView header, BytesView body) {
 // ------------------------------------------------------------------------- what the node has said
 
 void Session::settle(bool fails) {
-    Outbox& outbox = node_->outbox();
-    check_peers(outbox.take_early());
-    if (fails) {
-        storage_.rollback();
-        node_->commit_failed({Code::storage_full, "no room"});
-    } else {
-        expect(storage_.commit(Durability::os).has_value(), "memory refused a commit");
-    }
-    if (outbox.ring) ring_ = std::exchange(outbox.ring, std::nullopt);
+    const Outbox outbox = test::take_round(
+        *node_, storage_,
+        fails ? std::optional(Error{Code::storage_full, "no room"}) : std::nullopt);
+    if (outbox.ring) ring_ = outbox.ring;
     check_peers(outbox.peers);
     check_replies(outbox.clients);
-    outbox.clear();
 }
 
 void Session::check_replies(const std::vector<Outbox::ToClient>& replies) {

@@ -12,6 +12,7 @@
 #include "daemon/node/node.h"
 #include "daemon/storage/memory.h"
 #include "libdynamo/base/check.h"
+#include "tests/daemon/node/take_round.h"
 #include "tests/libdynamo/ring/rings.h"
 #include "tests/libdynamo/ring/settled.h"
 
@@ -85,8 +86,7 @@ class TwoGroups {
     bool deliver() {
         bool has_sent = false;
         for (std::size_t from = 0; from < node_count; ++from) {
-            DYN_CHECK(disks_.at(from).commit(Durability::sync).has_value());
-            Outbox outbox = std::exchange(nodes_[from]->outbox(), {});
+            Outbox outbox = test::take_round(*nodes_[from], disks_.at(from));
             for (auto& answer : outbox.clients) reply_ = std::move(answer.reply.body);
             for (auto& message : outbox.peers) send(from, std::move(message));
             has_sent = has_sent || !outbox.peers.empty();

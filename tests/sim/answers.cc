@@ -188,6 +188,10 @@ void check_got(World& world, const Cluster& cluster, LogEntry& entry, const wire
                                       about(entry) + "it shows \"" + version.value.substr(0, 24) +
                                           "\", which nobody has stored");
         const Write& write = world.ledger.writes(key)[*number];
+        if (write.held == 0)
+            return world.verdict.fail(rule::durable, key,
+                                      about(entry) + "it shows " + world.ledger.show(key, *number) +
+                                          ", which is on no disk");
         const bool ended = !write.tombstone && version.tombstone;
         if (ended ? !world.ledger.may_have_ended(write.ends_ms)
                   : world.ledger.has_long_ended(write.ends_ms))

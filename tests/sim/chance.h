@@ -34,6 +34,8 @@ enum class Stream : std::uint64_t {
     wreck = 18,
     split = 19,
     callers = 20,
+    sync = 21,
+    stall = 22,
 };
 
 class Chance {

@@ -202,6 +202,11 @@ void Cluster::stopped(unsigned node) {
     for (const HostEnd& host : hosts_) host.on_stopped(node);
 }
 
+/// What was not synced may have been the last copy of a write that damage has taken elsewhere.
+void Cluster::lost_commits() {
+    if (world_.setup.has(Fault::wreck)) note_destroyed();
+}
+
 void Cluster::ask(unsigned client, unsigned node, const wire::Request& request) {
     network_.send({client, node, wire::encode_requests({request})}, false);
 }
@@ -357,8 +362,15 @@ void Cluster::committed_row(unsigned node, const Disk::Change& change) {
     if (change.after) {
         if (hint && !change.before) world_.marks.hit(Mark::hint_stored);
         if (row.repaired) world_.marks.hit(Mark::record_repaired);
-        world_.ledger.committed(node, processes_[node]->id(), row.key, row.before, row.after, hint);
-        if (hint) world_.ledger.kept_for(owner, row.key, row.after);
+        const auto hold =
+            std::bind_front(&Ledger::hold, &world_.ledger, node,
+                            hint ? std::optional(owner) : std::nullopt, row.key,
+                            world_.ledger.committed(node, processes_[node]->id(), row.key,
+                                                    row.before, row.after, hint));
+        if (world_.setup.durability == Durability::sync)
+            processes_[node]->disk().when_synced(hold);
+        else
+            hold();
     } else if (!row.repaired) {
         check_erased(node, owner, row.key, row.before);
     }
@@ -373,7 +385,7 @@ void Cluster::check_erased(unsigned node, unsigned owner, const Bytes& key, cons
     };
     if (owner == node &&
         (std::ranges::all_of(before.siblings, is_gone) || (last && is_gone(*last))))
-        return world_.ledger.committed(node, processes_[node]->id(), key, before, {}, false);
+        return (void)world_.ledger.committed(node, processes_[node]->id(), key, before, {}, false);
     // What was handed over and a ring that has its owner serve again may come in one step, and so
     // may a ring that has it serve no longer and the handing over: what either allows is right.
     const auto ring = wire::decode_ring(processes_[node]->saved_ring());

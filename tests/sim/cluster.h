@@ -109,6 +109,7 @@ class Cluster final : public Surroundings {
     void proposed(unsigned node, const wire::ConditionalWrite& write) override;
     void committed(unsigned node, const std::vector<Disk::Change>& changes) override;
     void stopped(unsigned node) override;
+    void lost_commits() override;
     void saved_ring(unsigned node, const RingState& ring) override;
     void replied(unsigned node, ClientHandle client, const wire::Reply& reply,
                  bool passed_on) override;

@@ -48,6 +48,8 @@ class Disk::Shard final : public Storage {
     Result<void> commit(Durability durability) override {
         return disk_.commit(number_, durability);
     }
+    std::uint64_t begin_sync() override { return disk_.begin_sync(number_); }
+    [[nodiscard]] std::uint64_t synced() const override { return disk_.syncs_[number_].synced; }
     [[nodiscard]] bool has_changes() const override {
         return std::ranges::find(disk_.present_, number_, &Change::shard) != disk_.present_.end();
     }
@@ -205,7 +207,13 @@ std::vector<Disk::Change> Disk::take_present(unsigned shard) {
 Result<void> Disk::commit(Durability durability) { return commit(0, durability); }
 
 Result<void> Disk::commit(unsigned shard, Durability durability) {
-    if (std::ranges::find(present_, shard, &Change::shard) == present_.end()) return {};
+    const auto cannot_sync = [] { return fail(Code::storage, "the simulated disk cannot sync"); };
+    Syncs& syncs = syncs_[shard];
+    if (std::ranges::find(present_, shard, &Change::shard) == present_.end()) {
+        if (durability != Durability::sync || !wanted_sync(shard) || sync(shard, syncs.last))
+            return {};
+        return cannot_sync();
+    }
     meet([&](const Damage& damage) { return damage.shard == shard && damage.is_met_by_commit; });
     std::vector<Change> changes = take_present(shard);
     // The last of several shards still has room in its log.
@@ -215,24 +223,62 @@ Result<void> Disk::commit(unsigned shard, Durability durability) {
         return has_room ? engine_broken() : fail(Code::storage_full, "the simulated disk is full");
     }
     --commits_left_;
-    const bool fails_now = std::exchange(sync_fails_, false);
-    sync_failed_ = sync_failed_ || fails_now;
     const auto is_over = [&](const Damage& one) { return one.shard == shard && one.is_salvaged; };
     const bool salvages = std::ranges::any_of(damage_, is_over);
-    if (salvages && sync_failed_) {
+    if (salvages && (sync_fails_ || sync_failed_)) {
+        sync_failed_ = true;
         take_back(shard, changes);
-        return fail(Code::storage, "the simulated disk cannot sync");
+        return cannot_sync();
     }
     std::erase_if(damage_, is_over);
-    if (watcher_ && !fails_now) watcher_(changes);
-    log_.push_back({std::move(changes)});
+    const bool will_fail = durability == Durability::sync && sync_fails_;
+    if (watcher_ && !will_fail) watcher_(changes);
+    log_.push_back({std::move(changes), ++syncs.last, std::exchange(when_synced_, {})});
     // Nothing brings back the rows of a file that was replaced.
-    if (salvages) log_.clear();
-    if (durability == Durability::sync && !sync_failed_)
-        for (Commit& commit : log_) commit.is_synced |= commit.changes.front().shard == shard;
+    if (salvages) {
+        flush();
+        log_.clear();
+    }
+    if (durability == Durability::sync && !sync(shard, syncs.last)) return cannot_sync();
     while (log_.size() > log_kept && log_.front().is_synced) log_.pop_front();
-    if (fails_now) return fail(Code::storage, "the simulated disk cannot sync");
     return {};
+}
+
+void Disk::Commit::note_synced() {
+    is_synced = true;
+    for (const auto& call : std::exchange(when_synced, {})) call();
+}
+
+std::uint64_t Disk::begin_sync(unsigned shard) {
+    Syncs& syncs = syncs_[shard];
+    syncs.wanted = syncs.last;
+    if (begin_sync_) begin_sync_(shard);
+    return syncs.wanted;
+}
+
+std::optional<std::uint64_t> Disk::wanted_sync(unsigned shard) const {
+    const Syncs& syncs = syncs_[shard];
+    return syncs.wanted > syncs.synced ? std::optional(syncs.wanted) : std::nullopt;
+}
+
+bool Disk::sync(unsigned shard, std::uint64_t commit) {
+    const bool fails_now = std::exchange(sync_fails_, false);
+    sync_failed_ = sync_failed_ || fails_now;
+    if (fails_now) return false;
+    syncs_[shard].synced = std::max(syncs_[shard].synced, commit);
+    if (sync_failed_) return true;
+    for (Commit& one : log_)
+        if (!one.is_synced && one.changes.front().shard == shard && one.number <= commit)
+            one.note_synced();
+    return true;
+}
+
+void Disk::open() {
+    broken_ = false;
+    const bool sync_fails = std::exchange(sync_fails_, false);
+    for (unsigned shard = 0; shard < syncs_.size(); ++shard)
+        if (const auto wanted = wanted_sync(shard)) (void)sync(shard, *wanted);
+    sync_fails_ = sync_fails;
 }
 
 std::size_t Disk::unsynced() const {
@@ -241,7 +287,7 @@ std::size_t Disk::unsynced() const {
 
 void Disk::flush() {
     if (sync_failed_) return;
-    for (Commit& commit : log_) commit.is_synced = true;
+    for (Commit& commit : log_) commit.note_synced();
 }
 
 void Disk::kill() {
@@ -277,6 +323,7 @@ Result<Usage> Disk::usage() {
 
 /// One shard loses all that it can before the next loses anything.
 void Disk::lose_power(std::size_t kept) {
+    commits_left_ = SIZE_MAX;
     rollback();
     std::size_t lost = unsynced() - std::min(kept, unsynced());
     const std::size_t shards = std::max<std::size_t>(shards_.size(), 1);
@@ -312,6 +359,7 @@ void Disk::shorten_log(std::size_t lost, bool is_noticed) {
     }
     // Recovery ends with a checkpoint.
     present_.clear();
+    flush();
     log_.clear();
 }
 

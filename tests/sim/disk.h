@@ -4,7 +4,7 @@
 //                  └── power loss keeps a prefix ─────┘  └── any crash undoes it
 //
 // Kept as one image and undo lists, newest last. A commit with Durability::sync leaves nothing to
-// undo; one with `os` stays undoable by power loss until flush().
+// undo; one with `os` stays undoable by power loss until sync() or flush().
 //
 // A disk may be divided into shards. They share the image, but each has its own transaction and
 // syncs only its own commits, so power loss keeps a prefix of each.
@@ -19,6 +19,7 @@
 #pragma once
 
 #include <algorithm>
+#include <array>
 #include <deque>
 #include <functional>
 #include <map>
@@ -28,6 +29,7 @@
 #include <string>
 #include <vector>
 
+#include "daemon/node/runtime/options.h"
 #include "daemon/storage/storage.h"
 #include "libdynamo/base/random.h"
 
@@ -50,6 +52,16 @@ class Disk final : public Storage {
     /// Told of each transaction when it has been committed.
     using Watcher = std::function<void(const std::vector<Change>&)>;
     void watch(Watcher watcher) { watcher_ = std::move(watcher); }
+    /// For the watcher: has something called when the disk has that transaction.
+    void when_synced(std::function<void()> call) { when_synced_.push_back(std::move(call)); }
+
+    /// The helper thread is the caller's: `begin` is told of the shard that asks for a sync.
+    void on_sync_wanted(std::function<void(unsigned)> begin) { begin_sync_ = std::move(begin); }
+    /// Returns the last commit of the shard that waits for a sync; none if the disk has it.
+    [[nodiscard]] std::optional<std::uint64_t> wanted_sync(unsigned shard) const;
+    /// Syncs the shard up to that commit. Returns false if that fails.
+    [[nodiscard]] bool sync(unsigned shard, std::uint64_t commit);
+    [[nodiscard]] bool has_failed_sync() const { return sync_failed_; }
 
     /// Returns the storages of so many shards. Each may touch only the rows that belong to it.
     [[nodiscard]] std::vector<Storage*> divide(unsigned shards, std::uint16_t partitions);
@@ -64,6 +76,8 @@ class Disk final : public Storage {
     [[nodiscard]] Result<void> scan(Table table, BytesView first, const Visit& visit) override;
     [[nodiscard]] Result<void> drop(Table table) override;
     [[nodiscard]] Result<void> commit(Durability durability) override;
+    [[nodiscard]] std::uint64_t begin_sync() override { return begin_sync(0); }
+    [[nodiscard]] std::uint64_t synced() const override { return syncs_[0].synced; }
     [[nodiscard]] bool has_changes() const override { return !present_.empty(); }
     void rollback() override;
     [[nodiscard]] Result<Usage> usage() override;
@@ -72,8 +86,8 @@ class Disk final : public Storage {
         return salvaged_in(0);
     }
 
-    /// A process starts: a broken engine works again.
-    void open() { broken_ = false; }
+    /// A process starts: a broken engine works again, and the syncs that were begun are done.
+    void open();
     /// Reads all files, as a start may.
     void check();
 
@@ -135,7 +149,16 @@ class Disk final : public Storage {
     class Shard;
     struct Commit {
         std::vector<Change> changes;
+        std::uint64_t number = 0;  ///< in its shard
+        std::vector<std::function<void()>> when_synced;
         bool is_synced = false;
+        void note_synced();
+    };
+    /// Numbers of a shard's commits.
+    struct Syncs {
+        std::uint64_t last = 0;
+        std::uint64_t wanted = 0;
+        std::uint64_t synced = 0;  ///< as far as the process knows
     };
 
     /// The damaged pages of one table in one shard.
@@ -170,6 +193,7 @@ class Disk final : public Storage {
     [[nodiscard]] unsigned shard_of(Table table, BytesView key) const;
     [[nodiscard]] std::vector<Change> take_present(unsigned shard);
     [[nodiscard]] Result<void> commit(unsigned shard, Durability durability);
+    [[nodiscard]] std::uint64_t begin_sync(unsigned shard);
     [[nodiscard]] Result<void> check_read();
     void change(Table table, BytesView key, std::optional<Bytes> after);
     static void flip(Bytes& record, Random& chosen);
@@ -187,6 +211,9 @@ class Disk final : public Storage {
     bool was_harmed_ = false;
     bool is_unharmed_ = false;  ///< in unharmed()
     Watcher watcher_;
+    std::vector<std::function<void()>> when_synced_;
+    std::function<void(unsigned)> begin_sync_;
+    std::array<Syncs, most_shards> syncs_{};
     double failing_reads_ = 0;
     Random random_{0};
     Full full_ = Full::no;

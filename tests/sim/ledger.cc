@@ -185,13 +185,12 @@ void Ledger::announced(const Where& where, const Bytes& key, const Object& befor
     counts_.minted_by_stand_in += where.hint;
 }
 
-void Ledger::committed(unsigned node, const NodeId& id, const Bytes& key, const Object& before,
-                       const Object& after, bool hint) {
+WriteSet Ledger::committed(unsigned node, const NodeId& id, const Bytes& key, const Object& before,
+                           const Object& after, bool hint) {
     announced({node, id, hint}, key, before, after);
     const Seen seen = read(key, after);
     const Seen was = read(key, before);
     for (const std::size_t number : seen.covered.members()) {
-        keys_[key].writes[number].held |= std::uint64_t{1} << node;
         keys_[key].writes[number].is_destroyed = false;
     }
     Key& entry = keys_[key];
@@ -199,11 +198,16 @@ void Ledger::committed(unsigned node, const NodeId& id, const Bytes& key, const 
     counts_.three_siblings += seen.siblings.size() >= 3;
     if (is_reduction(before, after)) purge(key, was, seen, after.empty());
     check_state(node, key, was, seen);
+    return seen.covered;
 }
 
-void Ledger::kept_for(unsigned owner, const Bytes& key, const Object& state) {
-    for (const std::size_t number : read(key, state).covered.members())
-        keys_[key].writes[number].held_for |= std::uint64_t{1} << owner;
+void Ledger::hold(unsigned node, std::optional<unsigned> hint_for, const Bytes& key,
+                  const WriteSet& writes) {
+    for (const std::size_t number : writes.members()) {
+        Write& write = keys_[key].writes[number];
+        write.held |= std::uint64_t{1} << node;
+        if (hint_for) write.held_for |= std::uint64_t{1} << *hint_for;
+    }
 }
 
 bool Ledger::is_reduction(const Object& before, const Object& after) const {

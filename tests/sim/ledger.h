@@ -44,8 +44,8 @@ struct Write {
     Bytes value;
     WriteSet past;               ///< what it supersedes, without itself
     WriteSet beside;             ///< what its coordinator's record still showed when it was minted
-    std::uint64_t held = 0;      ///< nodes that ever committed a state that covers it, as bits
-    std::uint64_t held_for = 0;  ///< owners for which a hint with such a state was ever committed
+    std::uint64_t held = 0;      ///< nodes that ever had a state that covers it durably, as bits
+    std::uint64_t held_for = 0;  ///< owners for which a hint with such a state was ever durable
     unsigned minted_by = 0;      ///< a node
     bool acknowledged = false;
     bool is_destroyed = false;   ///< no disk has an intact record that covers it
@@ -90,7 +90,7 @@ class Ledger {
     /// What became of a put is now certain: it must never be found.
     void rule_out(const Bytes& value);
 
-    /// A node has written `after` where it had `before` and will tell peers before it commits;
+    /// A node has written `after` where it had `before` and has not committed it yet;
     /// notes what was minted.
     struct Where {
         unsigned node = 0;
@@ -102,11 +102,12 @@ class Ledger {
     /// when any node stores it.
     void proposed(unsigned node, const Bytes& key, const Object& state);
     /// A node committed `after` where it had `before`; notes what was minted and checks the state.
-    void committed(unsigned node, const NodeId& id, const Bytes& key, const Object& before,
-                   const Object& after, bool hint);
-
-    /// The state was committed as a hint for this owner.
-    void kept_for(unsigned owner, const Bytes& key, const Object& state);
+    /// Returns the writes that it covers.
+    WriteSet committed(unsigned node, const NodeId& id, const Bytes& key, const Object& before,
+                       const Object& after, bool hint);
+    /// The node has these writes as durably as the cluster promises; perhaps in a hint.
+    void hold(unsigned node, std::optional<unsigned> hint_for, const Bytes& key,
+              const WriteSet& writes);
 
     /// Reads a state; a violation when it holds what nobody wrote.
     Seen read(const Bytes& key, const Object& object);

@@ -21,7 +21,8 @@ struct Watched {
         store(node, after);
     }
     void store(unsigned node, const Object& after) {
-        ledger.committed(node, ids[node], key, records[node], after, false);
+        ledger.hold(node, {}, key,
+                    ledger.committed(node, ids[node], key, records[node], after, false));
         records[node] = after;
     }
     std::string rule() { return verdict.failed() ? verdict.first()->rule : ""; }

@@ -74,6 +74,7 @@ enum class Mark : std::uint8_t {
     put_resent,
     call_in_doubt,
     lock_taken,
+    power_lost_during_sync,
     count_,
 };
 
@@ -142,6 +143,7 @@ inline constexpr std::array<std::string_view, static_cast<std::size_t>(Mark::cou
     "the library wrote a put twice",
     "the library did not know an outcome",
     "the library took a lock",
+    "power was lost during a sync",
 };
 
 class Marks {

@@ -129,7 +129,9 @@ void Nemesis::down_for(unsigned node, Duration lasts) {
 
 void Nemesis::lose_power(Process& process, std::uint64_t detail) {
     const std::size_t unsynced = process.disk().unsynced();
-    const bool destroys = unsynced > 0 && atlas_.may_lose(process.index());
+    // With `sync` nothing that it loses was promised to anybody.
+    const bool destroys = unsynced > 0 && (world_.setup.durability == Durability::sync ||
+                                           atlas_.may_lose(process.index()));
     process.lose_power(destroys ? detail % unsynced : unsynced);
 }
 

@@ -27,6 +27,7 @@ Process::Process(World& world, Surroundings& around, unsigned index, NodeOptions
         world_.trace.fold(folded::commit, index_, changes.size());
         around_.committed(index_, changes);
     });
+    disk_.on_sync_wanted([this](unsigned shard) { begin_sync(shard); });
 }
 
 Now Process::now() const {
@@ -97,6 +98,7 @@ void Process::stop() {
     turn_due_ = Instant::max();
     shard_failure_.reset();
     routed_.clear();
+    syncing_.clear();
     sending_ = 0;
     paused_ = false;
     armed_ = Boundary::none;
@@ -115,8 +117,11 @@ void Process::lose_power(std::size_t kept) {
         world_.say(options_.self.name + " loses power and " + std::to_string(lost) + " commits");
     stop();
     if (lost > 0) world_.marks.hit(Mark::power_lost_commits);
-    if (kept < disk_.unsynced()) doubt();
+    const bool syncs = world_.setup.durability == Durability::sync;
+    if (lost > 0 && syncs) world_.marks.hit(Mark::power_lost_during_sync);
+    if (lost > 0 && !syncs) doubt();
     disk_.lose_power(kept);
+    if (lost > 0) around_.lost_commits();
     refuses_ = false;
 }
 
@@ -153,7 +158,11 @@ void Process::crash(Boundary at) {
     if (world_.trace.wordy())
         world_.say(options_.self.name + " crashes at boundary " +
                    std::to_string(static_cast<int>(at)));
-    kill();
+    // A strike at a random time rarely meets a sync.
+    if (world_.setup.has(Fault::power) && world_.setup.durability == Durability::sync)
+        lose_power(0);
+    else
+        kill();
     world_.timeline.after(down, [this] { start(); });
 }
 
@@ -201,9 +210,44 @@ void Process::wake(Instant when) {
     });
 }
 
+Duration Process::disk_time(Random random) const {
+    const bool slow = world_.timeline.now() < slow_until_;
+    const auto most =
+        slow ? 2'000'000u : static_cast<std::uint64_t>(world_.setup.commit_most.count());
+    return Duration(static_cast<std::int64_t>(20 + random.below(most)));
+}
+
+void Process::begin_sync(unsigned shard) {
+    const auto commit = disk_.wanted_sync(shard);
+    if (!commit || !syncing_.insert(shard).second) return;
+    const Duration drawn = disk_time(world_.chance.at(Stream::sync, index_, ++syncs_));
+    world_.timeline.after(
+        sync_time_ > Duration{0} ? sync_time_ : drawn, [this, shard, commit, run = runs_] {
+            if (run != runs_ || !node_) return;
+            syncing_.erase(shard);
+            if (world_.trace.wordy()) world_.say(options_.self.name + " has synced");
+            if (!disk_.sync(shard, *commit) && !has_bug(Bug::failed_sync_forgotten)) {
+                world_.marks.hit(Mark::sync_failed);
+                return die_of("a sync failed");
+            }
+            begin_sync(shard);
+            if (loops_ > 1) routed_.try_emplace(shard);
+            has_synced_ = true;
+            wake(world_.timeline.now() + wake_delay);
+        });
+}
+
+void Process::check_fence_is_durable(std::uint64_t fence) {
+    if (std::exchange(fence_told_, fence) == fence) return;
+    if (disk_.peek(Table::notes(), fence_row) && !disk_.peek_synced(Table::notes(), fence_row))
+        world_.verdict.fail(rule::durable, {},
+                            options_.self.name + " names a fence number that is not on its disk");
+}
+
 void Process::turn() {
     turn_due_ = Instant::max();
     if (!node_ || sending_ > 0 || paused_) return;
+    has_synced_ = false;
     for (std::size_t taken = 0; taken < inputs_per_turn && !inbox_.empty(); ++taken) {
         const Input input = std::move(inbox_.front());
         inbox_.pop_front();
@@ -316,19 +360,9 @@ class Process::Round final : public NodeRoundIo {
         if (wrote_) process_.around_.announced(process_.index_, process_.disk_.changes());
     }
 
-    [[nodiscard]] bool has_changes() const override {
-        return !is_committed_ ? wrote_ : !forgot_failure_ && stores_changes();
-    }
-
-    void send_early(std::vector<Outbox::ToPeer> requests) override {
-        Outbox early;
-        early.peers = std::move(requests);
-        if (world_.setup.sends_exactly_w) process_.keep_exactly_w(early.peers);
-        process_.send(early, process_.node_->envelope(), Boundary::none);
-    }
-
     Result<void> commit(Durability durability, bool has_node_notes) override {
         is_committed_ = true;
+        waits_ = durability == Durability::sync || has_node_notes;
         if (reaches(Boundary::before_commit)) return fail(Code::storage, "the process has died");
         if (reaches(Boundary::between_shards))
             process_.disk_.allow_commits(1 + chance(Stream::disk).below(process_.loops_ - 1));
@@ -344,26 +378,27 @@ class Process::Round final : public NodeRoundIo {
                            " cannot commit: " + committed.error().message);
             if (is_dead_ || (synced && part_)) return committed;
         }
-        if (chance(Stream::disk).chance(0.05)) process_.disk_.flush();
+        if (process_.sync_time_ == Duration{0} && chance(Stream::disk).chance(0.05))
+            process_.disk_.flush();
         (void)reaches(Boundary::before_ring);
         return forgot_failure_ ? Result<void>{} : committed;
     }
 
     Result<void> save_ring(const RingState& ring) override {
-        if (is_dead_) return {};
+        if (has_died()) return {};
         process_.ring_ = wire::encode(ring);
         process_.around_.saved_ring(process_.index_, ring);
         return {};
     }
 
     Result<void> save_vote(const wire::Ballots& vote) override {
-        if (!is_dead_) process_.vote_ = vote;
+        if (!has_died()) process_.vote_ = vote;
         return {};
     }
 
     Instant send(Outbox& outbox) override {
         const Instant now = process_.now().instant;
-        if (is_dead_) return now;
+        if (has_died()) return now;
         Outbox said;
         said.clients = std::exchange(outbox.clients, {});
         said.peers = std::exchange(outbox.peers, {});
@@ -376,6 +411,7 @@ class Process::Round final : public NodeRoundIo {
             if (world_.trace.wordy())
                 world_.say(process_.options_.self.name + " logs: " + line.text);
         if (reaches(Boundary::before_send)) return now;
+        if (!said.peers.empty()) process_.check_fence_is_durable(envelope.fence);
         if (wrote_) return now + send_after_commit(std::move(said), envelope);
         process_.send(said, envelope, crash_at_);
         is_dead_ = crash_at_ != Boundary::none;
@@ -383,7 +419,7 @@ class Process::Round final : public NodeRoundIo {
     }
 
     void end(const Result<void>& finished) {
-        if (sync_failed_) {
+        if (has_died() && sync_failed_) {
             world_.marks.hit(Mark::sync_failed);
             process_.die_of("a sync failed");
         } else if (is_dead_) {
@@ -399,9 +435,11 @@ class Process::Round final : public NodeRoundIo {
     [[nodiscard]] Random chance(Stream stream) const {
         return world_.chance.at(stream, process_.index_, process_.turns_);
     }
-    [[nodiscard]] bool stores_changes() const {
-        return part_ ? process_.shards_->shards()[*part_]->has_changes()
-                     : process_.shards_->has_changes();
+    /// A round also syncs after a failed commit, which does not pass through here.
+    [[nodiscard]] bool has_died() {
+        if (!is_dead_ && process_.disk_.has_failed_sync() && !has_bug(Bug::failed_sync_forgotten))
+            is_dead_ = sync_failed_ = true;
+        return is_dead_;
     }
     /// Returns whether the process dies here.
     [[nodiscard]] bool reaches(Boundary boundary) {
@@ -411,12 +449,11 @@ class Process::Round final : public NodeRoundIo {
 
     /// Returns how long the commit takes.
     Duration send_after_commit(Outbox said, const wire::PeerEnvelope& envelope) {
-        if (world_.setup.sends_exactly_w && world_.setup.durability == Durability::os)
-            process_.keep_exactly_w(said.peers);
-        const bool slow = world_.timeline.now() < process_.slow_until_;
-        const auto most =
-            slow ? 2'000'000u : static_cast<std::uint64_t>(world_.setup.commit_most.count());
-        const Duration takes(static_cast<std::int64_t>(20 + chance(Stream::turn).below(most)));
+        if (world_.setup.sends_exactly_w) process_.keep_exactly_w(said.peers);
+        // A write to the log is quick, unless a page has to leave the cache.
+        const bool stalls = world_.setup.durability != Durability::sync || waits_ ||
+                            chance(Stream::stall).chance(0.1);
+        const Duration takes = stalls ? process_.disk_time(chance(Stream::turn)) : Duration(20);
         ++process_.sending_;
         world_.timeline.after(takes, [&process = process_, said = std::move(said), envelope,
                                       crash_at = crash_at_, run = process_.runs_] {
@@ -435,6 +472,7 @@ class Process::Round final : public NodeRoundIo {
     bool wrote_;
     Boundary crash_at_;
     bool is_committed_ = false;
+    bool waits_ = false;  ///< for a sync
     bool is_dead_ = false;
     bool sync_failed_ = false;
     bool forgot_failure_ = false;
@@ -474,7 +512,8 @@ void Process::settle(Part part) {
 }
 
 void Process::wake_for_work() {
-    wake(inbox_.empty() ? node_->wake_at() - steady_offset() : world_.timeline.now());
+    wake(inbox_.empty() && !has_synced_ ? node_->wake_at() - steady_offset()
+                                        : world_.timeline.now());
 }
 
 /// Some nodes hear of rings late: what they coordinate and answer by then, they do by an old one.

@@ -5,7 +5,8 @@
 //           └──────┴────────┴───────────────┴──┴── where a crash can be armed
 //
 // The order is the daemon's own code (daemon/node/round.h). Time passes between the commit and the
-// sending, so that packets queue up and are taken as a batch.
+// sending, so that packets queue up and are taken as a batch. Syncs go on beside the turns, one at
+// a time for each shard.
 //
 // With several shards, each takes its own step for the messages that are routed to it. The turn
 // of the whole node follows if anything is left for it.
@@ -51,7 +52,7 @@ class Surroundings {
     /// Frames for a peer, by its address.
     virtual void send_peer(unsigned from, const std::string& address, wire::Frames frames) = 0;
     virtual void send_client(unsigned from, ClientHandle client, wire::Frames frames) = 0;
-    /// What a transaction wrote may be sent to peers from now on; it is not committed yet.
+    /// A transaction is about to be committed. Peers may get what it wrote even if that fails.
     virtual void announced(unsigned node, const std::vector<Disk::Change>& changes) = 0;
     /// The node sends a write that it has not stored.
     virtual void proposed(unsigned node, const wire::ConditionalWrite& write) = 0;
@@ -59,6 +60,8 @@ class Surroundings {
     virtual void committed(unsigned node, const std::vector<Disk::Change>& changes) = 0;
     /// Its process has ended.
     virtual void stopped(unsigned node) = 0;
+    /// Power loss has undone commits of a node.
+    virtual void lost_commits() = 0;
     /// The node has saved this ring.
     virtual void saved_ring(unsigned node, const RingState& ring) = 0;
     /// A reply leaves for a client. `passed_on`: the node has it from another, which coordinated.
@@ -92,7 +95,9 @@ class Process {
     void start_as_copy_of(const Process& other);
     void pause(bool on);
     [[nodiscard]] bool is_paused() const { return paused_; }
-    /// Its commits take up to two seconds until then.
+    /// Each sync beside its turns takes so long; zero: as usual.
+    void sync_in(Duration time) { sync_time_ = time; }
+    /// Its commits and syncs take up to two seconds until then.
     void slow_until(Instant until) { slow_until_ = until; }
     /// Of its log the last transactions are gone; recovery will not notice, the mark will.
     void shorten_log(std::size_t lost);
@@ -143,6 +148,9 @@ class Process {
     [[nodiscard]] Duration steady_offset() const;
     void wake(Instant when);
     void wake_for_work();
+    [[nodiscard]] Duration disk_time(Random random) const;
+    void begin_sync(unsigned shard);
+    void check_fence_is_durable(std::uint64_t fence);
     void turn();
     void take(const Input& input);
     void take_client(const Packet& packet);
@@ -192,7 +200,8 @@ class Process {
     std::uint64_t runs_ = 0;
     std::uint64_t turns_ = 0;
     Instant turn_due_ = Instant::max();
-    unsigned sending_ = 0;  ///< steps whose messages have not left
+    unsigned sending_ = 0;     ///< steps whose messages have not left
+    bool has_synced_ = false;  ///< since the last turn
     bool paused_ = false;
     bool refuses_ = true;
     bool retired_ = false;
@@ -203,6 +212,10 @@ class Process {
     std::int64_t wall_offset_ = 0;
     Duration ahead_{0};  ///< of the timeline: the time of the latest step is never taken back
     Instant slow_until_;
+    Duration sync_time_{0};
+    std::set<unsigned> syncing_;  ///< shards
+    std::uint64_t syncs_ = 0;
+    std::uint64_t fence_told_ = 0;
     bool is_doubtful_ = false;
     bool was_put_back_ = false;
     std::map<std::uint64_t, std::set<NodeId>> asked_;  ///< for keep_exactly_w(), by request

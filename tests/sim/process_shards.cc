@@ -1,6 +1,7 @@
 // What a process does with several shards, as daemon/shell/loop.cc and shard_loop.cc do.
 #include <utility>
 
+#include "daemon/node/round.h"
 #include "daemon/node/shards/shard_parts.h"
 #include "tests/sim/process.h"
 
@@ -45,7 +46,7 @@ bool Process::step_shards() {
     if (rest)
         for (const auto& handle : rest.mapped()) handle();
     if (is_over()) return false;
-    return rest || routed.empty() || node_->wake_at() <= now().instant;
+    return rest || routed.empty() || has_due_messages(*node_) || node_->wake_at() <= now().instant;
 }
 
 Outbox& Process::outbox_of(Part part) {

@@ -250,6 +250,7 @@ std::string Story::fault(const LineWords& words) {
     if (words[0] == "readable") struck.disk().fail_reads(0, Random(1));
     if (words[0] == "ahead") struck.jump_clock(clock_jump_ms);
     if (words[0] == "back") struck.jump_clock(-clock_jump_ms);
+    if (words[0] == "slow") struck.sync_in(std::chrono::milliseconds(number_in(words.back())));
     if (words[0] == "flush") struck.disk().flush();
     if (words[0] == "damage") struck.disk().damage(key_, Random(1));
     if (words[0] == "break") struck.disk().break_engine();
@@ -509,6 +510,7 @@ std::string Story::finish() {
     for (unsigned i = 0; i < cluster_->size(); ++i) {
         process(i).arm(Boundary::none, Duration(0));
         process(i).pause(false);
+        process(i).sync_in(Duration(0));
         process(i).fill_disk(Disk::Full::no, true);
         process(i).disk().fail_reads(0, Random(1));
         process(i).start();
@@ -571,8 +573,8 @@ std::string Story::line(const LineWords& words) {
     for (const char* known : {"page", "hole", "scrub", "accept"})
         if (words[0] == known) return damage(words);
     for (const char* known :
-         {"kill", "power", "start", "pause", "resume", "flush", "wipe", "crash", "fill", "room",
-          "unreadable", "readable", "damage", "break", "move", "copy", "ahead", "back"})
+         {"kill", "power", "start", "pause", "resume", "slow", "flush", "wipe", "crash", "fill",
+          "room", "unreadable", "readable", "damage", "break", "move", "copy", "ahead", "back"})
         if (words[0] == known) return fault(words);
     return "not understood: " + words[0];
 }

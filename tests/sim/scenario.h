@@ -29,6 +29,7 @@
 //     scrub o1                                an operator has it read all files
 //     accept o1 | accept o1 after=3           the losses that it lists now, so many seconds later
 //     break o1                                its engine gives up, and the process ends
+//     slow o1 500ms                           each of its syncs takes so long; 0ms: as usual
 //     flush o1                                what it has committed is on its disk
 //     crash o1 at before-send                 at its next turn with something to store or to say
 //                                             (before-commit, before-send, mid-send, after-send)

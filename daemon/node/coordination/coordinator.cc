@@ -129,9 +129,7 @@ void Coordinator::reroute() {
 
 void Coordinator::on(const Origin& origin, wire::GetRequest request, Duration timeout) {
     if (!admits(origin)) return;
-    if (request.ring != 0)
-        if (auto own = own_copy(services_, origin, request))
-            return services_.answer(origin, std::move(*own));
+    if (request.ring != 0 && answer_with_own_copy(services_, origin, request)) return;
     read(origin, std::move(request), timeout);
 }
 
@@ -388,6 +386,14 @@ void Coordinator::on_unreachable(const NodeId& node) {
 
 void Coordinator::on_undone(const Error& error) {
     each([&](Operation& operation) { operation.on_undone(error); });
+}
+
+/// Not by settle(), which lets other operations write.
+void Coordinator::on_durable(std::uint64_t id) {
+    Running* const running = find(id);
+    if (!running) return;
+    running->operation->on_durable();
+    if (running->operation->finished()) operations_.erase(id);
 }
 
 void Coordinator::on_sent() {

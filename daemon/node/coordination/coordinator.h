@@ -61,6 +61,8 @@ class Coordinator final : public BackgroundPart {
     void reroute();
     /// The commit after the present steps failed: what they stored was undone.
     void on_undone(const Error& error);
+    /// The copy that this operation has stored here is durable.
+    void on_durable(std::uint64_t id);
     /// The replies of the last steps have left.
     void on_sent();
     void tick() override;

@@ -66,7 +66,7 @@ void Forward::on_reply(const NodeId& from, const wire::ForwardReply& reply) {
     }
     finished_ = true;
     // It tells of a write elsewhere: if this node's commit fails, the write may still be applied.
-    services_.answer(origin_, std::move(*body), true);
+    services_.answer(origin_, std::move(*body), durable_write);
 }
 
 void Forward::on_unreachable(const NodeId& node) {

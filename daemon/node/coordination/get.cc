@@ -34,10 +34,10 @@ wire::GetReply to_reply(const OperationServices& services, BytesView key, const 
 }
 
 void count_get(NodeRuntime& runtime, BytesView key, const Object& object,
-               const wire::GetReply& reply, Instant started) {
+               const wire::GetReply& reply, Outbox::Answered answered) {
     runtime.counters.add("get.count");
     if (reply.versions.size() > 1) runtime.counters.saw_values(values_shown(runtime, key, object));
-    runtime.outbox.answered.push_back({true, started});
+    runtime.outbox.answered.push_back(answered);
 }
 
 /// Returns the state if it would count for R at a coordinator with the client's ring.
@@ -56,28 +56,31 @@ std::optional<StoredState> counting_state(OperationServices& services, const Rec
 
 }  // namespace
 
-std::optional<wire::GetReply> own_copy(OperationServices& services, const Origin& origin,
-                                       const wire::GetRequest& request) {
+bool answer_with_own_copy(OperationServices& services, const Origin& origin,
+                          const wire::GetRequest& request) {
     NodeRuntime& runtime = services.runtime;
-    if (!request.brief && !services.read_turns.is_next(origin.client)) return std::nullopt;
+    if (!request.brief && !services.read_turns.is_next(origin.client)) return false;
     const Position position = runtime.keys.position_of(request.key);
-    const auto state = counting_state(
-        services, RecordLocation::of(runtime.routes, position, request.key), request.ring);
+    const auto own = RecordLocation::of(runtime.routes, position, request.key);
+    const auto state = counting_state(services, own, request.ring);
+    // A digest only confirms what another owner has durably.
+    const bool is_durable = request.brief || services.objects.is_durable(own);
     wire::GetReply reply;
     if (!request.brief) {
-        if (!state) return std::nullopt;
+        if (!state) return false;
         const auto object = state->size == 0 ? Object{} : wire::decode_object(state->view());
-        if (!object) return std::nullopt;
+        if (!object) return false;
         reply = to_reply(
             services, request.key, *object,
             {runtime.cluster, position, with_subtotals(object->clock, *object), runtime.self()});
-        count_get(runtime, request.key, *object, reply, runtime.now.instant);
+        count_get(runtime, request.key, *object, reply, {true, runtime.now.instant, is_durable});
         runtime.counters.add("get.own_copy");
     }
     reply.fence = runtime.fence.number() + 1;
     // Two rings may have one number.
     if (state) append_number(reply.digest, checksum(state->view(), runtime.routes.fingerprint()));
-    return reply;
+    services.answer(origin, std::move(reply), {.is_durable = is_durable});
+    return true;
 }
 
 Get::Get(OperationServices& service, std::uint64_t id, Origin origin, wire::GetRequest request,
@@ -216,6 +219,7 @@ void Get::reply() {
     end_reply();
     NodeRuntime& runtime = services_.runtime;
     const Object& merged = round_->merged();
+    const ReplyBasis basis{.is_durable = round_->is_durable()};
     if (wants_state_) {
         // Backups read everything, so they would distort the latency that clients see.
         runtime.counters.add("state.count");
@@ -223,15 +227,16 @@ void Get::reply() {
             runtime.losses.fence_offset(runtime.routes.partition_of(position_));
         return services_.answer(origin_,
                                 wire::StateReply{merged.empty() ? Bytes{} : wire::encode(merged),
-                                                 round_->stamp() + 1 + offset});
+                                                 round_->stamp() + 1 + offset},
+                                basis);
     }
     trace_.end("get", request_.key);
     wire::GetReply answer = to_reply(
         services_, request_.key, merged,
         {runtime.cluster, position_, with_subtotals(merged.clock, merged), round_->first_owner()});
     answer.trace = trace_.take();
-    count_get(runtime, request_.key, merged, answer, started_);
-    services_.answer(origin_, std::move(answer));
+    count_get(runtime, request_.key, merged, answer, {true, started_, basis.is_durable});
+    services_.answer(origin_, std::move(answer), basis);
 }
 
 void Get::give_up(Error error) {

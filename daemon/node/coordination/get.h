@@ -14,11 +14,10 @@
 
 namespace dynamo {
 
-/// Returns the reply to a client that asks R owners itself (paper section 6.4); nothing if this
-/// node has to coordinate the get.
-[[nodiscard]] std::optional<wire::GetReply> own_copy(OperationServices& services,
-                                                     const Origin& origin,
-                                                     const wire::GetRequest& request);
+/// Answers a client that asks R owners itself (paper section 6.4). Returns false if this node has
+/// to coordinate the get.
+[[nodiscard]] bool answer_with_own_copy(OperationServices& services, const Origin& origin,
+                                        const wire::GetRequest& request);
 
 class Get final : public Operation {
   public:

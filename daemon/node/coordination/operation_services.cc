@@ -18,20 +18,21 @@ std::string_view op_of(const wire::ClientReply& reply) {
 
 }  // namespace
 
-void OperationServices::answer(const Origin& origin, wire::ClientReply&& reply, bool after_write) {
+void OperationServices::answer(const Origin& origin, wire::ClientReply&& reply, ReplyBasis basis) {
     if (!origin.forwarder.is_none()) {
         const auto* error = std::get_if<wire::ErrorReply>(&reply);
         const std::uint16_t code = error ? error->code : 0;
         runtime.send(
             origin.forwarder,
             wire::ForwardReply{origin.id, code, std::string(op_of(reply)), wire::encode_body(reply),
-                               microseconds_of(runtime.now.instant)});
+                               microseconds_of(runtime.now.instant)},
+            basis.is_durable);
         return;
     }
     runtime.outbox.clients.emplace_back(
         origin.client,
         wire::Reply{origin.id, runtime.routes.number(), std::move(reply), runtime.drained},
-        after_write);
+        basis.after_write, basis.is_durable);
 }
 
 wire::ErrorReply OperationServices::counted(Error error) {
@@ -48,7 +49,7 @@ void OperationServices::answer_never_applied(const Origin& origin, Error error) 
     wire::ErrorReply reply = counted(std::move(error));
     reply.applied = wire::applied_never;
     // The vote of this node is a part of that promise.
-    answer(origin, std::move(reply), true);
+    answer(origin, std::move(reply), {.after_write = true});
 }
 
 Error OperationServices::put_back() {

@@ -37,6 +37,14 @@ struct Origin {
     }
 };
 
+/// What a reply rests on; see Outbox::ToClient.
+struct ReplyBasis {
+    bool after_write = false;
+    bool is_durable = false;
+};
+/// Of a write that W nodes hold durably.
+inline constexpr ReplyBasis durable_write{.after_write = true, .is_durable = true};
+
 struct OperationServices {
     NodeRuntime& runtime;
     LocalStore& objects;
@@ -46,8 +54,7 @@ struct OperationServices {
     ReadTurns& read_turns;
     Removals& removals;
 
-    /// `after_write`: the answer promises durability.
-    void answer(const Origin& origin, wire::ClientReply&& reply, bool after_write = false);
+    void answer(const Origin& origin, wire::ClientReply&& reply, ReplyBasis basis = {});
     void answer(const Origin& origin, Error error);
     /// The error also holds for the earlier attempts of the call.
     void answer_never_applied(const Origin& origin, Error error);
@@ -87,6 +94,8 @@ class Operation {
     /// It may begin: the requests before it that change the same register have ended, or enough of
     /// the large reads, or the dot of its record is not reserved any more.
     virtual void on_turn() {}
+    /// The copy that it has noted in Unsynced is durable. It may not write: the commit is over.
+    virtual void on_durable() {}
     /// The node's address refuses connections.
     virtual void on_unreachable(const NodeId& node) = 0;
     virtual void on_timer() = 0;

@@ -374,6 +374,12 @@ void Put::on(const NodeId& from, const wire::WriteReply& reply) {
     advance_writing();
 }
 
+void Put::on_durable() {
+    if (!is_in<Writing>()) return;
+    phase<Writing>().write.on_durable();
+    advance_writing();
+}
+
 bool Put::outdated() const {
     if (is_in<Observing>()) return round_ && round_->is_outdated();
     if (is_in<Claiming>())
@@ -470,20 +476,24 @@ void Put::reply_stored() {
     if (intent_.kind == WriteIntent::Kind::merge) {
         // Restores merge many keys, so they would distort the latency that writers see.
         runtime.counters.add("merge.count");
-        return services_.answer(origin_, wire::MergeReply{writing.write.state().is_news}, true);
+        return services_.answer(origin_, wire::MergeReply{writing.write.state().is_news},
+                                durable_write);
     }
     const bool removes = intent_.kind == WriteIntent::Kind::remove;
     end_trace();
     runtime.counters.add(removes ? "del.count" : "put.count");
-    runtime.outbox.answered.push_back({false, started_});
+    runtime.outbox.answered.push_back({.arrived = started_, .is_durable = true});
     if (intent_.kind == WriteIntent::Kind::add)
-        return services_.answer(origin_, wire::AddReply{writing.total, trace_.take()}, true);
+        return services_.answer(origin_, wire::AddReply{writing.total, trace_.take()},
+                                durable_write);
     if (removes)
         services_.answer(origin_,
-                         wire::DelReply{std::move(writing.context), existed_, trace_.take()}, true);
+                         wire::DelReply{std::move(writing.context), existed_, trace_.take()},
+                         durable_write);
     else
         services_.answer(origin_,
-                         wire::PutReply{std::move(writing.context), existed_, trace_.take()}, true);
+                         wire::PutReply{std::move(writing.context), existed_, trace_.take()},
+                         durable_write);
 }
 
 /// A restore merges many keys, and nobody waits for one of them.

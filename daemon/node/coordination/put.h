@@ -49,6 +49,7 @@ class Put final : public Operation {
     void on(const NodeId& from, const wire::WriteReply& reply) override;
     void on(const NodeId& from, const wire::ConditionalReply& reply) override;
     void on_turn() override;
+    void on_durable() override;
     void on_unreachable(const NodeId& node) override;
     void on_timer() override;
     void on_undone(const Error& error) override;
@@ -74,7 +75,8 @@ class Put final : public Operation {
     struct Waiting {
         Clock context;
     };
-    /// It is stored here. The client is answered at W; the phase lasts until all have settled.
+    /// It is stored here. The client is answered when any W nodes have it durably; the phase lasts
+    /// until all have settled.
     struct Writing {
         WriteRound write;
         std::optional<ConditionalRound> verdicts;  ///< after InDoubt, some may still come

@@ -97,6 +97,7 @@ void ReadRound::take(const NodeId& from, BytesView state, Bytes mark, std::uint6
     if (!place) return;
     const bool empty = mark.empty();
     const bool is_owner = from == place->owner;
+    if (from != services_.runtime.self() && mark == own_) is_own_confirmed_ = true;
     if (!empty) {
         // Equal bytes are equal states, because the encoding is canonical: most answers need no
         // merge.

@@ -75,6 +75,11 @@ class ReadRound {
     /// Returns whether this node still holds what it answered itself: a failed commit may have
     /// undone it.
     [[nodiscard]] bool own_answer_stands() const;
+    /// Returns whether all that `merged` has is on some disk. Other nodes answer only with such
+    /// states.
+    [[nodiscard]] bool is_durable() const {
+        return is_own_confirmed_ || services_.objects.is_durable(slot_);
+    }
     /// Sends the join of all answers to every owner that answered with less (read repair).
     void repair();
 
@@ -100,6 +105,7 @@ class ReadRound {
     Object merged_;
     std::uint64_t stamp_;  ///< the lowest fence number at which any part of merged_ was read
     bool owner_answered_ = false;
+    bool is_own_confirmed_ = false;  ///< another node has answered with this node's state
     // A state's mark is the state itself, or its digest if it is large.
     std::optional<Bytes> own_;                       ///< mark of this node's own answer
     Bytes known_;                                    ///< the same if it is a digest

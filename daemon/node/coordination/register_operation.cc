@@ -468,7 +468,7 @@ void RegisterOperation::respond(const RegisterValue& now, const RegisterBallot& 
     runtime.counters.add("registers.requests");
     runtime.outbox.answered.push_back({!request_.writes(), started_});
     services_.answer(origin_, request_.reply(services_, found_of(now, floor), trace_.take()),
-                     request_.writes());
+                     {.after_write = request_.writes()});
     const bool forgets = phase_ == Phase::accepting && request_.writes() &&
                          holds_tombstone(value_) && runtime.routes.stable(partition_);
     if (!forgets) return end();

@@ -34,13 +34,16 @@ PeerStatusCode Replica::may_serve(std::uint64_t ring, std::uint16_t partition,
 }
 
 bool Replica::on(const NodeId& from, std::uint64_t ring, const wire::ReadRequest& request) {
+    NodeRuntime& runtime = services_.runtime;
     if (!request.claims.empty()) {
-        services_.runtime.send(from, wire::ReadReply{request.id, heed(request)});
+        runtime.send(from, wire::ReadReply{request.id, heed(request)});
         return true;
     }
-    wire::ReadReply reply{.id = request.id, .fence = services_.runtime.fence.number()};
-    const PeerStatusCode status = reply.status = read(request, ring, reply);
-    services_.runtime.send(from, std::move(reply));
+    wire::ReadReply reply{.id = request.id, .fence = runtime.fence.number()};
+    const RecordLocation slot =
+        RecordLocation::of(runtime.routes, runtime.keys.position_of(request.key), request.key);
+    const PeerStatusCode status = reply.status = read(request, slot, ring, reply);
+    runtime.send(from, std::move(reply), services_.objects.is_durable(slot));
     return status != PeerStatusCode::not_owner;
 }
 
@@ -57,11 +60,9 @@ PeerStatusCode Replica::heed(const wire::ReadRequest& request) {
     return heard ? PeerStatusCode::ok : PeerStatusCode::storage;
 }
 
-PeerStatusCode Replica::read(const wire::ReadRequest& request, std::uint64_t ring,
-                             wire::ReadReply& reply) {
-    NodeRuntime& runtime = services_.runtime;
-    const RecordLocation slot =
-        RecordLocation::of(runtime.routes, runtime.keys.position_of(request.key), request.key);
+PeerStatusCode Replica::read(const wire::ReadRequest& request, const RecordLocation& slot,
+                             std::uint64_t ring, wire::ReadReply& reply) {
+    const NodeRuntime& runtime = services_.runtime;
     const auto may = may_serve(ring, slot.partition, NodeId::from(request.hint_for));
     if (may != PeerStatusCode::ok) return may;
     reply.lost_ms = runtime.losses.since(slot.partition);

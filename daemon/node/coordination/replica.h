@@ -36,7 +36,8 @@ class Replica {
     /// one.
     [[nodiscard]] wire::PeerStatusCode may_serve(std::uint64_t ring, std::uint16_t partition,
                                                  const NodeId& hint_for) const;
-    [[nodiscard]] wire::PeerStatusCode read(const wire::ReadRequest& request, std::uint64_t ring,
+    [[nodiscard]] wire::PeerStatusCode read(const wire::ReadRequest& request,
+                                            const RecordLocation& slot, std::uint64_t ring,
                                             wire::ReadReply& reply);
     [[nodiscard]] wire::PeerStatusCode store(const wire::WriteRequest& request, std::uint64_t ring,
                                              bool is_conditional);

@@ -34,12 +34,10 @@ void WriteRound::start(State state) {
     const NodeRuntime& runtime = services_.runtime;
     state_ = std::move(state);
     for (Place& place : preference_list_.places()) {
-        if (place.asked == runtime.self()) {
-            trace_.add(runtime.self(), "stored");
-            stored_by(place.asked);
-        } else {
+        if (place.asked == runtime.self())
+            stored_here();
+        else
             fill(place);
-        }
     }
 }
 
@@ -57,9 +55,7 @@ ConditionalRound WriteRound::start_conditionally(State state) {
 }
 
 void WriteRound::confirm(const ConditionalRound& verdicts) {
-    const NodeRuntime& runtime = services_.runtime;
-    trace_.add(runtime.self(), "stored");
-    stored_by(runtime.self());
+    stored_here();
     if (is_outdated()) return;
     for (Place& place : preference_list_.places()) {
         if (place.settled) continue;
@@ -79,7 +75,6 @@ void WriteRound::on_declined(const NodeId& from) {
 
 void WriteRound::on(const NodeId& from, const wire::WriteReply& reply) {
     if (reply.status == wire::PeerStatusCode::ok) {
-        trace_.add(from, "stored");
         stored_by(from);
     } else {
         Place* place = preference_list_.place_of(from);
@@ -147,11 +142,24 @@ void WriteRound::keep_hint(const NodeId& owner) {
     services_.runtime.counters.add(kept ? "hints.kept" : "hints.failed");
 }
 
+void WriteRound::stored_here() {
+    NodeRuntime& runtime = services_.runtime;
+    Place* const place = preference_list_.place_of(runtime.self());
+    if (!place) return;
+    place->settled = awaits_disk_ = true;
+    runtime.outbox.has_own_write = true;
+    runtime.unsynced.note_copy(id_);
+}
+
+void WriteRound::on_durable() {
+    if (std::exchange(awaits_disk_, false)) stored_by(services_.runtime.self());
+}
+
 void WriteRound::stored_by(const NodeId& node) {
+    trace_.add(node, "stored");
     Place* place = preference_list_.place_of(node);
     if (!place) return;
     place->settled = true;
-    if (node == services_.runtime.self()) services_.runtime.outbox.has_own_write = true;
     quorum_.count(place->owner, node);
 }
 
@@ -176,7 +184,10 @@ void WriteRound::ask_by_new_lists(std::uint64_t id) {
     for (const NodeId& owner : runtime.routes.serving(partition_))
         quorum_.forget_as_stand_in(owner);
     preference_list_.follow(runtime, services_.failure_detector);
+    // The disk would answer the old id too.
+    const bool awaited_disk = std::exchange(awaits_disk_, false);
     for (Place& place : preference_list_.places()) {
+        if (awaited_disk && place.asked == runtime.self()) place.settled = false;
         if (place.settled) continue;
         place.asks = 0;
         if (place.asked != runtime.self()) {
@@ -186,7 +197,7 @@ void WriteRound::ask_by_new_lists(std::uint64_t id) {
         const auto stored = services_.objects.merge_in(own_slot(place), state_.object,
                                                        state_.encoded, state_.stamp);
         place.settled = true;
-        if (stored) stored_by(runtime.self());
+        if (stored) stored_here();
     }
 }
 

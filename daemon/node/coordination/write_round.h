@@ -1,6 +1,9 @@
 // A write round sends one state of a key to its preference list, and counts the answers towards W
 // (paper sections 4.5, 4.6).
 //
+// This node's copy counts when it is durable, like any other. So a slow disk here delays no write
+// that W others have.
+//
 // If an owner does not answer, a fallback stores the state as a hint for it. If no fallback is
 // left, this node keeps the hint itself; that hint does not count towards W.
 //
@@ -66,6 +69,8 @@ class WriteRound {
     void on(const NodeId& from, const wire::WriteReply& reply);
     void on_unreachable(const NodeId& node);
     void on_timer();
+    /// The copy of this node is durable.
+    void on_durable();
     void ask_by_new_lists(std::uint64_t id);
 
     [[nodiscard]] const State& state() const { return state_; }
@@ -73,7 +78,7 @@ class WriteRound {
     [[nodiscard]] bool all_settled() const { return preference_list_.all_settled(); }
     /// A slow replica is not down: until the deadline its answer still counts towards W.
     [[nodiscard]] bool may_be_answered_late() const {
-        return preference_list_.may_be_answered_late() && !at_deadline();
+        return (awaits_disk_ || preference_list_.may_be_answered_late()) && !at_deadline();
     }
     [[nodiscard]] bool is_outdated() const {
         return lists_ != ListVersions::of(services_.runtime.routes, partition_);
@@ -95,6 +100,8 @@ class WriteRound {
     void refused_by(Place& place, wire::PeerStatusCode status);
     void replace(Place& place, ActivePreferenceList::Because because);
     void keep_hint(const NodeId& owner);
+    void stored_here();
+    /// It is durable there.
     void stored_by(const NodeId& node);
     [[nodiscard]] bool at_deadline() const { return services_.runtime.now.instant >= deadline_; }
 
@@ -108,6 +115,7 @@ class WriteRound {
     Quorum quorum_;  ///< owners whose place has stored it durably
     ActivePreferenceList preference_list_;
     State state_;
+    bool awaits_disk_ = false;  ///< this node's copy is stored, and not durable yet
 };
 
 }  // namespace dynamo

@@ -7,6 +7,7 @@
 #include "daemon/node/local/shown.h"
 #include "daemon/node/local/subtotals.h"
 #include "libdynamo/base/check.h"
+#include "libdynamo/base/numbers.h"
 #include "libdynamo/text/rule_commands.h"
 #include "libdynamo/version/counter.h"
 #include "libdynamo/wire/state_codec.h"
@@ -193,6 +194,7 @@ Result<void> LocalStore::store(const RecordLocation& slot, const Changing& chang
     Bytes room;
     auto put = runtime_.storage.put(slot.table(), stored_key(slot, room), after);
     if (!put) return put;
+    runtime_.unsynced.note_record(number_at(slot.row, 0));
     if (in_tree) digests_.forget(slot.row);
     if (in_tree && !changing.record.partial && encoded.size() >= StateDigests::large)
         digests_.note(slot.row, digest(encoded));
@@ -203,6 +205,10 @@ Result<void> LocalStore::store(const RecordLocation& slot, const Changing& chang
         if (const WallMs end = first_end(changing.record.object, runtime_.time()); end != 0)
             changes_.push_back({Bytes(slot.key()), true, end});
     return note_reducible(slot, changing);
+}
+
+bool LocalStore::is_durable(const RecordLocation& own) const {
+    return !runtime_.unsynced.has(number_at(own.row, 0));
 }
 
 /// Notes since when a record has not changed, if something can be removed from it now or later.
@@ -222,6 +228,7 @@ Result<void> LocalStore::erase(const RecordLocation& slot, const Changing& chang
         if (auto told = trees_.changes(slot.partition, slot.row); !told) return told;
     auto erased = runtime_.storage.erase(slot.table(), slot.storage_key());
     if (!erased) return erased;
+    runtime_.unsynced.note_record(number_at(slot.row, 0));
     if (in_tree) digests_.forget(slot.row);
     if (in_tree) trees_.changed(slot.partition, slot.row, changing.before, {});
     if (in_tree) index_.erase(slot.key());

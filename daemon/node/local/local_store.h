@@ -152,6 +152,9 @@ class LocalStore {
     /// handed over yet. The result is empty if nothing is stored.
     [[nodiscard]] Result<StoredState> state_of(const RecordLocation& own);
 
+    /// Returns whether power loss would leave what state_of() returns.
+    [[nodiscard]] bool is_durable(const RecordLocation& own) const;
+
     /// Returns the digest of what state_of() has just returned.
     [[nodiscard]] Digest digest_of(const RecordLocation& own, BytesView state);
     /// Returns whether state_of() would return a state with this digest, as messages carry it.

@@ -178,6 +178,7 @@ Result<Usage> ShardSet::usage() const {
         all->pending_bytes += one->pending_bytes;
         all->merged_rows += one->merged_rows;
         all->checkpoints += one->checkpoints;
+        all->sync_time = std::max(all->sync_time, one->sync_time);
     }
     return all;
 }

@@ -145,7 +145,7 @@ Result<void> RegisterVoter::raise_floor(std::uint16_t partition, const Floor& fl
     Bytes body;
     append(body, raised.ballot);
     append_number(body, static_cast<std::uint64_t>(raised.forgotten_ms));
-    runtime_.outbox.sync = true;
+    runtime_.outbox.has_ballot = true;
     const Bytes key = register_key(partition);
     return runtime_.storage.put(Table::notes(), key, with_checksum(key, std::move(body)));
 }
@@ -172,7 +172,7 @@ Result<void> RegisterVoter::store(std::uint16_t partition, BytesView row, const 
     const Bytes key = register_key(partition, row);
     if (!changed.value.is_none())
         if (auto noted = note_registers_used(runtime_.storage, partition); !noted) return noted;
-    runtime_.outbox.sync = true;
+    runtime_.outbox.has_ballot = true;
     return runtime_.storage.put(Table::notes(), key, with_checksum(key, std::move(body)));
 }
 
@@ -326,7 +326,7 @@ Result<void> RegisterVoter::remove(const RecordLocation& slot, const Register& h
     if (auto raised = raise_floor(slot.partition, {held.accepted, last_call_ms(held.value)});
         !raised)
         return raised;
-    runtime_.outbox.sync = true;
+    runtime_.outbox.has_ballot = true;
     return runtime_.storage.erase(Table::notes(), register_key(slot.partition, slot.row));
 }
 

@@ -245,6 +245,8 @@ Result<void> FenceKeeper::take_over(std::uint64_t number) {
     ring_came_at_ = number;
     flushed_at_ = 0;
     flushing_at_.reset();
+    // Every envelope names the number from now on.
+    runtime_.outbox.sync = true;
     return runtime_.fence.set(runtime_.node_notes(), number);
 }
 

@@ -1,9 +1,4 @@
-// The messages of a step, held back until what the step wrote is durable.
-//
-// Requests to peers need not wait for that: other owners then store a write while this node still
-// commits, which takes one commit's time instead of two. If the node dies in between, only the
-// peers know the write's dot. The next process run uses a new actor, so no other write ever gets
-// that dot.
+// The messages of a step. daemon/node/round.h says when they leave.
 //
 // Threads: value type
 #pragma once
@@ -32,12 +27,14 @@ struct Outbox {
         ClientHandle client = 0;
         wire::Reply reply;
         bool after_write =
-            false;  ///< promises durability: turned into an error if the commit fails
+            false;                ///< promises durability: turned into an error if the commit fails
+        bool is_durable = false;  ///< all that it says is on disks already
     };
     struct ToPeer {
         NodeId node;  ///< none when only the address is known (a seed)
         std::string address;
         wire::PeerMessage message;
+        bool is_durable = false;  ///< all that it says is on disks already
     };
     struct LogLine {
         Severity severity = Severity::info;
@@ -52,13 +49,16 @@ struct Outbox {
     /// Before anything is sent, what was written must be synced to disk, whatever the durability
     /// setting: a power failure must not undo it.
     bool sync = false;
+    /// A register was changed. That is synced whatever the setting is, but the round goes on.
+    bool has_ballot = false;
     bool has_own_write = false;   ///< a write was stored that this node coordinates
     bool has_node_notes = false;  ///< notes about the whole node were changed
     std::vector<LogLine> log;
     /// Gets, puts and deletes that are answered in this outbox.
     struct Answered {
         bool reads = false;
-        Instant arrived;  ///< when the loop received the request
+        Instant arrived;          ///< when the loop received the request
+        bool is_durable = false;  ///< as its reply
     };
     std::vector<Answered> answered;
     /// Commits of this process. Several steps may share one; none is stored before it is done.
@@ -67,10 +67,6 @@ struct Outbox {
     void clear();
     /// Moves here what the outbox of a further shard holds.
     void take(Outbox& other);
-
-    /// Takes out what may be sent before the commit: requests to peers, which promise nothing.
-    /// Takes none while their envelope names a ring or a fence number that is not on disk yet.
-    [[nodiscard]] std::vector<ToPeer> take_early();
 };
 
 }  // namespace dynamo

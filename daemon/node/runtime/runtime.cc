@@ -172,7 +172,7 @@ void Outbox::clear() {
     peers.clear();
     ring.reset();
     vote.reset();
-    sync = has_own_write = has_node_notes = false;
+    sync = has_ballot = has_own_write = has_node_notes = false;
     log.clear();
     answered.clear();
     ++commits;
@@ -187,20 +187,9 @@ void Outbox::take(Outbox& other) {
     append(log, other.log);
     append(answered, other.answered);
     sync = sync || other.sync;
+    has_ballot = has_ballot || other.has_ballot;
     has_own_write = has_own_write || other.has_own_write;
     other.clear();
-}
-
-std::vector<Outbox::ToPeer> Outbox::take_early() {
-    std::vector<ToPeer> early;
-    if (ring || sync) return early;
-    std::vector<ToPeer> waiting;
-    early.reserve(peers.size());
-    waiting.reserve(peers.size());
-    for (ToPeer& to : peers)
-        (wire::traits_of(to.message).leaves_early ? early : waiting).push_back(std::move(to));
-    peers = std::move(waiting);
-    return early;
 }
 
 }  // namespace dynamo

@@ -29,6 +29,7 @@
 #include "daemon/node/runtime/losses.h"
 #include "daemon/node/runtime/options.h"
 #include "daemon/node/runtime/outbox.h"
+#include "daemon/node/runtime/unsynced.h"
 #include "daemon/storage/storage.h"
 #include "libdynamo/base/random.h"
 #include "libdynamo/ring/route.h"
@@ -100,6 +101,7 @@ class NodeRuntime {
     Storage& storage;
     Random random;
     Outbox outbox;
+    Unsynced unsynced;
     Counters counters;
     ExpectedKeys keys;  ///< of the messages that are handled now
     const Now& now = now_;
@@ -236,9 +238,10 @@ class NodeRuntime {
     [[nodiscard]] const std::string& address_of(const Member& member) const;
     /// Sends to a node that the ring names; does nothing for others.
     template <typename Message>
-    void send(const NodeId& node, Message&& message) {
+    void send(const NodeId& node, Message&& message, bool is_durable = false) {
         if (const Member* const member = routes.find(node))
-            outbox.peers.emplace_back(node, address_of(*member), std::forward<Message>(message));
+            outbox.peers.emplace_back(node, address_of(*member), std::forward<Message>(message),
+                                      is_durable);
     }
     void send_to_address(const std::string& address, wire::PeerMessage message);
     void log(Severity severity, std::string text);

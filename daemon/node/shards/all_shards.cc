@@ -17,6 +17,7 @@ AllShards::AllShards(NodeRuntime& first, std::span<Storage* const> storages,
         further_.push_back(std::make_unique<NodeRuntime>(first, *storage));
         shards_.push_back(std::make_unique<ShardParts>(*further_.back(), failure_detector, count));
     }
+    for (const auto& shard : shards_) all_.push_back(shard.get());
 }
 
 std::vector<LocalStore*> AllShards::stores() const {

@@ -40,6 +40,7 @@ class AllShards {
     [[nodiscard]] ShardParts& operator[](std::size_t shard) const { return *shards_[shard]; }
     [[nodiscard]] auto begin() const { return shards_.begin(); }
     [[nodiscard]] auto end() const { return shards_.end(); }
+    [[nodiscard]] std::span<ShardParts* const> all() const { return all_; }
     [[nodiscard]] std::vector<LocalStore*> stores() const;
 
     /// Returns the shard that handles a message; none if it is not about one key or partition.
@@ -67,6 +68,7 @@ class AllShards {
     NodeRuntime& first_;
     std::vector<std::unique_ptr<NodeRuntime>> further_;
     std::vector<std::unique_ptr<ShardParts>> shards_;
+    std::vector<ShardParts*> all_;
 };
 
 }  // namespace dynamo

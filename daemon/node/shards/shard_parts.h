@@ -18,6 +18,7 @@
 #include "daemon/node/registers/copies.h"
 #include "daemon/node/repair/hinted_handoff.h"
 #include "daemon/node/repair/record_repair.h"
+#include "daemon/node/runtime/held_messages.h"
 
 namespace dynamo {
 
@@ -67,6 +68,7 @@ struct ShardParts {
     std::vector<BackgroundPart*> background;  ///< its share of the list in node_parts.h
     std::set<NodeId> outdated_peers;          ///< they need this node's ring
     Instant news_taken;
+    HeldMessages held;  ///< of its own steps
 };
 
 }  // namespace dynamo

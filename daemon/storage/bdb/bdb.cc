@@ -37,7 +37,7 @@ Result<void> BdbStorage::start() {
     high_water_ = std::move(*mark);
     helper_.emplace(*environment_, *high_water_, journal_, notes_, tables_);
     helper_->note(commits_);
-    log_syncer_.emplace(*environment_);
+    log_syncer_.emplace(*environment_, *high_water_, commits_);
     if (auto repaired = repair_at_start(); !repaired) return repaired;
     is_started_ = true;
     // Its note has to be there before the first crash. If that fails, the helper tries again.
@@ -258,7 +258,7 @@ Result<void> BdbStorage::commit(Durability durability) {
     }
     if (transaction_ == nullptr) {
         tables_.settled();
-        return {};
+        return durability == Durability::sync ? log_syncer_->finish() : Result<void>{};
     }
     forget_position();
     const std::uint64_t number = commits_ + 1;
@@ -283,7 +283,7 @@ Result<void> BdbStorage::commit(Durability durability) {
     }
     commits_ = number;
     (void)high_water_->note(number, durability);
-    log_syncer_->committed(durability);
+    log_syncer_->committed(number, durability);
     tables_.committed();
     repack_.committed();
     journal_.committed();
@@ -320,7 +320,8 @@ Result<Usage> BdbStorage::usage() {
     return Usage{.stored_bytes = helper_->stored_bytes() + pending,
                  .free_bytes = *free - std::min(*free, pending),
                  .pending_bytes = pending,
-                 .checkpoints = helper_->checkpoints()};
+                 .checkpoints = helper_->checkpoints(),
+                 .sync_time = log_syncer_->sync_time()};
 }
 
 Result<bool> BdbStorage::tidy(const Upkeep& upkeep) {

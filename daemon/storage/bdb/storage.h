@@ -44,6 +44,11 @@ class BdbStorage final : public Storage {
     [[nodiscard]] Result<void> scan(Table table, BytesView first, const Visit& visit) override;
     [[nodiscard]] Result<void> drop(Table table) override;
     [[nodiscard]] Result<void> commit(Durability durability) override;
+    [[nodiscard]] std::uint64_t begin_sync() override { return log_syncer_->begin(); }
+    [[nodiscard]] std::uint64_t synced() const override { return log_syncer_->synced(); }
+    void call_after_sync(const std::function<void()>& call) override {
+        log_syncer_->call_after_sync(call);
+    }
     [[nodiscard]] bool has_changes() const override { return transaction_ != nullptr; }
     void rollback() override;
     [[nodiscard]] Result<Usage> usage() override;

@@ -57,6 +57,11 @@ class Buffer final : public Storage {
     [[nodiscard]] Result<void> scan(Table table, BytesView first, const Visit& visit) override;
     [[nodiscard]] Result<void> drop(Table table) override;
     [[nodiscard]] Result<void> commit(Durability durability) override;
+    [[nodiscard]] std::uint64_t begin_sync() override { return engine_->begin_sync(); }
+    [[nodiscard]] std::uint64_t synced() const override { return engine_->synced(); }
+    void call_after_sync(const std::function<void()>& call) override {
+        engine_->call_after_sync(call);
+    }
     [[nodiscard]] bool has_changes() const override;
     void rollback() override;
     [[nodiscard]] Result<Usage> usage() override;

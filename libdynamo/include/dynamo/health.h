@@ -33,6 +33,7 @@ struct NodeWork {
     unsigned moving = 0;            ///< partitions of the whole cluster, as far as it has heard
     /// Set if the node has told its status, but not these numbers: they are unknown, not zero.
     std::string error = {};
+    std::uint64_t slow_sync_ms = 0;  ///< what its disk takes for a sync; 0 unless that is slow
     bool operator==(const NodeWork&) const = default;
 };
 

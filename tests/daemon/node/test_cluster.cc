@@ -148,7 +148,6 @@ class TestCluster::Round final : public NodeRoundIo {
     Round(TestCluster& cluster, std::size_t index)
         : cluster_(cluster), index_(index), machine_(*cluster.machines_[index]) {}
 
-    [[nodiscard]] bool has_changes() const override { return machine_.storage->has_changes(); }
     Result<void> commit(Durability durability, bool /*has_node_notes*/) override {
         return machine_.storage->commit(durability);
     }
@@ -160,8 +159,8 @@ class TestCluster::Round final : public NodeRoundIo {
         machine_.vote = vote;
         return {};
     }
-    void send_early(std::vector<Outbox::ToPeer> requests) override {
-        for (auto& to : requests) {
+    Instant send(Outbox& outbox) override {
+        for (auto& to : outbox.peers) {
             std::size_t target = cluster_.index_of(to.node);
             if (to.node.is_none())
                 for (std::size_t i = 0; i < cluster_.machines_.size(); ++i)
@@ -172,9 +171,7 @@ class TestCluster::Round final : public NodeRoundIo {
             cluster_.letters_.push_back(
                 {index_, target, std::move(envelope), std::move(to.message)});
         }
-    }
-    Instant send(Outbox& outbox) override {
-        send_early(std::move(outbox.peers));
+
         for (auto& to : outbox.clients) cluster_.answers_[to.reply.id] = std::move(to.reply.body);
         machine_.log.insert(machine_.log.end(), outbox.log.begin(), outbox.log.end());
         return cluster_.now_.instant;

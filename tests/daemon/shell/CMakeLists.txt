@@ -45,12 +45,15 @@ add_test(NAME dynamod_synced_names_test
 add_test(NAME dynamod_durable_write_test
          COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/durable_write_test.py
                  $<TARGET_FILE:dynamod>)
+add_test(NAME dynamod_syncs_test
+         COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/syncs_test.py $<TARGET_FILE:dynamod>)
 add_test(NAME dynamod_documented_test
          COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/options_documented_test.py
                  $<TARGET_FILE:dynamod> ${PROJECT_SOURCE_DIR}/man)
 set_tests_properties(dynamod_test dynamod_damage_test dynamod_limits_test dynamod_loops_test
                      dynamod_copies_test dynamod_synced_names_test dynamod_watchdog_test
-                     dynamod_documented_test dynamod_durable_write_test PROPERTIES TIMEOUT 600)
+                     dynamod_documented_test dynamod_durable_write_test dynamod_syncs_test
+                     PROPERTIES TIMEOUT 600)
 set_tests_properties(
     shell_shard_directories_test dynamod_damage_test PROPERTIES
     ENVIRONMENT LSAN_OPTIONS=suppressions=${PROJECT_SOURCE_DIR}/tests/daemon/storage/lsan.supp)

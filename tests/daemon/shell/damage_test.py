@@ -22,6 +22,7 @@ from dynamod_test import (PATIENCE, Client, Daemon, DaemonTest, Failure, once_qu
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "cluster"))
 
+import slow_disk  # noqa: E402
 from private import become_private  # noqa: E402
 
 KEYS = 120
@@ -309,23 +310,20 @@ class FailingSync(DamageTest):
         self.assertFalse(os.path.exists(node.note))
 
 
-class SlowSync(DamageTest):
+class SlowCommit(DamageTest):
     def test_makes_a_node_with_several_loops_suspect_nobody(self):
-        trigger = pathlib.Path(self.parent, "slow")
         node = self.form("--loops", "2")[0]
         self.assertEqual(node.stop(), 0)
-        node.environment = {"LD_PRELOAD": FAILING_DISK,
-                            "FAILING_DISK_SLOW": str(trigger),
-                            "ASAN_OPTIONS": "verify_asan_link_order=0"}
+        node.environment = slow_disk.environment(os.path.dirname(dynamod_test.DYNAMOD), writes=True)
         self.fill(node.start(), 0, 20)
         client, other = self.client(node), self.client(node)
         before = other.stats().get("liveness.suspicions", 0)
-        trigger.touch()
+        slow_disk.delay(self.parent, 500, "write")
         # For the statistics the main loop waits until the others have committed.
         requests = [("put", {"key": b"new%d" % i, "value": b"v"}) for i in range(20)]
         client.send_batch([*requests, ("stats", {})])
         self.assertEqual(client.codes(21), [0] * 21)
-        trigger.unlink()
+        slow_disk.delay(self.parent, 0, "write")
         after = other.stats()
         self.assertGreaterEqual(after["loop.commit.max"], 1_000_000)
         self.assertEqual(after.get("liveness.suspicions", 0), before, node.log())

@@ -1,6 +1,5 @@
 // A disk that does not take what it was given, once: fdatasync() fails with EIO when the file that
-// FAILING_DISK_SYNC names is there, and removes it. While the file FAILING_DISK_SLOW is there, each
-// sync takes a second.
+// FAILING_DISK_SYNC names is there, and removes it.
 //
 // Threads: any
 #include <dlfcn.h>
@@ -15,8 +14,6 @@ extern "C" int fdatasync(int descriptor) {
         errno = EIO;
         return -1;
     }
-    const char* const slow = std::getenv("FAILING_DISK_SLOW");
-    if (slow != nullptr && ::access(slow, F_OK) == 0) ::sleep(1);
     using Sync = int (*)(int);
     static const auto real = reinterpret_cast<Sync>(::dlsym(RTLD_NEXT, "fdatasync"));
     return real(descriptor);

@@ -2,6 +2,7 @@
 // until its answer has left.
 #include <gtest/gtest.h>
 
+#include "tests/daemon/node/take_round.h"
 #include "tests/daemon/node/test_cluster.h"
 
 namespace dynamo {
@@ -17,10 +18,8 @@ TEST(latency, of_a_request_that_is_answered_in_one_step_includes_its_commit) {
     Node& node = rig.node(0);
     const auto one = [&](wire::ClientRequest request, milliseconds took) {
         node.on_client(1, {7, Duration(0), {}, std::move(request)}, arrival);
-        ASSERT_EQ(node.outbox().clients.size(), 1U);
-        ASSERT_TRUE(rig.storage(0).commit(Durability::sync).has_value());
-        node.on_sent(node.outbox(), arrival.instant + took);
-        node.outbox().clear();
+        ASSERT_EQ(test::take_round(node, rig.storage(0), {}, arrival.instant + took).clients.size(),
+                  1U);
     };
     one(wire::PutRequest{.key = "k", .value = "v", .w = 1}, milliseconds(8));
     one(wire::GetRequest{.key = "k", .r = 1}, milliseconds(2));

@@ -313,11 +313,6 @@ TEST(node, ends_a_vote_of_its_last_run) {
     ASSERT_TRUE(node.outbox().vote) << "to be kept before the questions leave";
     EXPECT_EQ(node.outbox().vote->promised, (Ballot{5, node_id(1)}));
     EXPECT_EQ(node.outbox().vote->value, accepted);
-    const auto early = node.outbox().take_early();
-    EXPECT_TRUE(std::ranges::none_of(early, [](const auto& to) {
-        return std::holds_alternative<VoteAsk>(to.message) ||
-               std::holds_alternative<VoteReply>(to.message);
-    }));
 }
 
 }  // namespace

@@ -1,0 +1,55 @@
+// What a shard has committed that its disk may not have yet.
+//
+//     steps note records and copies ──► close(commit) ──► advance(synced) forgets them
+//
+// Commits have the numbers of Storage::begin_sync(). They become durable in their order.
+//
+// Threads: event loop only
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <optional>
+#include <unordered_map>
+
+namespace dynamo {
+
+class Unsynced {
+  public:
+    /// The present transaction changes a record or a hint at this position.
+    void note_record(std::uint64_t position);
+    /// This operation counts this node towards W once all that was written so far is durable.
+    void note_copy(std::uint64_t operation) { copies_.push_back({operation}); }
+    /// Returns whether power loss could change what a read of this position finds.
+    [[nodiscard]] bool has(std::uint64_t position) const { return changes_.contains(position); }
+    [[nodiscard]] std::size_t records() const { return records_.size(); }
+
+    // For round.cc alone.
+
+    /// The transaction has ended. `commit`: the number that its sync covers; 0: it needs none.
+    void close(std::uint64_t commit);
+    /// The disk has all commits up to this number.
+    void advance(std::uint64_t synced);
+    /// Returns the next operation whose copy has become durable.
+    [[nodiscard]] std::optional<std::uint64_t> take_durable_copy();
+    /// Returns the last commit that has to be synced.
+    [[nodiscard]] std::uint64_t awaited() const { return awaited_; }
+    /// As of the last advance().
+    [[nodiscard]] std::uint64_t synced() const { return synced_; }
+
+  private:
+    static constexpr std::uint64_t not_committed = UINT64_MAX;
+    struct Note {
+        std::uint64_t subject = 0;
+        std::uint64_t commit = not_committed;
+    };
+
+    std::deque<Note> records_;
+    std::deque<Note> copies_;
+    std::unordered_map<std::uint64_t, std::size_t> changes_;  ///< in `records_`, by position
+    std::uint64_t awaited_ = 0;
+    std::uint64_t synced_ = 0;
+};
+
+}  // namespace dynamo

@@ -1,0 +1,124 @@
+#!/usr/bin/python3
+"""The loop goes on while its disk syncs, and says nothing that the loss of power could take back.
+
+Usage: syncs_test.py DYNAMOD [unittest options]
+"""
+
+import os
+import pathlib
+import signal
+import subprocess
+import sys
+
+import dynamod_test
+from dynamod_test import DaemonTest, once_quorum, wait_until
+
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "cluster"))
+
+import slow_disk  # noqa: E402
+from support import clean_environment  # noqa: E402
+
+FOREVER_MS = 3_600_000
+
+
+class Syncs(DaemonTest):
+    options = ()
+
+    def cluster(self, count, *options):
+        environment = slow_disk.environment(os.path.dirname(dynamod_test.DYNAMOD), writes=True)
+        # A step of tombstone GC would wait for the disk.
+        options = ("--copies", str(count), "--purge-interval", "1h", *self.options, *options)
+        nodes = [self.daemon("n1", *options, environment=environment).start()]
+        nodes += [self.daemon(f"n{number}", "--seeds", f"127.0.0.1:{nodes[0].peer_port}", *options,
+                              environment=environment).start() for number in range(2, count + 1)]
+        if count > 1:
+            self.join(nodes)
+        wait_until(lambda: self.check(nodes[0]).returncode == 0, "the ring is at rest")
+        for node in nodes:
+            client = self.client(node)
+            wait_until(lambda: once_quorum(lambda: client.ask("put", key=b"old", value=b"v", w=count)),
+                       "all nodes store")
+        return nodes
+
+    def check(self, node):
+        tool = os.path.join(os.path.dirname(dynamod_test.DYNAMOD), "dyn-ring")
+        return subprocess.run([tool, "check", "--seed", f"127.0.0.1:{node.client_port}"], text=True,
+                              capture_output=True, check=False, env=clean_environment())
+
+    def begin(self, node, op, **body):
+        """Returns a client whose request the node has handled."""
+        client = self.client(node)
+        client.send_batch([(op, body), ("hello", {"client": "test"})])
+        self.assertEqual(client.codes(1), [0])
+        return client
+
+    def test_only_what_depends_on_a_sync_waits_for_it(self):
+        node, = self.cluster(1)
+        slow_disk.delay(node.directory, FOREVER_MS)
+        waiting = [self.begin(node, "put", key=b"new", value=b"v"), self.begin(node, "get", key=b"new")]
+        other = self.client(node)
+        self.assertEqual(other.value(b"old"), [b"v"])
+        wait_until(lambda: other.stats()["storage.sync.p50"] > 0, "the sync has begun")
+        self.assertEqual([client.socket.poll(0) for client in waiting], [0, 0])
+        slow_disk.delay(node.directory, 0)
+        self.assertEqual([client.codes(1) for client in waiting], [[0], [0]])
+
+    def test_a_stop_answers_what_waits(self):
+        node, = self.cluster(1)
+        slow_disk.delay(node.directory, FOREVER_MS)
+        client = self.begin(node, "put", key=b"new", value=b"v")
+        node.process.send_signal(signal.SIGTERM)
+        wait_until(lambda: "stops on SIGTERM" in node.log(), "it has the signal")
+        slow_disk.delay(node.directory, 0)
+        self.assertEqual(client.codes(1), [0])
+
+    def test_a_disk_that_hangs_holds_up_no_write_and_is_named(self):
+        nodes = self.cluster(3)
+        slow_disk.delay(nodes[1].directory, FOREVER_MS)
+        for number, node in enumerate(nodes):
+            client = self.client(node)
+            client.ask("put", key=b"k%d" % number, value=b"v", observe_r=0)
+            self.assertEqual(client.value(b"k%d" % number), [b"v"])
+        wait_until(lambda: "the disk of n2 is slow" in self.check(nodes[0]).stderr, "check names it")
+
+    def acknowledged_and_lost(self, durability):
+        """All nodes lose power under load."""
+        nodes = self.cluster(3, "--durability", durability)
+        for number, node in enumerate(nodes):
+            slow_disk.follow_writes(node.directory)
+            slow_disk.delay(node.directory, (10, 40, 150)[number])
+        clients = [self.client(node) for node in nodes]
+        others = [self.client(node) for node in nodes]
+        acknowledged = []
+        for number in range(60):
+            # Writes that nobody waits for keep each disk in a sync.
+            for client in others:
+                client.send_batch([("put", {"key": b"noise%d" % number, "value": b"v"})])
+            key = b".lock/k%d" % number if number % 20 == 19 and durability == "sync" else b"k%d" % number
+            clients[number % 3].ask("put", key=key, value=key, observe_r=number % 2)
+            acknowledged.append(key)
+        for node in nodes:
+            node.process.send_signal(signal.SIGSTOP)
+        for node in nodes:
+            node.kill()
+            slow_disk.lose_power(node.directory)
+            slow_disk.delay(node.directory, 0)
+        for node in nodes:
+            node.start()
+        client = self.client(nodes[0])
+        return [key for key in acknowledged
+                if not wait_until(lambda: once_quorum(lambda: client.ask("get", key=key)), "a read")["versions"]]
+
+    def test_loss_of_power_takes_no_acknowledged_write(self):
+        self.assertEqual(self.acknowledged_and_lost("sync"), [])
+
+    def test_but_it_does_without_syncs(self):
+        self.assertNotEqual(self.acknowledged_and_lost("os"), [])
+
+
+class SyncsOfSeveralLoops(Syncs):
+    options = ("--loops", "2")
+
+
+if __name__ == "__main__":
+    dynamod_test.main()

@@ -1,0 +1,119 @@
+// A disk that takes its time, and whose power can fail. It is loaded before the C library, and
+// looks for these files in the directory of each file that is written, and in those above it:
+//
+//     sync-delay     a number: each sync takes so many milliseconds longer
+//     write-delay    the same for each pwrite()
+//     undo-journal   gets a line for each write and sync; slow_disk.py undoes what no sync covers
+//
+// The last two need SLOW_DISK_WRITES in the environment.
+//
+// Threads: any
+#include <dlfcn.h>
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <chrono>
+#include <filesystem>
+#include <fstream>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <thread>
+
+namespace {
+
+namespace fs = std::filesystem;
+
+fs::path path_of(int descriptor) {
+    std::error_code ignored;
+    return fs::read_symlink("/proc/self/fd/" + std::to_string(descriptor), ignored);
+}
+
+std::optional<fs::path> control_file(fs::path path, const char* name) {
+    for (; path.has_relative_path(); path = path.parent_path())
+        if (::access((path / name).c_str(), F_OK) == 0) return path / name;
+    return std::nullopt;
+}
+
+/// It ends early when the file gets a lower number.
+void delay(const fs::path& path, const char* name) {
+    const auto file = control_file(path, name);
+    if (!file) return;
+    for (const auto began = std::chrono::steady_clock::now();;) {
+        int milliseconds = 0;
+        std::ifstream(*file) >> milliseconds;
+        const auto now = std::chrono::steady_clock::now();
+        const auto end = began + std::chrono::milliseconds(milliseconds);
+        if (now >= end) return;
+        std::this_thread::sleep_until(std::min(end, now + std::chrono::milliseconds(50)));
+    }
+}
+
+/// Keeps the journal in the order of the writes.
+std::mutex& journal_lock() {
+    static std::mutex lock;
+    return lock;
+}
+
+/// With one call, so that a kill leaves no part of a line.
+void append(const fs::path& journal, const std::string& line) {
+    const int file = ::open(journal.c_str(), O_WRONLY | O_APPEND | O_CLOEXEC);
+    if (::write(file, line.data(), line.size()) != std::ssize(line)) std::abort();
+    ::close(file);
+}
+
+/// A sync covers the writes before its beginning. `covered`: a path, or "*" for all.
+int slow_sync(const char* function, int descriptor, const std::string& covered) {
+    const fs::path path = path_of(descriptor);
+    const auto journal = control_file(path, "undo-journal");
+    std::uintmax_t before = 0;
+    if (journal) {
+        const std::scoped_lock hold(journal_lock());
+        before = fs::file_size(*journal);
+    }
+    delay(path, "sync-delay");
+    const int result = reinterpret_cast<int (*)(int)>(::dlsym(RTLD_NEXT, function))(descriptor);
+    if (journal) append(*journal, "sync " + std::to_string(before) + " " + covered + "\n");
+    return result;
+}
+
+std::string hex_at(const fs::path& path, off_t offset, std::size_t size) {
+    std::ifstream file(path, std::ios::binary);
+    file.seekg(offset);
+    std::string hex = "x";
+    for (char byte = 0; size > 0 && file.get(byte); --size)
+        for (const int shift : {4, 0}) hex += "0123456789abcdef"[(byte >> shift) & 15];
+    return hex;
+}
+
+}  // namespace
+
+// The C library's names for the parameters are reserved.
+// NOLINTBEGIN(readability-inconsistent-declaration-parameter-name)
+extern "C" int fdatasync(int descriptor) {
+    return slow_sync("fdatasync", descriptor, path_of(descriptor));
+}
+
+extern "C" int fsync(int descriptor) { return slow_sync("fsync", descriptor, path_of(descriptor)); }
+
+extern "C" int syncfs(int descriptor) noexcept { return slow_sync("syncfs", descriptor, "*"); }
+
+extern "C" ssize_t pwrite(int descriptor, const void* bytes, size_t size, off_t offset) {
+    static const auto real = reinterpret_cast<decltype(&pwrite)>(::dlsym(RTLD_NEXT, "pwrite"));
+    // To look for the files would distort benchmarks of syncs.
+    static const bool follows_writes = std::getenv("SLOW_DISK_WRITES") != nullptr;
+    if (!follows_writes) return real(descriptor, bytes, size, offset);
+    const fs::path path = path_of(descriptor);
+    delay(path, "write-delay");
+    const auto journal = control_file(path, "undo-journal");
+    if (!journal) return real(descriptor, bytes, size, offset);
+    const std::scoped_lock hold(journal_lock());
+    struct stat status{};
+    ::fstat(descriptor, &status);
+    append(*journal, "write " + std::to_string(offset) + " " + std::to_string(status.st_size) +
+                         " " + hex_at(path, offset, size) + " " + path.string() + "\n");
+    return real(descriptor, bytes, size, offset);
+}
+// NOLINTEND(readability-inconsistent-declaration-parameter-name)
