@@ -26,11 +26,13 @@ class Local(LocalCluster):
     """Daemons n1, n2 and so on, in a directory that goes when this process does. `daemon` is a
     program that runs dynamod, if it is not run directly."""
 
-    def __init__(self, binaries, nodes, *options, daemon=None, start_options=(), spare=0):
+    def __init__(self, binaries, nodes, *options, daemon=None, start_options=(), spare=0,
+                 environment=None):
         super().__init__(binaries, cleanup.scratch_directory(), nodes, spare, timeout=PATIENCE,
                          DYN_TIMEOUT="60s")
         self.names = [f"n{number + 1}" for number in range(nodes)]
         self.address_of = dict(zip(self.names, self.addresses))
+        self.environment.update(environment or {})
         if daemon:
             self.environment["DYNAMOD"] = daemon
         cleanup.later(self.clean)
@@ -134,6 +136,20 @@ class Load:
         return self.report(codes)
 
 
+def generate(given, system, work, processes, depth=1, *, size=100, port=0, environment=None):
+    """The report of load_generator.cc."""
+    program = given.bin.parent / "tests" / "load_generator"
+    if not program.exists():
+        raise Stuck(f"{program} is missing; cmake --build build -t load_generator")
+    words = (system, work, processes, depth, 0 if work == "fill" else given.seconds, given.keys,
+             size, port)
+    done = subprocess.run([program, *map(str, words)], capture_output=True, text=True, check=False,
+                          env=environment, timeout=PATIENCE)
+    if done.returncode:
+        raise Stuck(f"load_generator: exit {done.returncode}: {done.stderr.strip()}")
+    return last_object(done.stdout)
+
+
 def change(local, meanwhile=lambda: None):
     """Commits what is staged. The seconds until all that moves has arrived."""
     began = time.monotonic()
@@ -175,16 +191,16 @@ def timed(action):
     return value, time.monotonic() - began
 
 
-def ratios(given, rows):
+def ratios(given, rows, at_least=False):
     """Prints the median of the rounds for each (name, goal, function that measures a ratio).
-    Returns what --check has to report."""
+    Returns what --check has to report. A goal is a maximum, unless `at_least`."""
     missed = []
     for name, goal, measure in rows:
         found = sorted(measure() for _ in range(given.rounds))
         print(f"{name:<44} {median(found):>6.2f}  ({found[0]:.2f} to {found[-1]:.2f}), goal {goal}",
               flush=True)
-        if given.check and median(found) > goal:
-            missed.append(f"{name}: {median(found):.2f} is more than {goal}")
+        if given.check and (median(found) < goal if at_least else median(found) > goal):
+            missed.append(f"{name}: {median(found):.2f}, and the goal is {goal}")
     return missed
 
 
