@@ -29,7 +29,6 @@ constexpr std::size_t drain_bytes = 1u << 20;
 /// much waits, and not the others.
 constexpr auto longest_drain = std::chrono::milliseconds(20);
 constexpr std::size_t few_messages = 8;
-
 /// If two commits fail within this time, the loop ends.
 constexpr auto failure_memory = std::chrono::minutes(1);
 
@@ -534,7 +533,6 @@ void Loop::sample_load(Instant now) {
     }
     sample.refuse_writes = is_full_;
     sample.refuse_deletes = is_full_ && sample.free_bytes < options_.min_free_bytes / 2;
-
     sample.gauges = gauges();
     node_.on_load(sample);
 }

@@ -100,7 +100,6 @@ class Loop final : private NodeRoundIo {
     void scrub_directory(Instant now);
     [[nodiscard]] std::uint64_t bytes_between_looks() const;
     [[nodiscard]] Result<void> settle();
-
     [[nodiscard]] Result<void> commit(Durability durability, bool has_node_notes) override;
     [[nodiscard]] Result<void> save_ring(const RingState& ring) override {
         return directory_.save_ring(ring);
@@ -108,7 +107,6 @@ class Loop final : private NodeRoundIo {
     [[nodiscard]] Result<void> save_vote(const wire::Ballots& vote) override {
         return directory_.save_vote(vote);
     }
-
     [[nodiscard]] Instant send(Outbox& outbox) override;
     void count_commit(Duration took);
     /// Sets `fatal_` if the loop has to end.
@@ -149,13 +147,11 @@ class Loop final : private NodeRoundIo {
     std::vector<Arrived> arrived_;  // frames of clients that are not handled yet
     std::vector<BytesView> keys_;   // of messages that are handled one after the other
     bool more_ = false;             // a drain stopped at its bounds
-
-    bool took_much_ = false;  // the last step took many bytes, or read as many
+    bool took_much_ = false;        // the last step took many bytes, or read as many
     bool is_full_ = false;
     Usage usage_;  // at the last look at the load
     std::optional<Instant> last_failure_;
     std::optional<Error> fatal_;  // ends the loop when the replies are sent
-
     Instant next_load_{};
     std::uint64_t taken_bytes_ = 0;  // since the last look at the load
     Instant next_turn_{};

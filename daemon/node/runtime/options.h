@@ -78,7 +78,6 @@ struct LoadSample {
     std::uint64_t stored_bytes = 0;
     bool refuse_writes = false;   ///< the disk is below its low-water mark
     bool refuse_deletes = false;  ///< far below it: deletes make room, but take some first
-
     /// What only the loop can count, by dotted name; added to `stats` unchanged.
     std::vector<std::pair<std::string, double>> gauges;
 };

@@ -171,7 +171,6 @@ class TestCluster::Round final : public NodeRoundIo {
             cluster_.letters_.push_back(
                 {index_, target, std::move(envelope), std::move(to.message)});
         }
-
         for (auto& to : outbox.clients) cluster_.answers_[to.reply.id] = std::move(to.reply.body);
         machine_.log.insert(machine_.log.end(), outbox.log.begin(), outbox.log.end());
         return cluster_.now_.instant;

@@ -107,7 +107,6 @@ TEST(merge, that_a_failed_commit_undoes_promises_nothing) {
     TestCluster rig;
     rig.node(0).on_client(
         1, {7, Duration(0), {}, MergeRequest{"k", wire::encode(with_one("v")), 1}}, {});
-
     rig.storage(0).rollback();
     rig.node(0).commit_failed({Code::storage, "the disk said no"});
     ASSERT_EQ(rig.node(0).outbox().clients.size(), 1U);

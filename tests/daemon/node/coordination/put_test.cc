@@ -254,7 +254,6 @@ TEST(put, that_a_failed_commit_undoes_promises_nothing) {
         1,
         {7, Duration(0), {}, PutRequest{.key = "k", .value = "v", .mode = PutMode::blind, .w = 1}},
         {});
-
     rig.storage(0).rollback();
     rig.node(0).commit_failed({Code::storage, "the disk said no"});
     const Outbox& outbox = rig.node(0).outbox();
