@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "daemon/storage/bdb/hooks/raise.h"
 #include "daemon/storage/bdb/hooks/system.h"
 
 namespace dynamo {
@@ -39,7 +40,7 @@ void BdbLogSyncer::committed(std::uint64_t number, Durability durability) {
     const std::uint64_t written = environment_.log_bytes();
     if (durability == Durability::sync) {
         covered_ = written;
-        raise_synced(number);
+        raise(synced_, number);
     }
     if (durability == Durability::one || written - covered_ >= sync_step_bytes || has_late_logs())
         call_thread();
@@ -122,14 +123,8 @@ int BdbLogSyncer::sync(std::uint64_t commit) {
     sync_late_logs();
     if (commit <= synced_) return 0;
     (void)high_water_.note(commit, Durability::sync);
-    raise_synced(commit);
+    raise(synced_, commit);
     return 0;
-}
-
-void BdbLogSyncer::raise_synced(std::uint64_t commit) {
-    std::uint64_t before = synced_;
-    while (before < commit && !synced_.compare_exchange_weak(before, commit)) {
-    }
 }
 
 }  // namespace dynamo

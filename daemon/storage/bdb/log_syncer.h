@@ -57,7 +57,6 @@ class BdbLogSyncer {
     void run();
     /// Syncs the log, which has `commit`. Returns the library's error code.
     [[nodiscard]] int sync(std::uint64_t commit);
-    void raise_synced(std::uint64_t commit);
 
     BdbEnvironment& environment_;
     HighWater& high_water_;

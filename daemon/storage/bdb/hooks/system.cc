@@ -23,6 +23,7 @@
 #include "daemon/fs/files.h"
 #include "daemon/storage/bdb/hooks/page_guard.h"
 #include "daemon/storage/bdb/hooks/process.h"
+#include "daemon/storage/bdb/hooks/raise.h"
 
 namespace dynamo {
 namespace {
@@ -53,12 +54,6 @@ struct File {
     std::atomic<bool> is_put_off = false;   ///< a sync was requested and postponed
 };
 using FilePointer = std::shared_ptr<File>;
-
-void raise(std::atomic<std::uint64_t>& number, std::uint64_t least) {
-    std::uint64_t before = number;
-    while (before < least && !number.compare_exchange_weak(before, least)) {
-    }
-}
 
 /// The sync of a new file does not make its name durable (fsync(2)).
 void sync_entries(Entries& entries) {
