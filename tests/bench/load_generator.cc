@@ -12,6 +12,7 @@
 #include <dynamo/client.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <pthread.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/wait.h>
@@ -29,7 +30,6 @@
 #include <random>
 #include <span>
 #include <string>
-#include <thread>
 #include <vector>
 #include <zmq.hpp>
 
@@ -54,7 +54,7 @@ struct Settings {
 /// In memory that all processes share.
 struct Results {
     static constexpr std::size_t max_calls = 1U << 24;
-    std::atomic<std::size_t> ready;
+    pthread_barrier_t ready;
     std::atomic<std::size_t> calls;
     std::atomic<std::int64_t> cpu_us;
     std::array<std::uint32_t, max_calls> took_us;
@@ -164,8 +164,7 @@ void work(const Settings& settings, std::size_t number, Results& results) {
     constexpr int warmup = 12;
     for (int done = 0; done < warmup; ++done) once();
     while (fills && next < (number + 1) * settings.keys / settings.processes) once();
-    for (++results.ready; results.ready < settings.processes;)
-        std::this_thread::sleep_for(std::chrono::milliseconds(2));
+    ::pthread_barrier_wait(&results.ready);
     const std::clock_t cpu_before = std::clock();
     const auto end = Clock::now() + std::chrono::duration<double>(settings.seconds);
     for (auto began = Clock::now(); began < end;) {
@@ -219,6 +218,10 @@ int main(int count, char** words) try {
         ::mmap(nullptr, sizeof(Results), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
     require(memory != MAP_FAILED, "no memory");
     auto& results = *static_cast<Results*>(memory);
+    pthread_barrierattr_t shared;
+    ::pthread_barrierattr_init(&shared);
+    ::pthread_barrierattr_setpshared(&shared, PTHREAD_PROCESS_SHARED);
+    ::pthread_barrier_init(&results.ready, &shared, static_cast<unsigned>(settings.processes));
     if (settings.system == "echo") start([&] { serve_echo(settings); });
     std::vector<pid_t> workers(settings.processes);
     for (std::size_t number = 0; number < workers.size(); ++number)
