@@ -56,9 +56,9 @@ long_asan_tools() {
 # it from several threads. The core and the simulator have none.
 long_tsan() {
     local units=(shell_loop_test shell_transport_test storage_bdb_test storage_bdb_repack_test
-                 storage_bdb_read_ahead_test client_test resources_test)
+                 storage_bdb_read_ahead_test storage_rocks_test client_test resources_test)
     local others=(dynamod_test dynamod_loops_test dynamod_syncs_test programs_cpp cli_cluster_batches cli_cluster_dumps
-                  cli_cluster_http redis_guards cli_cluster_locks cli_cluster_watches)
+                  cli_cluster_http redis_guards cli_cluster_locks cli_cluster_watches cli_cluster_rocksnode)
     build_preset tsan dynamod dynamo_rocks dyn dyn-bench dyn-http dyn-redis slow_disk library_test "${units[@]}"
     local IFS='|'
     ctest --preset tsan -j 2 -R "^(${units[*]}|${others[*]})\$"
