@@ -263,24 +263,38 @@ bool FenceKeeper::all_answered() const {
 Result<bool> FenceKeeper::may_raise() {
     if (!stores_.hints_counted() || stores_.hints_held() > 0) return false;
     if (raisable_ring_ == runtime_.routes.number()) return true;
-    const auto held = strays();
-    if (!held) return std::unexpected(held.error());
+    // While another member is ahead, each of its messages asks. The last stray is most likely
+    // still there.
+    const std::uint32_t partitions = runtime_.routes.partitions();
+    for (std::uint32_t step = 0; step < partitions; ++step) {
+        const auto at = static_cast<std::uint16_t>((last_stray_ + step) % partitions);
+        const auto found = is_stray(at);
+        if (!found) return std::unexpected(found.error());
+        if (!*found) continue;
+        last_stray_ = at;
+        return false;
+    }
     // Partitions that are not served store nothing; an older list may still accept writes.
-    if (*held == 0 && runtime_.routes.moving().empty()) raisable_ring_ = runtime_.routes.number();
-    return *held == 0;
+    if (runtime_.routes.moving().empty()) raisable_ring_ = runtime_.routes.number();
+    return true;
+}
+
+Result<bool> FenceKeeper::is_stray(std::uint16_t partition) const {
+    if (runtime_.routes.is_owner(runtime_.self(), partition)) return false;
+    bool found = false;
+    const auto scanned = stores_.of(partition).scan_objects(
+        partition, {}, [&](BytesView, BytesView) { return !(found = true); });
+    if (!scanned) return std::unexpected(scanned.error());
+    return found;
 }
 
 Result<std::uint64_t> FenceKeeper::strays() const {
     if (raisable_ring_ == runtime_.routes.number()) return 0;
     std::uint64_t held = 0;
     for (std::uint32_t partition = 0; partition < runtime_.routes.partitions(); ++partition) {
-        const auto at = static_cast<std::uint16_t>(partition);
-        if (runtime_.routes.is_owner(runtime_.self(), at)) continue;
-        bool found = false;
-        const auto scanned = stores_.of(at).scan_objects(
-            at, {}, [&](BytesView, BytesView) { return !(found = true); });
-        if (!scanned) return std::unexpected(scanned.error());
-        held += found ? 1 : 0;
+        const auto found = is_stray(static_cast<std::uint16_t>(partition));
+        if (!found) return std::unexpected(found.error());
+        held += *found ? 1 : 0;
     }
     return held;
 }

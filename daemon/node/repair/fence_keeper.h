@@ -129,6 +129,7 @@ class FenceKeeper final : public BackgroundPart {
     [[nodiscard]] News go_back(const NodeId& member, std::uint64_t number);
     void note_if_left();
     [[nodiscard]] Result<bool> may_raise();
+    [[nodiscard]] Result<bool> is_stray(std::uint16_t partition) const;
     /// Returns whether the tables have all that can be reduced at `number`; begins a flush if not.
     [[nodiscard]] bool is_flushed_for(std::uint64_t number);
     void give_up_all(std::uint64_t number);
@@ -157,6 +158,7 @@ class FenceKeeper final : public BackgroundPart {
     std::uint64_t ring_came_at_ = 0;              ///< fence number at the ring change or start
     std::uint64_t flushed_at_ = 0;  ///< the tables have the changes of all lower numbers
     std::optional<std::uint64_t> flushing_at_;  ///< the same, once the flush has ended
+    std::uint16_t last_stray_ = 0;
     Instant next_step_;
 };
 

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "daemon/node/local/stored_trees.h"
+#include "tests/daemon/node/forwarding_storage.h"
 #include "tests/daemon/node/membership/node_fixture.h"
 
 namespace dynamo::test {
@@ -210,28 +211,13 @@ TEST(kept_trees, that_a_rollback_took_back_are_asked_for_again) {
 }
 
 /// Cannot say what is stored of trees.
-class Unreadable final : public Storage {
+class Unreadable final : public ForwardingStorage {
   public:
-    explicit Unreadable(Storage& under) : under_(under) {}
+    using ForwardingStorage::ForwardingStorage;
     Result<std::optional<Bytes>> get(Table table, BytesView key) override {
         if (table == Table::trees()) return fail(Code::storage, "a bad sector");
-        return under_.get(table, key);
+        return ForwardingStorage::get(table, key);
     }
-    Result<void> put(Table table, BytesView key, BytesView value) override {
-        return under_.put(table, key, value);
-    }
-    Result<void> erase(Table table, BytesView key) override { return under_.erase(table, key); }
-    Result<void> scan(Table table, BytesView first, const Visit& visit) override {
-        return under_.scan(table, first, visit);
-    }
-    Result<void> drop(Table table) override { return under_.drop(table); }
-    Result<void> commit(Durability durability) override { return under_.commit(durability); }
-    bool has_changes() const override { return under_.has_changes(); }
-    void rollback() override { under_.rollback(); }
-    Result<Usage> usage() override { return under_.usage(); }
-
-  private:
-    Storage& under_;
 };
 
 // Found by the simulator: the record was written first, and the write reported as not applied.

@@ -4,6 +4,6 @@ dynamo_test(repair_test hinted_handoff_test.cc anti_entropy_test.cc rebuild_test
 dynamo_test(throttle_test ../runtime/background_throttle_test.cc ../runtime/expected_keys_test.cc
             LINKS dynamo_rig LABELS unit)
 dynamo_test(jobs_test jobs_test.cc LINKS dynamo_rig LABELS unit)
-dynamo_test(purge_test tombstone_collector_test.cc LINKS dynamo_rig LABELS unit)
+dynamo_test(purge_test fence_keeper_test.cc tombstone_collector_test.cc LINKS dynamo_rig LABELS unit)
 dynamo_test(transfer_test transfer_test.cc leave_test.cc departure_test.cc LINKS dynamo_rig LABELS unit)
 dynamo_test(losses_test losses_test.cc scrubber_test.cc LINKS dynamo_rig LABELS unit)
