@@ -426,6 +426,9 @@ void Cluster::check_handed_over(const Dropped& dropped, const Routes& known, con
                 (held >> owner & 1) == 0 && (kept_for == node || (held >> kept_for & 1) == 0))
                 missing.add(number);
         missing.remove(world_.ledger.purged(key));
+        // Its own record need not be synced yet: it precedes the hint's end in the same log.
+        if (const auto own = owner == node ? stored(node, key, {}) : std::nullopt)
+            missing.remove(world_.ledger.covered(key, own->clock));
         if (!missing.empty())
             world_.verdict.fail(
                 rule::lost, key,
