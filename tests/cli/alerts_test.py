@@ -51,9 +51,9 @@ class Alerts(unittest.TestCase):
         self.assertEqual(done.returncode != 0, bool(names), done)
         return names
 
-    def fires(self, minutes=70, before=None):
+    def fires(self, minutes=70, before=None, seconds=60):
         name = self.id().split("test_")[-1]
-        eventually(lambda: name in self.firing(minutes, before), f"{name} fires", 60, 0.5)
+        eventually(lambda: name in self.firing(minutes, before), f"{name} fires", seconds, 0.5)
 
     def test_each_alert_has_a_test(self):
         for name in re.findall(r"alert: (\w+)", RULES.read_text()):
@@ -91,6 +91,12 @@ class Alerts(unittest.TestCase):
         self.addCleanup(daemon.kill)
         daemon.start()
         self.fires()
+
+    def test_DynamoOutageFillsDisk(self):
+        self.start(3)
+        # Growth is known after a minute. This much fills a terabyte in three days.
+        self.do("dyn-cluster kill n2; dyn-bench load -q --keys 500 --value-size 500000 --in-flight 4")
+        self.fires(seconds=150)
 
     def test_DynamoHintsWait(self):
         self.start(3)
