@@ -6,6 +6,7 @@
 #include <string>
 
 #include "daemon/storage/memory.h"
+#include "tests/daemon/node/forwarding_storage.h"
 
 namespace dynamo {
 namespace {
@@ -13,23 +14,9 @@ namespace {
 using namespace std::chrono_literals;
 
 /// Its files take three steps to scrub.
-class ScrubbedStorage final : public Storage {
+class ScrubbedStorage final : public test::ForwardingStorage {
   public:
-    Result<std::optional<Bytes>> get(Table table, BytesView key) override {
-        return rows_.get(table, key);
-    }
-    Result<void> put(Table table, BytesView key, BytesView value) override {
-        return rows_.put(table, key, value);
-    }
-    Result<void> erase(Table table, BytesView key) override { return rows_.erase(table, key); }
-    Result<void> scan(Table table, BytesView first, const Visit& visit) override {
-        return rows_.scan(table, first, visit);
-    }
-    Result<void> drop(Table table) override { return rows_.drop(table); }
-    Result<void> commit(Durability durability) override { return rows_.commit(durability); }
-    [[nodiscard]] bool has_changes() const override { return rows_.has_changes(); }
-    void rollback() override { rows_.rollback(); }
-    Result<Usage> usage() override { return rows_.usage(); }
+    using ForwardingStorage::ForwardingStorage;
     Result<Scrubbed> scrub(BytesView first) override {
         steps += std::to_string(first.size());
         return Scrubbed{.bytes = step_bytes, .next = first.size() == 2 ? "" : Bytes(first) + "x"};
@@ -37,9 +24,6 @@ class ScrubbedStorage final : public Storage {
 
     std::string steps;  ///< a digit for each
     std::uint64_t step_bytes = 1;
-
-  private:
-    MemoryStorage rows_;
 };
 
 struct ScrubbingNode {
@@ -57,7 +41,8 @@ struct ScrubbingNode {
         step_to(end);
     }
 
-    ScrubbedStorage storage;
+    MemoryStorage rows;
+    ScrubbedStorage storage{rows};
     NodeRuntime runtime{NodeOptions{}, storage, Random(1), {Instant(1000s), 1'700'000'000'000}};
     LocalStore store{runtime};
     LocalStores stores{runtime, {&store}};
