@@ -53,11 +53,15 @@ std::vector<Asked> requests_for(std::span<const unsigned> partitions, const Rout
     std::vector<Asked> requests;
     for (const unsigned number : partitions) {
         const auto partition = static_cast<std::uint16_t>(number);
-        for (const NodeId& owner : routes.serving(partition))
-            if (const auto& address = routes.find(owner)->client_address; !silent.contains(address))
-                requests.emplace_back(
-                    address, wire::KeysRequest{
-                                 .partition = partition, .limit = rows_asked, .allow_lost = true});
+        for (const NodeId& owner : routes.serving(partition)) {
+            // A node that was removed as lost stays in this list until the change has ended.
+            const Member* const member = routes.find(owner);
+            if (!member || routes.is_lost(owner) || silent.contains(member->client_address))
+                continue;
+            requests.emplace_back(
+                member->client_address,
+                wire::KeysRequest{.partition = partition, .limit = rows_asked, .allow_lost = true});
+        }
     }
     return requests;
 }

@@ -5,6 +5,8 @@
 """
 import json
 import pathlib
+import re
+import subprocess
 import unittest
 
 from harness import BIN, Tools, free_base_port
@@ -252,6 +254,33 @@ class Leaves(Changing):
         self.ok("dyn-ring", "commit", "--wait")
         self.all_is_there()
         return message
+
+
+class TwoLostNodes(Changing):
+    nodes = 5
+
+    def give_up(self, node):
+        self.ok("dyn-cluster", "kill", node)
+        self.eventually(lambda: self.tool("dyn-ring", "remove", node, "--lost").returncode == 0, "it is staged")
+
+    def test_the_second_is_removed_while_the_copies_of_the_first_are_made(self):
+        self.ok("dyn-repair", "run")
+        self.ok("dyn-ring", "throttle", "pause")
+        self.give_up("n4")
+        self.ok("dyn-ring", "commit")
+        self.ok("dyn-ring", "report", "--html", "page.html")
+        self.assertIn("n5", pathlib.Path(self.scratch, "page.html").read_text())
+        gateway = self.enterContext(subprocess.Popen(["dyn-http", "--listen", "127.0.0.1:0"], env=self.environment,
+                                                     stdout=subprocess.PIPE, text=True))
+        self.addCleanup(gateway.terminate)
+        self.assertIn(b"n5", self.ok("curl", "-fsS", "--noproxy", "*", gateway.stdout.readline().strip()))
+        self.give_up("n5")
+        accepted = re.findall(r"--accept-loss=\d+", self.ok("dyn-ring", "plan").decode())
+        self.ok("dyn-ring", "commit", *accepted[:1])
+        self.ok("dyn-ring", "throttle", "auto")
+        self.ok("dyn-ring", "wait")
+        self.assertEqual(self.names(), ["n1", "n2", "n3"])
+        self.all_is_there()
 
 
 class FormerSeeds(Changing):
