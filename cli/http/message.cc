@@ -106,19 +106,24 @@ Response part_of(Response whole, const std::string& range) {
     constexpr std::string_view unit = "bytes=";
     const std::uint64_t size = whole.body.size();
     const std::size_t dash = range.find('-');
+    // Other units, several ranges and invalid ones are ignored (RFC 9110, 14.2).
+    if (::strncasecmp(range.c_str(), "bytes=", unit.size()) != 0 || dash == std::string::npos) {
+        return whole;
+    }
+    const auto from = number_from_text(range.substr(unit.size(), dash - unit.size()), INT64_MAX);
+    const auto to = number_from_text(range.substr(dash + 1), INT64_MAX);
     std::uint64_t first = 0;
-    std::uint64_t end = 0;
-    if (::strncasecmp(range.c_str(), "bytes=", unit.size()) == 0 && dash != std::string::npos) {
-        const auto from =
-            number_from_text(range.substr(unit.size(), dash - unit.size()), INT64_MAX);
-        const auto to = number_from_text(range.substr(dash + 1), INT64_MAX);
-        if (from && (to || dash + 1 == range.size())) {
-            first = *from;
-            end = std::min(to.value_or(size) + 1, size);
-        } else if (to && dash == unit.size()) {
-            first = size - std::min(*to, size);
-            end = size;
-        }
+    std::uint64_t end = size;
+    if (from && (to || dash + 1 == range.size())) {
+        first = *from;
+        end = std::min(to.value_or(size) + 1, size);
+    } else if (to && dash == unit.size()) {
+        first = size - std::min(*to, size);
+    } else {
+        return whole;
+    }
+    if (size == 0 && first == 0) {
+        return whole;  // no Content-Range can describe an empty value
     }
     if (first >= end) {
         whole = error_response(

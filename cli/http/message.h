@@ -37,7 +37,8 @@ struct Response {
 [[nodiscard]] Result<void> take_target(std::string_view target, Request& request);
 
 [[nodiscard]] Response json_response(int status, const nlohmann::ordered_json& object);
-/// Returns the part of a response that a Range header asks for, or 416.
+/// Returns the part of a response that a Range header asks for: 416 if it lies outside the
+/// value, and the whole if the header is not one range of bytes.
 [[nodiscard]] Response part_of(Response whole, const std::string& range);
 /// `status`: 0 is that of the error's code.
 [[nodiscard]] Response error_response(const Error& error, int status = 0);

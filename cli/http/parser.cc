@@ -23,26 +23,22 @@ std::string lower_case(std::string text) {
 }
 
 /// A header that changes the meaning of a request, and the only value of it that is obeyed.
+/// Conditions on dates are ignored, since no response has a Last-Modified (RFC 9110, 13.1.3).
 struct Restriction {
     std::string_view name;
     std::string_view allowed;
     int status;
     std::string_view advice;
 };
-constexpr std::array<Restriction, 14> restrictions = {{
+constexpr std::array<Restriction, 9> restrictions = {{
     {"transfer-encoding", "chunked", 501, "send the body plain, or only chunked"},
     {"content-encoding", "identity", 415,
      "a value is stored as its bytes, so leave the header out"},
     {"expect", "100-continue", 417, "only 100-continue is"},
     {"content-range", "", 400, "send the whole value"},
-    {"if-modified-since", "", 400, "leave it out, or use /watch"},
-    {"if-unmodified-since", "", 400, "use If-Match on a strongly consistent key"},
-    {"idempotency-key", "", 400, "use If-Match on a strongly consistent key"},
     {"x-http-method-override", "", 400, "use the method itself"},
     {"x-http-method", "", 400, "use the method itself"},
     {"x-method-override", "", 400, "use the method itself"},
-    {"content-digest", "", 400, "it would not be checked"},
-    {"content-md5", "", 400, "it would not be checked"},
     {"dynamo-ttl", "", 400, "write ?ttl= in the URL"},
     {"dynamo-timestamp", "", 400, "the cluster sets the time"},
 }};

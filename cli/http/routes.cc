@@ -139,9 +139,6 @@ Result<void> check_headers(const Route& found, const Request& request) {
     if (found.method == "POST" && request.header("Dynamo-Context")) {
         return fail(Code::bad_request, "Dynamo-Context is for PUT and DELETE");
     }
-    if (found.answer != get_key && request.header("Range")) {
-        return fail(Code::bad_request, "Range is for the GET of a value");
-    }
     return {};
 }
 

@@ -221,8 +221,7 @@ class HttpStandard(Gateway):
         self.serve()
         self.ask(204, "PUT", "/keys/h", b"0123456789")
         for status, name, value in ((415, "Content-Encoding", "gzip"), (400, "Content-Range", "bytes 0-0/10"),
-                                    (417, "Expect", "more"), (400, "X-HTTP-Method-Override", "GET"),
-                                    (400, "If-Unmodified-Since", "Sat, 29 Oct 1994 19:43:31 GMT")):
+                                    (417, "Expect", "more"), (400, "X-HTTP-Method-Override", "GET")):
             self.ask(status, "PUT", "/keys/h", b"x", **{name: value})
         for status, rest in ((400, b"Content-Length: 1\r\nContent-Length: 2\r\n\r\nxx"),
                              (400, b"Content-Length: 5\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n"),
@@ -236,6 +235,18 @@ class HttpStandard(Gateway):
         self.ask(416, "GET", "/keys/h", Range="bytes=10-")
         listing = self.answer_to(b"GET /keys?prefix=h HTTP/1.0\r\nHost: localhost\r\nConnection: keep-alive\r\n\r\n")
         self.assertTrue(listing.endswith(b'\r\n\r\n{"key":"h"}\n'), listing)
+
+    def test_what_a_server_may_ignore_is_ignored(self):
+        self.serve()
+        for name, value in (("If-Modified-Since", "Fri, 29 Oct 2094 19:43:31 GMT"), ("Idempotency-Key", '"once"'),
+                            ("If-Unmodified-Since", "Sat, 29 Oct 1994 19:43:31 GMT"), ("Content-MD5", "AAAA"),
+                            ("Content-Digest", "sha-256=:AAAA:"), ("Range", "lines=1-2"), ("Range", "bytes=0-1,3-4")):
+            with self.subTest(name=name, value=value):
+                self.ask(204, "PUT", "/keys/ignored", value.encode(), **{name: value})
+                self.assertEqual(self.ask(200, "GET", "/keys/ignored", **{name: value}).body, value.encode())
+                self.ask(200, "GET", "/keys?prefix=ignored", **{name: value})
+        self.ask(204, "PUT", "/keys/ignored", b"")
+        self.assertEqual(self.ask(200, "GET", "/keys/ignored", Range="bytes=0-").body, b"")
 
     def test_watches_take_no_threads(self):
         self.serve()
