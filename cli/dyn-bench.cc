@@ -132,8 +132,8 @@ void BenchTool::build(App& app) {
 
 Result<void> BenchTool::check_limits(const Settings& settings) {
     if (settings.clients < options_.settings.clients) {
-        reporter().warn(fmt::format("--clients: only {} run, one for each operation in flight",
-                                    settings.clients));
+        reporter().advise(fmt::format("--clients: only {} run, one for each operation in flight",
+                                      settings.clients));
     }
     if (settings.verify && settings.sizes.least < Values::header_bytes) {
         return fail(

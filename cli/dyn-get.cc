@@ -396,7 +396,8 @@ int GetTool::run_batch() {
                           .in_flight = in_flight_,
                           .verb = "read",
                           .columns = columns_,
-                          .omits_absent = common_.in_cells()});
+                          .omits_absent = common_.in_cells(),
+                          .is_read_only = true});
     return batch.run([this](Client& client, const Line& line, const Batch::Finish& finish) {
         const auto key = key_of(common_, line);
         if (!key) {

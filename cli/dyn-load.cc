@@ -165,7 +165,10 @@ void LoadTool::build(App& app) {
 Result<void> LoadTool::verify_first(const ChainInput& input) {
     if (!input.is_of_files()) {
         consistent_keys_.add_rules(input.head(), selection_.prefix());
-        return {};
+        return selection_.resolve_lines({});
+    }
+    if (auto resolved = selection_.resolve_lines(files_); !resolved) {
+        return resolved;
     }
     const auto same = ChainInput::verified(files_, [&](const DumpRecord& record) {
         if (selection_.has(record.key)) {

@@ -227,8 +227,8 @@ Result<void> LockTool::check_nesting(Client& client) const {
     }
     // A job may queue its successor in the background.
     if (innermost != nullptr && innermost == name_) {
-        common_.reporter().warn(name_ +
-                                ": waiting for the lock under which this command was started");
+        common_.reporter().advise(name_ +
+                                  ": waiting for the lock under which this command was started");
         return {};
     }
     return fail(Code::refused,

@@ -321,7 +321,7 @@ int MerkleDiff::conclude(int exit) const {
 int MerkleDiff::run() {
     const Reporter reporter = common_.reporter();
     if (style_.values && common_.format() == Format::tsv) {
-        reporter.warn("--format tsv has no columns for --values; use human, json or ndjson");
+        reporter.advise("--format tsv has no columns for --values; use human, json or ndjson");
     }
     if (nodes_.empty() == other_cluster_.empty()) {
         return reporter.usage(Error{Code::bad_request, nodes_.empty()

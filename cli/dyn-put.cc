@@ -338,7 +338,7 @@ PutOptions PutTool::options_for(const Item& item) {
         ++foreign_;
     } else if (item.context) {
         if (blind_ && !std::exchange(has_warned_of_blind_, true)) {
-            common_.reporter().warn("--blind has no effect on items with a context");
+            common_.reporter().advise("--blind has no effect on items with a context");
         }
         options.mode = PutMode::context;
         options.context = *item.context;

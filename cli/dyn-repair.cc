@@ -14,6 +14,7 @@
 #include "cli/common/io/interrupt.h"
 #include "cli/common/io/progress.h"
 #include "cli/common/io/terminal.h"
+#include "cli/common/kv/ambiguous_line.h"
 #include "cli/common/kv/key_list.h"
 #include "cli/common/kv/list_audit.h"
 #include "cli/common/lists/lines.h"
@@ -281,6 +282,10 @@ Result<void> RepairTool::repair_list(KeyRun& run, const RingView& ring) {
             static_cast<void>(
                 common_.reporter().error(key.error(), fmt::format("line {}", line->number)));
             continue;
+        }
+        // A repair changes no value, so it need not ask which of the two keys exists.
+        if (const auto ambiguous = AmbiguousLine::from(common_, *line)) {
+            key = ambiguous->choose(false, false);
         }
         keys.push_back(std::move(*key));
         if (keys.size() < keys_at_once) {

@@ -106,7 +106,7 @@ void FileSides::compare_rules(const std::array<std::string, 2>& names,
     if (wanted_.style.values && first && second) {
         report_.tell_rules(names, {*first, *second}, scope.prefix);
     } else if (wanted_.style.values) {
-        common_.reporter().warn(names[first ? 1 : 0] + " has no rules to compare");
+        common_.reporter().advise(names[first ? 1 : 0] + " has no rules to compare");
     }
 }
 

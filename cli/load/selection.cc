@@ -2,8 +2,10 @@
 
 #include <fmt/format.h>
 
+#include <map>
 #include <utility>
 
+#include "cli/common/dumps/chain_input.h"
 #include "cli/common/io/interrupt.h"
 #include "cli/common/kv/key_list.h"
 #include "cli/common/kv/list_audit.h"
@@ -50,11 +52,43 @@ Result<void> Selection::read_keys(const CommonOptions& common, const std::string
             return fail(Code::bad_request,
                         fmt::format("line {} of the keys: {}", line->number, key.error().message));
         }
-        if (key->starts_with(prefix_)) {
+        if (auto ambiguous = AmbiguousLine::from(common, *line)) {
+            ambiguous_.push_back(std::move(*ambiguous));
+        } else if (key->starts_with(prefix_)) {
             keys_->insert(std::move(*key));
         }
     }
     audit.conclude(common.reporter());
+    return {};
+}
+
+Result<void> Selection::resolve_lines(const std::vector<std::string>& files) {
+    std::map<std::string, bool> exists;
+    for (const AmbiguousLine& line : ambiguous_) {
+        exists[line.whole] = false;
+        exists[line.first_cell] = false;
+    }
+    if (!exists.empty() && !files.empty()) {
+        const auto read = ChainInput::verified(files, [&](const DumpRecord& record) {
+            if (const auto found = exists.find(record.key); found != exists.end()) {
+                found->second = true;
+            }
+        });
+        if (!read) {
+            return std::unexpected(read.error());
+        }
+    }
+    for (const AmbiguousLine& line : std::exchange(ambiguous_, {})) {
+        auto key = line.choose(exists[line.whole], exists[line.first_cell]);
+        if (!key) {
+            return fail(
+                key.error().code,
+                key.error().message + "; for the first cells, pass the list through cut -f1");
+        }
+        if (key->starts_with(prefix_)) {
+            keys_->insert(std::move(*key));
+        }
+    }
     return {};
 }
 

@@ -7,7 +7,9 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <vector>
 
+#include "cli/common/kv/ambiguous_line.h"
 #include "cli/common/tool/options.h"
 #include "libdynamo/text/reserved_keys.h"
 
@@ -22,6 +24,9 @@ class Selection {
         std::string keys_from;
     };
     [[nodiscard]] static Result<Selection> from(const CommonOptions& common, const Texts& texts);
+    /// Decides the ambiguous lines of the list by the keys in these dumps. Call it first; without
+    /// files if the dump is a pipe, which cannot be read twice.
+    [[nodiscard]] Result<void> resolve_lines(const std::vector<std::string>& files);
 
     [[nodiscard]] bool has(const std::string& key) const {
         return key.starts_with(prefix_) && (!keys_ || keys_->contains(key)) &&
@@ -41,6 +46,7 @@ class Selection {
     std::string prefix_;
     std::string to_prefix_;
     std::optional<std::set<std::string>> keys_;
+    std::vector<AmbiguousLine> ambiguous_;
 };
 
 }  // namespace dynamo::cli

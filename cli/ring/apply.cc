@@ -237,8 +237,8 @@ Result<void> RingApply::commit(Admin& admin, const std::string& member,
 int RingApply::finish(Admin& all, const RingView& ring, const WantedChanges& wanted) const {
     const Reporter reporter = common_.reporter();
     if (!wanted.unlisted.empty())
-        reporter.warn("not listed, but still in the ring: " + names_text(wanted.unlisted) +
-                      "; see --remove-others");
+        reporter.advise("not listed, but still in the ring: " + names_text(wanted.unlisted) +
+                        "; see --remove-others");
     for (const std::string& note : size_notes(ring)) reporter.warn(note);
     // Progress shows only from time to time.
     const auto number = wait_until_at_rest(all, ring.number, timeout_ + std::chrono::seconds(30));

@@ -35,12 +35,12 @@ class Values(Tools):
         self.assertEqual(done.returncode, code, done)
         self.assertIn(text, done.stderr.decode())
 
-
-class Pipes(Values):
     def fill(self, values=VALUES, how="--overwrite"):
         self.ok("dyn-put", how, "--batch", "-",
                 stdin="\n".join(json.dumps({"key": key, "value": value}) for key, value in values.items()))
 
+
+class Pipes(Values):
     def printed(self, writer):
         self.fill(VALUES | {"bystander": "stays"})
         return self.ok(*writer.split(), "--prefix", "cC8=" if "b64" in writer else "p/")
@@ -76,10 +76,10 @@ class Pipes(Values):
         for writer in (writer for writer in LISTS if "b64" not in writer):
             for option in ("--format=human", "--format=json", "--format=tsv", "--format=csv", "-0"):
                 with self.subTest(writer=writer, option=option):
-                    done = self.tool("dyn-del", "-q", "--batch", "-", option, stdin=self.printed(writer))
+                    done = self.tool("dyn-del", "--batch", "-", option, stdin=self.printed(writer))
                     left = self.stored()
                     self.assertEqual(left.pop("bystander"), "stays")
-                    self.assertTrue(not left or (left == VALUES and (done.returncode or done.stderr)), done)
+                    self.assertTrue(not left or (left == VALUES and (done.returncode or b"warning" in done.stderr)), done)
 
     def test_values_come_back_from_every_export(self):
         for writer, option in (("dyn-get", "-q"), ("dyn-get --format tsv", "--format=tsv"), ("dyn-get --format csv", "-q"),
@@ -109,7 +109,7 @@ class Pipes(Values):
             self.assertEqual(self.exits(7, *line.split(), "-0", "--prefix=a"), b"")
 
     def test_what_is_left_out_is_named_despite_quiet(self):
-        self.says(0, "expires", "dyn-put -q --format json --batch -", '{"key":"t","value":"v","ttl":900,"expires":1}')
+        self.ok("dyn-put", "--ttl", "15m", "t", "v")
         for name in ("csv", "tsv"):
             for keys in ("t", "--prefix t", "--batch -"):
                 self.says(0, "drops the TTL of 1 value", f"dyn-get -q --format {name} {keys}", "t\n")
@@ -121,6 +121,73 @@ class Pipes(Values):
         self.assertEqual(self.ok("dyn", "get", "n"), b"-12")
         self.assertEqual(self.ok("script", "-qec", "dyn get n", "/dev/null"), b"-12\r\n")
         self.assertEqual(self.ok("dyn", "help", "bench", "run"), self.ok("dyn-bench", "run", "--help"))
+
+
+class AmbiguousLines(Values):
+    """A key with TABs that looks like a row of dyn-keys --format tsv."""
+    DAY = "meter7\t2026\t1\t15"
+
+    def setUp(self):
+        super().setUp()
+        self.fill({"meter7": "owner"})
+        self.row = self.ok("dyn-keys", "--format", "tsv").decode().rstrip()
+
+    def test_nothing_changes_if_both_keys_exist(self):
+        for line in (self.DAY, self.row):
+            self.fill({line: "41"})
+            self.ok("dyn-dump", "-o", "dump")
+            self.fill({"meter7": line})
+            before = self.stored()
+            for tool in ("dyn-del", "dyn-del --dry-run", "dyn-merge --with echo"):
+                said = self.exits(7, *tool.split(), "--batch", "-", stdin=line + "\n").decode()
+                self.assertRegex(said, "give -0.*--key-column 1")
+            self.says(2, "give -0", "dyn-load dump --restore all --keys-from -", line + "\n")
+            self.assertEqual(self.stored(), before)
+            self.ok("dyn-del", "--batch", "-", "-0", stdin=line + "\0")
+            self.assertEqual(self.stored(), {"meter7": line})
+        self.ok("dyn-del", "--batch", "-", "--key-column", "1", stdin=self.DAY + "\n")
+        self.assertEqual(self.stored(), {})
+
+    def test_the_whole_line_is_taken_if_only_it_exists(self):
+        for line in ("alone\t2026\t1\t15", "alone\t1\t0\t0", "alone\t\t\t"):
+            self.fill({line: "41"})
+            self.ok("dyn-dump", "-o", "dump")
+            self.assertEqual(json.loads(self.ok("dyn-get", "--batch", "-", stdin=line))["value"], "41")
+            self.ok("dyn-del", "--batch", "-", stdin=line)
+            self.assertNotIn(line, self.stored())
+            self.ok("dyn-load", "dump", "--restore", "deleted", "--keys-from", "-", stdin=line)
+            self.assertIn(line, self.stored())
+
+    def test_a_line_that_dyn_keys_would_not_print_never_names_its_first_cell(self):
+        line = "meter7\t2025\t1\t15"
+        self.says(2, "--key-column 1", "dyn-del --batch -", line)
+        self.assertEqual(self.stored(), {"meter7": "owner"})
+        self.fill({line: "41"})
+        self.assertEqual(json.loads(self.ok("dyn-get", "--batch", "-", stdin=line))["value"], "41")
+
+    def test_a_key_that_looks_like_titles_makes_no_table(self):
+        self.fill({"key,value": "1", "meter7,2026": "2"})
+        self.says(2, "give -0", "dyn-del --batch -", "key,value\nmeter7,2026\n")
+        self.assertEqual(len(self.stored()), 3)
+
+
+class Quiet(Values):
+    def test_hides_advice(self):
+        for line, stdin, advice in (
+                ("dyn-del --if-present --batch -", "gone\n", "has no effect"),
+                ("dyn-lock -E 0 report -- true", "", "has no effect"),
+                ("dyn-del --batch -", "Berg, Anna\n", "--key-column"),
+                ("dyn-put --batch - --format csv", "key,value,comment\ncolour,blue,since May\n", "comment"),
+                ("dyn-put --batch - --format tsv", "key\tvalue\ncolour\tred\n", "header"),
+                ("dyn-put --batch - --format json", '{"key":"t","value":"v","expires":1}', "expires"),
+                ("dyn-del --yes --prefix a*", "", "literally")):
+            with self.subTest(line):
+                self.says(0, advice, line, stdin)
+                done = self.tool(*line.replace(" ", " -q ", 1).split(), stdin=stdin)
+                self.assertEqual((done.returncode, done.stderr), (0, b""))
+
+    def test_does_not_hide_that_a_listing_has_replaced_values(self):
+        self.says(0, "columns of dyn-keys", "dyn-put -q --batch - --format tsv", "a\t1\t0\t3\n")
 
 
 class Tables(Values):

@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "cli/common/bulk/resolve_line.h"
 #include "cli/common/io/interrupt.h"
 #include "cli/common/io/terminal.h"
 #include "cli/common/lists/printed_lists.h"
@@ -15,6 +16,19 @@ namespace {
 
 // Fits a value of the usual size limit with every byte escaped.
 constexpr std::size_t longest_line = 16u << 20;
+
+/// Fails if the line that was taken for the titles of a CSV file is a key too.
+Result<void> check_titles(Client& client, const std::string& titles) {
+    const auto got = client.get(titles);
+    if (!got || got->values().empty()) {
+        return {};
+    }
+    return fail(Code::bad_request,
+                fmt::format("the first line, '{}', is both a key and the titles of a table; for "
+                            "whole lines, end them in NUL and give -0; for a table, give "
+                            "--key-column key",
+                            titles));
+}
 
 }  // namespace
 
@@ -77,7 +91,12 @@ ListFormat Batch::list_format() const {
 Result<void> Batch::audit(const LineReader& reader) const {
     const Reporter reporter = common_.reporter();
     if (const std::string remark = reader.remark(); !remark.empty()) {
-        reporter.warn(remark);
+        reporter.advise(remark);
+    }
+    if (reader.has_listing_as_values()) {
+        reporter.warn(
+            "the values look like the columns of dyn-keys; dyn-get --prefix prints keys with "
+            "values");
     }
     if (reader.lacks_header()) {
         reporter.remark("the first row was an item too; if it has titles, give --header");
@@ -98,12 +117,31 @@ void Batch::begin(Client& client, Line& line, const Start& start) {
                                "with -0 a TAB may be in a key or end it; use --format json"};
         }
     }
+    auto ambiguous = AmbiguousLine::from(common_, line);
+    if (ambiguous && !ambiguous->is_valid_row()) {
+        line.text = ambiguous->whole;
+        if (settings_.is_read_only) {
+            ambiguous.reset();
+        }
+    }
     audit_.note(line);
     if (settings_.list == ListKind::pairs && settings_.columns.are_given() && !line.text.empty()) {
         audit_.note_key(line.text);
     }
     last_line_ = line.number;
-    start(client, line, pipeline_->begin(line.text.size() + (line.value ? line.value->size() : 0)));
+    Finish finish = pipeline_->begin(line.text.size() + (line.value ? line.value->size() : 0));
+    if (!ambiguous) {
+        start(client, line, std::move(finish));
+        return;
+    }
+    resolve_line(client, *ambiguous, [&client, line, start, finish](Result<std::string> key) {
+        if (!key) {
+            key.error().message += "; for the first cells, give --key-column 1";
+            finish(failed_item(line, "", key.error()));
+            return;
+        }
+        start(client, {.number = line.number, .text = std::move(*key), .is_key = true}, finish);
+    });
 }
 
 void Batch::count(const Outcome& outcome) {
@@ -134,6 +172,11 @@ Result<void> Batch::pump(Client& client, LineReader& reader, const Start& start)
     using std::chrono::milliseconds;
     while (pipeline_->has_capacity()) {
         auto line = reader.next();
+        if (const auto titles = reader.take_guessed_titles()) {
+            if (auto checked = check_titles(client, *titles); !checked) {
+                return checked;
+            }
+        }
         if (!line) {
             break;
         }

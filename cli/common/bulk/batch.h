@@ -53,6 +53,7 @@ class Batch {
         TableColumns columns = {};
         /// --format is that of the output, which has no line for an absent key.
         bool omits_absent = false;
+        bool is_read_only = false;
     };
     using Finish = Pipeline<Outcome>::Finish;
     /// Starts an item; `finish` is called once, now or later by the client.

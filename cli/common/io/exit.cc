@@ -112,11 +112,16 @@ void Reporter::remark(const std::string& text) const {
     }
 }
 
-void Reporter::warn(const std::string& text) const {
-    write_error(
-        json_ ? dumped({{"schema", "dyn.warning/1"}, {"tool", program_}, {"message", text}}) + "\n"
-              : fmt::format("{}: warning: {}\n", program_, printable(text)));
+std::string Reporter::warning_line(const std::string& text) const {
+    if (json_) {
+        return dumped({{"schema", "dyn.warning/1"}, {"tool", program_}, {"message", text}}) + "\n";
+    }
+    return fmt::format("{}: warning: {}\n", program_, printable(text));
 }
+
+void Reporter::warn(const std::string& text) const { write_error(warning_line(text)); }
+
+void Reporter::advise(const std::string& text) const { write_note(warning_line(text)); }
 
 int Reporter::no(const std::string& text) const {
     remark(text);

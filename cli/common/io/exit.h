@@ -49,8 +49,11 @@ class Reporter {
     /// Prints a message for people; nothing with --quiet, and nothing with JSON, where only data
     /// and errors are written.
     void remark(const std::string& text) const;
-    /// Prints a warning, also with --quiet; with JSON as an object.
+    /// Prints that a result is incomplete or that data is at risk, also with --quiet; with JSON as
+    /// an object.
     void warn(const std::string& text) const;
+    /// Prints any other warning; nothing with --quiet, because cron mails whatever a job prints.
+    void advise(const std::string& text) const;
     /// Like remark(), and returns exit code 1, "no".
     int no(const std::string& text) const;
     /// Prints what is incomplete, also with --quiet, and returns exit code 7.
@@ -62,6 +65,8 @@ class Reporter {
     [[nodiscard]] std::string schema() const;
 
   private:
+    [[nodiscard]] std::string warning_line(const std::string& text) const;
+
     std::string program_;
     bool json_;
 };

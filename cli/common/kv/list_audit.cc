@@ -32,7 +32,7 @@ void ListAudit::note_unknown(const std::vector<std::string>& fields) {
 
 Result<void> ListAudit::conclude(const Reporter& reporter, bool found_none) const {
     if (!unknown_fields_.empty())
-        reporter.warn(
+        reporter.advise(
             fmt::format("JSON fields that are not used: {}", fmt::join(unknown_fields_, ", ")));
     if (repeats_ > 0)
         reporter.warn(fmt::format(
@@ -46,14 +46,14 @@ Result<void> ListAudit::conclude(const Reporter& reporter, bool found_none) cons
     if (all_have_tab_)
         return fail(Code::bad_request,
                     none + "if it is a table, name the column of the keys: --key-column 1");
-    if (all_look_like_rows_) reporter.warn(none + "if that is no key, see --key-column");
+    if (all_look_like_rows_) reporter.advise(none + "if that is no key, see --key-column");
     return {};
 }
 
 void ListAudit::conclude(const Reporter& reporter) const {
     static_cast<void>(conclude(reporter, false));
     if (lines_ > 0 && (all_have_tab_ || ends_in_separator_))
-        reporter.warn(fmt::format(
+        reporter.advise(fmt::format(
             "whole lines such as '{}' were taken for keys; see -0, or choose a column with cut(1)",
             first_));
 }

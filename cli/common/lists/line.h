@@ -56,6 +56,8 @@ struct Line {
     std::optional<Error> wrong = {};
     std::vector<std::string> unknown_fields = {};  ///< of `object`
     bool is_row = false;                           ///< of a table
+    /// Set if `text` is only the first cell, because the line looks like a row of dyn-keys.
+    std::string whole_line = {};
 };
 
 /// U+FEFF in UTF-8, with which some programs begin a text.

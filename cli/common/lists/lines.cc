@@ -133,6 +133,9 @@ bool LineReader::knows_form() {
                                     : has_printed_titles(here, source_.ended());
     if (titled == true) {
         finder_ = CsvFinder(kind_ == ListKind::objects ? ListKind::pairs : kind_, longest_);
+        if (kind_ == ListKind::keys && !may_be_csv_) {
+            guessed_titles_ = here.substr(0, here.find_first_of("\r\n"));
+        }
     }
     if (titled != false || kind_ == ListKind::objects) {
         knows_form_ = titled.has_value();
@@ -214,10 +217,6 @@ std::string LineReader::remark() const {
         return csv->remark();
     }
     const auto* text = std::get_if<TextFinder>(&finder_);
-    if (text && text->has_listing_as_values()) {
-        return "the values look like the columns of dyn-keys; dyn-get --prefix prints keys with "
-               "values";
-    }
     return text && text->had_header()
                ? "the first line, 'key TAB value', was taken for a header and left out; write it "
                  "as "

@@ -56,6 +56,16 @@ class LineReader {
         const auto* const csv = std::get_if<CsvFinder>(&finder_);
         return csv != nullptr && csv->lacks_header();
     }
+    /// Whether all values look like the columns of dyn-keys --format tsv.
+    [[nodiscard]] bool has_listing_as_values() const {
+        const auto* const text = std::get_if<TextFinder>(&finder_);
+        return text != nullptr && text->has_listing_as_values();
+    }
+    /// Returns, once, the first line of a list of keys that was taken for the titles of a CSV
+    /// file without any option saying so.
+    [[nodiscard]] std::optional<std::string> take_guessed_titles() {
+        return std::exchange(guessed_titles_, std::nullopt);
+    }
     /// Returns a message about how the list was read; usually empty.
     [[nodiscard]] std::string remark() const;
 
@@ -80,6 +90,7 @@ class LineReader {
     bool knows_form_ = false;  ///< whether it is known if the list has JSON objects
     bool may_be_csv_ = false;  ///< a list of keys with any titles
     bool looked_ahead_ = false;
+    std::optional<std::string> guessed_titles_;
 };
 
 }  // namespace dynamo::cli

@@ -143,6 +143,9 @@ std::optional<TextFinder::Item> TextFinder::item_at(std::string_view here, bool 
     }
     Item item{{.text = std::string(is_listing_ ? without_listing_tail(line) : line.substr(0, tab))},
               *end};
+    if (is_listing_ && !pairs_) {
+        item.line.whole_line = line;
+    }
     if (tab == std::string_view::npos || skipping_) {
         return item;
     }

@@ -22,17 +22,16 @@ namespace dynamo::cli {
 namespace {
 
 void add_own_options(App& app, bool& help, bool& version) {
-    app.option(
-        {.letter = "-q",
-         .name = "--quiet",
-         .help =
-             "print only data, warnings and errors: no progress, summary or hint, and no message "
-             "for exit status 1",
-         .shared = true},
-        [](const std::string&) -> Result<void> {
-            silence_notes();
-            return {};
-        });
+    app.option({.letter = "-q",
+                .name = "--quiet",
+                .help = "print only data, errors, and warnings that a result is incomplete or data "
+                        "is at risk: "
+                        "no progress, summary or advice, and no message for exit status 1",
+                .shared = true},
+               [](const std::string&) -> Result<void> {
+                   silence_notes();
+                   return {};
+               });
     app.flag({.letter = "-h", .name = "--help", .help = "print this help", .shared = true}, help);
     app.flag({.letter = "", .name = "--version", .help = "print the version", .shared = true},
              version);
@@ -134,7 +133,7 @@ int run_words(const Spec& spec, const std::vector<std::string>& arguments,
         return print(fmt::format("{} {}\n", spec.name, release_text()));
     }
     for (const auto& [option, warning] : parsed->warnings) {
-        reporter.warn(warning);
+        reporter.advise(warning);
     }
     if (const auto ready = check_keys(*parsed->command, profile); !ready) {
         return reporter.error(ready.error());

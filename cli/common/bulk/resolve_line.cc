@@ -1,0 +1,27 @@
+#include "cli/common/bulk/resolve_line.h"
+
+namespace dynamo::cli {
+
+void resolve_line(Client& client, const AmbiguousLine& line,
+                  const std::function<void(Result<std::string>)>& done) {
+    const auto on_first_cell = [line, done](const Result<Got>& got) {
+        if (!got) {
+            done(std::unexpected(got.error()));
+            return;
+        }
+        done(line.choose(true, !got->values().empty()));
+    };
+    client.get_async(line.whole, {}, [&client, line, done, on_first_cell](const Result<Got>& got) {
+        // A tombstone counts, so that the second run of a delete does not turn to the other key.
+        if (got && !got->versions.empty()) {
+            client.get_async(line.first_cell, {}, on_first_cell);
+        } else if (got || got.error().code == Code::too_large ||
+                   got.error().code == Code::not_permitted) {
+            done(line.choose(false, false));
+        } else {
+            done(std::unexpected(got.error()));
+        }
+    });
+}
+
+}  // namespace dynamo::cli
