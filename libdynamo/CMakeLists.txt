@@ -126,6 +126,14 @@ install(FILES ${CMAKE_CURRENT_BINARY_DIR}/dynamo.pc ${CMAKE_CURRENT_BINARY_DIR}/
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/man/ DESTINATION ${CMAKE_INSTALL_MANDIR}/man3
         COMPONENT library FILES_MATCHING PATTERN "*.3" PATTERN markdown EXCLUDE PATTERN render EXCLUDE)
 install(DIRECTORY examples DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/libdynamo-dev COMPONENT library)
-# For the package python3-dynamo; elsewhere pip installs it.
-install(DIRECTORY python/dynamo DESTINATION lib/python3/dist-packages COMPONENT python
-        EXCLUDE_FROM_ALL PATTERN __pycache__ EXCLUDE)
+configure_file(python/install.cmake.in install_python.cmake @ONLY)
+install(SCRIPT ${CMAKE_CURRENT_BINARY_DIR}/install_python.cmake COMPONENT python)
+
+# PYTHONPATH=build/python gives the package with the library of this build.
+set(package ${CMAKE_BINARY_DIR}/python/dynamo)
+file(MAKE_DIRECTORY ${package})
+file(GLOB modules CONFIGURE_DEPENDS python/dynamo/*.py python/dynamo/py.typed)
+foreach(file ${modules} ${CMAKE_CURRENT_BINARY_DIR}/libdynamo.so)
+    cmake_path(GET file FILENAME name)
+    file(CREATE_LINK ${file} ${package}/${name} SYMBOLIC)
+endforeach()

@@ -8,7 +8,7 @@ import re
 import shlex
 import unittest
 
-from harness import Tools
+from harness import BIN, Tools
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 README = (ROOT / "README.md").read_text()
@@ -31,6 +31,15 @@ class Readme(Tools):
         done = self.shell("\n".join(script))
         self.assertEqual(done.stdout.decode().replace(self.directory, SHOWN_DIRECTORY), session)
         self.assertEqual(done.returncode, 0)
+
+    def test_the_python_line_works_after_the_export_line(self):
+        [export] = re.findall(r"^    (export .*)$", README, re.MULTILINE)
+        [line] = re.findall(r"^    (python3 .*)$", README, re.MULTILINE)
+        if "-fsanitize" in (BIN.parent / "build.ninja").read_text():
+            self.skipTest("Python cannot load a library that needs a sanitizer's runtime")
+        pathlib.Path(self.scratch, "build").symlink_to(BIN.parent)
+        self.ok("dyn-put", "session:7", "anna")
+        self.assertEqual(self.ok("bash", "-ec", f"{export}; {line}"), b"b'anna'\n")
 
     def test_it_names_this_version(self):
         version = re.search(r"\d+\.\d+\.\d+", self.ok("dynamod", "--version").decode()).group()

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """What `cmake --install` leaves, used from outside the checkout.
 
-    usage: install_test.py BUILD CMAKE COMPILER FLAGS
+    usage: install_test.py BUILD CMAKE COMPILER [FLAG...]
 """
 import os
 import pathlib
@@ -17,9 +17,10 @@ sys.path.append(str(HERE.parent))
 from project import make_project  # noqa: E402
 from support import clean_environment, free_base_port  # noqa: E402
 
-if len(sys.argv) != 5:
+if len(sys.argv) < 4:
     sys.exit(__doc__)
-BUILD, CMAKE, COMPILER, FLAGS = sys.argv[1:]
+BUILD, CMAKE, COMPILER = sys.argv[1:4]
+FLAGS = " ".join(sys.argv[4:])
 
 
 class Installed(unittest.TestCase):
@@ -73,6 +74,17 @@ class Installed(unittest.TestCase):
         flags = self.run_ok("pkg-config", "--cflags", "--libs", "dynamo").split()
         self.run_ok(COMPILER, *FLAGS.split(), project / "user.cc", *flags, "-o", project / "user")
         self.assertEqual(self.run_ok(project / "user", address), "hello\n")
+
+    @unittest.skipIf(FLAGS, "Python cannot load a library that needs a sanitizer's runtime")
+    def test_python_finds_the_package_and_the_package_the_library(self):
+        staged = self.scratch / "local"
+        self.run_ok(CMAKE, "--install", BUILD, "--prefix", "/usr/local",
+                    env=dict(self.environment, DESTDIR=str(staged)))
+        searched = self.run_ok("python3", "-c", "import sys; print(*sys.path)").split()
+        address = self.start_cluster()
+        for path in (":".join(f"{staged}{folder}" for folder in searched), f"{self.prefix}/lib/python3/dist-packages"):
+            self.assertEqual(self.run_ok("python3", "-c", "import dynamo; print(dynamo.Client().value('absent'))",
+                                         env=dict(self.environment, PYTHONPATH=path, DYN_SEEDS=address)), "None\n")
 
     def test_pages_and_the_license_are_there(self):
         source = HERE.parent.parent
