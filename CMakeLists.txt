@@ -20,11 +20,18 @@ if(PROJECT_IS_TOP_LEVEL)
         set(CMAKE_BUILD_TYPE Release)
         set(CMAKE_CXX_FLAGS_RELEASE "-O2 -DNDEBUG")
     endif()
+    # No object names the folder of the checkout, so ccache serves every clone.
+    add_compile_options(-ffile-prefix-map=${PROJECT_SOURCE_DIR}=.)
     find_program(DYNAMO_CCACHE ccache)
     if(DYNAMO_CCACHE AND NOT DEFINED CMAKE_CXX_COMPILER_LAUNCHER)
-        # Without these settings it caches nothing that uses a precompiled header.
-        set(CMAKE_CXX_COMPILER_LAUNCHER
-            env CCACHE_SLOPPINESS=pch_defines,time_macros ${DYNAMO_CCACHE})
+        # Without the sloppiness it caches nothing that uses a precompiled header.
+        set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_BASEDIR=${PROJECT_SOURCE_DIR}
+                                        CCACHE_SLOPPINESS=pch_defines,time_macros ${DYNAMO_CCACHE})
+    endif()
+    # Precompiled headers pay only where each file is compiled by itself. Those of clang also hold
+    # absolute paths, so a cached one would bring in the headers of another clone.
+    if(CMAKE_UNITY_BUILD OR NOT CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+        set(CMAKE_DISABLE_PRECOMPILE_HEADERS ON)
     endif()
     # The largest layer takes 2 GiB to compile, and Ninja alone would count only cores.
     cmake_host_system_information(RESULT machine QUERY NUMBER_OF_LOGICAL_CORES TOTAL_PHYSICAL_MEMORY)

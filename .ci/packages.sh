@@ -2,22 +2,22 @@
 # gets there. Does nothing, and asks for nothing, when all of it is installed.
 
 build_packages=(
-    g++ cmake ninja-build pkg-config
+    g++ cmake ninja-build pkg-config ccache
     libcli11-dev libzmq3-dev cppzmq-dev libsodium-dev libmsgpack-cxx-dev libdb5.3++-dev
     libjemalloc-dev libxxhash-dev libmd-dev nlohmann-json3-dev libtomlplusplus-dev libfmt-dev
-    zlib1g-dev libevent-dev libhttp-parser-dev liblua5.1-0-dev
+    zlib1g-dev libevent-dev libhttp-parser-dev liblua5.1-0-dev librocksdb-dev
     dpkg-dev file
 )
-quickstart_packages=(jq)
+quickstart_packages=(jq python3)
 test_packages=(
-    libgtest-dev libgmock-dev librapidcheck-dev libfaketime librocksdb-dev
-    clang-19 clang-tidy-19 clang-format-19 libclang-rt-19-dev
+    libgtest-dev libgmock-dev librapidcheck-dev libfaketime
+    clang-19 clang-format-19 libclang-rt-19-dev
     python3 python3-zmq python3-msgpack python3-hypothesis valgrind mandoc bash-completion zsh fish jq procps
     strace systemd curl abigail-tools python3-pip gnuplot-nox
     gunicorn python3-flask python3-django python3-gevent python3-yaml iproute2
     redis-server python3-redis python3-flask-session python3-django-redis
 )
-lint_packages=(clang-tidy-19 shellcheck pyflakes3 mypy)
+lint_packages=(clang-tidy-22 shellcheck pyflakes3 mypy)
 # Debian's Node leaves npm to a package of its own; where another Node brings npm along, the two
 # exclude each other.
 command -v node >/dev/null || test_packages+=(nodejs)

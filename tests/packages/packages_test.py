@@ -150,6 +150,20 @@ class Packages(unittest.TestCase):
         self.assertIn((f"{host}-2", host), [(node["name"], node["zone"]) for node in plan["nodes"]])
         self.inside("dyn-ring", "discard")
 
+    def test_4_they_have_the_rocksdb_engine_and_dyn_redis(self):
+        self.assertIn("librocksdb", self.inside("dpkg-query", "-W", "-f", "${Depends}", "dynamod"))
+        self.assertEqual(self.inside("bash", "-ec", """
+            export DYN_CLUSTER_DIR=/run/rocksdb
+            trap 'dyn-cluster clean -q' EXIT
+            dyn-cluster start -q --nodes 1 --base-port 7300 --wait 60s -- --engine rocksdb
+            eval "$(dyn-cluster env)"
+            dyn-ring -q prefix app: --consistent >/dev/null
+            coproc dyn-redis -q --prefix app: --listen 127.0.0.1:0
+            read -r url <&"${COPROC[0]}"
+            redis-cli -u "$url" incr visits
+            kill $!
+            dyn-get app:visits"""), "1\n1")
+
     def test_5_programs_find_the_library(self):
         if "libdynamo-dev" not in self.packages:
             self.skipTest("the build has no shared library")

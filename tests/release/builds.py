@@ -8,7 +8,8 @@ import tempfile
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 CACHE = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache") / "dynamo"
 OPTIONS = ("-G", "Ninja", "-DCMAKE_BUILD_TYPE=RelWithDebInfo", "-DCMAKE_CXX_COMPILER=g++",
-           "-DCMAKE_CXX_FLAGS_RELWITHDEBINFO=-O0 -DNDEBUG", "-DDYNAMO_TESTS=OFF", "-Wno-dev")
+           "-DCMAKE_CXX_FLAGS_RELWITHDEBINFO=-O0 -DNDEBUG", "-DDYNAMO_TESTS=OFF", "-Wno-dev",
+           "-DCMAKE_CXX_COMPILER_LAUNCHER=")  # the programs are kept, so ccache need not keep the objects
 
 
 class NoHistory(Exception):
@@ -39,14 +40,18 @@ def releases_from_arguments(usage):
         sys.exit(77)
 
 
-def build(commit, scratch):
-    sources, folder = scratch / "sources", scratch / "build"
-    sources.mkdir()
+def unpack(commit, folder):
     archive = subprocess.run(["git", "-C", ROOT, "archive", commit], capture_output=True, check=False)
     if archive.returncode != 0:
         raise NoHistory(archive.stderr.decode().strip())
+    subprocess.run(["tar", "-x", "-C", folder], input=archive.stdout, check=True)
+
+
+def build(commit, scratch):
+    sources, folder = scratch / "sources", scratch / "build"
+    sources.mkdir()
+    unpack(commit, sources)
     print(f"building the programs of {commit}, which {CACHE} then keeps", flush=True)
-    subprocess.run(["tar", "-x", "-C", sources], input=archive.stdout, check=True)
     for words in (["cmake", "-S", sources, "-B", folder, *OPTIONS],
                   ["cmake", "--build", folder, "--target", "daemon_and_tools"]):
         done = subprocess.run(words, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "daemon/node/runtime/runtime.h"
 #include "libdynamo/wire/state_codec.h"
 #include "tests/sim/contest.h"
 #include "tests/sim/describe.h"

@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include "daemon/node/runtime/runtime.h"
 #include "dynamo/watch.h"
 #include "libdynamo/recipes/cluster_lock.h"
 #include "libdynamo/version/context.h"
