@@ -3,6 +3,10 @@
 
 C++ goes to clang-tidy, shell to shellcheck, Python to pyflakes and, outside tests/, to
 mypy --strict. A file that has passed is linted again only when one of its inputs changes.
+
+Most of clang-tidy's time goes into headers, so it gets the sources of each unity file together.
+That hides unused using declarations and missing includes. With --each, or with names, it gets each
+source and header by itself.
 """
 import argparse
 import functools
@@ -11,13 +15,17 @@ import json
 import os
 import re
 import shlex
+import shutil
 import subprocess
 import sys
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
+CLANG_TIDY = "clang-tidy-22"
+PASSED = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "dynamo/lint"
 EXEMPT = Path("tests/tidy/lint_exempt.txt")
 # SHA-256 of the first column of EXEMPT. It keeps the list from growing, without the git history.
 EXEMPT_DIGEST = "8ec9d8ffc2ac2031a9f0667b5eb0294c8b9f34f8c108e29ced89812e2b373d4f"
@@ -75,21 +83,32 @@ def exempt_files() -> set[Path]:
     return paths
 
 
-def compile_flags(build: Path) -> dict[Path, list[str]]:
-    """The compiler and the flags of each source file, as if there were no unity build."""
-    if not (build / "build.ninja").exists():
-        run("cmake", "-S", ".", "-B", build, "-G", "Ninja", "-Wno-dev", "-DCMAKE_UNITY_BUILD=OFF")
-    run("ninja", "-C", build, "build.ninja")
+@dataclass
+class Unit:
+    """Source files that the build compiles as one."""
+    sources: list[Path]
+    command: list[str]  # the compiler and its flags
+
+
+def compiled_units(build: Path) -> list[Unit]:
+    run("cmake", "-S", ".", "-B", build, "-G", "Ninja", "-Wno-dev", "-DCMAKE_UNITY_BUILD=ON")
     # Asked for a generated header, ninja would first compile the libraries that its target links.
     for target in run("ninja", "-C", build, "-t", "targets", "rule", "CUSTOM_COMMAND").split("\n"):
         if target.endswith((".inc", ".h")) and not os.path.isabs(target):
             run("sh", "-c", run("ninja", "-C", build, "-t", "commands", "-s", target))
-    flags: dict[Path, list[str]] = {}
+    units = []
+    seen: set[Path] = set()  # the simulator compiles many sources a second time
     for entry in json.loads((build / "compile_commands.json").read_text()):
-        words, path = shlex.split(entry["command"]), Path(entry["file"]).resolve()
-        if path.is_relative_to(ROOT) and not path.is_relative_to(build):
-            flags.setdefault(path.relative_to(ROOT), words[:words.index("-o")])
-    return flags
+        words, file = shlex.split(entry["command"]), Path(entry["file"])
+        names = [entry["file"]]
+        if file.parent.name == "Unity":
+            names = re.findall(r'#include "(.*)"', file.read_text())
+        paths = [Path(name).resolve() for name in names]
+        sources = [path.relative_to(ROOT) for path in paths if path not in seen
+                   and path.is_relative_to(ROOT) and not path.is_relative_to(build)]
+        seen.update(paths)
+        units.append(Unit(sources, words[:words.index("-o")]))
+    return units
 
 
 class Linter:
@@ -97,15 +116,18 @@ class Linter:
         self.build = build
         self.files = files
         self.exempt = exempt
-        self.flags = compile_flags(build) if with_cpp else {}
-        (build / "passed").mkdir(parents=True, exist_ok=True)
+        self.configs = [path for path in files if path.name == ".clang-tidy"]
+        self.units = compiled_units(build) if with_cpp else []
+        self.flags = {source: unit.command for unit in self.units for source in unit.sources}
+        self.covered: set[Path] = set()  # the files that clang-tidy has seen
+        PASSED.mkdir(parents=True, exist_ok=True)
 
     def cached(self, command: list[str], inputs: list[Path]) -> bool:
-        """Runs a linter, unless it has passed on the same inputs. Returns whether it ran."""
+        """Runs a linter, unless it has passed on the same inputs, in any clone. Returns whether it ran."""
         def stamp() -> Path:
             contents = [(str(path), hashlib.sha256(path.read_bytes()).digest()) for path in inputs]
-            key = repr((version(command[0]), command, contents))
-            return self.build / "passed" / hashlib.sha256(key.encode()).hexdigest()
+            key = repr((version(command[0]), command, contents)).replace(str(ROOT), ".")
+            return PASSED / hashlib.sha256(key.encode()).hexdigest()
 
         before = stamp()
         if before.exists():
@@ -114,6 +136,27 @@ class Linter:
         if stamp() == before:  # a file may be saved while the linter runs
             before.touch()
         return True
+
+    def write_unity_files(self) -> list[Path]:
+        """Writes each unit without its exempt sources. The largest comes first."""
+        mirror = self.build / "units"
+        shutil.rmtree(mirror, ignore_errors=True)
+        # clang-tidy looks for its configuration above the file that it is given.
+        for config in self.configs:
+            (mirror / config).parent.mkdir(parents=True, exist_ok=True)
+            shutil.copy(config, mirror / config)
+        written = []
+        for unit in self.units:
+            sources = [source for source in unit.sources if source not in self.exempt]
+            if not sources:
+                continue
+            path = mirror / sources[0].with_suffix(".unity.cc")
+            path.parent.mkdir(parents=True, exist_ok=True)
+            path.write_text("".join(f"#include <{source}>  // NOLINT(bugprone-suspicious-include)\n"
+                                    for source in sources))
+            self.flags[path] = [*unit.command, f"-I{ROOT}"]
+            written.append(path)
+        return sorted(written, key=lambda path: -path.stat().st_size)
 
     def flags_of(self, path: Path) -> list[str]:
         source = path
@@ -124,12 +167,7 @@ class Linter:
                 len(os.path.commonprefix([other.parts, path.parts]))))
         if source not in self.flags:
             raise Failure(f"{path}: no CMake target compiles this file")
-        flags = shlex.join(self.flags[source])
-        if source != path:
-            # The precompiled header may include this header, which would then be read twice.
-            flags = re.sub(r" -include ('[^']*'|\S+)", "", flags)
-        # g++ has precompiled headers that clang cannot take; it reads those headers themselves.
-        return [*shlex.split(flags), "-xc++", "-Wno-ignored-gch"]
+        return [*self.flags[source], "-xc++"]
 
     def clang_tidy(self, path: Path) -> bool:
         compiler, *flags = self.flags_of(path)
@@ -137,11 +175,11 @@ class Linter:
         inputs = [Path(os.path.abspath(name)) for name in shlex.split(rule)[1:]]
         # Some findings in a template show only in the file that instantiates it.
         ours = {ROOT / other for other in self.files if other not in self.exempt}
-        headers = "|".join(re.escape(str(other.relative_to(ROOT)))
-                           for other in inputs if other in ours)
-        configs = [other for other in self.files if other.name == ".clang-tidy"]
-        return self.cached(["clang-tidy-19", "--quiet", f"--header-filter=/({headers})$",
-                            str(path), "--", *flags], inputs + configs)
+        reported = [other.relative_to(ROOT) for other in inputs if other in ours]
+        self.covered.update(reported)
+        pattern = "|".join(re.escape(str(other)) for other in reported)
+        return self.cached([CLANG_TIDY, "--quiet", f"--header-filter=/({pattern})$",
+                            str(path), "--", *flags], inputs + self.configs)
 
     def kin(self, path: Path) -> list[Path]:
         """All that a script may source or import."""
@@ -177,7 +215,8 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("files", nargs="*", type=Path, metavar="FILE")
     parser.add_argument("--build", type=Path, default=ROOT / "build", metavar="DIR",
-                        help="flags and cache are kept in DIR/lint (default: build)")
+                        help="the flags come from a build in DIR/lint (default: build)")
+    parser.add_argument("--each", action="store_true", help="lint each C++ file by itself")
     parser.add_argument("--no-exempt", action="store_true", help="lint exempt files too")
     options = parser.parse_args()
     build = options.build.resolve() / "lint"
@@ -195,8 +234,11 @@ def main() -> int:
     with_cpp = any(language(path) in ("c++", "header") for path in paths)
     linter = Linter(build, files, exempt, with_cpp)
     with ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
-        jobs = [(check, path) for path in paths for check in linter.checks(path)]
-        outcomes = list(pool.map(lambda job: outcome(*job), jobs))
+        unity_files = [] if named or options.each else linter.write_unity_files()
+        outcomes = list(pool.map(lambda path: outcome(linter.clang_tidy, path), unity_files))
+        jobs = [(check, path) for path in paths if path not in linter.covered
+                for check in linter.checks(path)]
+        outcomes += pool.map(lambda job: outcome(*job), jobs)
     counts = ", ".join(f"{outcomes.count(word)} {word}" for word in ("passed", "cached", "failed"))
     print(f"lint: {len(paths)} files, {len(code) - len(paths)} more exempt; checks: {counts}")
     return 1 if "failed" in outcomes else 0
