@@ -17,28 +17,27 @@ add_executable(ring_scale ring_scale.cc fleet.cc)
 target_link_libraries(ring_scale PRIVATE dynamo_node dynamo_storage_memory fmt::fmt)
 target_precompile_headers(ring_scale REUSE_FROM dynamo_node)
 set_target_properties(ring_scale PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
-add_test(NAME bench_ring_scale COMMAND ring_scale --check 3 30 100)
+dynamo_add_test(NAME bench_ring_scale COMMAND ring_scale --check 3 30 100)
 # The table is that of the compiler and the options of the release preset.
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND NOT DYNAMO_SANITIZE)
-    add_test(NAME bench_instructions
-             COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/instructions $<TARGET_FILE:costs>)
-    add_test(NAME bench_calls
-             COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/calls --check --bin ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
-    set_tests_properties(bench_instructions bench_calls PROPERTIES SKIP_RETURN_CODE 77)
+    dynamo_add_test(NAME bench_instructions
+                    COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/instructions $<TARGET_FILE:costs>)
+    dynamo_add_test(NAME bench_calls
+                    COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/calls --check --bin ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
 endif()
 
 # A benchmark's figures are no test; that it names the keys which differ, and for less than a scan
 # costs, is.
-add_test(NAME bench_diff
-         COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/diff --bin ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}
-                 --keys 2000 --differences 0,10,100 --partitions 16 --runs 1)
+dynamo_add_test(NAME bench_diff
+                COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/diff --bin ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}
+                        --keys 2000 --differences 0,10,100 --partitions 16 --runs 1)
 set_tests_properties(bench_diff PROPERTIES LABELS cluster TIMEOUT 900)
 
 # The paper's results. The quick run judges no timing: only figure 8, and that no write is lost.
 add_executable(load_balance load_balance.cc)
 target_link_libraries(load_balance PRIVATE dynamo_ring)
 set_target_properties(load_balance PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
-add_test(NAME bench_paper
-         COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/paper --quick --bin ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}
-                 --load-balance $<TARGET_FILE:load_balance> --out ${CMAKE_CURRENT_BINARY_DIR}/paper)
-set_tests_properties(bench_paper PROPERTIES LABELS "cluster;long" TIMEOUT 900)
+dynamo_add_test(NAME bench_paper
+                COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/paper --quick --bin ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}
+                        --load-balance $<TARGET_FILE:load_balance> --out ${CMAKE_CURRENT_BINARY_DIR}/paper)
+set_tests_properties(bench_paper PROPERTIES LABELS cluster TIMEOUT 900)

@@ -259,8 +259,8 @@ class Batches(Tools):
 
     def test_a_list_goes_on_while_a_node_dies(self):
         lines = "".join(f'{{"key":"die:{n}","value":"{n}"}}\n' for n in range(4000)).encode()
-        put = subprocess.Popen(["dyn-put", "--batch", "-", "--in-flight", "64",
-                                "--timeout", "10s"], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+        put = subprocess.Popen(["dyn-put", "--batch", "-", "--in-flight", "64"],
+                               stdin=subprocess.PIPE, stdout=subprocess.PIPE,
                                stderr=subprocess.PIPE, env=self.environment)
         half = lines.index(b'"die:2000"') - 7
         put.stdin.write(lines[:half])
@@ -269,7 +269,7 @@ class Batches(Tools):
         out, errors = put.communicate(lines[half:], timeout=120)
         self.assertEqual((put.returncode, out), (0, b""), errors)
         keys = "".join(f"die:{n}\n" for n in range(4000))
-        got = self.ok("dyn-get", "--batch", "-", "--timeout", "10s", stdin=keys).decode().splitlines()
+        got = self.ok("dyn-get", "--batch", "-", stdin=keys).decode().splitlines()
         self.assertEqual([json.loads(line)["value"] for line in got],
                          [str(n) for n in range(4000)])
         self.ok("dyn-cluster", "restart", "n3")
@@ -318,8 +318,8 @@ class Operators(Tools):
         self.addCleanup(self.tool, "dyn-cluster", "resume", "n3")
         self.ok("dyn-cluster", "pause", "n3")
         self.assertEqual(self.nodes_listed()["n3"]["state"], "paused")
-        self.ok("dyn-put", "--timeout", "10s", "paused", "x")
-        self.assertEqual(self.ok("dyn-get", "--timeout", "10s", "paused"), b"x")
+        self.ok("dyn-put", "paused", "x")
+        self.assertEqual(self.ok("dyn-get", "paused"), b"x")
         self.ok("dyn-cluster", "resume", "n3")
         self.eventually(lambda: self.nodes_listed()["n3"]["state"] == "running", "running")
         self.eventually(lambda: self.tool("dyn-ring", "check").returncode == 0, "healthy again")
@@ -333,7 +333,7 @@ class Operators(Tools):
         self.assertFalse(any(name.startswith("shard") for name in left), left)
         self.ok("dyn-cluster", "restart", "n1", "--wait", "60s")
         self.eventually(lambda: self.tool("dyn-ring", "check").returncode == 0, "healthy again")
-        self.assertEqual(self.ok("dyn-get", "--timeout", "10s", "wiped"), b"value")
+        self.assertEqual(self.ok("dyn-get", "wiped"), b"value")
 
     def test_statistics_are_printed_in_every_format(self):
         self.ok("dyn-put", "counted", "x")
@@ -408,7 +408,7 @@ class Examples(Tools):
 
     # What a fresh cluster lacks for them, and those whose exit says "no" as they are meant to.
     prepare = """
-        for key in cart:7 cart:8 note photo:1 a b; do dyn-put --overwrite $key milk; done; head -c 1000 /dev/urandom >photo.jpg
+        printf '%s\\tmilk\\n' cart:7 cart:8 note photo:1 a b | dyn-put --overwrite --batch; head -c 1000 /dev/urandom >photo.jpg
     """
     siblings = """
         dyn-put --overwrite {0} '["x"]'; dyn-put --blind {0} '["y"]'

@@ -3,6 +3,7 @@
 The script that imports it is called as: SCRIPT BIN [TEST...]
 """
 import json
+import os
 import pathlib
 import shutil
 import subprocess
@@ -18,6 +19,8 @@ from support import Daemon, LocalCluster, Programs, eventually, free_base_port  
 __all__ = ["BIN", "Daemon", "LocalCluster", "Programs", "Tools", "eventually", "free_base_port"]
 
 BIN = pathlib.Path(sys.argv.pop(1)).resolve() if len(sys.argv) > 1 else sys.exit(__doc__)
+# No test depends on the machine's speed, except in ./check --long timeouts.
+REQUEST_TIMEOUT = {} if os.environ.get("DYN_TEST_DEFAULT_TIMEOUT") else {"DYN_TIMEOUT": "20s"}
 
 
 class Tools(unittest.TestCase):
@@ -31,7 +34,7 @@ class Tools(unittest.TestCase):
         cls.scratch = tempfile.mkdtemp(prefix="dyn-cli-test-")
         cls.addClassCleanup(shutil.rmtree, cls.scratch, ignore_errors=True)
         cluster = LocalCluster(BIN, cls.scratch, cls.nodes, spare=2, XDG_CONFIG_HOME=cls.scratch,
-                               DYN_TIMEOUT="20s")  # no test depends on the machine's speed
+                               **REQUEST_TIMEOUT)
         cls.directory, cls.environment, cls.base = cluster.directory, cluster.environment, cluster.base
         cls.addClassCleanup(cluster.clean)
         cluster.start(*cls.daemon_options, start_options=cls.start_options, wait=60)

@@ -18,6 +18,8 @@ NAME = r"[a-zA-Z_:][a-zA-Z0-9_:]*"
 LABEL = r'([a-zA-Z_][a-zA-Z0-9_]*)="((?:[^"\\\n]|\\["\\n])*)"'
 SAMPLE = re.compile(rf"({NAME})\{{({LABEL}(?:,{LABEL})*)\}} (-?\d+(?:\.\d+)?(?:e[-+]?\d+)?)$")
 PACKAGING = pathlib.Path(__file__).resolve().parents[2] / "daemon/packaging"
+DASHBOARD = json.loads((PACKAGING / "dashboard.json").read_text())
+QUERIES = [target["expr"] for panel in DASHBOARD["panels"] for target in panel.get("targets", [])]
 SUFFIXES = {"summary": ("", "_count", "_sum"), "counter": ("",), "gauge": ("",), "untyped": ("",),
             "histogram": ("_bucket", "_count", "_sum")}
 
@@ -57,23 +59,11 @@ class Statistics(Tools):
 
     def test_the_alert_rules_name_what_there_is(self):
         self.names_what_there_is((PACKAGING / "alerts.yml").read_text())
-        if shutil.which("promtool"):
-            self.ok("promtool", "check", "rules", str(PACKAGING / "alerts.yml"))
-            self.ok("promtool", "test", "rules", str(pathlib.Path(__file__).with_name("alerts_test.yml")))
 
     def test_the_dashboard_names_what_there_is(self):
-        dashboard = json.loads((PACKAGING / "dashboard.json").read_text())
-        queries = [target["expr"] for panel in dashboard["panels"]
-                   for target in panel.get("targets", [])]
-        self.names_what_there_is("\n".join(queries))
-        variables = {variable["name"] for variable in dashboard["templating"]["list"]}
-        self.assertEqual(set(re.findall(r"\$(\w+)", "".join(queries))) - variables, set())
-        if shutil.which("promtool"):
-            # JSON is YAML too.
-            rules = [{"record": "panel", "expr": query} for query in queries]
-            path = pathlib.Path(self.scratch, "panels.yml")
-            path.write_text(json.dumps({"groups": [{"name": "dashboard", "rules": rules}]}))
-            self.ok("promtool", "check", "rules", str(path))
+        self.names_what_there_is("\n".join(QUERIES))
+        variables = {variable["name"] for variable in DASHBOARD["templating"]["list"]}
+        self.assertEqual(set(re.findall(r"\$(\w+)", "".join(QUERIES))) - variables, set())
 
     def names_what_there_is(self, queries):
         """Some counters appear only after the first event that they count."""
@@ -151,11 +141,6 @@ class Statistics(Tools):
         silent = self.exits(5, "dyn-stats", "--all", "--format", "prom", "--seed", "127.0.0.1:1")
         self.assertIn(b'dynamo_up{node="127.0.0.1:1"} 0', silent)
 
-    @unittest.skipUnless(shutil.which("promtool"), "promtool is missing: Debian's package prometheus")
-    def test_promtool_has_no_complaint(self):
-        self.ok("promtool", "check", "metrics",
-                stdin=self.ok("dyn-stats", "--all", "--format", "prom"))
-
     def test_no_counter_of_a_daemon_falls_while_it_runs(self):
         def sample():
             nodes = json.loads(self.ok("dyn-stats", "--all", "--format", "json"))["nodes"]
@@ -230,6 +215,25 @@ class Statistics(Tools):
                               stdin=subprocess.DEVNULL, timeout=60)
         self.assertGreaterEqual(done.stdout.count(b"\x1b[H\x1b[J"), 2)
         self.assertNotIn(b"TIME ", done.stdout)
+
+
+@unittest.skipUnless(shutil.which("promtool"), "promtool is missing: Debian's package prometheus")
+class Promtool(Tools):
+    def test_accepts_the_metrics(self):
+        self.ok("bash", "-ec", "dyn-put counted x; dyn-get counted; dyn-del counted")
+        self.ok("promtool", "check", "metrics",
+                stdin=self.ok("dyn-stats", "--all", "--format", "prom"))
+
+    def test_accepts_the_alert_rules(self):
+        self.ok("promtool", "check", "rules", str(PACKAGING / "alerts.yml"))
+        self.ok("promtool", "test", "rules", str(pathlib.Path(__file__).with_name("alerts_test.yml")))
+
+    def test_accepts_the_queries_of_the_dashboard(self):
+        # JSON is YAML too.
+        rules = [{"record": "panel", "expr": query} for query in QUERIES]
+        path = pathlib.Path(self.scratch, "panels.yml")
+        path.write_text(json.dumps({"groups": [{"name": "dashboard", "rules": rules}]}))
+        self.ok("promtool", "check", "rules", str(path))
 
 
 if __name__ == "__main__":

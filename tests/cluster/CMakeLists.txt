@@ -1,17 +1,16 @@
 # Real daemons under real faults; tests/cluster/soak is the long form. Debian's python3 has the
 # modules; another one that comes first on the PATH may not.
 set(here ${CMAKE_CURRENT_SOURCE_DIR})
-add_test(NAME cluster_ledger COMMAND /usr/bin/python3 -B ${here}/ledger_test.py)
-add_test(NAME cluster_history COMMAND /usr/bin/python3 -B ${here}/history_test.py)
-add_test(NAME cluster_harness COMMAND /usr/bin/python3 -B ${here}/harness_test.py)
+dynamo_add_test(NAME cluster_ledger COMMAND /usr/bin/python3 -B ${here}/ledger_test.py)
+dynamo_add_test(NAME cluster_history COMMAND /usr/bin/python3 -B ${here}/history_test.py)
+dynamo_add_test(NAME cluster_harness COMMAND /usr/bin/python3 -B ${here}/harness_test.py)
 
-# One test for faults of a kind, so that they run side by side. Those that lack what they need
-# (root, libfaketime) are skipped, by themselves or with the whole test. New seeds are for the long form.
+# One test for faults of a kind, so that they run side by side. It counts as skipped if one of them
+# lacks what it needs (root, libfaketime). New seeds are for the long form.
 function(dynamo_soak_test name)
-    add_test(NAME cluster_${name}
-             COMMAND ${here}/soak --bin ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} --seed 3590397309 ${ARGN})
-    set_tests_properties(cluster_${name} PROPERTIES LABELS cluster TIMEOUT 900
-                                                    SKIP_RETURN_CODE 77)
+    dynamo_add_test(NAME cluster_${name}
+                    COMMAND ${here}/soak --bin ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} --seed 3590397309 ${ARGN})
+    set_tests_properties(cluster_${name} PROPERTIES LABELS cluster TIMEOUT 900)
 endfunction()
 dynamo_soak_test(processes --only kill,pause,mix --minutes 0.7)
 dynamo_soak_test(stores --only damage,wipe --minutes 0.7)
@@ -25,7 +24,7 @@ if(NOT DYNAMO_SANITIZE)
 endif()
 
 # The seeds cover each size of cluster, kind of stop and scope of damage.
-add_test(NAME cluster_campaign
-         COMMAND ${here}/campaign --bin ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} --jobs 2
-                 --seeds 2,6,11,15,16,18,20,22,24,34,130)
+dynamo_add_test(NAME cluster_campaign
+                COMMAND ${here}/campaign --bin ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} --jobs 2
+                        --seeds 2,6,11,15,16,18,20,22,24,34,130)
 set_tests_properties(cluster_campaign PROPERTIES LABELS cluster TIMEOUT 900)

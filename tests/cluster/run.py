@@ -9,7 +9,7 @@ from cluster import Stuck
 
 SESSION_SECONDS = 60
 BETWEEN_ROUNDS = 25
-NOTHING_RUN = 77  # exit status: all was skipped
+SKIPPED = 77  # exit status: a nemesis was skipped
 
 
 class Skip(Exception):
@@ -114,7 +114,7 @@ class Run:
         print(f"{verdict}; seed {self.seed}", flush=True)
         if self.violations:
             return 1
-        return 0 if self.rounds else NOTHING_RUN
+        return 0 if self.rounds and not self.skipped else SKIPPED
 
 
 NEMESES = {}

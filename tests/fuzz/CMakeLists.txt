@@ -9,12 +9,10 @@ option(DYNAMO_FUZZ_FAST "Without sanitizers: many more executions, broken promis
 
 set(entries entries.cc tree.cc mutate.cc wire_entries.cc node_entries.cc session.cc
             file_entries.cc salvage_entries.cc resp_entry.cc ${PROJECT_SOURCE_DIR}/cli/redis/parser.cc)
-set(places DYNAMO_GOLDEN_DIR="${PROJECT_SOURCE_DIR}/tests/golden/wire"
-           DYNAMO_CORPUS_DIR="${CMAKE_CURRENT_SOURCE_DIR}/corpus")
 
+set(test_program fuzz_tests)
 dynamo_test(fuzz_corpus_test fuzz_corpus_test.cc ${entries}
             LINKS dynamo_wire_samples dynamo_client dynamo_node dynamo_config)
-target_compile_definitions(fuzz_corpus_test PRIVATE ${places})
 
 if(DYNAMO_FUZZ)
     if(NOT CMAKE_CXX_COMPILER_ID MATCHES "Clang")
@@ -60,10 +58,10 @@ if(DYNAMO_FUZZ)
     endforeach()
     # Its folder has the name of a layer, whose private names it repeats.
     set_source_files_properties(../libdynamo/wire/samples.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
-    target_link_libraries(dynamo_fuzzed PUBLIC dynamo_flags dynamo_release md xxhash zmq fmt::fmt)
+    target_link_libraries(dynamo_fuzzed PUBLIC dynamo_source_path dynamo_release md xxhash zmq fmt::fmt)
     target_include_directories(dynamo_fuzzed SYSTEM PRIVATE
         ${MSGPACK_INCLUDE_DIR} ${TOMLPLUSPLUS_INCLUDE_DIR})
-    target_compile_definitions(dynamo_fuzzed PRIVATE DYNAMO_VERSION="${PROJECT_VERSION}" ${places}
+    target_compile_definitions(dynamo_fuzzed PRIVATE DYNAMO_VERSION="${PROJECT_VERSION}"
                                                      DYNAMO_ROCKS_MODULE="")
     target_compile_options(dynamo_fuzzed PRIVATE -fsanitize=fuzzer-no-link ${checks})
     target_precompile_headers(dynamo_fuzzed PRIVATE <daemon/node/runtime/runtime.h>)
@@ -91,9 +89,9 @@ endif()
 
 # A hostile client and a hostile peer against real daemons. It is given attacks and not seconds, so
 # that a slow machine makes the same ones.
-add_test(NAME fuzz_hostile
-         COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/hostile.py
-                 ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} --seed 2007 --attacks 2000)
+dynamo_add_test(NAME fuzz_hostile
+                COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/hostile.py
+                        ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} --seed 2007 --attacks 2000)
 set_tests_properties(fuzz_hostile PROPERTIES LABELS cluster TIMEOUT 900 COST 40)
 
 # A short run of each entry, for ./check --long: it compiles most of the sources once more. Without it
@@ -101,8 +99,8 @@ set_tests_properties(fuzz_hostile PROPERTIES LABELS cluster TIMEOUT 900 COST 40)
 find_program(DYNAMO_FUZZ_CLANG clang++-19)
 if(DYNAMO_FUZZ_CLANG AND NOT DYNAMO_FUZZ AND NOT DYNAMO_SANITIZE)
     set(run ${CMAKE_CURRENT_SOURCE_DIR}/run --build ${CMAKE_BINARY_DIR}/fuzz)
-    add_test(NAME fuzz_build
-             COMMAND ${run} --build-only)
+    dynamo_add_test(NAME fuzz_build
+                    COMMAND ${run} --build-only)
     set_tests_properties(fuzz_build PROPERTIES FIXTURES_SETUP fuzzers PROCESSORS 2 TIMEOUT 3600
                                                COST 1000 LABELS long)
     # As many executions as take a few seconds.
@@ -112,7 +110,7 @@ if(DYNAMO_FUZZ_CLANG AND NOT DYNAMO_FUZZ AND NOT DYNAMO_SANITIZE)
         string(REPLACE ":" ";" one ${one})
         list(GET one 0 entry)
         list(GET one 1 runs)
-        add_test(NAME fuzz_${entry} COMMAND ${run} --no-build --runs ${runs} ${entry})
+        dynamo_add_test(NAME fuzz_${entry} COMMAND ${run} --no-build --runs ${runs} ${entry})
         set_tests_properties(fuzz_${entry} PROPERTIES FIXTURES_REQUIRED fuzzers TIMEOUT 900
                                                        LABELS long)
     endforeach()

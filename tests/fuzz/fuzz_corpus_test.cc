@@ -11,6 +11,7 @@
 #include "libdynamo/base/random.h"
 #include "tests/fuzz/mutate.h"
 #include "tests/libdynamo/wire/samples.h"
+#include "tests/support/source_path.h"
 
 namespace dynamo::fuzz {
 namespace {
@@ -36,7 +37,7 @@ const Entry& entry_called(std::string_view name) {
 }
 
 std::filesystem::path corpus_of(const Entry& entry) {
-    return std::filesystem::path(DYNAMO_CORPUS_DIR) / entry.name;
+    return source_path("tests/fuzz/corpus") / entry.name;
 }
 
 /// The seeds, then what fuzzing has found worth keeping, by name.
@@ -133,7 +134,7 @@ TEST(corpus, every_golden_file_is_a_seed) {
 
 TEST(corpus, every_folder_is_an_entrys) {
     const auto all = names();
-    for (const auto& folder : std::filesystem::directory_iterator(DYNAMO_CORPUS_DIR))
+    for (const auto& folder : std::filesystem::directory_iterator(source_path("tests/fuzz/corpus")))
         EXPECT_EQ(std::ranges::count(all, folder.path().filename().string()), 1) << folder.path();
 }
 

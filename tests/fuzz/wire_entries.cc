@@ -15,6 +15,7 @@
 #include "tests/fuzz/resp_entry.h"
 #include "tests/fuzz/tree.h"
 #include "tests/libdynamo/wire/samples.h"
+#include "tests/support/source_path.h"
 
 namespace dynamo::fuzz {
 namespace {
@@ -30,7 +31,7 @@ const Sample& sample_called(std::string_view name) {
 
 /// The frames that a golden file holds.
 Parts golden(std::string_view name) {
-    std::ifstream file(std::filesystem::path(DYNAMO_GOLDEN_DIR) / (std::string(name) + ".hex"));
+    std::ifstream file(source_path("tests/golden/wire") / (std::string(name) + ".hex"));
     Parts parts;
     for (std::string line; std::getline(file, line);)
         DYN_CHECK(from_hex(line, parts.emplace_back()));

@@ -3,15 +3,14 @@
 # the PATH may not.
 foreach(class Operations Beginnings Page)
     string(TOLOWER ${class} name)
-    add_test(NAME hosts_${name}
-             COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/operations_test.py
-                     ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} ${class})
-    set_tests_properties(hosts_${name} PROPERTIES LABELS cluster TIMEOUT 900 SKIP_RETURN_CODE 77)
+    dynamo_add_test(NAME hosts_${name}
+                    COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/operations_test.py
+                            ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} ${class})
+    set_tests_properties(hosts_${name} PROPERTIES LABELS cluster TIMEOUT 900)
 endforeach()
-set_tests_properties(hosts_operations hosts_beginnings PROPERTIES LABELS "cluster;long")
 # The longest tests begin first, so that none runs alone at the end.
 set_tests_properties(hosts_operations PROPERTIES COST 200)
 
-add_test(NAME hosts_containers
-         COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/containers_test.py ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
-set_tests_properties(hosts_containers PROPERTIES LABELS "cluster;long" TIMEOUT 900 SKIP_RETURN_CODE 77)
+dynamo_add_test(NAME hosts_containers
+                COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/containers_test.py ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
+set_tests_properties(hosts_containers PROPERTIES LABELS cluster TIMEOUT 900)

@@ -27,7 +27,7 @@ def has_test(path, name):
     elif path.suffix == ".py":
         pattern = rf"^ +def {name}\(self\)"
     elif path.name == "CMakeLists.txt":
-        pattern = rf"^ *add_test\(NAME {name}\s"
+        pattern = rf"^ *dynamo_add_test\(NAME {name}\s"
     else:
         return name == "-" and path.parent == ROOT / "tests/sim/scenarios"
     return re.search(pattern, path.read_text(), re.MULTILINE) is not None

@@ -24,11 +24,12 @@ foreach(test ${tests})
     string(REPLACE ":" ";" test ${test})
     list(POP_FRONT test script class)
     string(TOLOWER ${class} name)
-    add_test(NAME programs_${name} COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/${script}
-                                           ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} ${class})
+    dynamo_add_test(NAME programs_${name} COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/${script}
+                                                  ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} ${class})
     set_tests_properties(programs_${name} PROPERTIES LABELS cluster TIMEOUT 900)
 endforeach()
 if(NOT DYNAMO_SANITIZE)
+    dynamo_claims_no_errors(programs_carts programs_shop)
     # It compiles the library twice.
     set_tests_properties(programs_fromgit PROPERTIES LABELS "cluster;long")
 endif()

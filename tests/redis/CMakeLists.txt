@@ -6,10 +6,11 @@ foreach(one differential:Differential guards:RedisGuards guards:RedisFailures cl
     list(POP_FRONT one script class)
     string(TOLOWER ${class} name)
     string(REGEX REPLACE "^redis" "" name ${name})
-    add_test(NAME redis_${name}
-             COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/${script}_test.py
-                     ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} ${class})
-    set_tests_properties(redis_${name} PROPERTIES LABELS cluster TIMEOUT 600 SKIP_RETURN_CODE 77)
+    dynamo_add_test(NAME redis_${name}
+                    COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/${script}_test.py
+                            ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} ${class})
+    set_tests_properties(redis_${name} PROPERTIES LABELS cluster TIMEOUT 600)
 endforeach()
 # PHP and the packages of npm take longer to install than most tests to run.
 set_tests_properties(redis_largeclients PROPERTIES LABELS "cluster;long")
+dynamo_claims_no_errors(redis_failures)

@@ -18,27 +18,29 @@ if(DYNAMO_SANITIZE)
     target_link_options(released_data PRIVATE -fsanitize=${DYNAMO_SANITIZE})
 endif()
 
-add_test(NAME released_program
-         COMMAND ${Python3_EXECUTABLE} ${here}/program_test.py ${bin}
-                 $<TARGET_FILE:released_program>)
+dynamo_add_test(NAME released_program
+                COMMAND ${Python3_EXECUTABLE} ${here}/program_test.py ${bin}
+                        $<TARGET_FILE:released_program>)
 # data/ comes from make_data.py, run with that release's programs.
-add_test(NAME released_data
-         COMMAND ${Python3_EXECUTABLE} ${here}/data_test.py ${bin} $<TARGET_FILE:released_data>)
-set_tests_properties(released_program released_data PROPERTIES LABELS cluster TIMEOUT 1200)
+dynamo_add_test(NAME released_data
+                COMMAND ${Python3_EXECUTABLE} ${here}/data_test.py ${bin} $<TARGET_FILE:released_data>)
+set_tests_properties(released_program released_data PROPERTIES LABELS cluster TIMEOUT 1200 COST 70)
 # outputs.json comes from output_test.py --update, run with that release's programs.
-add_test(NAME released_output COMMAND ${Python3_EXECUTABLE} ${here}/output_test.py ${bin})
+dynamo_add_test(NAME released_output COMMAND ${Python3_EXECUTABLE} ${here}/output_test.py ${bin})
 set_tests_properties(released_output PROPERTIES LABELS cluster TIMEOUT 1200)
 
 # released_test(NAME SCRIPT COMMIT): the first run builds the programs of that release.
 function(released_test name script commit)
-    add_test(NAME released_${name} COMMAND /usr/bin/python3 -B ${here}/${script}_test.py ${bin} ${commit})
-    set_tests_properties(released_${name} PROPERTIES LABELS "cluster;long" TIMEOUT 7200
-                                                     SKIP_RETURN_CODE 77 RESOURCE_LOCK ${commit})
+    dynamo_add_test(NAME released_${name} COMMAND /usr/bin/python3 -B ${here}/${script}_test.py ${bin} ${commit})
+    set_tests_properties(released_${name} PROPERTIES LABELS "cluster;long" TIMEOUT 7200 RESOURCE_LOCK ${commit})
 endfunction()
 released_test(repair repair 2473fb6)
 released_test(missed_node missed_node 2473fb6)
 released_test(deadlines deadlines f816c226)
-# The first and the second release, then 0.9.0, 0.10.0, 0.12.0 and 0.13.0.
-foreach(commit 2473fb6 8f0e366 f816c226 d5cdea8f 805ea119 2b3509dd)
+# The first and the second release, then 0.9.0, 0.10.0, 0.12.0, 0.13.0 and 0.14.0.
+foreach(commit 2473fb6 8f0e366 f816c226 d5cdea8f 805ea119 2b3509dd 4d7ecbe4)
     released_test(upgrade_${commit} upgrade ${commit})
 endforeach()
+
+# ./check --long gate runs gate.py itself.
+dynamo_add_test(NAME gate_self_test COMMAND /usr/bin/python3 -B ${here}/gate_test.py)

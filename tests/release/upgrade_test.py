@@ -145,7 +145,7 @@ def main():
         earlier = programs_of(given.commit)
     except NoHistory as missing:
         print(f"skipped: {missing}")
-        return runs.NOTHING_RUN
+        return runs.SKIPPED
     Upgrade.releases = [earlier, given.bin]
     runs.register(Upgrade)
     run = runs.Run(earlier / "dynamod", given.seed)

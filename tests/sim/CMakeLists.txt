@@ -56,17 +56,18 @@ target_link_libraries(dyn-sim PRIVATE dynamo_sim)
 # Beside the tests: bin/ holds what is installed, and nothing else.
 set_target_properties(dyn-sim PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
 
+set(test_program sim_tests)
 dynamo_test(sim_parts_test disk_test.cc network_test.cc ledger_test.cc recording_test.cc LINKS dynamo_sim)
 
 file(GLOB scenarios CONFIGURE_DEPENDS scenarios/*.txt)
-add_test(NAME sim_scenarios COMMAND dyn-sim --scenario ${scenarios})
-add_test(NAME sim_scenarios_with_shards COMMAND dyn-sim --loops 3 --scenario ${scenarios})
-add_test(NAME sim_seeds COMMAND dyn-sim --seeds 1..400 --jobs 2 --check-determinism --require-marks)
+dynamo_add_test(NAME sim_scenarios COMMAND dyn-sim --scenario ${scenarios})
+dynamo_add_test(NAME sim_scenarios_with_shards COMMAND dyn-sim --loops 3 --scenario ${scenarios})
+dynamo_add_test(NAME sim_seeds COMMAND dyn-sim --seeds 1..400 --jobs 2 --check-determinism --require-marks)
 # When it gets slow, write found_by.txt anew: ctest -V -R sim_planted | sed -n 's/.*found: //p'
-add_test(NAME sim_planted COMMAND dyn-sim --planted --jobs 2 --scenario ${scenarios}
-                                  --found-before ${CMAKE_CURRENT_SOURCE_DIR}/found_by.txt)
+dynamo_add_test(NAME sim_planted COMMAND dyn-sim --planted --jobs 2 --scenario ${scenarios}
+                                         --found-before ${CMAKE_CURRENT_SOURCE_DIR}/found_by.txt)
 # The core is free of I/O because nothing here could do it: no ZeroMQ, no Berkeley DB.
-add_test(NAME sim_links_no_transport_and_no_engine
-         COMMAND sh -c "! ldd $<TARGET_FILE:dyn-sim> | grep -E 'zmq|libdb'")
+dynamo_add_test(NAME sim_links_no_transport_and_no_engine
+                COMMAND sh -c "! ldd $<TARGET_FILE:dyn-sim> | grep -E 'zmq|libdb'")
 set_tests_properties(sim_scenarios sim_scenarios_with_shards sim_seeds sim_planted
                      PROPERTIES TIMEOUT 900 LABELS sim)

@@ -1,7 +1,11 @@
-dynamo_test(storage_contract_test contract_test.cc LINKS dynamo_storage)
-dynamo_test(storage_rocks_test rocks_test.cc LINKS dynamo_storage)
-dynamo_test(storage_buffer_test buffer/buffer_test.cc LINKS dynamo_storage_buffer dynamo_sim)
-dynamo_test(storage_rows_test buffer/rows_test.cc LINKS dynamo_storage_buffer)
+if(TARGET dynamo_rocks)
+    set(engines dynamo_rocks)
+endif()
+
+set(test_program storage_tests)
+dynamo_test(storage_contract_test contract_test.cc LINKS dynamo_storage LOADS ${engines})
+dynamo_test(storage_rocks_test rocks_test.cc LINKS dynamo_storage LOADS ${engines})
+dynamo_test(storage_rows_test APART buffer/rows_test.cc LINKS dynamo_storage_buffer)
 dynamo_test(storage_high_water_test format/high_water_test.cc LINKS dynamo_storage)
 dynamo_test(storage_page_guard_test bdb/hooks/page_guard_test.cc LINKS dynamo_storage)
 dynamo_test(storage_bdb_test bdb/bdb_test.cc LINKS dynamo_storage)
@@ -9,13 +13,15 @@ dynamo_test(storage_bdb_checksum_test format/checksum_test.cc LINKS dynamo_stora
 dynamo_test(storage_bdb_read_ahead_test bdb/read_ahead_test.cc LINKS dynamo_storage)
 dynamo_test(storage_bdb_repack_test bdb/repack_test.cc LINKS dynamo_storage TIMEOUT 900)
 dynamo_test(storage_bdb_journal_test bdb/journal_test.cc LINKS dynamo_storage)
-dynamo_test(storage_bdb_system_test bdb/hooks/system_test.cc bdb/hooks/system_faults.cc LINKS dynamo_storage)
-dynamo_test(storage_salvage_test salvage/salvage_test.cc LINKS dynamo_storage)
-dynamo_test(storage_bdb_kill_test bdb/kill_test.cc LINKS dynamo_storage TIMEOUT 900)
+dynamo_test(storage_salvage_test APART salvage/salvage_test.cc LINKS dynamo_storage)
+dynamo_test(storage_bdb_kill_test APART bdb/kill_test.cc LINKS dynamo_storage TIMEOUT 900)
 dynamo_test(storage_bdb_fault_test bdb/fault_test.cc LINKS dynamo_storage TIMEOUT 900)
 set_tests_properties(storage_bdb_fault_test storage_bdb_kill_test storage_bdb_repack_test PROPERTIES
                      ENVIRONMENT LSAN_OPTIONS=suppressions=${CMAKE_CURRENT_SOURCE_DIR}/lsan.supp)
-if(TARGET dynamo_rocks)
-    add_dependencies(storage_contract_test dynamo_rocks)
-    add_dependencies(storage_rocks_test dynamo_rocks)
-endif()
+
+set(test_program sim_tests)
+dynamo_test(storage_buffer_test buffer/buffer_test.cc LINKS dynamo_storage_buffer dynamo_sim)
+
+# It replaces functions of the C library for its whole program.
+set(test_program syscall_tests)
+dynamo_test(storage_bdb_system_test bdb/hooks/system_test.cc bdb/hooks/system_faults.cc LINKS dynamo_storage)

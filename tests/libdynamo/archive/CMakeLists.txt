@@ -1,4 +1,4 @@
-foreach(name dump saved_tree)
-    dynamo_test(${name}_test ${name}_test.cc LINKS dynamo_client)
-endforeach()
-dynamo_test(load_model_test load_model_test.cc LINKS dynamo_client dynamo_node)
+set(test_program client_tests)
+dynamo_test(dump_test dump_test.cc LINKS dynamo_client)
+dynamo_test(saved_tree_test APART saved_tree_test.cc LINKS dynamo_client)
+dynamo_test(load_model_test APART load_model_test.cc LINKS dynamo_client dynamo_node)

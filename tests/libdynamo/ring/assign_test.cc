@@ -14,6 +14,7 @@
 #include "libdynamo/ring/placement_rank.h"
 #include "libdynamo/ring/shares.h"
 #include "tests/libdynamo/ring/rings.h"
+#include "tests/support/source_path.h"
 
 namespace dynamo {
 namespace {
@@ -109,7 +110,8 @@ class Reader {
 };
 
 const std::vector<Change>& changes() {
-    static const std::vector<Change> all = Reader().read(DYNAMO_ASSIGN_VECTORS);
+    static const std::vector<Change> all =
+        Reader().read(source_path("tests/libdynamo/ring/assign_vectors.txt"));
     return all;
 }
 

@@ -1,6 +1,6 @@
 // The bytes of every sample, frozen: a golden file holds one line of hexadecimal digits a frame.
 //
-// When a message has grown on purpose, `DYN_GOLDEN_WRITE=1 wire_test --gtest_filter=golden.*`
+// When a message has grown on purpose, `DYN_GOLDEN_WRITE=1 core_tests --gtest_filter=golden.*`
 // writes the files anew; the difference then shows in review what old readers will be given.
 #include <gtest/gtest.h>
 
@@ -10,11 +10,12 @@
 #include <set>
 
 #include "tests/libdynamo/wire/samples.h"
+#include "tests/support/source_path.h"
 
 namespace dynamo::wire {
 namespace {
 
-const std::filesystem::path folder = DYNAMO_GOLDEN_DIR;
+const std::filesystem::path folder = source_path("tests/golden/wire");
 
 std::string text_of(const Parts& parts) {
     std::string text;

@@ -91,9 +91,17 @@ TEST_F(output_file, has_the_permissions_of_the_one_that_it_replaces) {
 }
 
 TEST_F(output_file, does_not_replace_one_that_must_not_be_written_to) {
-    if (::geteuid() == 0) GTEST_SKIP() << "root may write to everything";
     ASSERT_EQ(::chmod(file("f", "old").c_str(), 0444), 0);
-    EXPECT_EQ(write_file(path("f"), "new").error().code, Code::bad_request);
+    ASSERT_EQ(::chmod(path(".").c_str(), 0777), 0);
+    // Root may write to everything, so a child process tries it as another user.
+    const auto is_refused = [this] {
+        constexpr uid_t nobody = 65534;
+        if (::geteuid() == 0 && ::setuid(nobody) != 0) return false;
+        if (!write_file(path("beside it"), "new")) return false;
+        const auto written = write_file(path("f"), "new");
+        return !written && written.error().code == Code::bad_request;
+    };
+    EXPECT_EXIT(::_exit(is_refused() ? 0 : 1), testing::ExitedWithCode(0), "");
     EXPECT_EQ(text("f"), "old");
 }
 
