@@ -1,8 +1,10 @@
 # shellcheck shell=bash
 # Sourced by ./check: the parts of --long. Each builds what it needs, so each runs by itself.
+# shellcheck disable=SC2154  # ./check and packages.sh set the other variables
 
-long_parts=(tests upgrades tidy packages debian13 asan asan_tools tsan fuzz hostile soak damage tools
-            backups seeds1 seeds2 seeds3)
+long_parts=(tests timeouts last_upgrade upgrades gate tidy packages debian13 asan_unit asan asan_tools
+            tsan fuzz hostile soak damage tools backups seeds1 seeds2 seeds3)
+last_release=4d7ecbe4
 
 # build_preset NAME [TARGET...]
 build_preset() {
@@ -16,23 +18,44 @@ long_tests() {
     test_release -L long -E '^released_'
 }
 
+# One at a time: a default timeout is meant for a machine that is not overloaded.
+long_timeouts() {
+    build_release
+    DYN_TEST_DEFAULT_TIMEOUT=1 run_ctest release -L no_errors
+}
+
+long_last_upgrade() {
+    build_release
+    test_release -R "^released_upgrade_$last_release"
+}
+
 long_upgrades() {
     build_release
     test_release -R '^released_'
 }
 
-long_tidy() {
+long_gate() {
+    local commit status=0
+    need_packages prometheus
     build_release
-    tests/tidy/clang_tidy.sh build
+    for commit in f816c226 4d7ecbe4; do
+        say "The tests of $commit"
+        may_skip tests/release/gate.py build/bin "$commit" || status=1
+    done
+    return "$status"
+}
+
+long_tidy() {
+    need_packages "${lint_packages[@]}"
+    /usr/bin/python3 -B tests/tidy/lint.py --each
 }
 
 long_packages() {
     need_packages lintian debootstrap systemd-container
     cmake --workflow --preset package >/dev/null
     lintian --allow-root --fail-on error,warning build-package/*.deb
-    /usr/bin/python3 -B tests/packages/packages_test.py build-package
-    # 77: no hosts can be made here
-    /usr/bin/python3 -B tests/hosts/newcomer_test.py build-package || [ $? = 77 ]
+    may_skip /usr/bin/python3 -B tests/packages/packages_test.py build-package
+    may_skip /usr/bin/python3 -B tests/hosts/newcomer_test.py build-package
 }
 
 long_debian13() {
@@ -40,16 +63,22 @@ long_debian13() {
     as_root tests/hosts/quickstart_on trixie
 }
 
+long_asan_unit() {
+    build_preset asan unit_tests dyn-sim
+    run_ctest asan -j 3 -L unit
+    build-asan/tests/dyn-sim --seeds 1..100 --jobs 2
+}
+
 long_asan() {
     build_preset asan
-    ctest --preset asan -j 2 -LE cluster
+    run_ctest asan -j 2 -LE cluster
     build-asan/tests/dyn-sim --seeds 200000..201000 --jobs 2
 }
 
 long_asan_tools() {
     need_packages chromium prometheus php-cli php-redis
     build_preset asan
-    ctest --preset asan -j 4 -L cluster -E '^released_(upgrade|repair|missed_node|deadlines)'
+    run_ctest asan -j 4 -L cluster -E '^released_(upgrade|repair|missed_node|deadlines)'
 }
 
 # What has threads: the loops, the transport, the engine's helpers, the library, and tools that use
@@ -59,9 +88,10 @@ long_tsan() {
                  storage_bdb_read_ahead_test storage_rocks_test client_test resources_test)
     local others=(dynamod_test dynamod_loops_test dynamod_syncs_test programs_cpp cli_cluster_batches cli_cluster_dumps
                   cli_cluster_http redis_guards cli_cluster_locks cli_cluster_watches cli_cluster_rocksnode)
-    build_preset tsan dynamod dynamo_rocks dyn dyn-bench dyn-http dyn-redis slow_disk library_test "${units[@]}"
+    build_preset tsan dynamod dynamo_rocks dyn dyn-bench dyn-http dyn-redis slow_disk library_test \
+        shell_tests storage_tests client_tests
     local IFS='|'
-    ctest --preset tsan -j 2 -R "^(${units[*]}|${others[*]})\$"
+    run_ctest tsan -j 2 -R "^(${units[*]}|${others[*]})\$"
 }
 
 long_fuzz() {
@@ -75,7 +105,7 @@ long_hostile() {
 
 long_soak() {
     build_release
-    tests/cluster/soak --bin build/bin --minutes 40
+    may_skip tests/cluster/soak --bin build/bin --minutes 40
 }
 
 long_damage() {
@@ -114,6 +144,7 @@ run_long() {
     for part in "$@"; do
         say "Long: $part"
         began=$SECONDS
+        : >"$skipped"
         # In a condition, the shell would ignore -e for the whole part.
         set +e
         (set -e; "long_$part")
@@ -123,9 +154,10 @@ run_long() {
             *) result=FAILED failed=1 ;;
         esac
         set -e
-        results+=("$part" "$result" $(((SECONDS - began + 30) / 60)))
+        [ ! -s "$skipped" ] || result+=", but SKIPPED: $(paste -s -d ' ' "$skipped")"
+        results+=("$part" $(((SECONDS - began + 30) / 60)) "$result")
     done
     say "Long: results"
-    printf '%-10s %s %4d min\n' "${results[@]}"
+    printf '%-12s %4d min  %s\n' "${results[@]}"
     return "$failed"
 }
