@@ -165,9 +165,9 @@ void LoadTool::build(App& app) {
 Result<void> LoadTool::verify_first(const ChainInput& input) {
     if (!input.is_of_files()) {
         consistent_keys_.add_rules(input.head(), selection_.prefix());
-        return selection_.resolve_lines({});
+        return selection_.resolve_in_cluster(common_);
     }
-    if (auto resolved = selection_.resolve_lines(files_); !resolved) {
+    if (auto resolved = selection_.resolve_in_dumps(files_); !resolved) {
         return resolved;
     }
     const auto same = ChainInput::verified(files_, [&](const DumpRecord& record) {

@@ -5,6 +5,7 @@
 #include <map>
 #include <utility>
 
+#include "cli/common/bulk/resolve_line.h"
 #include "cli/common/dumps/chain_input.h"
 #include "cli/common/io/interrupt.h"
 #include "cli/common/kv/key_list.h"
@@ -62,13 +63,24 @@ Result<void> Selection::read_keys(const CommonOptions& common, const std::string
     return {};
 }
 
-Result<void> Selection::resolve_lines(const std::vector<std::string>& files) {
+Result<void> Selection::add_resolved(Result<std::string> key) {
+    if (!key) {
+        key.error().message += "; for the first cells, pass the list through cut -f1";
+        return std::unexpected(key.error());
+    }
+    if (key->starts_with(prefix_)) {
+        keys_->insert(std::move(*key));
+    }
+    return {};
+}
+
+Result<void> Selection::resolve_in_dumps(const std::vector<std::string>& files) {
     std::map<std::string, bool> exists;
     for (const AmbiguousLine& line : ambiguous_) {
         exists[line.whole] = false;
         exists[line.first_cell] = false;
     }
-    if (!exists.empty() && !files.empty()) {
+    if (!exists.empty()) {
         const auto read = ChainInput::verified(files, [&](const DumpRecord& record) {
             if (const auto found = exists.find(record.key); found != exists.end()) {
                 found->second = true;
@@ -79,17 +91,37 @@ Result<void> Selection::resolve_lines(const std::vector<std::string>& files) {
         }
     }
     for (const AmbiguousLine& line : std::exchange(ambiguous_, {})) {
-        auto key = line.choose(exists[line.whole], exists[line.first_cell]);
-        if (!key) {
-            return fail(
-                key.error().code,
-                key.error().message + "; for the first cells, pass the list through cut -f1");
-        }
-        if (key->starts_with(prefix_)) {
-            keys_->insert(std::move(*key));
+        auto added = add_resolved(line.choose(exists[line.whole], exists[line.first_cell]));
+        if (!added) {
+            return added;
         }
     }
     return {};
+}
+
+Result<void> Selection::resolve_in_cluster(const CommonOptions& common) {
+    if (ambiguous_.empty()) {
+        return {};
+    }
+    constexpr unsigned lines_in_flight = 64;
+    auto client = common.open_client(lines_in_flight);
+    if (!client) {
+        return std::unexpected(client.error());
+    }
+    Result<void> resolved;
+    while (!ambiguous_.empty() && resolved && !interrupted()) {
+        resolve_line(*client, ambiguous_.back(), [&](Result<std::string> key) {
+            if (resolved) {
+                resolved = add_resolved(std::move(key));
+            }
+        });
+        ambiguous_.pop_back();
+        if (ambiguous_.size() % lines_in_flight == 0) {
+            client->run();
+        }
+    }
+    client->run();
+    return resolved;
 }
 
 std::optional<std::string> Selection::take(const std::string& key) {

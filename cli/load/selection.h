@@ -24,9 +24,10 @@ class Selection {
         std::string keys_from;
     };
     [[nodiscard]] static Result<Selection> from(const CommonOptions& common, const Texts& texts);
-    /// Decides the ambiguous lines of the list by the keys in these dumps. Call it first; without
-    /// files if the dump is a pipe, which cannot be read twice.
-    [[nodiscard]] Result<void> resolve_lines(const std::vector<std::string>& files);
+    /// Decides the ambiguous lines of the list by the keys in these dumps. Call it first.
+    [[nodiscard]] Result<void> resolve_in_dumps(const std::vector<std::string>& files);
+    /// The same by the keys in the cluster, for a pipe, which cannot be read twice.
+    [[nodiscard]] Result<void> resolve_in_cluster(const CommonOptions& common);
 
     [[nodiscard]] bool has(const std::string& key) const {
         return key.starts_with(prefix_) && (!keys_ || keys_->contains(key)) &&
@@ -42,6 +43,7 @@ class Selection {
 
   private:
     [[nodiscard]] Result<void> read_keys(const CommonOptions& common, const std::string& source);
+    [[nodiscard]] Result<void> add_resolved(Result<std::string> key);
 
     std::string prefix_;
     std::string to_prefix_;

@@ -142,6 +142,8 @@ class AmbiguousLines(Values):
                 said = self.exits(7, *tool.split(), "--batch", "-", stdin=line + "\n").decode()
                 self.assertRegex(said, "give -0.*--key-column 1")
             self.says(2, "give -0", "dyn-load dump --restore all --keys-from -", line + "\n")
+            piped = self.shell(f"echo '{line}' >list; cat dump | dyn-load --restore all --keys-from @list")
+            self.assertEqual((piped.returncode, b"give -0" in piped.stderr), (2, True), piped)
             self.assertEqual(self.stored(), before)
             self.ok("dyn-del", "--batch", "-", "-0", stdin=line + "\0")
             self.assertEqual(self.stored(), {"meter7": line})
@@ -157,6 +159,13 @@ class AmbiguousLines(Values):
             self.assertNotIn(line, self.stored())
             self.ok("dyn-load", "dump", "--restore", "deleted", "--keys-from", "-", stdin=line)
             self.assertIn(line, self.stored())
+
+    def test_rows_select_keys_of_a_piped_dump(self):
+        self.fill({f"k{number}": "v" for number in range(150)})
+        before = self.stored()
+        done = self.shell("dyn-keys --prefix k --format tsv >list && dyn-dump -o dump && dyn-del --batch @list && "
+                          "cat dump | dyn-load --restore deleted --keys-from @list")
+        self.assertEqual((done.returncode, self.stored()), (0, before), done)
 
     def test_a_line_that_dyn_keys_would_not_print_never_names_its_first_cell(self):
         line = "meter7\t2025\t1\t15"
@@ -179,12 +188,14 @@ class Quiet(Values):
                 ("dyn-del --batch -", "Berg, Anna\n", "--key-column"),
                 ("dyn-put --batch - --format csv", "key,value,comment\ncolour,blue,since May\n", "comment"),
                 ("dyn-put --batch - --format tsv", "key\tvalue\ncolour\tred\n", "header"),
-                ("dyn-put --batch - --format json", '{"key":"t","value":"v","expires":1}', "expires"),
-                ("dyn-del --yes --prefix a*", "", "literally")):
+                ("dyn-put --batch - --format json", '{"key":"t","value":"v","expires":1}', "expires")):
             with self.subTest(line):
                 self.says(0, advice, line, stdin)
                 done = self.tool(*line.replace(" ", " -q ", 1).split(), stdin=stdin)
                 self.assertEqual((done.returncode, done.stderr), (0, b""))
+
+    def test_does_not_hide_why_a_backup_is_empty(self):
+        self.says(0, "literally", "dyn-dump -q --prefix a* -o dump", "")
 
     def test_does_not_hide_that_a_listing_has_replaced_values(self):
         self.says(0, "columns of dyn-keys", "dyn-put -q --batch - --format tsv", "a\t1\t0\t3\n")

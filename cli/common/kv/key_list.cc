@@ -103,7 +103,7 @@ Result<std::string> prefix_from_text(const CommonOptions& common, const std::str
         return {};
     }
     if (keys_are_raw(common) && text.ends_with('*')) {
-        common.reporter().advise(fmt::format(
+        common.reporter().warn(fmt::format(
             "the * is taken literally; for all keys with this prefix write {}'{}'", option,
             printable(std::string_view(text).substr(0, text.find_last_not_of('*') + 1))));
     }

@@ -45,7 +45,7 @@ Result<void> ListAudit::conclude(const Reporter& reporter, bool found_none) cons
         return fail(Code::bad_request, none + "give -0 exactly if its items end in NUL");
     if (all_have_tab_)
         return fail(Code::bad_request,
-                    none + "if it is a table, name the column of the keys: --key-column 1");
+                    none + "if it is a table, name the column of the keys, such as --key-column 1");
     if (all_look_like_rows_) reporter.advise(none + "if that is no key, see --key-column");
     return {};
 }
