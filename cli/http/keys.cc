@@ -140,7 +140,8 @@ nlohmann::ordered_json key_fields(const std::string& key, const Got& got) {
 
 void get_key(Call& call) {
     // No validator can match an If-Range, which then asks for the whole value.
-    auto range = call.request.header("If-Range") ? std::nullopt : call.request.header("Range");
+    const bool is_whole = call.request.method == "HEAD" || call.request.header("If-Range");
+    auto range = is_whole ? std::nullopt : call.request.header("Range");
     call.client.get_async(call.key, {.r = call.given.r, .timeout = call.given.timeout},
                           [key = call.key, resolve = call.given.resolve, range,
                            reply = call.reply](const Result<Got>& got) {

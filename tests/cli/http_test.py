@@ -245,6 +245,7 @@ class HttpStandard(Gateway):
                 self.ask(204, "PUT", "/keys/ignored", value.encode(), **{name: value})
                 self.assertEqual(self.ask(200, "GET", "/keys/ignored", **{name: value}).body, value.encode())
                 self.ask(200, "GET", "/keys?prefix=ignored", **{name: value})
+        self.ask(200, "HEAD", "/keys/ignored", Range="bytes=0-1")
         self.ask(204, "PUT", "/keys/ignored", b"")
         self.assertEqual(self.ask(200, "GET", "/keys/ignored", Range="bytes=0-").body, b"")
 
