@@ -3,6 +3,7 @@
 
     usage: outputs_test.py BIN [TEST...]
 """
+import base64
 import json
 import os
 import pathlib
@@ -114,6 +115,9 @@ class Outputs(Tools):
         done = self.shell("mkfifo pipe; dyn-get -C pipe key:1 >value & cat pipe; wait; "
                           "dyn-get -C - key:1 | head -n 1; dyn-dump -o - | head -c 8; test -p pipe")
         context, again, magic = done.stdout.split(b"\n")
+        # The last 24 bytes are the node that answered, which varies, and a checksum.
+        context, again = (base64.urlsafe_b64decode(text + b"==")[:-24] for text in (context, again))
+        self.assertNotEqual(context, b"")
         self.assertEqual((context, magic, done.returncode), (again, b"DYNDUMP1", 0), done)
         self.assertFalse(self.path("-").exists())
 

@@ -153,21 +153,20 @@ class Repair(Tools):
             job = told.stdout.decode().strip()
             self.assertRegex(job, "^[0-9a-f]{8}$")
 
-            def only_n4_is_waited_for():
-                waits = {node["waits_for"] for node in
-                         json.loads(self.tool("dyn-repair", "show", job, "--format",
-                                              "json").stdout)["nodes"]}
-                return waits == {"n4"}
-            self.eventually(only_n4_is_waited_for, "the others are compared")
+            def shares():
+                return json.loads(self.tool("dyn-repair", "show", job, "--format", "json").stdout)["nodes"]
+            self.eventually(lambda: {node["waits_for"] for node in shares()} == {"n4"}, "the others are compared")
             self.exits(7, "dyn-repair", "wait", job, "--wait", "100ms")
             self.exits(7, "dyn-repair", "pause", job)
             self.ok("dyn-cluster", "kill", "n1")
             self.ok("dyn-cluster", "restart", "n1")
+            # Before n4 is back: its own anti-entropy would finish even a paused job.
+            self.eventually(lambda: [node["state"] for node in shares()] == ["paused"] * 3, "all are paused")
+            self.exits(7, "dyn-repair", "resume", job)
+            self.assertEqual([node["state"] for node in shares()], ["running"] * 3)
         finally:
             self.ok("dyn-cluster", "restart", "n4")
-        self.eventually(lambda: self.jobs()[job]["state"] == "paused", "all answer")
-        self.assertEqual({node["state"] for node in self.jobs()[job]["nodes"]}, {"paused"})
-        self.ok("dyn-repair", "resume", job)
+        self.eventually(lambda: self.tool("dyn-repair", "show", job).returncode == 0, "all answer")
         self.ok("dyn-repair", "wait", job)
         self.assertEqual(self.jobs()[job]["state"], "done")
         self.eventually(self.all_compared, "every pair compared")
@@ -175,6 +174,8 @@ class Repair(Tools):
     def test_a_job_keeps_to_its_terms_and_can_be_cancelled(self):
         job = self.ok("dyn-repair", "run", "--detach", "--window", self.other_hours(),
                       "--max-rate", "5", "--pause-if", "p99>10m").decode().strip()
+        self.ok("dyn-repair", "pause", job)
+        self.ok("dyn-repair", "resume", job)
         told = self.jobs()[job]
         self.assertEqual((told["state"], told["max_rate"], told["pause_if_us"]),
                          ("running", 5, 600_000_000))
