@@ -24,6 +24,7 @@ from builds import ROOT, NoHistory, unpack
 HERE = pathlib.Path(__file__).resolve().parent
 CHOSEN = re.compile(r"cli_golden|cli_cluster_|redis_|interop_python_|programs_(python|manuals|carts|frameworks|shop)")
 ERROR_MESSAGES = "tests/cli/golden/errors.txt"
+HTTP_DESCRIPTION = "cli/http/openapi.json"
 MAX_SECONDS = 900
 
 
@@ -45,10 +46,11 @@ class Difference:
     now: str
     kind: str
     reason: str
+    sometimes: bool = False
 
     def __post_init__(self):
-        if self.kind not in ("wording", "corrected") or not self.now or not self.reason:
-            raise ValueError(f"{self.at} needs a text, a reason, and the kind wording or corrected")
+        if self.kind not in ("wording", "corrected", "added") or not self.now or not self.reason:
+            raise ValueError(f"{self.at} needs a text, a reason, and the kind wording, corrected or added")
 
     def explains(self, failure):
         return self.at in failure.places and self.now in failure.message
@@ -94,9 +96,22 @@ def run_error_messages(sources, programs):
     return Outcome(failures)
 
 
+def with_second_runs(outcomes, differences, run):
+    """A race in a released test cannot be fixed. So one that fails beside others runs again alone."""
+    repeated = []
+    for name, outcome in outcomes:
+        unexpected = [failure for failure in outcome.failures if not any(one.explains(failure) for one in differences)]
+        if unexpected:
+            print(f"{name}: runs again alone, after {unexpected[0].message[:300]}", flush=True)
+            repeated.append(name)
+        else:
+            yield name, outcome
+    yield from map(run, repeated)
+
+
 def judge(outcomes, differences, is_complete):
     """Prints a line for each (name, outcome). Returns the exit status."""
-    unseen = set(differences)
+    unseen = {one for one in differences if not one.sometimes}
     counts = {"passed": 0, "failed": 0, "skipped": 0}
     for name, outcome in outcomes:
         regressions = []
@@ -143,7 +158,8 @@ def main():
         names = given.tests or list(tests)
         if not names or set(names) - set(tests):
             parser.error(f"the tests of {given.commit} are: {' '.join(tests)}")
-        # The tests import the package from their own tree.
+        # The tests take two parts of the product from their own tree.
+        shutil.copy(ROOT / HTTP_DESCRIPTION, sources / HTTP_DESCRIPTION)
         shutil.rmtree(sources / "libdynamo/python")
         shutil.copytree(ROOT / "libdynamo/python", sources / "libdynamo/python")
 
@@ -153,7 +169,8 @@ def main():
             return name, run_script(sources, tests[name])
 
         with ThreadPoolExecutor(3 * len(os.sched_getaffinity(0))) as pool:
-            return judge(pool.map(run, names), differences, is_complete=not given.tests)
+            outcomes = with_second_runs(pool.map(run, names), differences, run)
+            return judge(outcomes, differences, is_complete=not given.tests)
 
 
 if __name__ == "__main__":

@@ -5,7 +5,7 @@ import pathlib
 import tempfile
 import unittest
 
-from gate import Difference, judge, run_script
+from gate import Difference, Failure, Outcome, judge, run_script, with_second_runs
 
 SCRIPT = """import unittest
 class Old(unittest.TestCase):
@@ -38,6 +38,14 @@ class Gate(unittest.TestCase):
 
     def test_a_difference_that_does_not_occur_fails(self):
         self.assertEqual(self.status("pass", LISTED, Difference("old.py:5", "x", "corrected", "why")), 1)
+
+    def test_a_failure_is_named_and_counts_if_it_repeats(self):
+        failed = Outcome([Failure([], "too late")])
+        for second, status in ((failed, 1), (Outcome([]), 0)):
+            with contextlib.redirect_stdout(io.StringIO()) as printed:
+                outcomes = with_second_runs([("old", failed)], [], {"old": ("old", second)}.get)
+                self.assertEqual(judge(outcomes, [], is_complete=True), status)
+            self.assertIn("too late", printed.getvalue())
 
     def test_a_skip_is_a_skip(self):
         self.assertEqual(self.status("self.skipTest('no browser')", LISTED), 77)
