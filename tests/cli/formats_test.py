@@ -68,7 +68,7 @@ class Formats(Tools):
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
-        for key in ("k", "other", ".lock/by-hand"):
+        for key in ("k", "other"):
             cls.tool("dyn-put", key, "value")
         for value in ("a", "b"):
             cls.tool("dyn-put", "--blind", "torn", value)
@@ -76,6 +76,8 @@ class Formats(Tools):
     def run_in(self, mode, stdin, form, number):
         for key in ("doomed", "counted"):
             self.ok("dyn-put", key, "x")
+        if "by-hand" in mode:  # only now, because its lease runs out
+            self.ok("dyn-put", ".lock/by-hand", "value")
         words = mode.replace("DIR", f"siblings-{form}-{number}").split()
         end = words.index("--") if "--" in words else len(words)
         return self.tool(*words[:end], "--format", form, *words[end:], stdin=stdin)
