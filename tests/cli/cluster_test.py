@@ -408,7 +408,7 @@ class Examples(Tools):
 
     # What a fresh cluster lacks for them, and those whose exit says "no" as they are meant to.
     prepare = """
-        printf '%s\\tmilk\\n' cart:7 cart:8 note photo:1 a b | dyn-put --overwrite --batch; head -c 1000 /dev/urandom >photo.jpg
+        printf '%s\\tmilk\\n' cart:7 cart:8 note photo:1 a b | dyn-put --overwrite --batch - --format tsv; head -c 1000 /dev/urandom >photo.jpg
     """
     siblings = """
         dyn-put --overwrite {0} '["x"]'; dyn-put --blind {0} '["y"]'
