@@ -33,7 +33,7 @@ class Tools(unittest.TestCase):
     def setUpClass(cls):
         cls.scratch = tempfile.mkdtemp(prefix="dyn-cli-test-")
         cls.addClassCleanup(shutil.rmtree, cls.scratch, ignore_errors=True)
-        cluster = LocalCluster(BIN, cls.scratch, cls.nodes, spare=2, XDG_CONFIG_HOME=cls.scratch,
+        cluster = LocalCluster(BIN, cls.scratch, cls.nodes, spare=6, XDG_CONFIG_HOME=cls.scratch,
                                **REQUEST_TIMEOUT)
         cls.directory, cls.environment, cls.base = cluster.directory, cluster.environment, cluster.base
         cls.addClassCleanup(cluster.clean)
