@@ -147,6 +147,9 @@ void ReadRound::on(const NodeId& from, const wire::ReadReply& reply) {
     }
     // The fence number may have risen while the answer was on its way.
     if (is_old && place->asks < most_asks) return ask(*place);
+    // A commit that fails, as on a full disk, takes the answers of its step along, and no others.
+    if (reply.status == wire::PeerStatusCode::storage && !met() && place->asks < most_asks)
+        return ask(*place);
     const bool lacks = is_old || reply.status == wire::PeerStatusCode::not_ready;
     if (lacks && !place->by_stand_in())
         leave_vacant(*place);

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <utility>
 #include <vector>
 
 #include "tests/daemon/node/test_cluster.h"
@@ -62,6 +63,36 @@ TEST(get, sends_a_large_value_between_nodes_only_when_they_differ) {
     EXPECT_EQ(sizes[0], 0u);
     EXPECT_GT(sizes[1], 5000u) << "the stale one";
     EXPECT_EQ(rig.stored(2, "k").siblings.at(0).value, now);
+}
+
+/// A get that needs node 1, whose commit fails in the steps of its first `failures` answers.
+wire::ClientReply get_beside_failed_commits(int failures) {
+    TestCluster rig;
+    (void)rig.put(0, "k", "v");
+    rig.stop(2);
+    std::uint64_t undone = 0;
+    rig.filter = [&](std::size_t, std::size_t, const PeerMessage& message) {
+        const auto* const reply = std::get_if<wire::ReadReply>(&message);
+        if (reply == nullptr || failures-- <= 0) return true;
+        undone = reply->id;
+        return false;
+    };
+    const std::size_t request = rig.ask(0, wire::GetRequest{"k"});
+    rig.settle();
+    while (undone != 0)
+        rig.deliver(1, 0, wire::ReadReply{std::exchange(undone, 0), wire::PeerStatusCode::storage});
+    rig.pass(NodeOptions{}.request_timeout);
+    return rig.answer(request) != nullptr ? *rig.answer(request) : wire::ClientReply{};
+}
+
+TEST(get, asks_a_replica_again_whose_commit_failed) {
+    const auto reply = get_beside_failed_commits(most_asks - 1);
+    EXPECT_EQ(std::get<wire::GetReply>(reply).versions.at(0).value, "v");
+}
+
+TEST(get, gives_up_on_a_replica_whose_storage_keeps_failing) {
+    const auto reply = get_beside_failed_commits(most_asks);
+    EXPECT_EQ(std::get<wire::ErrorReply>(reply).name, "quorum_not_met");
 }
 
 TEST(get, asks_a_silent_replica_once_more_before_it_gives_up_on_it) {
