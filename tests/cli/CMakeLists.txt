@@ -51,7 +51,7 @@ dynamo_cluster_tests(alerts_test.py Alerts)
 dynamo_cluster_tests(apply_test.py Apply Aliases OnlySeed)
 dynamo_cluster_tests(modes_test.py Modes DryRuns)
 dynamo_cluster_tests(orders_test.py Orders)
-dynamo_cluster_tests(pipes_test.py Pipes AmbiguousLines Quiet Tables)
+dynamo_cluster_tests(pipes_test.py Pipes AmbiguousLines FailedLookups Quiet Tables)
 dynamo_cluster_tests(starts_test.py Starts FirstProcess)
 dynamo_cluster_tests(verdict_test.py Verdicts ManyVerdicts)
 # promtool comes with a whole Prometheus.

@@ -180,6 +180,22 @@ class AmbiguousLines(Values):
         self.assertEqual(len(self.stored()), 3)
 
 
+class FailedLookups(Values):
+    """Reads miss their quorum, but a delete with W = 1 would succeed."""
+    nodes = 3
+
+    def test_nothing_is_guessed(self):
+        self.fill({"meter7": "owner", AmbiguousLines.DAY: "41", "key,value": "1", "meter7,2026": "2"})
+        self.ok("dyn-repair", "run")
+        for node in ("n2", "n3"):
+            self.ok("dyn-cluster", "kill", node)
+        for lines in (AmbiguousLines.DAY, "key,value\nmeter7,2026\n"):
+            done = self.tool(*"dyn-del -w 1 --batch -".split(), stdin=lines)
+            self.assertEqual(self.ok("dyn-get", "-r", "1", "meter7"), b"owner")
+            self.assertIn(done.returncode, (4, 5, 7), done)
+            self.assertIn(b"--key-column", done.stdout + done.stderr)
+
+
 class Quiet(Values):
     def test_hides_advice(self):
         for line, stdin, advice in (

@@ -17,9 +17,17 @@ namespace {
 // Fits a value of the usual size limit with every byte escaped.
 constexpr std::size_t longest_line = 16u << 20;
 
-/// Fails if the line that was taken for the titles of a CSV file is a key too.
-Result<void> check_titles(Client& client, const std::string& titles) {
+/// Fails if the line that was taken for the titles of a CSV file is a key too. For a tool that
+/// changes data, it also fails if that cannot be found out.
+Result<void> check_titles(Client& client, const std::string& titles, bool is_read_only) {
     const auto got = client.get(titles);
+    if (!got && !is_read_only && !rules_out_key(got.error())) {
+        Error error = got.error();
+        error.message = fmt::format(
+            "cannot tell if the first line, '{}', is a key: {}; for a table, give --key-column key",
+            titles, error.message);
+        return std::unexpected(std::move(error));
+    }
     if (!got || got->values().empty()) {
         return {};
     }
@@ -173,7 +181,7 @@ Result<void> Batch::pump(Client& client, LineReader& reader, const Start& start)
     while (pipeline_->has_capacity()) {
         auto line = reader.next();
         if (const auto titles = reader.take_guessed_titles()) {
-            if (auto checked = check_titles(client, *titles); !checked) {
+            if (auto checked = check_titles(client, *titles, settings_.is_read_only); !checked) {
                 return checked;
             }
         }

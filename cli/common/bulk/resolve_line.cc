@@ -2,6 +2,10 @@
 
 namespace dynamo::cli {
 
+bool rules_out_key(const Error& error) {
+    return error.code == Code::too_large || error.code == Code::not_permitted;
+}
+
 void resolve_line(Client& client, const AmbiguousLine& line,
                   const std::function<void(Result<std::string>)>& done) {
     const auto on_first_cell = [line, done](const Result<Got>& got) {
@@ -15,8 +19,7 @@ void resolve_line(Client& client, const AmbiguousLine& line,
         // A tombstone counts, so that the second run of a delete does not turn to the other key.
         if (got && !got->versions.empty()) {
             client.get_async(line.first_cell, {}, on_first_cell);
-        } else if (got || got.error().code == Code::too_large ||
-                   got.error().code == Code::not_permitted) {
+        } else if (got || rules_out_key(got.error())) {
             done(line.choose(false, false));
         } else {
             done(std::unexpected(got.error()));

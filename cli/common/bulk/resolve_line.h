@@ -11,6 +11,9 @@
 
 namespace dynamo::cli {
 
+/// Whether the error of a get shows that the caller cannot have meant that key.
+[[nodiscard]] bool rules_out_key(const Error& error);
+
 /// Calls `done` once, from the client's poll(). It gets an error if both keys exist, or if that
 /// cannot be found out.
 void resolve_line(Client& client, const AmbiguousLine& line,
