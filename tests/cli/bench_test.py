@@ -230,9 +230,22 @@ class Benchmarks(Bench):
 
 
 class BenchmarksOfFailures(Bench):
+    def is_healthy(self):
+        return self.tool("dyn-ring", "check").returncode == 0
+
+    def is_lost(self, key):
+        """A copy that is still being rebuilt has the same exit status."""
+        done = self.tool("dyn-get", key, "--format", "json")
+        return done.returncode == 8 and json.loads(done.stderr)["code"] == "lost"
+
+    def accept_loss(self):
+        """Each owner that ends its rebuild afterwards finds a loss of its own."""
+        return self.tool("dyn-repair", "lost", "accept", "--yes").returncode == 0 and self.is_healthy()
+
     def test_nothing_acknowledged_is_lost_when_a_node_is_killed(self):
         for mode in ("observe", "context"):
             with self.subTest(mode):
+                self.eventually(self.is_healthy, "a healthy cluster")
                 process = subprocess.Popen(
                     ["dyn-bench", "run", "--prefix", f"kill:{mode}:", "--load", "--keys",
                      "500", "--for", "6s", "--put-mode", mode, "--verify", "--settle", "60s", "--format", "json"],
@@ -274,7 +287,7 @@ class BenchmarksOfFailures(Bench):
         self.assertLess(report["errors"], 64 * (report["seconds"] * 100 + 1))
 
     def test_lost_writes_are_found_and_named(self):
-        self.addCleanup(self.tool, "dyn-repair", "lost", "accept", "--yes")
+        self.addCleanup(self.eventually, self.accept_loss, "a healthy cluster")
         # Nothing is put once all keys are: the gets only pass the time until the interrupt.
         process = subprocess.Popen(
             ["dyn-bench", "run", "--prefix", "lost:", "--load", "--keys", "50", "--reads", "100",
@@ -287,7 +300,8 @@ class BenchmarksOfFailures(Bench):
             for verb in ("kill", "wipe", "restart"):
                 for node in ("n1", "n2", "n3"):
                     self.ok("dyn-cluster", verb, node)
-            self.eventually(lambda: self.tool("dyn-get", "lost:0").returncode == 8, "a cluster")
+            for key in range(50):
+                self.eventually(lambda: self.is_lost(f"lost:{key}"), "a rebuilt copy")
             process.send_signal(signal.SIGINT)
             out, errors = process.communicate(timeout=120)
         finally:
