@@ -14,8 +14,9 @@ KEYS = 400
 
 
 class Differences(Tools):
-    # Nobody compares by himself, so what differs stays.
-    daemon_options = ("--exchange-interval", "24h", "--exchange-pass", "8760h")
+    # Nobody compares by himself, so what differs stays. A restored node that has missed two steps of
+    # tombstone GC would copy everything anew.
+    daemon_options = ("--exchange-interval", "24h", "--exchange-pass", "8760h", "--purge-interval", "1h")
 
     def put(self, pairs):
         self.ok("dyn-put", "--batch", "-", stdin="".join(
@@ -51,6 +52,7 @@ class Differences(Tools):
             self.ok("dyn-put", key, f"newer {self.id()}")
         for key in sorted(self.deleted):
             self.ok("dyn-del", key)
+        self.eventually(lambda: self.tool("dyn-repair", "hints", "flush").returncode == 0, "no hints")
         self.whole()
         self.ok("dyn-cluster", "kill", "n3")
         shutil.rmtree(data)

@@ -19,7 +19,7 @@ from builds import releases_from_arguments  # noqa: E402
 
 # Nobody compares by himself, so what differs stays.
 OPTIONS = ("--copies", "2", "--durability", "os", "--exchange-interval", "24h", "--exchange-pass",
-           "8760h")
+           "8760h", "--purge-interval", "1h")
 CARTS, USERS = ([f"{kind}:{number}" for number in range(20)] for kind in ("cart", "user"))
 
 
