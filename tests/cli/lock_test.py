@@ -203,6 +203,7 @@ class Locks(Tools):
         pid, terminal = pty.fork()
         if pid == 0:
             os.chdir(self.scratch)
+            signal.signal(signal.SIGINT, signal.SIG_DFL)  # a script's background job ignores it
             os.execvpe(words[0], words, self.environment)
         self.addCleanup(os.close, terminal)
         return pid, terminal
