@@ -64,7 +64,6 @@ if(DYNAMO_FUZZ)
     target_compile_definitions(dynamo_fuzzed PRIVATE DYNAMO_VERSION="${PROJECT_VERSION}"
                                                      DYNAMO_ROCKS_MODULE="")
     target_compile_options(dynamo_fuzzed PRIVATE -fsanitize=fuzzer-no-link ${checks})
-    target_precompile_headers(dynamo_fuzzed PRIVATE <daemon/node/runtime/runtime.h>)
 
     # Three programs, each with no more of the archive than it needs: all branches that are there
     # are looked at after each input.
