@@ -233,6 +233,9 @@ class BenchmarksOfFailures(Bench):
     def is_healthy(self):
         return self.tool("dyn-ring", "check").returncode == 0
 
+    def health(self):
+        return f"a healthy cluster: {self.tool('dyn-ring', 'check')}"
+
     def is_lost(self, key):
         """A copy that is still being rebuilt has the same exit status."""
         done = self.tool("dyn-get", key, "--format", "json")
@@ -245,7 +248,7 @@ class BenchmarksOfFailures(Bench):
     def test_nothing_acknowledged_is_lost_when_a_node_is_killed(self):
         for mode in ("observe", "context"):
             with self.subTest(mode):
-                self.eventually(self.is_healthy, "a healthy cluster")
+                self.eventually(self.is_healthy, self.health)
                 process = subprocess.Popen(
                     ["dyn-bench", "run", "--prefix", f"kill:{mode}:", "--load", "--keys",
                      "500", "--for", "6s", "--put-mode", mode, "--verify", "--settle", "60s", "--format", "json"],
@@ -287,7 +290,7 @@ class BenchmarksOfFailures(Bench):
         self.assertLess(report["errors"], 64 * (report["seconds"] * 100 + 1))
 
     def test_lost_writes_are_found_and_named(self):
-        self.addCleanup(self.eventually, self.accept_loss, "a healthy cluster")
+        self.addCleanup(self.eventually, self.accept_loss, self.health)
         # Nothing is put once all keys are: the gets only pass the time until the interrupt.
         process = subprocess.Popen(
             ["dyn-bench", "run", "--prefix", "lost:", "--load", "--keys", "50", "--reads", "100",

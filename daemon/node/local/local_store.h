@@ -204,6 +204,11 @@ class LocalStore {
         return allows(use == CopyUse::vote ? registers_state(partition) : records_state(partition),
                       use);
     }
+    /// Returns whether its records or its registers are incomplete. Either may end as a loss.
+    [[nodiscard]] bool is_rebuilding(std::uint16_t partition) const {
+        return !allows(records_state(partition), CopyUse::answer) ||
+               !allows(registers_state(partition), CopyUse::answer);
+    }
     [[nodiscard]] LostRegisters& lost_registers() { return lost_registers_; }
     [[nodiscard]] Storage& storage() const { return runtime_.storage; }
 

@@ -7,9 +7,8 @@ namespace dynamo {
 
 std::size_t LocalStores::rebuilding() const {
     return static_cast<std::size_t>(std::ranges::count_if(
-        runtime_.routes.served_by(runtime_.self()), [this](std::uint16_t partition) {
-            return !of(partition).may(CopyUse::answer, partition);
-        }));
+        runtime_.routes.served_by(runtime_.self()),
+        [this](std::uint16_t partition) { return of(partition).is_rebuilding(partition); }));
 }
 
 std::uint64_t LocalStores::hints_held() const {

@@ -24,7 +24,7 @@ class LocalStores {
     }
     [[nodiscard]] const std::vector<LocalStore*>& all() const { return stores_; }
 
-    /// Returns how many partitions this node serves whose copy answers no reads.
+    /// Returns how many partitions this node serves whose records or registers are incomplete.
     [[nodiscard]] std::size_t rebuilding() const;
 
     // As in LocalStore, for all shards together.

@@ -146,6 +146,40 @@ TEST(lost_registers, of_one_voter_are_no_loss) {
     EXPECT_EQ(rig.stat(0, "partitions.lost"), 0);
 }
 
+TEST(lost_registers, count_as_rebuilding_after_the_records_are_back) {
+    TestCluster rig;
+    (void)rig.put(0, ".lock/job", "ann");
+    rig.filter = [](std::size_t, std::size_t, const wire::PeerMessage& message) {
+        return !std::holds_alternative<wire::RegisterRowsReply>(message);
+    };
+    rig.wipe(0);
+    rig.pass(1min);
+    ASSERT_TRUE(rig.node(0).shard(0).runtime.rebuilding.empty());
+    EXPECT_EQ(rig.stat(0, "partitions.rebuilding"), 8);
+    rig.filter = nullptr;
+    rig.pass(3s);
+    EXPECT_EQ(rig.stat(0, "partitions.rebuilding"), 0);
+}
+
+TEST(lost_registers, bring_no_new_loss_once_no_node_is_rebuilding) {
+    TestCluster rig;
+    rig.filter = [](std::size_t, std::size_t, const wire::PeerMessage& message) {
+        return !std::holds_alternative<wire::RegisterRowsReply>(message);
+    };
+    for (std::size_t node = 0; node < 3; ++node) rig.stop(node);
+    for (std::size_t node = 0; node < 3; ++node) rig.wipe(node);
+    rig.pass(1min);
+    rig.filter = nullptr;
+    for (std::size_t node = 0; node < 3; ++node)
+        if (rig.stat(node, "partitions.rebuilding") > 0) rig.pass(3s);
+    const auto lost = rig.node(0).shard(0).runtime.losses.lost();
+    ASSERT_EQ(lost.size(), 8u);
+    (void)rig.call(0, wire::AcceptLossRequest{lost});
+    ASSERT_EQ(rig.stat(0, "partitions.lost"), 0);
+    rig.pass(1min);
+    EXPECT_EQ(rig.stat(0, "partitions.lost"), 0);
+}
+
 TEST(lost_registers, of_all_voters_are_restored_from_the_records) {
     TestCluster rig;
     const Bytes context = rig.put(0, ".lock/job", "ann");
