@@ -174,6 +174,17 @@ class AmbiguousLines(Values):
         self.fill({line: "41"})
         self.assertEqual(json.loads(self.ok("dyn-get", "--batch", "-", stdin=line))["value"], "41")
 
+    def test_a_date_is_no_row_even_if_its_day_is_the_partition(self):
+        for day in (self.row.split("\t")[-1], ""):
+            self.says(2, "--key-column 1", "dyn-del --batch -", f"meter7\t2024\t1\t{day}\n")
+            self.assertEqual(self.stored(), {"meter7": "owner"})
+
+    def test_the_row_of_a_deleted_key_deletes_no_other(self):
+        self.fill({self.row: "41"})
+        self.ok("dyn-del", "--batch", "-", "--key-column", "1", stdin=self.row + "\n")
+        self.assertIn(b"give -0", self.exits(7, "dyn-del", "--batch", "-", stdin=self.row + "\n"))
+        self.assertEqual(self.stored(), {self.row: "41"})
+
     def test_a_key_that_looks_like_titles_makes_no_table(self):
         self.fill({"key,value": "1", "meter7,2026": "2"})
         self.says(2, "give -0", "dyn-del --batch -", "key,value\nmeter7,2026\n")

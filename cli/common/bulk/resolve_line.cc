@@ -13,7 +13,10 @@ void resolve_line(Client& client, const AmbiguousLine& line,
             done(std::unexpected(got.error()));
             return;
         }
-        done(line.choose(true, !got->values().empty()));
+        // The line may be the row of a key that an earlier run has deleted.
+        const bool may_be_meant =
+            line.is_valid_row() ? !got->versions.empty() : !got->values().empty();
+        done(line.choose(true, may_be_meant));
     };
     client.get_async(line.whole, {}, [&client, line, done, on_first_cell](const Result<Got>& got) {
         // A tombstone counts, so that the second run of a delete does not turn to the other key.

@@ -22,7 +22,7 @@ struct AmbiguousLine {
     [[nodiscard]] static std::optional<AmbiguousLine> from(const CommonOptions& common,
                                                            const Line& line);
 
-    /// Whether dyn-keys could have printed it: the last cell is the partition of the first.
+    /// Whether dyn-keys could have printed it: with few siblings, and the first cell's partition.
     [[nodiscard]] bool is_valid_row() const;
     /// Returns the key that the line names. `first_cell_exists` counts only if `whole_exists`.
     [[nodiscard]] Result<std::string> choose(bool whole_exists, bool first_cell_exists) const;
