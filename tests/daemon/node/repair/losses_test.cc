@@ -7,6 +7,7 @@
 #include <set>
 
 #include "daemon/node/local/notes.h"
+#include "daemon/node/shards/shard_parts.h"
 #include "tests/daemon/node/test_cluster.h"
 
 namespace dynamo::test {
