@@ -33,6 +33,7 @@ std::string foreign_owner(const std::filesystem::path& path) {
 }  // namespace
 
 std::string hidden_cause(const std::filesystem::path& path, int error_number) {
+    if (error_number == EDQUOT) return "; the quota is full: raise it, or free space on that disk";
     if (error_number != ENOSPC && error_number != EACCES) return {};
     const auto place = nearest_existing(path);
     if (error_number == ENOSPC) {
@@ -43,7 +44,7 @@ std::string hidden_cause(const std::filesystem::path& path, int error_number) {
                        disk.f_bavail > 0
                    ? "; the disk has space but no inodes (df -i); remove files there, or give it "
                      "more inodes"
-                   : "";
+                   : "; free space on that disk, which is full";
     }
     std::string cause = foreign_owner(place);
     std::error_code error;

@@ -1,5 +1,5 @@
-// Finds what the text of an errno does not say: that a disk has space but no inodes, or that a file
-// belongs to another user.
+// Finds what the text of an errno does not say: whether a disk lacks space or inodes, that a file
+// belongs to another user, and what to do.
 //
 // Threads: any
 #pragma once

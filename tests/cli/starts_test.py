@@ -41,6 +41,15 @@ class Starts(Tools):
             self.fails(8, "no inodes", f"mkdir -p disk; unshare -rm sh -c 'mount -t tmpfs -o size=400m,nr_inodes={inodes} "
                        "x disk && exec timeout 60 dynamod --data-dir disk/data --listen 127.0.0.1:0'")
 
+    @unittest.skipUnless(NAMESPACES, "no namespaces")
+    def test_a_full_disk_is_named_with_the_next_step(self):
+        for engine in ("bdb", "rocksdb"):
+            for kibibytes in (4, 12, 20, 28):
+                with self.subTest(engine=engine, kibibytes=kibibytes):
+                    self.fails(8, "free space on that disk",
+                               f"mkdir -p disk; unshare -rm sh -c 'mount -t tmpfs -o size={kibibytes}k x disk && exec "
+                               f"timeout 60 dynamod --engine {engine} --data-dir disk/data --listen 127.0.0.1:0'")
+
     @unittest.skipUnless(os.geteuid() == 0, "needs root")
     def test_files_of_root(self):
         self.ok("dyn-put", "key", "value")

@@ -42,8 +42,7 @@ Code code_of(int number, bool panicked) {
 std::string advice_for(Code code, int number, bool panicked) {
     switch (code) {
         case Code::storage_full:
-            return panicked ? "; free space on that disk, then start the daemon again"
-                            : "; free space on that disk to allow writes again";
+            return panicked ? "; then start the daemon again" : "";
         case Code::refused:
             return "; the files were made by another release of Berkeley DB";
         default:
@@ -59,10 +58,9 @@ std::string advice_for(Code code, int number, bool panicked) {
 
 Error bdb_error(int code, bool panicked, std::string_view doing, const std::string& place) {
     const Code meaning = code_of(code, panicked);
-    const std::string cause = hidden_cause(place, code);
     return {meaning, "cannot " + std::string(doing) + " in " + place + ": " +
-                         DbEnv::strerror(code) +
-                         (cause.empty() ? advice_for(meaning, code, panicked) : cause)};
+                         DbEnv::strerror(code) + hidden_cause(place, code) +
+                         advice_for(meaning, code, panicked)};
 }
 
 }  // namespace dynamo

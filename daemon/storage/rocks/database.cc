@@ -14,6 +14,7 @@
 #include <system_error>
 
 #include "daemon/fs/files.h"
+#include "daemon/fs/hidden_cause.h"
 #include "daemon/storage/format/checkpoint_note.h"
 #include "daemon/storage/format/high_water.h"
 #include "daemon/storage/rocks/log_files.h"
@@ -194,7 +195,10 @@ Error error_of(const rocksdb::Status& status, std::string_view doing,
     else if (status.IsCorruption() || status.IsPathNotFound() || is(ENOENT) ||
              (is(EIO) && text.contains("read")))
         code = Code::corrupt;
-    return {code, "cannot " + std::string(doing) + " " + directory.string() + ": " + text};
+    std::string message = "cannot " + std::string(doing) + " " + directory.string() + ": " + text;
+    for (const int number : {ENOSPC, EDQUOT, EACCES})
+        if (is(number)) message += hidden_cause(directory, number);
+    return {code, std::move(message)};
 }
 
 }  // namespace dynamo::rocks

@@ -115,7 +115,7 @@ Result<void> RocksStorage::write(Durability durability) {
     const rocksdb::Status status = database_->Write(how, &batch);
     if (status.IsIncomplete())
         return fail(Code::storage_full, "all memtables of " + options_.directory.string() +
-                                            " wait for the disk; try again");
+                                            " are full and wait for the disk; try again");
     if (status.IsNoSpace()) ballast_.release();
     if (!status.ok()) return events_->failed(status, "write to");
     logged_bytes_ += batch.GetDataSize();

@@ -1,6 +1,7 @@
 // What the engine on RocksDB does about crashes and damage. The contract test has the rest.
 #include <gtest/gtest.h>
 
+#include <chrono>
 #include <filesystem>
 #include <fstream>
 #include <map>
@@ -10,6 +11,7 @@
 #include "daemon/storage/open.h"
 #include "libdynamo/base/numbers.h"
 #include "libdynamo/base/random.h"
+#include "tests/daemon/storage/bdb/fixture.h"
 #include "tests/daemon/storage/opaque_rows.h"
 #include "tests/daemon/storage/scratch.h"
 
@@ -236,6 +238,37 @@ TEST_F(Rocks, each_engine_refuses_the_files_of_the_other_untouched) {
         EXPECT_FALSE(rebuild_storage(options_, scratch_.path() / "new", Rebuild::all_files));
         EXPECT_EQ(times(), before);
     }
+}
+
+using RocksOnSmallDisk = TmpfsTest;
+
+TEST_F(RocksOnSmallDisk, a_write_after_a_failed_flush_names_the_cause_and_the_next_step) {
+    options_.engine = "rocksdb";
+    options_.cache_bytes = 64U << 20;
+    ASSERT_NO_FATAL_FAILURE(open());
+    Random random(1);
+    Bytes value;
+    while (value.size() < 500'000) append_number(value, random.bits());
+    put(Table::objects(1), "large", value);
+    commit();
+    // Enough for the log, too little for a table.
+    fill(value.size() / 2);
+    storage_->flush();
+    while (!notices().contains("No space left")) {
+        (void)storage_->tidy({});
+        std::this_thread::yield();
+    }
+    Result<void> written;
+    while (written) {
+        // The library tells its listeners before it stops writes.
+        std::this_thread::sleep_for(std::chrono::milliseconds(10));
+        put(Table::objects(1), "small", "v");
+        written = storage_->commit(Durability::os);
+    }
+    EXPECT_EQ(written.error().code, Code::storage_full);
+    EXPECT_TRUE(mentions(written.error(), "free space on that disk, which is full"))
+        << written.error().message;
+    EXPECT_TRUE(get(Table::objects(1), "large") == value);
 }
 
 }  // namespace
