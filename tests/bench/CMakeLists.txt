@@ -24,6 +24,7 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND NOT DYNAMO_SANITIZE)
                     COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/instructions $<TARGET_FILE:costs>)
     dynamo_add_test(NAME bench_calls
                     COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/calls --check --bin ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
+    set_tests_properties(bench_calls PROPERTIES RUN_SERIAL ON)
 endif()
 
 # A benchmark's figures are no test; that it names the keys which differ, and for less than a scan
