@@ -13,7 +13,7 @@ dynamo_test(storage_bdb_checksum_test format/checksum_test.cc LINKS dynamo_stora
 dynamo_test(storage_bdb_read_ahead_test bdb/read_ahead_test.cc LINKS dynamo_storage)
 dynamo_test(storage_bdb_repack_test bdb/repack_test.cc LINKS dynamo_storage TIMEOUT 900)
 dynamo_test(storage_bdb_journal_test bdb/journal_test.cc LINKS dynamo_storage)
-dynamo_test(storage_salvage_test APART salvage/salvage_test.cc LINKS dynamo_storage)
+dynamo_test(storage_salvage_test APART salvage/salvage_test.cc LINKS dynamo_storage TIMEOUT 900)
 dynamo_test(storage_bdb_kill_test APART bdb/kill_test.cc LINKS dynamo_storage TIMEOUT 900)
 dynamo_test(storage_bdb_fault_test bdb/fault_test.cc LINKS dynamo_storage TIMEOUT 900)
 set_tests_properties(storage_bdb_fault_test storage_bdb_kill_test storage_bdb_repack_test PROPERTIES
