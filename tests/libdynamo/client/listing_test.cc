@@ -33,7 +33,8 @@ struct Said {
 
 Bytes row_of(BytesView key) { return position_of(key).prefix() + Bytes(key); }
 
-/// Three owners of every partition, fakes that list what the test put into them.
+/// Three owners of every partition, fakes that list what the test put into them. A listing may go
+/// on without W - 1 of them, so a test of what a single owner says needs W=1.
 class Owners {
   public:
     explicit Owners(std::uint16_t partitions = 1, std::uint16_t write_quorum = 2) {
@@ -205,7 +206,7 @@ std::vector<std::string> list_all(Client& client, KeyQuery query, std::size_t* p
 }
 
 TEST(listing, joins_what_the_owners_hold) {
-    Owners owners;
+    Owners owners(1, 1);
     owners.hold_all("a");
     owners.hold(0, "b");
     owners.hold(2, "c");
@@ -221,7 +222,6 @@ TEST(listing, joins_what_the_owners_hold) {
 }
 
 TEST(listing, is_lost_if_one_owner_or_one_read_says_so) {
-    // With W=1 a listing waits for all owners.
     Owners owners(1, 1);
     owners.hold_all("a");
     owners.hold(0, "b");
@@ -256,7 +256,7 @@ TEST(listing, leaves_out_a_row_that_is_too_short_to_have_a_key) {
 }
 
 TEST(listing, reads_a_key_on_whose_state_they_differ) {
-    Owners owners;
+    Owners owners(1, 1);
     owners.hold(0, "k", {Bytes(16, 'x'), 1, false});
     owners.hold(1, "k", {Bytes(16, 'y'), 0, true});
     owners.hold(2, "k", {Bytes(16, 'x'), 1, false});
@@ -284,7 +284,7 @@ TEST(listing, reads_a_key_whose_record_is_damaged_everywhere) {
 }
 
 TEST(listing, leaves_out_a_key_that_has_vanished_meanwhile) {
-    Owners owners;
+    Owners owners(1, 1);
     owners.hold_all("stays");
     owners.hold(1, "vanished");
     owners.read_as("vanished", {});
@@ -303,7 +303,7 @@ TEST(listing, says_that_it_needs_only_the_owners_that_r_asks_for) {
 }
 
 TEST(listing, ends_a_page_where_the_first_owner_ended_its_own) {
-    Owners owners;
+    Owners owners(1, 1);
     for (int i = 0; i < 20; ++i) owners.hold_all("k" + std::to_string(i));
     owners.give_at_most(1, 3);
     auto client = owners.open();
@@ -462,12 +462,9 @@ TEST(key_count, tells_of_how_many_partitions_nobody_says_anything) {
     EXPECT_EQ(count->unheld, 2u);
 }
 
-// The one promise, for any keys, any owners that hold them and any sizes of pages.
-RC_GTEST_PROP(listing, lists_exactly_the_union_whatever_the_pages, ()) {
-    static Owners owners(4);
-    static auto client = owners.open();
-    const auto holders =
-        *rc::gen::container<std::map<int, int>>(rc::gen::inRange(0, 60), rc::gen::inRange(1, 8));
+/// The one promise, for any keys and any sizes of pages. `held_by` has a bit for each owner.
+void check_all_are_listed(Owners& owners, Client& client, const rc::Gen<int>& held_by) {
+    const auto holders = *rc::gen::container<std::map<int, int>>(rc::gen::inRange(0, 60), held_by);
     std::set<std::string> expected;
     owners.change([](auto& held) { held.clear(); });
     for (const auto& [number, who] : holders) {
@@ -483,6 +480,18 @@ RC_GTEST_PROP(listing, lists_exactly_the_union_whatever_the_pages, ()) {
     const auto names = list_all(client, {.limit = limit});
     RC_ASSERT(names.size() == expected.size());
     RC_ASSERT(std::set<std::string>(names.begin(), names.end()) == expected);
+}
+
+RC_GTEST_PROP(listing, lists_exactly_the_union_whatever_the_pages, ()) {
+    static Owners owners(4, 1);
+    static auto client = owners.open();
+    check_all_are_listed(owners, client, rc::gen::inRange(1, 8));
+}
+
+RC_GTEST_PROP(listing, lists_what_two_owners_hold_where_w_is_two, ()) {
+    static Owners owners(4);
+    static auto client = owners.open();
+    check_all_are_listed(owners, client, rc::gen::element(0b011, 0b101, 0b110, 0b111));
 }
 
 }  // namespace
