@@ -6,9 +6,9 @@ from cluster import Node, eventually
 from private import is_private
 from run import Skip
 from session import Session
+from support import fill_disk
 
 MIN_FREE = 16 << 20
-PIECE = 4 << 20
 # The larger has room for a ballast, the smaller has none.
 SIZES = ("160m", "512m")
 
@@ -21,24 +21,8 @@ class SmallDisk(Node):
         cleanup.mount_tmpfs(self.parent, self.size)
         self.filler = os.path.join(self.parent, "filler")
 
-    def free(self):
-        status = os.statvfs(self.parent)
-        return status.f_bavail * status.f_frsize
-
     def fill(self, left):
-        """Leaves so many octets, at the moment at least."""
-        with open(self.filler, "ab") as file:
-            room = self.free() - left
-            while room > 0:
-                # In pieces: a try that fails takes as long as one that succeeds.
-                piece = min(room, PIECE)
-                try:
-                    os.posix_fallocate(file.fileno(), os.path.getsize(self.filler), piece)
-                    room -= piece
-                except OSError:
-                    room -= 4096
-                # The node takes some meanwhile, maybe a whole ballast.
-                room = min(room, self.free() - left)
+        fill_disk(self.filler, left)
 
     def is_filled(self):
         return os.path.exists(self.filler)

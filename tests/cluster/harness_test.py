@@ -6,8 +6,8 @@ import types
 import unittest
 from unittest import mock
 
-from full_disk import SmallDisk
 from session import Session
+from support import fill_disk
 from wire import OK, Outcome
 
 
@@ -47,10 +47,9 @@ class Harness(unittest.TestCase):
                 raise OSError(errno.ENOSPC, "full")
             free[0] -= size
 
-        disk = types.SimpleNamespace(filler=self.enterContext(tempfile.NamedTemporaryFile()).name,
-                                     free=lambda: free[0])
+        self.enterContext(mock.patch("support.disks.free_bytes", lambda _: free[0]))
         with mock.patch("os.posix_fallocate", side_effect=allocate) as allocating:
-            SmallDisk.fill(disk, 0)
+            fill_disk(self.enterContext(tempfile.NamedTemporaryFile()).name)
         self.assertEqual(free, [0])
         self.assertLessEqual(allocating.call_count, 100)
 

@@ -24,6 +24,7 @@ sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "cluster"))
 
 import slow_disk  # noqa: E402
 from private import become_private  # noqa: E402
+from support import fill_disk, free_bytes  # noqa: E402
 
 KEYS = 120
 FAILING_DISK = None  # a library to be loaded before the C library
@@ -364,9 +365,7 @@ class LostWrites(DamageTest):
 
         def is_lost():
             put()
-            with open(filler, "wb") as file:
-                status = os.statvfs(self.below)
-                os.posix_fallocate(file.fileno(), 0, max(1, status.f_bavail * status.f_frsize))
+            fill_disk(filler)
             # Which hears of it, and tells nobody.
             lost = subprocess.run(["sync", "-f", self.disk], check=False, capture_output=True)
             os.remove(filler)
@@ -418,19 +417,9 @@ class FullDisk(DamageTest):
         one.log_path = os.path.join(self.parent, name + ".log")
         return one
 
-    def free(self):
-        status = os.statvfs(self.disk)
-        return status.f_bavail * status.f_frsize
-
     def fill_disk(self, left):
         """Takes what is free but for `left` octets."""
-        filler = os.open(os.path.join(self.disk, f"filler-{time.monotonic_ns()}"),
-                         os.O_WRONLY | os.O_CREAT)
-        try:
-            if self.free() > left:
-                os.posix_fallocate(filler, 0, self.free() - left)
-        finally:
-            os.close(filler)
+        fill_disk(os.path.join(self.disk, f"filler-{time.monotonic_ns()}"), left)
 
     def make_room(self):
         for path in glob.glob(os.path.join(self.disk, "filler-*")):
@@ -468,7 +457,7 @@ class FullDisk(DamageTest):
         self.fill_disk(40 << 20)
         acknowledged = self.put_until(client, True, b"a")
         self.assertGreater(len(acknowledged), 100)
-        self.assertGreater(self.free(), 1 << 20, "the daemon stopped, not the disk")
+        self.assertGreater(free_bytes(self.disk), 1 << 20, "the daemon stopped, not the disk")
         self.assertTrue(client.ask("status")["writes_refused"])
         self.holds(node, b"a", acknowledged)
         self.make_room()
