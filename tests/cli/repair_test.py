@@ -10,7 +10,13 @@ import unittest
 from harness import Tools
 
 
-class Repair(Tools):
+class WithJobs(Tools):
+    def jobs(self):
+        told = json.loads(self.tool("dyn-repair", "list", "--format", "json").stdout)
+        return {job["job"]: job for job in told["jobs"]}
+
+
+class Repair(WithJobs):
     # Four, so that one is there to keep hints when an owner is away.
     nodes = 4
     daemon_options = ("--partitions", "16", "--exchange-interval", "20ms",
@@ -124,10 +130,6 @@ class Repair(Tools):
         self.ok("dyn-repair", "run", "--scope", "range=0..15", "--pause-if", "p99>10m")
         self.ok("dyn-repair", "run", "--scope", "range=3..3", "--window", "00:00-23:59")
 
-    def jobs(self):
-        told = json.loads(self.tool("dyn-repair", "list", "--format", "json").stdout)
-        return {job["job"]: job for job in told["jobs"]}
-
     def test_a_run_is_a_job_that_nodes_know(self):
         self.put(50, "job")
         done = self.tool("dyn-repair", "run", "--scope", "partition=3")
@@ -171,6 +173,24 @@ class Repair(Tools):
         self.assertEqual(self.jobs()[job]["state"], "done")
         self.eventually(self.all_compared, "every pair compared")
 
+    def test_what_makes_no_sense_is_refused(self):
+        for words in (("throttle",), ("throttle", "fast"), ("throttle", "1"), ("throttle", "0"),
+                      ("throttle", "4MiB", "--node", "n9"), ("hints",), ("hints", "keep"),
+                      ("scrub", "--partition", "16"), ("scrub", "--node", "n9"),
+                      ("scrub", "--pause-if", "p98>1s"), ("scrub", "--pause-if", "p99"),
+                      ("scrub", "--window", "25:00-06:00"), ("scrub", "--window", "22:00"),
+                      ("rebuild-tree", "--partition", "16"), ("status", "--node", "n9"),
+                      ("run", "--scope", "range=5"), ("run", "--scope", "range=5..2"),
+                      ("run", "--scope", "range=0..16"), ("show",), ("show", "nosuchjob"),
+                      ("wait", "x", "--wait", "long"), ("cancel", ""),
+                      ("run", "--detach", "--scope", "key=a"), ("run", "--detach", "--dry-run")):
+            self.exits(2, "dyn-repair", *words)
+
+
+class WaitingJob(WithJobs):
+    # The comparisons of anti-entropy count for every job, and would finish this one.
+    daemon_options = ("--partitions", "16", "--exchange-interval", "24h", "--exchange-pass", "8760h")
+
     def test_a_job_keeps_to_its_terms_and_can_be_cancelled(self):
         job = self.ok("dyn-repair", "run", "--detach", "--window", self.other_hours(),
                       "--max-rate", "5", "--pause-if", "p99>10m").decode().strip()
@@ -189,19 +209,6 @@ class Repair(Tools):
         """An hour of the day that is not now, nor soon."""
         hour = (time.localtime().tm_hour + 12) % 24
         return f"{hour:02}:00-{(hour + 1) % 24:02}:00"
-
-    def test_what_makes_no_sense_is_refused(self):
-        for words in (("throttle",), ("throttle", "fast"), ("throttle", "1"), ("throttle", "0"),
-                      ("throttle", "4MiB", "--node", "n9"), ("hints",), ("hints", "keep"),
-                      ("scrub", "--partition", "16"), ("scrub", "--node", "n9"),
-                      ("scrub", "--pause-if", "p98>1s"), ("scrub", "--pause-if", "p99"),
-                      ("scrub", "--window", "25:00-06:00"), ("scrub", "--window", "22:00"),
-                      ("rebuild-tree", "--partition", "16"), ("status", "--node", "n9"),
-                      ("run", "--scope", "range=5"), ("run", "--scope", "range=5..2"),
-                      ("run", "--scope", "range=0..16"), ("show",), ("show", "nosuchjob"),
-                      ("wait", "x", "--wait", "long"), ("cancel", ""),
-                      ("run", "--detach", "--scope", "key=a"), ("run", "--detach", "--dry-run")):
-            self.exits(2, "dyn-repair", *words)
 
 
 if __name__ == "__main__":
