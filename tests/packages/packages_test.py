@@ -44,6 +44,8 @@ def mount_root():
     for folder in ("dev", "run"):
         run("mount", "-t", "tmpfs", "-o", "mode=0755", folder, root / folder)
     make_devices(root / "dev")
+    # Otherwise dpkg has all manual pages of the machine indexed, which can take minutes.
+    (root / "var/lib/man-db/auto-update").unlink(missing_ok=True)
     return root
 
 
