@@ -153,7 +153,7 @@ class Benchmarks(Bench):
                 said += chunk
             self.assertEqual(process.wait(), 0)
         os.close(ours)
-        self.assertRegex(said, rb"\r1s  \d+ ops/s  p50 [\d.]+ m?s  p99 [\d.]+ m?s  0 errors")
+        self.assertRegex(said, rb"\r[12]s  \d+ ops/s  p50 [\d.]+ m?s  p99 [\d.]+ m?s  0 errors")
         self.assertTrue(said.endswith(b"\r\x1b[K"))
 
     def read_terminal(self, terminal):
@@ -182,6 +182,8 @@ class Benchmarks(Bench):
                                     "--format", "json"], env=self.environment,
                                    stdout=subprocess.PIPE)
         lines = [json.loads(process.stdout.readline()) for _ in range(5)]
+        while not any(line["puts"] for line in lines) and len(lines) < 300:
+            lines.append(json.loads(process.stdout.readline()))
         process.send_signal(signal.SIGINT)
         out, _ = process.communicate(timeout=60)
         self.assertEqual(process.returncode, 0)

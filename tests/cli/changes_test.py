@@ -230,7 +230,7 @@ class Leaves(Changing):
 
     def test_5_what_is_lost_is_said_and_counted(self):
         self.ok("dyn-cluster", "kill", "n5")
-        self.ok("dyn-ring", "remove", "n5", "--lost")
+        self.eventually(lambda: self.tool("dyn-ring", "remove", "n5", "--lost").returncode == 0, "it is staged")
         self.ok("dyn-ring", "commit", "--wait")
         self.assertEqual(self.names(), ["n1", "n4"])
         self.all_is_there()

@@ -337,9 +337,8 @@ class Operators(Tools):
 
     def test_statistics_are_printed_in_every_format(self):
         self.ok("dyn-put", "counted", "x")
-        rows = self.ok("dyn-stats", "--all", "--format", "tsv", "hints.held").decode().splitlines()
-        self.assertEqual([row.split("\t") for row in rows],
-                         [[name, "hints.held", "0"] for name in ("n1", "n2", "n3")])
+        self.eventually(lambda: self.ok("dyn-stats", "--all", "--format", "tsv", "hints.held") ==
+                        b"n1\thints.held\t0\nn2\thints.held\t0\nn3\thints.held\t0\n", "a row for each node")
         rows = self.ok("dyn-stats", "--all", "--format", "tsv", "put.count").decode().splitlines()
         self.assertGreaterEqual(sum(int(row.split("\t")[-1]) for row in rows), 1)
         self.assertTrue(self.ok("dyn-stats", "--node", "n1", "hints.held"))
@@ -352,8 +351,10 @@ class Operators(Tools):
 
     def test_completion_offers_live_nodes(self):
         environment = dict(self.environment, DYN_COMPLETE="1")
-        out = subprocess.run(["dyn-stats", "--node", "n"], env=environment, capture_output=True)
-        self.assertEqual([line.split("\t")[0] for line in out.stdout.decode().splitlines()],
+        # A completion gives up after 0.3 s.
+        offered = self.eventually(lambda: subprocess.run(["dyn-stats", "--node", "n"], env=environment,
+                                                         capture_output=True).stdout, "nodes are offered")
+        self.assertEqual([line.split("\t")[0] for line in offered.decode().splitlines()],
                          ["n1", "n2", "n3"])
         out = subprocess.run(["dyn-cluster", "kill", ""], env=environment, capture_output=True)
         self.assertEqual(len(out.stdout.splitlines()), 3)

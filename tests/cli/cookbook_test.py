@@ -157,9 +157,10 @@ class Cookbook(Tools):
             self.eventually(lambda: self.types(command), "it is on the list")
             key = f"alive:{os.uname().nodename}"
             with self.a_node_dies(key):
-                left = self.lives(key)
-                self.eventually(lambda: self.lives(key) > left, "it is put again")
-        self.eventually(lambda: not self.types(command), "it leaves the list", 16)
+                left = [self.lives(key)]
+                self.eventually(lambda: left.append(self.lives(key)) or left[-1] > left[-2], "it is put again")
+        self.assertLessEqual(max(left), 15)
+        self.eventually(lambda: not self.types(command), "it leaves the list")
 
     def test_logged(self):
         """Each run keeps its output, and its exit status is that of the command."""
@@ -203,18 +204,22 @@ class Cookbook(Tools):
                 written += requests
 
             def counted():
-                rows = self.ok("dyn-get", "--prefix", "hits:", "--format", "tsv").split()
+                rows = self.ok("dyn-get", "--prefix", "hits:/page", "--format", "tsv").split()
                 return sum(map(int, rows[1::2]))
 
-            self.eventually(lambda: serve(12) or counted(), "it counts")
-            time.sleep(1)
-            written = counted()  # not what came before tail did
+            def has_begun():
+                with log.open("a") as file:
+                    file.write(line.replace("/page{}", "/first"))
+                return self.tool("dyn-get", "hits:/first").returncode == 0
+
+            self.eventually(has_begun, "it counts")
             with self.a_node_dies("hits:/page1"):
                 serve(2000)
                 time.sleep(1)
                 serve(2000)
                 self.eventually(lambda: counted() >= written - 256, "it counts on")
-                time.sleep(1)
+                self.eventually(lambda: counted() + len(self.path("output").read_text().splitlines()) >= written,
+                                "each is counted or printed")
         missed = len(self.path("output").read_text().splitlines())
         self.assertLessEqual(counted(), written)
         self.assertGreaterEqual(counted(), written - missed)

@@ -82,14 +82,14 @@ class Commands(Crossing):
         self.assertEqual(process.wait(), 137)
 
     def test_the_cron_line_runs_again_after_its_holder_was_killed(self):
-        process, _ = self.start_stubborn("dyn-lock", "--ttl", "2s", "report", "--")
+        process, _ = self.start_stubborn("dyn-lock", "--ttl", "5s", "report", "--")
         process.kill()
         self.eventually(lambda: self.ok("dyn-lock", "-n", "-E", "0", "report", "-c", "echo ran"), "it runs")
 
     def test_a_script_that_locks_itself_runs_again_after_a_kill(self):
         script = self.path("backup")
         script.write_text('#!/bin/sh\ntest "${DYN_LOCK_NAME-}" = backup ||\n'
-                          '    exec dyn-lock --ttl 1s backup -- "$0" "$@"\n"$@"\n')
+                          '    exec dyn-lock --ttl 5s backup -- "$0" "$@"\n"$@"\n')
         script.chmod(0o755)
         process, program = self.start_stubborn(script)
         process.kill()

@@ -278,11 +278,15 @@ class Mistakes(Day):
         self.assertEqual(self.ok("dyn-get", "other"), b"stays deleted")
 
     def test_4_the_hottest_and_the_largest_keys_are_found(self):
+        def sampled():
+            said = self.types("One node is busier than the others, or a disk fills up")
+            return "CLIENT" in said and said
+
         self.ok("dyn-put", "big/1", "x" * 100_000)
         with subprocess.Popen(["sh", "-c", "while dyn-get -q cart:plain; do :; done"], env=self.environment,
                               stdout=subprocess.DEVNULL) as reader:
             try:
-                said = self.types("One node is busier than the others, or a disk fills up")
+                said = self.eventually(sampled, "a request falls into the second that dyn-top samples")
             finally:
                 reader.kill()
         for row in (r"KEY\n +\d+ +100.0% +0% +cart:plain", r"CLIENT\n.* 127.0.0.1", r"PREFIX\n *97.7 KiB +1 +big/",

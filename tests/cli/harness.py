@@ -59,7 +59,7 @@ class Tools(unittest.TestCase):
         return done.stdout
 
     def eventually(self, condition, what, seconds=60):
-        eventually(condition, what, seconds, 0.1)
+        return eventually(condition, what, seconds, 0.1)
 
     def nodes_listed(self):
         return {node["name"]: node

@@ -169,6 +169,7 @@ class Keys(Tools):
 
     def test_each_replica_tells_what_it_holds(self):
         self.ok("dyn-put", "-w", "3", "held", "12345")
+        self.ok("dyn-repair", "hints", "flush")  # a fallback may have stood in for a slow owner
         replicas = json.loads(self.ok("dyn-get", "--replicas", "held", "--format", "json"))["replicas"]
         self.assertEqual([(one["owner"], one["state"], one["bytes"]) for one in replicas],
                          [(True, "value", 5)] * 3)
@@ -178,6 +179,7 @@ class Keys(Tools):
                          [one["node"] for one in replicas])
         self.assertEqual(place["coordinator"], replicas[0]["node"])
         self.ok("dyn-del", "-w", "3", "held")
+        self.ok("dyn-repair", "hints", "flush")
         replicas = json.loads(self.exits(1, "dyn-get", "--replicas", "held", "--format", "json"))
         self.assertEqual({one["state"] for one in replicas["replicas"]}, {"deleted"})
         self.assertIn(b"absent", self.exits(1, "dyn-get", "--replicas", "never"))

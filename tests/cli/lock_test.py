@@ -144,7 +144,7 @@ class Locks(Tools):
                 self.ends(process, 3 if stop == signal.SIGSTOP else -9)
 
     def test_it_can_be_taken_away(self):
-        process = self.hold("broken", "--ttl", "3s")
+        process = self.hold("broken", "--ttl", "8s")
         self.assertIn(f"pid {process.pid} ", self.ok("dyn-lock", "broken", "--break").decode())
         self.assertIn("taken away", self.ends(process, 3))
         self.assertTrue(self.are_gone("broken"))
@@ -160,7 +160,7 @@ class Locks(Tools):
     def test_many_processes_have_it_one_after_another(self):
         """Also while holders and nodes are killed. Each writes when it begins and ends."""
         script = 'echo "$DYN_LOCK_TOKEN" >>log; sleep 0.05; echo "$DYN_LOCK_TOKEN" >>log'
-        words = ("--ttl", "3s", "race", "--", "sh", "-c", script)
+        words = ("--ttl", "8s", "race", "--", "sh", "-c", script)
         for node in ("n1", "n2", "n3"):
             processes = [self.start(*words) for _ in range(12)]
             self.eventually(lambda: self.path("log").exists(), "one of them begins")

@@ -28,6 +28,11 @@ wait "$first" && wait "$second"
 """
 
 
+def shared_memory():
+    """Without that of libfaketime, which other tests use meanwhile."""
+    return sorted(name for name in os.listdir("/dev/shm") if "faketime_" not in name)
+
+
 def resident_kib(pid):
     for line in pathlib.Path(f"/proc/{pid}/status").read_text().splitlines():
         if line.startswith("VmRSS:"):
@@ -63,7 +68,7 @@ class Processes(Tools):
         # Every key once: a node opens the file of a partition when it first needs it.
         self.run_loop(4 * KEYS)
         files = sorted(os.listdir(self.scratch))
-        shared = sorted(os.listdir("/dev/shm"))
+        shared = shared_memory()
         pids = self.daemons()
         descriptors = {pid: descriptors_of(pid) for pid in pids.values()}
         memory = {pid: resident_kib(pid) for pid in pids.values()}
@@ -71,7 +76,7 @@ class Processes(Tools):
         self.run_loop(PROCESSES)
 
         self.assertEqual(sorted(os.listdir(self.scratch)), files)
-        self.assertEqual(sorted(os.listdir("/dev/shm")), shared)
+        self.assertEqual(shared_memory(), shared)
         self.assertEqual(self.daemons(), pids, "a daemon was started anew")
         # Only the one that asks is connected.
         self.eventually(lambda: max(self.stats("clients.connections")) <= 1, "all clients gone")
@@ -86,7 +91,7 @@ class Processes(Tools):
                             f"descriptors as before: {more()} of {descriptors_of(pid)}")
             # Less than a KiB for each of them, beside what caches and the log take.
             self.assertLess(resident_kib(pid) - memory[pid], 65536 + PROCESSES)
-        self.assertEqual(sum(self.stats("hints.held")), 0)
+        self.eventually(lambda: sum(self.stats("hints.held")) == 0, "no hint is left")
 
 
 if __name__ == "__main__":

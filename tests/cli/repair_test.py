@@ -85,9 +85,8 @@ class Repair(WithJobs):
             def some_are_held():
                 listed[:] = json.loads(self.tool("dyn-repair", "hints", "list", "--format",
                                                  "json").stdout)["hints"]
-                return listed
-            self.eventually(some_are_held, "hints are held")
-            self.assertEqual({row["for"] for row in listed}, {"n4"})
+                return {row["for"] for row in listed} == {"n4"}
+            self.eventually(some_are_held, "hints are held, for n4 alone")
             self.assertTrue(all(row["octets"] > 0 and row["oldest_ms"] > 1_600_000_000_000 and
                                 row["damaged"] == 0 for row in listed), listed)
             holder = listed[0]["node"]
@@ -104,7 +103,8 @@ class Repair(WithJobs):
         self.put(300, "scrubbed")
 
         def all_copies_are_there():
-            return self.json_of(0, "scrub")["records"] % 3 == 0
+            self.ok("dyn-repair", "hints", "flush")
+            return self.json_of(0, "scrub")["records"] == 3 * int(self.ok("dyn-keys", "--count"))
         self.eventually(all_copies_are_there, "three copies of each")
         told = self.json_of(0, "scrub")
         self.assertGreaterEqual(told["records"], 900)

@@ -116,10 +116,11 @@ class Scripts(Tools):
         wanted = ["shop:0", "shop:1", "shop:2"]
         for words in (["dyn-get", "shop"], ["dyn-get", "a", "shop:"], ["dyn-put", "sho"],
                       ["dyn-ring", "where", "shop"], ["dyn-del", "-w", "1", "--", "shop"]):
-            self.assertEqual(sorted(set(self.offered(*words)) - {words[-1]}), wanted, words)
+            # A completion gives up after 0.3 s.
+            self.eventually(lambda: sorted(set(self.offered(*words)) - {words[-1]}) == wanted, f"{words} is completed")
         self.assertEqual(self.offered("dyn-put", "shop:1", "shop"), [])
         self.fill("many:", 200)
-        many = self.offered("dyn-get", "many:")
+        many = self.eventually(lambda: self.offered("dyn-get", "many:"), "keys are offered")
         self.assertLessEqual(len(many), 51)
         self.assertEqual(many[-1], "many:")  # there are more
 

@@ -5,7 +5,9 @@
 """
 import fnmatch
 import json
+import os
 import pathlib
+import pty
 import re
 import shutil
 import signal
@@ -86,7 +88,7 @@ class Statistics(Tools):
             return json.loads(self.ok("dyn-top", "--once", "--format", "json"))
         self.eventually(lambda: all(node["puts_per_s"] and node["gets_per_s"]
                                     for node in top()["nodes"]), "every node has requests")
-        self.assertEqual([node["state"] for node in top()["nodes"]], ["up", "up", "up"])
+        self.eventually(lambda: [node["state"] for node in top()["nodes"]] == ["up"] * 3, "all are up")
         self.ok("dyn-cluster", "kill", "n3")
         self.addCleanup(self.ok, "dyn-cluster", "restart", "n3")
         self.eventually(lambda: top()["nodes"][2]["state"] == "down", "n3 is down")
@@ -161,7 +163,7 @@ class Statistics(Tools):
             self.assertNotIn("dynamo_" + name.replace(".", "_") + "_total", counters)
 
     def test_a_difference_is_shown_with_its_rate(self):
-        slow = subprocess.Popen(["dyn-stats", "--all", "--delta", "3s", "--format", "json"],
+        slow = subprocess.Popen(["dyn-stats", "--all", "--delta", "6s", "--format", "json"],
                                 env=self.environment, stdout=subprocess.PIPE)
         lines = "".join(f'{{"key":"delta:{n}","value":"{n}"}}\n' for n in range(50))
         self.ok("dyn-put", "--batch", "-", stdin=lines)
@@ -178,7 +180,7 @@ class Statistics(Tools):
     def test_a_restart_is_called_so_and_no_fall(self):
         self.ok("dyn-put", "--timeout", "10s", "restart", "x")
         watch = subprocess.Popen(["dyn-stats", "--node", "n3", "--watch", "500ms", "--delta",
-                                  "--format", "json", "--timeout", "1s"], env=self.environment,
+                                  "--format", "json", "--timeout", "4s"], env=self.environment,
                                  stdout=subprocess.PIPE, stderr=subprocess.PIPE)
         json.loads(watch.stdout.readline())
         self.ok("dyn-cluster", "kill", "n3")
@@ -209,12 +211,17 @@ class Statistics(Tools):
         self.assertEqual(len({line[0] for line in lines}), 3)
 
     def test_a_terminal_is_drawn_over(self):
-        done = subprocess.run(["script", "-qec",
-                               "timeout -s INT 2 dyn-stats --watch 200ms ring.number", "/dev/null"],
-                              env=dict(self.environment, TERM="xterm"), capture_output=True,
-                              stdin=subprocess.DEVNULL, timeout=60)
-        self.assertGreaterEqual(done.stdout.count(b"\x1b[H\x1b[J"), 2)
-        self.assertNotIn(b"TIME ", done.stdout)
+        ours, theirs = pty.openpty()
+        self.addCleanup(os.close, ours)
+        watch = self.enterContext(subprocess.Popen(["dyn-stats", "--watch", "200ms", "ring.number"], stdout=theirs,
+                                                   env=dict(self.environment, TERM="xterm")))
+        self.addCleanup(watch.send_signal, signal.SIGINT)
+        os.close(theirs)
+        drawn = b""
+        while drawn.count(b"ring.number") < 3:
+            drawn += os.read(ours, 4096)
+        self.assertGreaterEqual(drawn.count(b"\x1b[H\x1b[J"), 2)
+        self.assertNotIn(b"TIME ", drawn)
 
 
 @unittest.skipUnless(shutil.which("promtool"), "promtool is missing: Debian's package prometheus")

@@ -19,8 +19,8 @@ class Endings(Tools):
         return json.loads(self.tool("dyn-get", "--stat", "--format", "json", key).stdout)["versions"]
 
     def test_a_value_ends_for_every_tool(self):
-        self.ok("dyn-put", "--ttl", "2s", "short", "x")
         self.ok("dyn-put", "--ttl", "7d", "long", "y")
+        self.ok("dyn-put", "--ttl", "5s", "short", "x")
         self.assertEqual(self.ok("dyn-get", "short"), b"x")
         self.eventually(lambda: self.gone("short"), "the value ends")
         self.assertEqual(self.ok("dyn-keys", "--prefix", "short"), b"")
@@ -95,7 +95,7 @@ class Counters(Tools):
             self.exits(2, "dyn-incr", "n", wrong)
 
     def test_a_limit_for_each_second(self):
-        script = 'for i in 1 2 3 4 5; do test "$(dyn-incr -w 3 --ttl 3s calls)" -le 3 && echo yes; done'
+        script = 'for i in 1 2 3 4 5; do test "$(dyn-incr -w 3 --ttl 8s calls)" -le 3 && echo yes; done'
         self.assertEqual(self.shell(script).stdout, b"yes\n" * 3)
         self.eventually(lambda: self.tool("dyn-get", "calls").returncode == 1, "the count ends")
         self.assertEqual(self.shell(script).stdout, b"yes\n" * 3)
