@@ -555,7 +555,8 @@ class Refusals(WithCluster):
             try:
                 ask()
             except Failure as failure:
-                return failure if failure.code != 32 else None
+                # busy: the 300 ms were over before the write began.
+                return failure if failure.name not in ("too_few_nodes", "busy") else None
             finally:
                 self.cluster.ok("dyn-cluster", "resume", "n3")
             return self.fail("it was answered although n3 is silent")
@@ -698,7 +699,7 @@ class Routing(WithCluster):
             try:
                 client.put(key, values[-1], mode=BLIND, timeout_ms=300)
             except Failure as failure:
-                if failure.name != "quorum_not_met":
+                if failure.name not in ("quorum_not_met", "busy"):
                     return failure
             finally:
                 self.cluster.ok("dyn-cluster", "resume", first)

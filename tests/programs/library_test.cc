@@ -146,7 +146,10 @@ TEST(cancel, ends_one_request_and_says_whether_it_was_sent) {
 TEST(event_loop, is_woken_for_answers_and_for_timeouts) {
     Silent silent;
     silent.options.timeout = milliseconds(50);
-    for (const ClientOptions& options : {cluster(), silent.options}) {
+    // With several seeds it wakes every 2 ms until one of them is connected.
+    ClientOptions one_seed = cluster();
+    one_seed.seeds.resize(1);
+    for (const ClientOptions& options : {one_seed, silent.options}) {
         auto client = Client::open(options).value();
         pollfd item{client.fd().value(), POLLIN, 0};
         for (int round = 0; round < 3; ++round) {

@@ -91,6 +91,10 @@ class Syncs(DaemonTest):
         others = [self.client(node) for node in nodes]
         acknowledged = []
         for number in range(60):
+            if number == 59 and durability == "os":
+                # Its sync of every second must not come between the last write and the stop.
+                for node in nodes:
+                    slow_disk.delay(node.directory, FOREVER_MS)
             # Writes that nobody waits for keep each disk in a sync.
             for client in others:
                 client.send_batch([("put", {"key": b"noise%d" % number, "value": b"v"})])

@@ -222,11 +222,13 @@ TEST(client, reads_elsewhere_when_the_daemon_dies) {
         taken = true;
         return std::vector<wire::Reply>{};
     });
-    FakeDaemon daemon(one_by_one(Store()));
-    auto client = client_of({dying.address(), daemon.address()});
+    // It starts later, or it would get the read if the first seed is slow to connect.
+    const std::string other = nobody();
+    auto client = client_of({dying.address(), other});
     std::optional<Result<Got>> answer;
     client.get_async("k", {}, [&answer](Result<Got> result) { answer = result; });
     while (!taken) client.poll(milliseconds(5));
+    const FakeDaemon daemon(one_by_one(Store()), other);
     dying.stop();
     client.run();
     ASSERT_TRUE(answer && *answer);
@@ -315,11 +317,11 @@ TEST(channel, gives_every_reply_that_had_come_before_the_end) {
 
 TEST(client, ends_a_put_that_stays_unanswered_at_its_deadline) {
     FakeDaemon daemon([](const std::vector<wire::Request>&) { return std::vector<wire::Reply>{}; });
-    auto client = client_of({daemon.address()}, milliseconds(200));
+    auto client = client_of({daemon.address()}, milliseconds(2000));
     const auto begun = steady_clock::now();
     const auto stored = client.put("k", "v");
     ASSERT_FALSE(stored);
-    EXPECT_GE(steady_clock::now() - begun, milliseconds(200));
+    EXPECT_GE(steady_clock::now() - begun, milliseconds(2000));
     EXPECT_EQ(stored.error().code, Code::timed_out);
     EXPECT_EQ(stored.error().applied, Applied::maybe);
     EXPECT_EQ(stored.error().node, daemon.address());

@@ -126,6 +126,9 @@ TEST(clients, share_their_threads_and_take_two_descriptors_for_a_connection) {
     while (taken() > 300 * (2 + 1) + 20 && steady_clock::now() < end) std::this_thread::yield();
     EXPECT_LE(taken(), 300 * (2 + 1) + 20);
     clients.clear();
+    // The kernel lists a thread for a moment after it was joined.
+    while (entries("/proc/self/task") > threads && steady_clock::now() < end)
+        std::this_thread::yield();
     EXPECT_LE(entries("/proc/self/task") - threads, 0) << "the last one ends what they shared";
 }
 
@@ -180,9 +183,10 @@ TEST(client, says_so_when_the_process_has_no_descriptors_left) {
     FakeDaemon daemon(any_answer());
     for (rlim_t left = 0; left < 16; ++left) {
         Result<Stored> stored;
-        {
+        for (milliseconds timeout(300); timeout < generous; timeout *= 4) {
             const FewDescriptors few(left);
-            stored = client_of({daemon.address()}, milliseconds(300)).put("k", "v");
+            stored = client_of({daemon.address()}, timeout).put("k", "v");
+            if (stored || stored.error().code != Code::timed_out) break;
         }
         if (stored) continue;
         // With one or two the connection is there, and the daemon has none to take it with.

@@ -193,6 +193,10 @@ TEST(transport, cuts_a_message_without_an_end) {
     TestCluster rig;
     SocketClient honest(rig.client_port(), zmq::socket_type::dealer);
     rig.answer = wire::Frames{"H", "B"};
+    // Its handshake may take longer than the other one lasts.
+    honest.send({"DYN1", "h", "b"});
+    ASSERT_TRUE(rig.until([&] { return rig.clients.size() == 1; }));
+    rig.clients.clear();
     const auto before = resident_bytes();
     std::uint64_t most = 0;
     {
