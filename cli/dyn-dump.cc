@@ -26,6 +26,7 @@
 #include "cli/dump/repository.h"
 #include "dynamo/dump.h"
 #include "libdynamo/bulk/pipeline.h"
+#include "libdynamo/os/cluster_clock.h"
 
 namespace dynamo::cli {
 namespace {
@@ -216,7 +217,7 @@ Result<DumpHead> DumpTool::head_of(const RingView& ring) const {
     }
     return DumpHead{ring.cluster,
                     ring.cluster_id,
-                    wall_now_ms(),
+                    cluster_now_ms(),
                     ring.partitions,
                     partition_,
                     std::move(*prefix),

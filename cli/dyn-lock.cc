@@ -20,10 +20,9 @@ namespace dynamo::cli {
 namespace {
 
 using recipes::ClusterLock;
-using recipes::lock_prefix;
 using std::chrono::milliseconds;
 
-/// By how much the clocks of hosts may differ before --show takes a held lock for expired.
+/// By how much older daemons' clocks may differ before --show takes a held lock for expired.
 constexpr std::chrono::seconds clock_margin{10};
 
 auto ask_lock(Client& client, const std::string& name, auto call) {

@@ -145,11 +145,8 @@ int MergeTool::merge(Client& client, const std::string& key, const Got& got) {
     if (!value) {
         return reporter.error(value.error(), key, "nothing was written");
     }
-    PutOptions options;
-    options.mode = PutMode::context;
-    options.context = got.context;
+    PutOptions options = replacing(got);
     options.w = w_;
-    options.ttl = time_left(got.values());
     const auto stored = client.put(key, *value, options);
     if (!stored) {
         return reporter.error(stored.error(), key);
@@ -222,11 +219,8 @@ void MergeTool::merge_item(Client& client, const std::string& key, const Got& go
         finish(failed_item({}, key, value.error()));
         return;
     }
-    PutOptions options;
-    options.mode = PutMode::context;
-    options.context = got.context;
+    PutOptions options = replacing(got);
     options.w = w_;
-    options.ttl = time_left(got.values());
     client.put_async(
         key, *value, options, [this, &client, key, finish](const Result<Stored>& stored) {
             if (!stored) {

@@ -17,6 +17,7 @@
 #include "cli/common/tool/options.h"
 #include "cli/common/tool/spec.h"
 #include "cli/stats/print.h"
+#include "libdynamo/os/cluster_clock.h"
 
 namespace dynamo::cli {
 namespace {
@@ -181,7 +182,7 @@ Result<Sample> StatsTool::gather(Admin& admin) const {
     if (!nodes) {
         return std::unexpected(nodes.error());
     }
-    return Sample{wall_now_ms(), std::move(*nodes)};
+    return Sample{cluster_now_ms(), std::move(*nodes)};
 }
 
 bool StatsTool::redraws() const {

@@ -18,6 +18,7 @@
 #include "cli/top/hot.h"
 #include "cli/top/screen.h"
 #include "dynamo/health.h"
+#include "libdynamo/os/cluster_clock.h"
 
 namespace dynamo::cli {
 namespace {
@@ -96,7 +97,7 @@ Result<Look> TopTool::look(Admin& admin) const {
     }
     auto stats = admin.all_stats_at(addresses);
     Look seen{std::move(*health), {}};
-    seen.sample.wall_ms = wall_now_ms();
+    seen.sample.wall_ms = cluster_now_ms();
     if (keys_) {
         for (auto& sample : admin.samples_at(addresses, 2 * interval_ + std::chrono::seconds(5))) {
             if (!sample && sample.error().code == Code::not_permitted) {

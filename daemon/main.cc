@@ -12,6 +12,7 @@
 
 #include "daemon/config/config.h"
 #include "daemon/node/local/row_rules.h"
+#include "daemon/node/repair/downgrade.h"
 #include "daemon/shell/auth/keyed_tags.h"
 #include "daemon/shell/data_dir/data_directory.h"
 #include "daemon/shell/data_dir/shard_directories.h"
@@ -152,6 +153,47 @@ void announce(const Config& config, const DataDirectory& directory,
                             "option when all nodes have one");
 }
 
+/// A shard that was salvaged or divided has a new format file, and its records still have calls.
+Result<OpenShards> open_shards(ShardDirectories& shards, const Config& config,
+                               const StorageOptions& options) {
+    const bool has_calls = shards.has_named_calls();
+    auto opened = shards.open(options, config.set_aside_limit, now_of_system().wall_ms);
+    if (!opened || !has_calls) return opened;
+    for (Storage* const shard : opened->set.shards())
+        if (const auto locked = shard->lock_out_older_releases(format_with_named_calls); !locked)
+            return std::unexpected(locked.error());
+    return opened;
+}
+
+Result<void> downgrade(const Config& config, Log& log) {
+    ShardDirectories shards(config.data_directory, static_cast<unsigned>(config.loops),
+                            {open_storage, rebuild_storage}, log);
+    if (shards.is_new())
+        return fail(Code::bad_request, fmt::format("{} has no data of a node; check --data-dir",
+                                                   config.data_directory.string()));
+    auto directory = DataDirectory::open(config.data_directory);
+    if (!directory) return std::unexpected(directory.error());
+    const auto ring = directory->load_ring();
+    if (!ring) return std::unexpected(ring.error());
+    std::uint64_t records = 0;
+    if (ring->has_value()) {
+        const std::uint16_t partitions = (*ring)->settings.partitions;
+        const NodeRowRules rules(partitions);
+        const auto storage =
+            open_shards(shards, config, storage_options(config, partitions, rules, log));
+        if (!storage) return std::unexpected(storage.error());
+        for (Storage* const shard : storage->set.shards()) {
+            const auto removed = remove_calls(*shard, partitions);
+            if (!removed) return std::unexpected(removed.error());
+            records += *removed;
+        }
+    }
+    if (auto cleared = shards.clear_named_calls(); !cleared) return cleared;
+    log.announce(fmt::format("rewrote {} records; a release before 0.15.0 can start on {} now",
+                             records, config.data_directory.string()));
+    return {};
+}
+
 /// Sets `restarts` if it ends because of damage that the next start repairs.
 Result<void> serve(const Config& config, int signals, Log& log, bool& restarts) {
     // First, so that a wrong option leaves nothing behind.
@@ -178,8 +220,8 @@ Result<void> serve(const Config& config, int signals, Log& log, bool& restarts) 
     ShardDirectories shards(config.data_directory, static_cast<unsigned>(config.loops),
                             {open_storage, rebuild_storage}, log);
     const NodeRowRules rules(ring->has_value() ? partitions : 0);
-    auto storage = shards.open(storage_options(config, partitions, rules, log),
-                               config.set_aside_limit, now_of_system().wall_ms);
+    const bool keeps_calls = shards.is_new() || shards.has_named_calls();
+    auto storage = open_shards(shards, config, storage_options(config, partitions, rules, log));
     if (!storage) return std::unexpected(storage.error());
     if (!directory->was_indexed()) {
         if (auto dropped = storage->set.drop_indexes(); !dropped) return dropped;
@@ -194,6 +236,7 @@ Result<void> serve(const Config& config, int signals, Log& log, bool& restarts) 
     if (!transport) return std::unexpected(transport.error());
 
     auto options = node_options(config, directory->node(), **transport);
+    options.keeps_calls = keeps_calls;
     std::optional<KeyedTags> tags;
     if (*keys) options.tags = &tags.emplace((*keys)->own, *access);
     Node node(options, std::move(*ring), storage->set.shards(), Random(random_seed()),
@@ -250,8 +293,13 @@ int run(const std::vector<std::string>& arguments) {
 
     umask(077);
     raise_descriptor_limit();
-    const auto signals = take_signals();
     Log log(line.config->log_level);
+    if (line.config->downgrades) {
+        const auto done = downgrade(*line.config, log);
+        if (!done) log.write(Severity::error, done.error().message);
+        return done ? 0 : exit_code_of(done.error().code);
+    }
+    const auto signals = take_signals();
     bool restarts = false;
     if (const auto served = serve(*line.config, signals.get(), log, restarts); !served) {
         log.write(Severity::error, served.error().message);

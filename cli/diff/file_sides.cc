@@ -166,6 +166,7 @@ int FileSides::run_two_dumps() {
     }
     scope->values_only |= head.cluster_id != inputs[1].head().cluster_id;
     scope->is_first_later = head.wall_ms > inputs[1].head().wall_ms;
+    scope->as_of_ms = std::max(head.wall_ms, inputs[1].head().wall_ms);
     const std::array names = {dump_name(wanted_.sides[0]), dump_name(wanted_.sides[1])};
     compare_rules(names, head.settings, inputs[1].head().settings, *scope);
     DumpSide first(inputs[0], *scope);

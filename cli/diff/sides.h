@@ -30,6 +30,8 @@ struct SideScope {
     bool values_only = false;  ///< clocks and deletes do not count
     bool skips_locks = false;
     std::optional<bool> is_first_later = {};  ///< if both sides are states of one cluster
+    /// If no side is a cluster, which would tell its time: values count until then.
+    std::optional<std::int64_t> as_of_ms = {};
 
     /// Leaves out what the dump does not contain.
     [[nodiscard]] Result<void> narrow(const DumpHead& head);

@@ -8,6 +8,7 @@
 
 #include "cli/common/io/interrupt.h"
 #include "cli/common/io/output_file.h"
+#include "libdynamo/os/cluster_clock.h"
 
 namespace dynamo::cli {
 namespace {
@@ -42,10 +43,9 @@ Result<void> TreeSide::save(const std::string& path) {
         return std::unexpected(file.error());
     }
     TreeFileWriter writer;
-    const auto now = std::chrono::system_clock::now().time_since_epoch();
-    auto written = file->write(writer.head(
-        {ring_.cluster, ring_.cluster_id, ring_.number, ring_.partitions, scope_.node->name,
-         scope_.node->id, std::chrono::duration_cast<std::chrono::milliseconds>(now).count()}));
+    auto written =
+        file->write(writer.head({ring_.cluster, ring_.cluster_id, ring_.number, ring_.partitions,
+                                 scope_.node->name, scope_.node->id, cluster_now_ms()}));
     TreeReader reader(admin_, scope_.node->client_address, ring_.partitions);
     for (unsigned partition = 0; written && partition < ring_.partitions; ++partition) {
         if (!owns(partition) || (scope_.partition && *scope_.partition != partition)) {

@@ -7,6 +7,8 @@
 
 #include "cli/common/io/interrupt.h"
 #include "dynamo/admin.h"
+#include "libdynamo/os/clocks.h"
+#include "libdynamo/os/cluster_clock.h"
 
 namespace dynamo::cli {
 namespace {
@@ -36,8 +38,9 @@ class Condition {
         if (wait_.what != "changed") {
             return got.values().empty() == (wait_.what == "absent");
         }
+        const std::int64_t since_ms = wait_.since_ms + cluster_now_ms() - wall_now_ms();
         const auto is_news = [&](const Version& version) {
-            const bool has_expired = version.tombstone && version.ends_ms > wait_.since_ms;
+            const bool has_expired = version.tombstone && version.ends_ms > since_ms;
             return has_expired || !ring_.covers(key_, wait_.since, version);
         };
         if (!wait_.since.empty() && std::ranges::any_of(got.versions, is_news)) {

@@ -17,7 +17,7 @@ struct WaitFor {
     std::string what;                                ///< "present", "absent" or "changed"
     std::optional<std::chrono::milliseconds> limit;  ///< none: until interrupted
     ContextToken since;         ///< changed: compare with this context; empty: with the first read
-    std::int64_t since_ms = 0;  ///< when that was read
+    std::int64_t since_ms = 0;  ///< when that was read, by this host's clock
     unsigned r = 0;
     bool trace = false;
 };

@@ -5,6 +5,7 @@
 
 #include "cli/common/kv/key_io.h"
 #include "cli/http/routes.h"
+#include "libdynamo/os/cluster_clock.h"
 #include "libdynamo/recipes/key_kinds.h"
 #include "libdynamo/text/rule_commands.h"
 
@@ -132,7 +133,7 @@ nlohmann::ordered_json key_fields(const std::string& key, const Got& got) {
         one["wall_ms"] = values[at]->wall_ms;
         if (const std::int64_t ends_ms = values[at]->ends_ms; ends_ms != 0) {
             one["ttl"] =
-                static_cast<double>(std::max<std::int64_t>(ends_ms - wall_now_ms(), 1)) / 1000;
+                static_cast<double>(std::max<std::int64_t>(ends_ms - cluster_now_ms(), 1)) / 1000;
         }
     }
     return object;

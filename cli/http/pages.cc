@@ -6,6 +6,7 @@
 #include "cli/common/io/output.h"
 #include "cli/common/report/report.h"
 #include "cli/http/routes.h"
+#include "libdynamo/os/cluster_clock.h"
 #include "libdynamo/os/thread_pool.h"
 
 namespace dynamo::cli::http {
@@ -49,7 +50,7 @@ void show_health(Call& call) {
 
 void show_metrics(Call& call) {
     with_admin(call, [seeds = call.client.options().seeds](Admin& admin) {
-        Sample sample{wall_now_ms(), {}};
+        Sample sample{cluster_now_ms(), {}};
         if (const auto ring = admin.ring()) {
             std::vector<std::string> addresses;
             for (const NodeInfo& node : ring->nodes) {

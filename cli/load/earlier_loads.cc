@@ -6,6 +6,7 @@
 #include "cli/common/io/output.h"
 #include "dynamo/dump_chain.h"
 #include "dynamo/state.h"
+#include "libdynamo/os/cluster_clock.h"
 #include "libdynamo/text/reserved_keys.h"
 
 namespace dynamo::cli {
@@ -63,8 +64,8 @@ Result<bool> EarlierLoads::has_link(const DumpLink& link) {
     if (latest_ms_ > link.wall_ms) {
         return true;
     }
-    // The nodes' clocks may be ahead of this one.
-    const std::int64_t soon_ms = wall_now_ms() + 60'000;
+    // A witness that is about to expire proves nothing.
+    const std::int64_t soon_ms = cluster_now_ms() + 60'000;
     for (const DumpRecord& witness : link.witnesses) {
         if (!witness.key.starts_with(dump_.prefix) && has_any()) {
             continue;

@@ -7,15 +7,11 @@
 #include "cli/common/dumps/values.h"
 #include "cli/common/io/output.h"
 #include "dynamo/state.h"
+#include "libdynamo/os/cluster_clock.h"
 #include "libdynamo/os/entropy.h"
 
 namespace dynamo::cli {
 namespace {
-
-std::chrono::milliseconds time_left(const Version& version) {
-    return std::chrono::milliseconds(
-        version.ends_ms == 0 ? 0 : std::max<std::int64_t>(version.ends_ms - wall_now_ms(), 1));
-}
 
 auto when_written(const RecordLoader::Done& done) {
     return [done](const auto& answer) {
@@ -37,7 +33,7 @@ RecordLoader::RecordLoader(Client& client, const RingView& ring, const DumpHead&
 void RecordLoader::start(const std::string& key, const DumpRecord& record, const Done& done) {
     const bool latest_only = dumped_ring_.shows_latest_only(record.key) ||
                              ring_.shows_latest_only(key) || ring_.is_consistent(key);
-    const auto dumped = read_state(record.as_read(), wall_now_ms(), latest_only);
+    const auto dumped = read_state(record.as_read(), cluster_now_ms(), latest_only);
     if (!dumped) {
         return done(std::unexpected(dumped.error()));
     }
@@ -64,7 +60,7 @@ void RecordLoader::start(const std::string& key, const DumpRecord& record, const
 LoadTarget RecordLoader::target(const std::string& key, KeyState held) const {
     const bool is_consistent = ring_.is_consistent(key);
     return {std::move(held), is_consistent || ring_.shows_latest_only(key), is_consistent,
-            wall_now_ms()};
+            cluster_now_ms()};
 }
 
 void RecordLoader::read(const std::string& key, const Done& done,
@@ -98,7 +94,7 @@ void RecordLoader::conclude(const std::string& key, bool changed, bool has_value
 
 std::optional<Loaded> RecordLoader::without_write(const std::string& key, const Got& dumped,
                                                   const Got& present) const {
-    if (has_same_values(ring_, key, dumped.versions, present.versions)) {
+    if (has_same_values(ring_, key, dumped.versions, present.versions, cluster_now_ms())) {
         return Loaded::same;
     }
     if (settings_.restore == Restore::deleted && !present.values().empty()) {
@@ -140,7 +136,7 @@ void RecordLoader::restore_consistent(const std::string& key, const Got& dumped,
                           {.mode = present.context.empty() ? PutMode::blind : PutMode::context,
                            .context = present.context,
                            .w = settings_.w,
-                           .ttl = time_left(version)},
+                           .ttl = expire_at(version.ends_ms)},
                           when_written(done));
     });
 }

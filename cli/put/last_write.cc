@@ -42,7 +42,7 @@ struct Settling : std::enable_shared_from_this<Settling> {
         options.overwrite = false;
         Values last;
         last.push_back(&newest(values));
-        options.ttl = time_left(last);
+        options.ttl = expire_with(last);
         client.put_async(key, last.front()->value, options,
                          [self = shared_from_this()](const Result<Stored>& again) {
                              if (!again) {

@@ -10,7 +10,7 @@
 #include <set>
 
 #include "cli/redis/plan.h"
-#include "libdynamo/os/clocks.h"
+#include "libdynamo/os/cluster_clock.h"
 
 namespace dynamo::cli::redis {
 namespace {
@@ -24,6 +24,7 @@ struct Expiry {
     [[nodiscard]] std::int64_t at(const Entry& entry) const {
         return is_absolute ? ms : entry.now_ms + std::min(ms, INT64_MAX - entry.now_ms);
     }
+    void apply_to(Entry& entry) const { entry.expire_at(at(entry), !is_absolute); }
 };
 
 /// `unit` is the name of a command or an option: "p" comes before milliseconds, and "at" after a
@@ -35,7 +36,7 @@ std::expected<Expiry, Reply> expiry_in(std::string_view unit, const std::string&
     Expiry expiry{.is_absolute = unit.ends_with("at")};
     if ((*number <= 0 && !command.contains("expire")) ||
         __builtin_mul_overflow(*number, unit.starts_with('p') ? 1 : ms_per_second, &expiry.ms) ||
-        (!expiry.is_absolute && expiry.ms > INT64_MAX - wall_now_ms()))
+        (!expiry.is_absolute && expiry.ms > INT64_MAX - cluster_now_ms()))
         return std::unexpected(
             Reply::error("ERR invalid expire time in '" + command + "' command"));
     return expiry;
@@ -47,6 +48,13 @@ struct SetOptions {
     std::string life = {};       ///< the option about the expiry
     bool gets = false;
     std::optional<std::expected<Expiry, Reply>> expiry = {};
+
+    void set_expiry(Entry& entry) const {
+        if (expiry)
+            (*expiry)->apply_to(entry);
+        else
+            entry.expire_at(std::nullopt);
+    }
 };
 
 std::optional<SetOptions> options_in(const Words& words, std::size_t at) {
@@ -79,9 +87,7 @@ Plan set_with(std::string key, std::string value, const SetOptions& options) {
         Reply before = options.gets ? Reply::bulk(entry.value) : Reply{};
         if (options.condition == (entry.value ? "nx" : "xx")) return before;
         entry.set(value);
-        if (options.life != "keepttl")
-            entry.expire_at(options.expiry ? std::optional((*options.expiry)->at(entry))
-                                           : std::nullopt);
+        if (options.life != "keepttl") options.set_expiry(entry);
         return options.gets ? before : Reply::ok();
     });
     plan.steps.front().is_blind = is_blind;
@@ -167,9 +173,7 @@ Plan getex(Words& words) {
                 if (!entry.value) return Reply{};
                 if (options.expiry && !*options.expiry) return options.expiry->error();
                 Reply before = value_of(entry);
-                if (!options.life.empty())
-                    entry.expire_at(options.expiry ? std::optional((*options.expiry)->at(entry))
-                                                   : std::nullopt);
+                if (!options.life.empty()) options.set_expiry(entry);
                 return before;
             }};
 }
@@ -255,7 +259,7 @@ Plan expire(Words& words) {
                 [conditions, expiry = *expiry](Entry& entry) {
                     if (!entry.value || !allows_expiry(conditions, entry.ends_ms, expiry.at(entry)))
                         return Reply::integer(0);
-                    entry.expire_at(expiry.at(entry));
+                    expiry.apply_to(entry);
                     return Reply::integer(1);
                 })
         .atomic(!conditions.empty());

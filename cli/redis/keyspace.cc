@@ -3,7 +3,7 @@
 #include <map>
 #include <ranges>
 
-#include "libdynamo/os/clocks.h"
+#include "libdynamo/os/cluster_clock.h"
 
 namespace dynamo::cli::redis {
 namespace {
@@ -13,6 +13,12 @@ constexpr std::size_t max_turns_per_batch = 256;
 /// The wait before the next attempt is random, up to twice as long each time.
 constexpr std::chrono::microseconds first_wait{500};
 constexpr unsigned max_doublings = 6;
+
+/// A TTL counts from the coordinator's clock, which an idle gateway has not heard for long.
+std::chrono::milliseconds ttl_of(const Entry& entry) {
+    const std::chrono::milliseconds left(entry.ends_ms - entry.now_ms);
+    return entry.is_relative && left < std::chrono::years(100) ? left : expire_at(entry.ends_ms);
+}
 
 }  // namespace
 
@@ -64,7 +70,7 @@ void Keyspace::read(KeyQueue& queue) {
         const auto live = std::ranges::find(got->versions, false, &Version::tombstone);
         Entry entry;
         if (live != got->versions.end()) {
-            entry.ends_ms = clock_.end_of(queue.first, *live);
+            entry.ends_ms = live->ends_ms;
             entry.value = std::move(live->value);
         }
         apply(queue, std::move(entry), got->context);
@@ -74,7 +80,7 @@ void Keyspace::read(KeyQueue& queue) {
 void Keyspace::apply(KeyQueue& queue, Entry entry, const std::optional<ContextToken>& seen) {
     const std::string& key = queue.first;
     const bool was_absent = seen && !entry.value;
-    entry.now_ms = wall_now_ms();
+    entry.now_ms = cluster_now_ms();
     for (const Turn& turn : queue.second.turns | std::views::take(queue.second.batch)) {
         Execution& execution = *turn.execution;
         for (const std::size_t at : turn.steps) {
@@ -95,7 +101,7 @@ void Keyspace::apply(KeyQueue& queue, Entry entry, const std::optional<ContextTo
     const PutMode mode = compares ? PutMode::context : PutMode::observe;
     const ContextToken context = compares ? *seen : ContextToken{};
     if (!entry.value) return client_.del_async(key, {.mode = mode, .context = context}, written);
-    const auto ttl = clock_.ttl_for(key, *entry.value, entry.ends_ms, wall_now_ms());
+    const auto ttl = ttl_of(entry);
     // A put of the value that was read would undo a concurrent write.
     if (!is_consistent_ && entry.change == Entry::Change::expiry)
         return client_.touch_async(key, ttl, {}, written);

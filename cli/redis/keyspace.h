@@ -16,7 +16,6 @@
 #include <unordered_map>
 
 #include "cli/common/serve/server.h"
-#include "cli/redis/expiry_clock.h"
 #include "cli/redis/plan.h"
 #include "dynamo/client.h"
 
@@ -64,7 +63,6 @@ class Keyspace {
     std::string prefix_;
     bool is_consistent_;
     Queues queues_;
-    ExpiryClock clock_;
     std::minstd_rand random_{std::random_device()()};
 };
 

@@ -14,24 +14,29 @@
 
 namespace dynamo::cli::redis {
 
-/// One key, as the steps before have left it. Times are in milliseconds since 1970.
+/// One key, as the steps before have left it. Times are the cluster's, in milliseconds since 1970.
 struct Entry {
     enum class Change : std::uint8_t { none, expiry, value };
     std::int64_t now_ms = 0;
     std::optional<std::string> value = {};
     std::int64_t ends_ms = 0;  ///< 0: never
+    bool is_relative = false;  ///< a command has given `ends_ms` as a time from now
     Change change = Change::none;
 
     void set(std::optional<std::string> next) {
-        if (!next) ends_ms = 0;
+        if (!next) {
+            ends_ms = 0;
+            is_relative = false;
+        }
         value = std::move(next);
         change = Change::value;
     }
     /// None: never. A time that has passed deletes the key.
-    void expire_at(std::optional<std::int64_t> time_ms) {
+    void expire_at(std::optional<std::int64_t> time_ms, bool from_now = false) {
         if (time_ms && *time_ms <= now_ms) return set(std::nullopt);
         if (time_ms.value_or(0) != ends_ms) change = std::max(change, Change::expiry);
         ends_ms = time_ms.value_or(0);
+        is_relative = from_now;
     }
 };
 

@@ -9,7 +9,7 @@
 #include <lua.hpp>
 
 #include "cli/redis/sandbox.h"
-#include "libdynamo/os/clocks.h"
+#include "libdynamo/os/cluster_clock.h"
 
 namespace dynamo::cli::redis {
 namespace {
@@ -309,7 +309,7 @@ Plan Scripts::eval(Words& words) {
         return Run(*script, keys, arguments, is_read_only, entry).result();
     };
     if (!keys.empty()) return Plan(keys.front(), std::move(run)).atomic();
-    Entry none{.now_ms = wall_now_ms()};
+    Entry none{.now_ms = cluster_now_ms()};
     return run(none);
 }
 

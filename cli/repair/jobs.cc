@@ -10,6 +10,7 @@
 
 #include "cli/common/io/interrupt.h"
 #include "cli/repair/upkeep.h"
+#include "libdynamo/os/cluster_clock.h"
 #include "libdynamo/text/words.h"
 
 namespace dynamo::cli {
@@ -352,7 +353,7 @@ int Jobs::wait() {
 
 int Jobs::run(Admin& admin, const RingView& ring, const std::vector<unsigned>& partitions,
               const std::string& scope, const Restraint& restraint) {
-    const NewJob job{new_job_id(), partitions, scope, wall_now_ms(), restraint.terms()};
+    const NewJob job{new_job_id(), partitions, scope, cluster_now_ms(), restraint.terms()};
     std::optional<int> failed;
     std::size_t begun = 0;
     for (const NodeInfo& node : ring.nodes) {

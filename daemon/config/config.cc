@@ -226,6 +226,7 @@ Result<Config> make_config(const Given& given, const Environment& environment) {
     if (const auto applied = apply_flags(draft, given); !applied)
         return std::unexpected(applied.error());
     draft.config.check_only = is_switched_on(given, "check-config");
+    draft.config.downgrades = is_switched_on(given, "downgrade");
     const auto places = draft.places;
     auto config = finish(std::move(draft), environment);
     if (!config) return std::unexpected(error_in_file(config.error(), places));

@@ -53,6 +53,7 @@ struct Config {
     Duration stall_timeout = std::chrono::minutes(2);  ///< 0: never
     Severity log_level = Severity::info;
     bool check_only = false;
+    bool downgrades = false;
 };
 
 /// What the configuration depends on besides the arguments; tests pass their own.

@@ -267,6 +267,10 @@ OptionGroup general_group() {
          "Print the options in force, in the format of such a file, check the files that they "
          "name, and exit",
          "Run it as the user of the daemon."},
+        {"downgrade", "", Binding{},
+         "Rewrite the records of a stopped node for releases before 0.15.0, and exit",
+         "Run it as the user of the daemon, with its options. It can be interrupted and run again. "
+         "See Downgrades in dynamo(7)."},
         {"help", "", Binding{}, "Print a summary of the options and exit"},
         {"version", "", Binding{}, "Print the version and exit", "It names the commit too."},
     };

@@ -79,6 +79,8 @@ inline constexpr unsigned format_with_losses = 6;
 inline constexpr unsigned format_with_replication = 7;
 /// Registers may list the calls that have changed them.
 inline constexpr unsigned format_with_calls = 8;
+/// Records may name calls. This one can be undone, so it is added to the other format.
+inline constexpr unsigned format_with_named_calls = 10;
 
 /// An engine that meets damage in a table keeps the rows that verify. A record of which only the
 /// key is left becomes a row that fails its checksum. In the same transaction it leaves a note,

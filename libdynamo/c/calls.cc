@@ -24,7 +24,7 @@ PutOptions put_options(const dynamo_options& given) {
             .observe_r = given.r,
             .overwrite = has(given, DYNAMO_OVERWRITE),
             .if_absent = has(given, DYNAMO_IF_ABSENT),
-            .ttl = time_of(given.ttl_ms),
+            .ttl = ttl_of(given),
             .timeout = time_of(given.timeout_ms)};
 }
 
@@ -79,7 +79,11 @@ async::Task<> complete_with(Future future, Moment deadline, const Steps& steps, 
 }  // namespace
 
 Result<void> check(const dynamo_options& options) {
-    if (options.flags < 2 * DYNAMO_MAY_BLOCK && std::ranges::max(options.reserved) == 0) return {};
+    if (has(options, DYNAMO_KEEP_TTL) && (options.ttl_ms != 0 || has(options, DYNAMO_PERSIST)))
+        return fail(Code::bad_request, "DYNAMO_KEEP_TTL goes without ttl_ms and DYNAMO_PERSIST");
+    if (has(options, DYNAMO_EXPIRE_AT) && options.ttl_ms == 0)
+        return fail(Code::bad_request, "DYNAMO_EXPIRE_AT needs the time in ttl_ms");
+    if (options.flags < 2 * DYNAMO_EXPIRE_AT && std::ranges::max(options.reserved) == 0) return {};
     return fail(Code::bad_request,
                 "the options have a flag or a reserved field that libdynamo " DYNAMO_VERSION
                 " does not know; zero them first, or upgrade the library");
@@ -151,7 +155,7 @@ dynamo_future* dynamo_add(dynamo_client* client, const char* key, size_t key_siz
                           const dynamo_options* options) {
     return request(client->shared, options, [&](const dynamo_options& given, auto done) {
         const AddOptions add{
-            .w = given.w, .ttl = time_of(given.ttl_ms), .timeout = time_of(given.timeout_ms)};
+            .w = given.w, .ttl = ttl_of(given), .timeout = time_of(given.timeout_ms)};
         const auto call =
             has(given, DYNAMO_SET) ? &SharedClient::set_counter_async : &SharedClient::add_async;
         return (client->shared.*call)(text_at(key, key_size), by, add, std::move(done));
@@ -167,7 +171,7 @@ dynamo_future* dynamo_touch(dynamo_client* client, const char* key, size_t key_s
                     fail(Code::bad_request, "a touch needs either ttl_ms or DYNAMO_PERSIST")));
                 return 0;
             }
-            return client->shared.touch_async(text_at(key, key_size), time_of(given.ttl_ms),
+            return client->shared.touch_async(text_at(key, key_size), ttl_of(given),
                                               {given.w, time_of(given.timeout_ms)},
                                               std::move(done));
         });

@@ -30,6 +30,12 @@ inline bool has(const dynamo_options& options, dynamo_flag flag) {
     return (options.flags & flag) != 0;
 }
 
+inline std::chrono::milliseconds ttl_of(const dynamo_options& options) {
+    if (has(options, DYNAMO_KEEP_TTL)) return keep_ttl;
+    const std::chrono::milliseconds time = time_of(options.ttl_ms);
+    return has(options, DYNAMO_EXPIRE_AT) ? expire_at(time.count()) : time;
+}
+
 [[nodiscard]] Answer answer_from(const Got& got);
 [[nodiscard]] Result<void> check(const dynamo_options& options);
 

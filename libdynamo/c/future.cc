@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "libdynamo/os/cluster_clock.h"
 #include "libdynamo/os/thread_pool.h"
 
 // NOLINTNEXTLINE(readability-identifier-naming): dynamo.h names it
@@ -185,7 +186,7 @@ int64_t dynamo_timestamp_ms(dynamo_future* future, size_t index) {
 int64_t dynamo_ttl_ms(dynamo_future* future, size_t index) {
     const int64_t ends_ms =
         index < dynamo_count(future) ? future->answer->values[index].ends_ms : 0;
-    return ends_ms == 0 ? 0 : std::max<int64_t>(ends_ms - dynamo::wall_now_ms(), 1);
+    return ends_ms == 0 ? 0 : std::max<int64_t>(ends_ms - dynamo::cluster_now_ms(), 1);
 }
 
 dynamo_bytes dynamo_context(dynamo_future* future) { return bytes_in(future, &Answer::context); }

@@ -31,7 +31,7 @@ class UpdateRun : public std::enable_shared_from_this<UpdateRun> {
     async::Task<> run(std::string key, dynamo_options given, async::Io& io) {
         UpdateOptions options{
             .resolve = std::bind_front(&UpdateRun::resolve, this), .r = given.r, .w = given.w};
-        if (given.ttl_ms != 0 || has(given, DYNAMO_PERSIST)) options.ttl = time_of(given.ttl_ms);
+        if (given.ttl_ms != 0 || has(given, DYNAMO_PERSIST)) options.ttl = ttl_of(given);
         recipes::Update update(io, std::bind_front(&UpdateRun::ask, this, std::ref(io)), options);
         const auto updated = co_await update.run(key, time_of(given.timeout_ms));
         if (updated) {

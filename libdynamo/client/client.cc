@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "libdynamo/base/address.h"
+#include "libdynamo/client/expiry.h"
 #include "libdynamo/client/parts.h"
 
 namespace dynamo {
@@ -104,8 +105,8 @@ Result<wire::ClientRequest> request_of(std::string key, std::string value,
                                        const PutOptions& options) {
     if (options.mode != PutMode::context && !options.context.empty())
         return fail(Code::bad_request, "a context is given but the mode is not PutMode::context");
-    if (options.ttl < std::chrono::milliseconds(0))
-        return fail(Code::bad_request, "the time to live is negative");
+    const auto expiry = wire_expiry(options.ttl, true);
+    if (!expiry) return std::unexpected(expiry.error());
     wire::PutRequest put{.key = std::move(key),
                          .value = std::move(value),
                          .mode = options.mode,
@@ -116,7 +117,7 @@ Result<wire::ClientRequest> request_of(std::string key, std::string value,
                          .if_absent = options.if_absent,
                          .trace = options.trace};
     if (options.ttl == std::chrono::milliseconds(0)) return put;
-    return wire::TimedPutRequest{std::move(put), static_cast<std::uint64_t>(options.ttl.count())};
+    return wire::TimedPutRequest{std::move(put), expiry->ttl_ms, expiry->ends_ms, expiry->keeps};
 }
 
 Result<wire::ClientRequest> request_of(std::string key, const DelOptions& options) {
@@ -173,11 +174,11 @@ void count(const std::shared_ptr<Parts>& parts, std::string key, std::int64_t by
         if (!reply) return done(std::unexpected(std::move(reply.error())));
         done(Added{reply->total, std::move(address), to_trace(reply->trace, own.session.routes())});
     };
-    Result<wire::ClientRequest> request =
-        Request{wire::AddRequest{std::move(key), by, options.w,
-                                 static_cast<std::uint64_t>(options.ttl.count()), options.trace}};
-    if (options.ttl < std::chrono::milliseconds(0))
-        request = fail(Code::bad_request, "the time to live is negative");
+    const auto expiry = wire_expiry(options.ttl, false);
+    const WireExpiry given = expiry.value_or(WireExpiry{});
+    Result<wire::ClientRequest> request = Request{wire::AddRequest{
+        std::move(key), by, options.w, given.ttl_ms, options.trace, given.ends_ms}};
+    if (!expiry) request = std::unexpected(expiry.error());
     enqueue(parts, std::move(request), options.timeout, std::move(finish));
 }
 
@@ -253,7 +254,7 @@ void Client::get_async(std::string key, const GetOptions& options,
 void Client::put_async(std::string key, std::string value, const PutOptions& options,
                        std::function<void(Result<Stored>)> done) {
     Parts& own = *parts();
-    const bool ends = options.ttl.count() > 0;
+    const bool ends = options.ttl.count() != 0;
     auto finish = [done = std::move(done), &own, ends](Session::Completion&& completion) {
         const Routes& routes = own.session.routes();
         done(ends ? to_stored<wire::TimedPutReply>(std::move(completion), routes)
@@ -377,9 +378,11 @@ std::vector<Result<Stored>> Client::del_all(const std::vector<std::string>& keys
 
 void Client::touch_async(std::string key, std::chrono::milliseconds ttl,
                          const TouchOptions& options, std::function<void(Result<bool>)> done) {
+    const auto expiry = wire_expiry(ttl, false);
+    const WireExpiry given = expiry.value_or(WireExpiry{});
     Result<wire::ClientRequest> request =
-        wire::TouchRequest{std::move(key), static_cast<std::uint64_t>(ttl.count()), options.w};
-    if (ttl.count() < 0) request = fail(Code::bad_request, "the time to live is negative");
+        wire::TouchRequest{std::move(key), given.ttl_ms, options.w, false, given.ends_ms};
+    if (!expiry) request = std::unexpected(expiry.error());
     enqueue(parts(), std::move(request), options.timeout,
             [done = std::move(done)](Session::Completion&& completion) {
                 const auto reply = reply_as<wire::TouchReply>(std::move(completion));

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "libdynamo/client/channel/clock.h"
+#include "libdynamo/os/cluster_clock.h"
 
 namespace dynamo {
 
@@ -17,6 +18,14 @@ constexpr std::size_t frame_bytes = 1u << 20;
 
 // Minimum time for the remaining nodes to answer as well, once enough have answered.
 constexpr Duration shortest_grace = std::chrono::milliseconds(50);
+
+/// Older daemons tell it only in a hello. One that has not joined has only its own clock.
+void learn_time(const Session& session, const wire::Reply& reply, Instant now) {
+    const auto* const hello = std::get_if<wire::HelloReply>(&reply.body);
+    const WallMs time_ms = hello != nullptr && hello->ring != 0 ? hello->time_ms : reply.time_ms;
+    if (time_ms <= 0) return;
+    if (const auto sent_at = session.sent_at(reply.id)) note_cluster_time(time_ms, now - *sent_at);
+}
 
 }  // namespace
 
@@ -318,7 +327,10 @@ void Client::Parts::handle(Channel::Event& event, Instant when) {
         return on_closed(event.endpoint, "sent a malformed reply (" + why + ")", when);
     }
     if (replies->empty()) session.on_late_replies(event.endpoint, when);
-    for (auto& reply : *replies) session.on_reply(event.endpoint, std::move(reply), when);
+    for (auto& reply : *replies) {
+        learn_time(session, reply, when);
+        session.on_reply(event.endpoint, std::move(reply), when);
+    }
 }
 
 void Client::Parts::on_closed(EndpointIndex endpoint, const std::string& reason, Instant when) {

@@ -7,7 +7,6 @@
 #include <utility>
 
 #include "libdynamo/base/bytes.h"
-#include "libdynamo/os/clocks.h"
 
 namespace dynamo {
 
@@ -23,19 +22,6 @@ Result<ContextToken> context_from_text(std::string_view text) {
         return fail(Code::bad_context,
                     "the context is not base64; pass exactly what a get or put printed");
     return token;
-}
-
-std::chrono::milliseconds time_left(const Values& values) {
-    using std::chrono::milliseconds;
-    const milliseconds now(wall_now_ms());
-    milliseconds left{0};
-    for (const Version* version : values) {
-        if (version->ends_ms == 0) {
-            return milliseconds(0);
-        }
-        left = std::max({left, milliseconds(version->ends_ms) - now, milliseconds(1)});
-    }
-    return left;
 }
 
 // Values of `other` stay with `other`: a copy has none to pass on.

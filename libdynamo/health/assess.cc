@@ -5,7 +5,7 @@
 #include <map>
 #include <utility>
 
-#include "libdynamo/os/clocks.h"
+#include "libdynamo/os/cluster_clock.h"
 #include "libdynamo/text/phrases.h"
 
 namespace dynamo {
@@ -155,7 +155,7 @@ std::optional<ClusterHealth::Progress> ClusterHealth::progress(std::int64_t now_
 }
 
 std::string ClusterHealth::progress_text() const {
-    const auto made = progress(wall_now_ms());
+    const auto made = progress(cluster_now_ms());
     return !made ? ""
                  : concat(made->done, " of ", made->total, " copies have moved (",
                           100 * made->done / made->total, "%)",

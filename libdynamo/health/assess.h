@@ -33,6 +33,9 @@ struct DiskUse {
 /// While a member is down, notes which disk will be full first.
 void note_growth(ClusterHealth& health, const std::vector<DiskUse>& disks);
 
+/// Notes a clock that is wrong by too little for a warning of its node.
+void note_skew(ClusterHealth& health, const std::string& node, std::uint64_t skew_ms);
+
 /// Adds the notes, and one reason for each cause, however many nodes report it.
 void add_reasons(ClusterHealth& survey);
 /// Fills in the effect and is_outage. Call it after the reasons were added.

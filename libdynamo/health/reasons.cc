@@ -440,6 +440,15 @@ void note_growth(ClusterHealth& health, const std::vector<DiskUse>& disks) {
                                                     : concat("in ", hours / day, " days")));
 }
 
+void note_skew(ClusterHealth& health, const std::string& node, std::uint64_t skew_ms) {
+    constexpr std::uint64_t min_noted_ms = 500;
+    constexpr std::uint64_t min_warned_ms = 5000;
+    if (skew_ms >= min_noted_ms && skew_ms < min_warned_ms) {
+        health.notes.push_back(concat("the clock of ", node, " differs from the other members' by ",
+                                      skew_ms, " ms; set it, for example with NTP"));
+    }
+}
+
 void add_reasons(ClusterHealth& survey) {
     if (survey.lost > 0) {
         add_reason(survey, lost_text(survey.lost) + ": keys may be missing", "dyn-repair lost");

@@ -120,6 +120,7 @@ ClusterHealth survey_of(Admin& admin, RingWithLists view) {
     std::vector<NodeWork> work;
     CountedRecords counted;
     std::vector<DiskUse> disks;
+    std::map<std::string, std::uint64_t> skews_ms;
     auto next = stats.begin();
     for (const auto& report : reports) {
         const Result<Admin::Stats> told = report ? *next++ : Admin::Stats();
@@ -133,12 +134,14 @@ ClusterHealth survey_of(Admin& admin, RingWithLists view) {
         disks.push_back({view.ring.nodes[work.size() - 1].name,
                          number_in(known, "storage.free_bytes"),
                          number_in(known, "storage.hourly_growth_bytes")});
+        skews_ms[disks.back().node] = number_in(known, "clock.skew_ms");
     }
     take_slowest_view(admin, view, places, reports, work);
     auto health = assess_health(std::move(view.ring), std::move(reports), work,
                                 std::move(view.lists), places.only_seed);
     estimate_keys(health, counted);
     note_growth(health, disks);
+    for (const auto& [node, skew_ms] : skews_ms) note_skew(health, node, skew_ms);
     for (std::size_t at = 0; at < health.members.size(); ++at) {
         if (health.lost > 0 && work[at].lost == health.lost && health.lost_partitions.empty())
             if (const auto losses = admin.losses_at(places.addresses[at]))

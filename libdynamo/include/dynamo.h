@@ -78,6 +78,8 @@ typedef enum dynamo_flag {
     DYNAMO_CONSISTENT = 1024,      ///< require
     /// get, put, del, add, touch: the call may block for 50 ms. Quicker if the caller waits anyway.
     DYNAMO_MAY_BLOCK = 2048,
+    DYNAMO_KEEP_TTL = 4096,   ///< put: keep the expiry of the values that it replaces
+    DYNAMO_EXPIRE_AT = 8192,  ///< `ttl_ms` is the expiry: cluster time, in milliseconds since 1970
 } dynamo_flag;
 
 /// All zero, or NULL in its place: the defaults. A call ignores what it has no use for, but

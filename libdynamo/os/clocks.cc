@@ -20,6 +20,11 @@ std::int64_t wall_now_ms() {
     return std::chrono::duration_cast<std::chrono::milliseconds>(now).count();
 }
 
+std::atomic<std::int64_t>& cluster_offset_ms() {
+    static constinit std::atomic<std::int64_t> offset_ms = 0;
+    return offset_ms;
+}
+
 std::string time_text(std::int64_t wall_ms) {
     constexpr std::int64_t year_10000 = 253'402'300'800'000;
     if (wall_ms < 0 || wall_ms >= year_10000) return std::to_string(wall_ms) + "ms";

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "libdynamo/os/cluster_clock.h"
 #include "libdynamo/os/entropy.h"
 #include "libdynamo/recipes/doubt.h"
 
@@ -57,7 +58,7 @@ bool ClusterLock::is_own(const State& state) const {
 }
 
 milliseconds ClusterLock::State::overdue() const {
-    return milliseconds(wall_now_ms() - renewed_ms) - (holder ? holder->ttl : milliseconds(0));
+    return milliseconds(cluster_now_ms() - renewed_ms) - (holder ? holder->ttl : milliseconds(0));
 }
 
 Task<Result<std::optional<Holder>>> ClusterLock::take(Holder self, Waiting waiting) {
@@ -165,6 +166,8 @@ Task<Result<void>> ClusterLock::write(const State& before) {
     } else {
         options.if_absent = true;
     }
+    // The read has told the cluster's time.
+    self_.since = time_text(cluster_now_ms());
     const Moment sent = moment_now();
     const auto stored = co_await io_.put(key_, value_of(self_), options);
     if (stored || stored.error().applied != Applied::no) {

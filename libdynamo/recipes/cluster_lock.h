@@ -22,13 +22,11 @@
 #include "libdynamo/async/io.h"
 #include "libdynamo/recipes/holder.h"
 #include "libdynamo/recipes/lease.h"
+#include "libdynamo/text/reserved_keys.h"
 
 namespace dynamo::recipes {
 
 using async::Task;
-
-/// All names of locks begin with this as keys.
-constexpr std::string_view lock_prefix = ".lock/";
 
 class ClusterLock {
   public:
@@ -51,7 +49,7 @@ class ClusterLock {
         ContextToken context;
         std::uint64_t token = 0;
         std::int64_t renewed_ms = 0;  ///< by the clock of the node that took the renewal
-        /// Returns for how long the renewal is overdue by this host's clock; negative if it is not.
+        /// Returns for how long the renewal is overdue in cluster time; negative if it is not.
         [[nodiscard]] std::chrono::milliseconds overdue() const;
     };
     Task<Result<State>> read();

@@ -222,11 +222,13 @@ Task<Result<void>> Update::compute_from(const Base& base) {
 }
 
 PutOptions Update::options_for(const Got& got) const {
-    return {.mode = PutMode::context,
-            .context = got.context,
-            .w = settings_.w,
-            .ttl = settings_.ttl.value_or(time_left(got.values())),
-            .timeout = request_timeout()};
+    PutOptions options = replacing(got);
+    if (settings_.ttl && *settings_.ttl != keep_ttl) {
+        options.ttl = *settings_.ttl;
+    }
+    options.w = settings_.w;
+    options.timeout = request_timeout();
+    return options;
 }
 
 /// Returns nothing if another client was first.
@@ -264,7 +266,7 @@ Task<Result<Updated>> Update::expire_counter(const Got& got) {
             "was written");
     }
     result_ = got.values().front()->value;
-    if (ttl.count() > 0) {
+    if (ttl.count() != 0 && ttl != keep_ttl) {
         const AddOptions options{.w = settings_.w, .ttl = ttl};
         const auto added = co_await io_.add(key_, 0, options);
         if (!added) {
@@ -382,7 +384,7 @@ Task<Result<Updated>> Update::confirmed(const ContextToken& context) {
         co_return std::unexpected(error);
     }
     const auto beside = std::ranges::count_if(after->versions, [&](const Version& version) {
-        // A resend may have stored it twice.
+        // A repeated put may have stored it twice.
         return !version.tombstone && version.value != result_ &&
                !ring_->covers(key_, context, version);
     });

@@ -85,6 +85,13 @@ std::uint16_t Routes::partition_of(const Position& position) const {
 }
 
 const Member* Routes::find(const NodeId& id) const {
+    // Each message asks several times, and equality costs a third of an ordering.
+    constexpr std::size_t few_peers = 8;
+    if (peers_.size() <= few_peers) {
+        for (const Member& peer : peers_)
+            if (peer.id == id) return &peer;
+        return nullptr;
+    }
     const auto at = std::ranges::lower_bound(peers_, id, {}, &Member::id);
     return at != peers_.end() && at->id == id ? &*at : nullptr;
 }

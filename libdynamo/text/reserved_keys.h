@@ -13,6 +13,9 @@ inline constexpr std::string_view load_history_prefix = ".dyn-load/";
     return key.starts_with(load_history_prefix) && !prefix.starts_with(load_history_prefix);
 }
 
+/// Keys with this prefix are always strongly consistent; dyn-lock uses them.
+inline constexpr std::string_view lock_prefix = ".lock/";
+
 /// An update holds a lock with this prefix for a moment.
 inline constexpr std::string_view update_lock_prefix = ".lock/.update/";
 /// Returns whether it is such a lock, and the prefix does not ask for those.

@@ -70,6 +70,15 @@ void Clock::add(const Actor& actor, Interval interval) {
     entries_.erase(begin + 1, end);
 }
 
+void Clock::remove(const Dot& dot) {
+    if (!covers(dot)) return;
+    const auto at = reaching(entries_, dot);
+    const Interval was = at->interval;
+    entries_.erase(at);
+    if (was.first < dot.counter) add(dot.actor, {was.first, dot.counter - 1});
+    if (dot.counter < was.last) add(dot.actor, {dot.counter + 1, was.last});
+}
+
 void Clock::join(const Clock& other) {
     if (*this == other) return;
     if (other.entries_.size() <= few_entries) {

@@ -73,6 +73,7 @@ class Clock {
     void add(const Actor& actor, Interval interval);
     /// The same for decoders, which have checked that it comes after all entries, with a gap.
     void append(const Actor& actor, Interval interval) { entries_.emplace_back(actor, interval); }
+    void remove(const Dot& dot);
     /// Adds all dots of `other`.
     void join(const Clock& other);
 

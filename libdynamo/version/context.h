@@ -12,6 +12,7 @@
 
 #include "libdynamo/base/hash.h"
 #include "libdynamo/base/id.h"
+#include "libdynamo/version/calls.h"
 #include "libdynamo/version/clock.h"
 
 namespace dynamo {
@@ -31,6 +32,7 @@ struct Context {
     /// certainly has what was read (paper section 5). None when no owner answered.
     NodeId fastest;
     std::vector<ContextTag> tags = {};  ///< sorted by secret, each secret once
+    RecentCalls calls = {};  ///< of the writes in `seen`; a token has only the latest ones
     bool operator==(const Context&) const = default;
 };
 

@@ -27,8 +27,36 @@ bool replaces(const Object& newer, const Object& older) {
                const auto same =
                    std::ranges::lower_bound(older.siblings, sibling.dot, {}, &Sibling::dot);
                return same == older.siblings.end() || same->dot != sibling.dot ||
-                      touch_order(*same) > touch_order(sibling);
+                      touch_order(*same) > touch_order(sibling) || same->call > sibling.call;
            });
+}
+
+/// Returns whether it is the version of a first attempt, and the clock has seen the resend's.
+bool was_resent(const Sibling& sibling, const Clock& clock) {
+    return !sibling.call.is_none() && !sibling.call.is_resent() &&
+           clock.covers(sibling.call.resend_mark());
+}
+
+bool is_covered(const Sibling& sibling, const Clock& clock) {
+    return clock.covers(sibling.dot) || was_resent(sibling, clock);
+}
+
+/// Removes the versions whose call was resent. Returns whether there were any.
+bool drop_first_copies(Object& object) {
+    const auto goes = [&](const Sibling& sibling) { return was_resent(sibling, object.clock); };
+    // The resend's version or a successor is always there, unless a client has invented the mark.
+    if (std::ranges::all_of(object.siblings, goes)) return false;
+    return std::erase_if(object.siblings, goes) > 0;
+}
+
+/// A state that has seen all writes of the other one also knows best which calls are missing.
+void merge_calls(Object& into, const Object& from) {
+    const WallMs ours = into.replaced.forgotten_ms();
+    const WallMs theirs = from.replaced.forgotten_ms();
+    const bool lower_has_all =
+        ours < theirs ? into.clock.covers(from.clock) : from.clock.covers(into.clock);
+    into.replaced.join(from.replaced,
+                       lower_has_all ? std::min(ours, theirs) : std::max(ours, theirs));
 }
 
 bool stays(const Object& object, const Sibling& sibling) {
@@ -58,6 +86,7 @@ bool merge(Object& into, const Object& from) {
         into = from;
         return true;
     }
+    merge_calls(into, from);
     std::vector<Sibling> merged;
     merged.reserve(into.siblings.size() + from.siblings.size());
     bool changed = !into.clock.covers(from.clock);
@@ -79,10 +108,13 @@ bool merge(Object& into, const Object& from) {
             if (!into.clock.covers(theirs->dot)) merged.push_back(*theirs);
             ++theirs;
         } else {
+            // A copy that has come through a client or an older release names no call.
+            const CallId call = std::max(ours->call, theirs->call);
             if (touch_order(*theirs) > touch_order(*ours) && !contradicts(*ours, *theirs)) {
                 *ours = *theirs;
                 changed = true;
             }
+            ours->call = call;
             merged.push_back(std::move(*ours));
             ++ours;
             ++theirs;
@@ -90,7 +122,24 @@ bool merge(Object& into, const Object& from) {
     }
     into.siblings = std::move(merged);
     into.clock.join(from.clock);
-    return changed;
+    return drop_first_copies(into) || changed;
+}
+
+RecentCalls calls_of(const Object& object) {
+    RecentCalls calls = object.replaced;
+    for (const Sibling& sibling : object.siblings) calls.add(sibling.call);
+    return calls;
+}
+
+bool has_seen_call(const Object& object, const CallId& call) {
+    return std::ranges::find(object.siblings, call, &Sibling::call) != object.siblings.end() ||
+           object.replaced.has(call) ||
+           (call.is_resent() && object.clock.covers(call.resend_mark()));
+}
+
+void remember_calls(Object& object, const Clock& context) {
+    for (const Sibling& sibling : object.siblings)
+        if (is_covered(sibling, context)) object.replaced.add(sibling.call);
 }
 
 void touch(Sibling& version, WallMs ends_ms) {
@@ -180,7 +229,8 @@ const Sibling* newest(const Object& object) {
 
 void add_version(Object& object, const Clock& context, Sibling sibling) {
     DYN_CHECK(!object.clock.covers(sibling.dot) && !context.covers(sibling.dot));
-    std::erase_if(object.siblings, [&](const Sibling& old) { return context.covers(old.dot); });
+    remember_calls(object, context);
+    std::erase_if(object.siblings, [&](const Sibling& old) { return is_covered(old, context); });
     object.clock.join(context);
     object.clock.add(sibling.dot);
     const auto at = std::ranges::lower_bound(object.siblings, sibling.dot, {}, &Sibling::dot);

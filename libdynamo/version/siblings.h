@@ -12,6 +12,9 @@
 //
 // A counter is a key whose versions are subtotals (counter.h). Readers see the total as one value.
 //
+// A version names the call that has made it, and a state remembers the calls of replaced versions
+// for a while (calls.h). States that differ only in that are equal.
+//
 // Shape:   siblings sorted by dot, unique, each covered by the clock
 // Threads: value type
 #pragma once
@@ -22,6 +25,7 @@
 
 #include "libdynamo/base/bytes.h"
 #include "libdynamo/base/time.h"
+#include "libdynamo/version/calls.h"
 #include "libdynamo/version/clock.h"
 
 namespace dynamo {
@@ -35,13 +39,20 @@ struct Sibling {
     /// From this time on it counts as deleted; 0: never.
     WallMs ends_ms = 0;
     bool subtotal = false;  ///< `value` is a decimal number, all that its actor has added
-    bool operator==(const Sibling&) const = default;
+    CallId call = {};
+    bool operator==(const Sibling& other) const {
+        return dot == other.dot && tombstone == other.tombstone && wall_ms == other.wall_ms &&
+               ends_ms == other.ends_ms && subtotal == other.subtotal && value == other.value;
+    }
 };
 
 struct Object {
     Clock clock;
     std::vector<Sibling> siblings;
-    bool operator==(const Object&) const = default;
+    RecentCalls replaced = {};  ///< the calls of replaced versions, and touches
+    bool operator==(const Object& other) const {
+        return clock == other.clock && siblings == other.siblings;
+    }
 
     /// Returns whether nothing was ever written.
     [[nodiscard]] bool empty() const { return clock.empty(); }
@@ -50,8 +61,16 @@ struct Object {
 };
 
 /// Merges `from` into `into` (commutative, associative, idempotent): a sibling stays if both have
-/// it, or if the side that lacks it has not seen its dot. Returns true when `into` changed.
+/// it, or if the side that lacks it has not seen its dot; unless a resend of its call was seen.
+/// Returns true when `into` changed.
 bool merge(Object& into, const Object& from);
+
+/// Returns the calls of all writes that the state has seen, as far as it remembers them.
+[[nodiscard]] RecentCalls calls_of(const Object& object);
+/// Returns whether the state is known to have seen a write with this id.
+[[nodiscard]] bool has_seen_call(const Object& object, const CallId& call);
+/// Remembers the calls of the siblings that `context` covers, before these are removed.
+void remember_calls(Object& object, const Clock& context);
 
 /// Gives a value another end. Of two copies of one dot a merge keeps the one with the later time,
 /// then the value, then the later end. So a touch that shortens the life adds a millisecond to the
@@ -82,7 +101,8 @@ void add_up(Object& object);
 [[nodiscard]] const Sibling* newest(const Object& object);
 
 /// Adds a new version: joins `context` and the dot into the clock, removes exactly the siblings
-/// that `context` covers, and keeps all others. The dot is new: the clock does not cover it.
+/// that `context` covers, by their dot or a resend mark, and keeps all others. The dot is new: the
+/// clock does not cover it.
 void add_version(Object& object, const Clock& context, Sibling sibling);
 
 /// Returns what remains of a state once nothing that it replaced can come back: its live siblings,

@@ -73,6 +73,7 @@ void Follower::follow(const Routes& routes, Instant now) {
     const bool missed_a_ring = !is_first && routes.number() > routes_.number() + 1;
     const bool knows_rings = is_first || gaps_.replaced(std::move(routes_), now);
     routes_ = routes;
+    are_gaps_listed_ = false;
     write_quorum_ = std::min<std::size_t>(write_quorum_, routes.least().write_quorum);
     // A new member may have stored changes since before this ring was known here.
     Instant joined = now;
@@ -213,6 +214,7 @@ void Follower::lost(const NodeId& node, const Feed& feed, Instant now) {
     std::set<std::uint16_t> partitions;
     for (const LostFeeds::Doubt& doubt : doubts) partitions.insert(doubt.partition);
     all_lost_ = partitions.size() == routes_.partitions();
+    are_gaps_listed_ = false;
     add_doubts(doubts, now);
 }
 
@@ -253,8 +255,7 @@ void Follower::look_for_vanished() {
 void Follower::caught_up() {
     if (!catches_up() && !relisted_.empty()) look_for_vanished();
     if (catches_up() || !all_lost_) return;
-    // All that was written in the gaps is reported, so the next follower need not look again.
-    gaps_ = {};
+    are_gaps_listed_ = true;
     all_lost_ = false;
 }
 
@@ -357,15 +358,20 @@ WatchPlace Follower::place() const {
     WatchPlace place{.feeds = {}, .states = reported_.latest()};
     // Without feeds, the next follower has everything in doubt, as this one still has.
     if (catches_up()) return place;
+    // The next follower need not look again, unless a node that is away has lost the same time: it
+    // may share a write with one that was not listed.
+    const auto is_away = [](const auto& feed) { return feed.second.away; };
+    const bool has_gaps = !are_gaps_listed_ || std::ranges::any_of(feeds_, is_away);
     Instant followed = Instant::max();
     for (const auto& [node, feed] : feeds_) {
         followed = std::min(followed, feed.known_to);
         if (feed.id == 0) continue;
         place.feeds.push_back(
             {short_id(node), feed.id, feed.open.empty() ? feed.number : *feed.open.begin() - 1});
-        if (gaps_.has(node)) place.lossy.push_back(short_id(node));
+        if (has_gaps && gaps_.has(node)) place.lossy.push_back(short_id(node));
     }
-    place.ring = routes_.number();
+    place.first_ring = place.ring = routes_.number();
+    if (!has_gaps) return place;
     place.first_ring = gaps_.oldest_ring().value_or(place.ring);
     if (const auto last = gaps_.last_end(); last && *last < followed)
         place.settled_s = static_cast<std::uint32_t>(

@@ -155,6 +155,7 @@ class Follower {
     std::deque<LostFeeds::Gap> unfollowed_;  ///< kept for longer than gaps_
     Instant began_;                          ///< earlier writes do not matter
     bool all_lost_ = false;                  ///< the gaps put every partition in doubt
+    bool are_gaps_listed_ = false;           ///< and that doubt is settled
     std::set<LostFeeds::Doubt> doubts_;
     std::set<std::uint16_t> relisted_;  ///< the partitions of this catching up
     std::size_t doubted_ = 0;           ///< looks because of a doubt that are not settled

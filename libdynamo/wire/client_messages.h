@@ -169,11 +169,17 @@ struct PutReply {
 /// A put whose value ends. Its own operation, because a daemon that does not know the field would
 /// keep the value for ever.
 struct TimedPutRequest : PutRequest {
-    std::uint64_t ttl_ms = 0;  ///< at least 1; counted by the coordinator
+    std::uint64_t ttl_ms =
+        0;  ///< counted by the coordinator; at least 1, except with `keep_expiry`
+    /// The expiry in cluster time. It replaces `ttl_ms`, which is then for older daemons.
+    std::int64_t ends_ms = 0;
+    bool keep_expiry = false;  ///< take the latest expiry of the values that it replaces, if any
     static constexpr std::string_view op = "put_ttl";
     static constexpr auto fields(auto&& use) {
         return PutRequest::fields([&](const auto&... of_put) {
-            return use(of_put..., field("ttl_ms", &TimedPutRequest::ttl_ms));
+            return use(of_put..., field("ttl_ms", &TimedPutRequest::ttl_ms),
+                       field("ends_ms", &TimedPutRequest::ends_ms),
+                       field("keep_expiry", &TimedPutRequest::keep_expiry));
         });
     }
 };
@@ -188,12 +194,13 @@ struct AddRequest {
     /// Unless the counter has an end already: it ends after this time; 0: never.
     std::uint64_t ttl_ms = 0;
     bool trace = false;
+    std::int64_t ends_ms = 0;  ///< as in TimedPutRequest
     static constexpr Traits traits{.changes = Traits::Changes::records, .repeatable = false};
     static constexpr std::string_view op = "add";
     static constexpr auto fields(auto&& use) {
         return use(bin("key", &AddRequest::key), field("by", &AddRequest::by),
                    field("w", &AddRequest::w), field("ttl_ms", &AddRequest::ttl_ms),
-                   field("trace", &AddRequest::trace));
+                   field("trace", &AddRequest::trace), field("ends_ms", &AddRequest::ends_ms));
     }
 };
 struct AddReply {
@@ -218,11 +225,13 @@ struct TouchRequest {
     std::uint64_t ttl_ms = 0;  ///< 0: none, or that of the prefix
     std::uint32_t w = 0;
     bool trace = false;
+    std::int64_t ends_ms = 0;  ///< as in TimedPutRequest
     static constexpr Traits traits{.changes = Traits::Changes::records, .repeatable = false};
     static constexpr std::string_view op = "touch";
     static constexpr auto fields(auto&& use) {
         return use(bin("key", &TouchRequest::key), field("ttl_ms", &TouchRequest::ttl_ms),
-                   field("w", &TouchRequest::w), field("trace", &TouchRequest::trace));
+                   field("w", &TouchRequest::w), field("trace", &TouchRequest::trace),
+                   field("ends_ms", &TouchRequest::ends_ms));
     }
 };
 struct TouchReply : PutReply {};

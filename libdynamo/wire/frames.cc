@@ -94,6 +94,7 @@ struct Header {
     Attempt attempt;
     std::uint64_t ring = 0;
     bool drained = false;
+    WallMs time_ms = 0;
     std::optional<Error> problem;
 };
 
@@ -112,6 +113,8 @@ void decode_meta(Reader& reader, Header& header) {
             header.ring = reader.number();
         else if (name == "drained")
             header.drained = reader.boolean();
+        else if (name == "time_ms")
+            header.time_ms = static_cast<WallMs>(reader.number(max_client_number));
         else
             reader.skip();
         if (reader.failed()) reader.within(name);
@@ -185,12 +188,17 @@ void encode_header(Writer& writer, const Reply& reply) {
     writer.number(kind_reply);
     writer.number(reply.id);
     writer.number(error ? error->code : 0U);
-    writer.map(reply.drained ? 2 : 1);
+    writer.map(1 + std::size_t{reply.drained} + std::size_t{reply.time_ms > 0});
     writer.str("ring");
     writer.number(std::min(reply.ring, max_client_number));
-    if (!reply.drained) return;
-    writer.str("drained");
-    writer.boolean(true);
+    if (reply.drained) {
+        writer.str("drained");
+        writer.boolean(true);
+    }
+    if (reply.time_ms > 0) {
+        writer.str("time_ms");
+        writer.number(std::min(static_cast<std::uint64_t>(reply.time_ms), max_client_number));
+    }
 }
 
 void encode_batch_header(Writer& writer, std::uint64_t kind) {
@@ -376,6 +384,7 @@ void decode_reply(std::vector<Reply>& out, Reader& reader, const Header& header,
     reply.id = header.id;
     reply.ring = header.ring;
     reply.drained = header.drained;
+    reply.time_ms = header.time_ms;
     const Result<void> read = header.problem
                                   ? std::unexpected(*header.problem)
                                   : decode_reply_into(reply.body, reader, op, header.code, body);

@@ -7,8 +7,8 @@
 // before "DYN1" (a REQ socket's delimiter) is handled by the transport and not seen here.
 //
 // Header:  a request's meta may have "timeout_ms" (from 0 to a day), "cluster" (bin, 16 bytes)
-//          and "attempt" (an array), a reply's "ring" and "drained". Other keys, and elements after
-//          the fourth, are ignored. Ids are chosen by the client, at most 2^53.
+//          and "attempt" (an array), a reply's "ring", "drained" and "time_ms". Other keys, and
+//          elements after the fourth, are ignored. Ids are chosen by the client, at most 2^53.
 // Batch:   each h and b is a bin with exactly the bytes of the two frames that the request would
 //          have by itself. So an error in one request does not affect the others.
 //
@@ -53,6 +53,7 @@ struct Reply {
     std::uint64_t ring = 0;
     ClientReply body;
     bool drained = false;  ///< meta "drained": the daemon is about to stop; ask another first
+    WallMs time_ms = 0;    ///< meta "time_ms": cluster time; 0: left out
 };
 /// A request that was not understood, although its id was readable.
 struct Rejected {

@@ -58,7 +58,9 @@ Frames encode_peer(const PeerFrame& frame) {
 }
 
 Frames encode_peer(const PeerEnvelope& envelope, std::span<const PeerMessage* const> messages) {
+    constexpr std::size_t usual_header_bytes = 112;
     Frames frames;
+    frames.header.reserve(usual_header_bytes);
     Writer header(frames.header);
     header.array(4);
     header.number(kind_peer);

@@ -47,11 +47,13 @@ struct ReadReply {
         0;  ///< the sender's fence number when it was read (daemon/node/runtime/fence.h)
     bool same = false;         ///< the state is the one that the request knows
     std::int64_t lost_ms = 0;  ///< Loss::lost_ms of the partition, unless it was accepted
+    Bytes calls = {};          ///< encode_calls() of `object`
     static constexpr Traits traits{.is_answer = true};
     static constexpr auto fields(auto&& use) {
         return use(field("id", &ReadReply::id), field("status", &ReadReply::status),
                    bin("object", &ReadReply::object), field("fence", &ReadReply::fence),
-                   field("same", &ReadReply::same), field("lost_ms", &ReadReply::lost_ms));
+                   field("same", &ReadReply::same), field("lost_ms", &ReadReply::lost_ms),
+                   bin("calls", &ReadReply::calls));
     }
 };
 
@@ -64,11 +66,18 @@ struct WriteRequest {
     Bytes object;
     std::uint64_t fence = 0;  ///< the lowest fence number at which any part of it was read
     bool late = false;  ///< the receiver has missed it; otherwise a client is writing it just now
+    Bytes calls = {};   ///< encode_calls() of `object`
     static constexpr Traits traits{.leaves_early = true};
-    static constexpr auto fields(auto&& use) {
+    /// Those that come before a ConditionalWrite's own.
+    static constexpr auto first_fields(auto&& use) {
         return use(field("id", &WriteRequest::id), bin("hint_for", &WriteRequest::hint_for),
                    bin("key", &WriteRequest::key), bin("object", &WriteRequest::object),
                    field("fence", &WriteRequest::fence), field("late", &WriteRequest::late));
+    }
+    static constexpr auto fields(auto&& use) {
+        return first_fields([&](const auto&... first) {
+            return use(first..., bin("calls", &WriteRequest::calls));
+        });
     }
 };
 struct WriteReply {
@@ -85,8 +94,9 @@ struct WriteReply {
 struct ConditionalWrite : WriteRequest {
     std::uint64_t run = 0;  ///< of the receiver; another run stores nothing
     static constexpr auto fields(auto&& use) {
-        return WriteRequest::fields([&](const auto&... of_write) {
-            return use(of_write..., field("run", &ConditionalWrite::run));
+        return first_fields([&](const auto&... first) {
+            return use(first..., field("run", &ConditionalWrite::run),
+                       bin("calls", &WriteRequest::calls));
         });
     }
 };
@@ -167,12 +177,18 @@ struct GossipDigest {
     std::int64_t wall_ms = 0;  ///< the sender's clock
     /// The last of wire::Stores that the sender knows (state_codec.h).
     std::uint32_t objects = 1;
-    std::uint64_t losses = 0;  ///< checksum of the sender's LossTable; 0: it is empty
+    std::uint64_t losses = 0;     ///< checksum of the sender's LossTable; 0: it is empty
+    std::uint64_t steady_us = 0;  ///< the sender's steady clock
+    /// What the receiver's steady clock showed at least when this was sent; 0: unknown.
+    std::uint64_t echo_us = 0;
+    std::int64_t passed_ms = 0;  ///< a time that the sender has seen most members' clocks pass
     static constexpr Traits traits{.for_any_node = true, .leaves_early = true};
     static constexpr auto fields(auto&& use) {
         return use(bin("root", &GossipDigest::root), field("wall_ms", &GossipDigest::wall_ms),
-                   field("objects", &GossipDigest::objects),
-                   field("losses", &GossipDigest::losses));
+                   field("objects", &GossipDigest::objects), field("losses", &GossipDigest::losses),
+                   field("steady_us", &GossipDigest::steady_us),
+                   field("echo_us", &GossipDigest::echo_us),
+                   field("passed_ms", &GossipDigest::passed_ms));
     }
 };
 struct GossipState {
@@ -214,9 +230,11 @@ struct ExchangeOffer {
 /// The complete state of one key.
 struct ExchangeState {
     Bytes key;
-    Bytes object;  ///< encode(Object)
+    Bytes object;      ///< encode(Object)
+    Bytes calls = {};  ///< encode_calls() of it
     static constexpr auto fields(auto&& use) {
-        return use(bin("key", &ExchangeState::key), bin("object", &ExchangeState::object));
+        return use(bin("key", &ExchangeState::key), bin("object", &ExchangeState::object),
+                   bin("calls", &ExchangeState::calls));
     }
 };
 /// The differences between the offer and the receiver's records. It contains the states themselves,

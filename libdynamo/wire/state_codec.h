@@ -9,8 +9,12 @@
 //     object    [1, clock, [[entry of the clock, counter, tombstone, wall_ms, value], ...]]
 //               [2, clock, [[..., value, ends_ms, subtotal], ...]]
 //                                          when a version has an end or is a subtotal
+//     calls     beside an object, no msgpack: 11 bytes for each sibling that is no part of a sum
+//               (, 6 bytes of forgotten_ms, 11 bytes for each replaced call)
+//                                          without that part: 15 s before the last write
 //     context   byte 1, [cluster, position, clock(, fastest)], 8 bytes of checksum over the rest;
-//               a tag is the entry [16 bytes of 255, secret, 1, hash] of the clock
+//               a tag is the entry [16 bytes of 255, secret, 1, hash] of the clock, and the
+//               calls are the entry [16 bytes of 252, forgotten_ms, 1, 1, call, call, ...]
 //     member    [id, name, zone, weight, client address, peer address]
 //     epoch     [1, number, parent, proposer, wall_ms, count, [member, ...], N, Q, table,
 //                [version, ...], [[issuer, seq], ...](, [lost node, ...](, [rule, ...]
@@ -50,8 +54,9 @@ enum class Stores : std::uint32_t {
     attempts = 7,     ///< deadlines and resends (attempt.h); registers that list recent calls
     touches = 8,      ///< one dot with several expiries (version/siblings.h)
     dropped = 9,      ///< a tombstone with the dot of a value that has expired
+    calls = 10,       ///< versions that name their call; writes that keep an expiry
 };
-inline constexpr Stores newest_stored = Stores::dropped;
+inline constexpr Stores newest_stored = Stores::calls;
 [[nodiscard]] Bytes encode(const Object& object);
 /// Returns whether releases that know only format 1 cannot read the object.
 [[nodiscard]] bool needs_longer_format(const Object& object);
@@ -60,6 +65,11 @@ inline constexpr Stores newest_stored = Stores::dropped;
     return encoded.size() > 1 && encoded[1] == 2;
 }
 [[nodiscard]] Result<Object> decode_object(BytesView bytes);
+
+/// Returns what the object knows of calls. It travels and is stored beside the canonical encoding.
+[[nodiscard]] Bytes encode_calls(const Object& object);
+/// If `calls` is empty or invalid, all calls up to the object's last write count as forgotten.
+[[nodiscard]] Result<Object> decode_object(BytesView bytes, BytesView calls);
 
 /// Returns the token: a version byte, the encoding, a checksum. The tools convert it to base64.
 [[nodiscard]] Bytes encode(const Context& context);

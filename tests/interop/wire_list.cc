@@ -136,7 +136,7 @@ void list_example() {
     get.key = key;
     const Request full{2, std::chrono::milliseconds(500), Bytes(16, '\x99'), get, {1, 2, 3, 4}};
     list_frames("full-request", encode_requests({full}));
-    list_frames("full-reply", encode_replies({Reply{2, 2, stored, true}}, false));
+    list_frames("full-reply", encode_replies({Reply{2, 2, stored, true, 1}}, false));
 }
 
 }  // namespace

@@ -14,7 +14,7 @@ import time
 import unittest
 import warnings
 from concurrent.futures import ThreadPoolExecutor
-from datetime import timedelta
+from datetime import datetime, timedelta
 
 from programs_test import LIBRARY, ROOT, Programs
 
@@ -78,6 +78,21 @@ class Python(Programs):
             self.assertEqual(said, [])
             self.client.put("name:only", "v", if_absent=True)
         self.assertEqual([(one.filename, "name: --consistent" in str(one.message)) for one in said], [(__file__, True)])
+
+    def test_an_expiry_is_named_or_kept(self):
+        def left(key):
+            return self.client.get(key).versions[0].ttl
+
+        for key in ("named", "session:named", "seat:named"):
+            self.client.put(key, "1", ttl=datetime.now() + timedelta(hours=2))
+            self.client.put(key, "2", keep_ttl=True)
+            self.assertAlmostEqual(left(key), 7000, delta=200)
+            self.assertTrue(self.client.touch(key, datetime.now() + timedelta(hours=1)))
+            self.assertAlmostEqual(left(key), 3400, delta=200)
+            self.client.put(key, "3", ttl=datetime.fromtimestamp(0))
+            self.assertIsNone(self.client.value(key))
+        with self.assertRaisesRegex(ValueError, "goes without ttl"):
+            self.client.put("named", "4", ttl=1, keep_ttl=True)
 
     def test_a_touch_reaches_a_dead_node_a_watch_and_a_dump(self):
         keys = ["touched", "session:touched", "seat:touched"]

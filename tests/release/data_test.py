@@ -11,6 +11,7 @@ import json
 import lzma
 import pathlib
 import shutil
+import signal
 import sys
 import tarfile
 import unittest
@@ -137,6 +138,50 @@ class Format3(unittest.TestCase):
         eventually(lambda: nodes.run("dyn-put", "--overwrite", "probe", "1").returncode == 0,
                    "both nodes take writes")
         self.assertEqual(nodes.ok("dyn-incr", "visits"), "43\n")
+
+
+class Format9(unittest.TestCase):
+    """As af97ff07 left it: n1 on RocksDB and n2 killed, both with writes that n3 has missed."""
+    VALUES = {"plain": "second", "strong:1": "second", "cache:1": "second", "session": "alice",
+              "visits": "42"}
+    ENGINES = {1: "rocksdb", 2: "bdb", 3: "bdb"}
+
+    def setUp(self):
+        self.nodes = Nodes(BIN)
+        self.addCleanup(self.nodes.close)
+        with tarfile.open(DATA / "format9.tar.xz") as archive:
+            archive.extractall(self.nodes.scratch)
+
+    def formats(self):
+        return [int((self.nodes.scratch / f"n{number}/shard-000/format").read_text().split()[3])
+                for number in self.ENGINES]
+
+    def start(self, *numbers):
+        for number in numbers:
+            self.nodes.start(number, "--engine", self.ENGINES[number])
+        eventually(lambda: self.nodes.run("dyn-get", "strong:1").returncode == 0, "a quorum")
+        self.assertEqual({key: self.nodes.ok("dyn-get", key) for key in self.VALUES}, self.VALUES)
+        self.nodes.ok("dyn-get", "deleted", code=1)
+
+    def downgrade(self, number, code=0):
+        self.nodes.ok("dynamod", "--data-dir", f"n{number}", "--engine", self.ENGINES.get(number, "bdb"),
+                      "--downgrade", code=code)
+
+    def test_calls_are_stored_when_all_members_are_upgraded_and_a_downgrade_removes_them(self):
+        self.start(1, 2)
+        self.nodes.ok("dyn-put", "plain", "second")
+        self.assertEqual(self.formats(), [9, 8, 8], "the release of n3 is unknown")
+        self.start(3)
+        eventually(lambda: self.nodes.run("dyn-put", "-w", "3", "plain", "second").returncode == 0
+                   and self.formats() == [19, 18, 18], "records name their calls")
+        self.downgrade(1, code=6)
+        self.downgrade(4, code=2)
+        for number in self.ENGINES:
+            self.nodes.end(number, signal.SIGKILL)
+            self.downgrade(number)
+        self.assertEqual(self.formats(), [9, 8, 8])
+        self.start(1, 2, 3)
+        self.assertIn("0 damaged", self.nodes.run("dyn-repair", "scrub").stderr.decode())
 
 
 class Format5(unittest.TestCase):

@@ -2,11 +2,12 @@
 """Makes data/: what a release writes, for data_test.py, which has every later one read it.
 
     usage: make_data.py BIN PROGRAM OUT
-           make_data.py BIN OUT [--format5]
+           make_data.py BIN OUT [--format5 | --format9]
 
 BIN has the release's dynamod; PROGRAM is data.cc, compiled and linked with the release's library.
 Without it, two directories are packed. format3.tar.xz has counters and values that end. With
---format5, format5.tar.xz has every kind of key, two loops, and a shard that was set aside.
+--format5, format5.tar.xz has every kind of key, two loops, and a shard that was set aside. With
+--format9, format9.tar.xz has every kind of key on both engines, and hints.
 """
 import pathlib
 import signal
@@ -77,7 +78,36 @@ def make_format5(binaries, out):
         nodes.close()
 
 
+def make_format9(binaries, out):
+    nodes = Nodes(binaries)
+    options = ("--page-size", "4KiB", "--seeds", "127.24.73.1:27501")
+    try:
+        nodes.start(1, "--partitions", "4", "--engine", "rocksdb")
+        for number in (2, 3):
+            nodes.start(number, *options)
+        nodes.ok("dyn-ring", "join", address(2), address(3))
+        nodes.ok("dyn-ring", "commit", "--wait")
+        nodes.ok("dyn-ring", "prefix", "cache:", "--last-write-wins")
+        nodes.ok("dyn-ring", "commit", "--wait")
+        nodes.ok("dyn-ring", "prefix", "strong:", "--consistent")
+        for key in ("plain", "deleted", "strong:1", "cache:1"):
+            nodes.ok("dyn-put", "-w", "3", key, "first")
+        nodes.end(3)
+        for key in ("plain", "strong:1", "cache:1"):
+            nodes.ok("dyn-put", key, "second")
+        nodes.ok("dyn-put", "--ttl", "36500d", "session", "alice")
+        nodes.ok("dyn-incr", "visits", "42")
+        nodes.ok("dyn-del", "deleted")
+        nodes.end(1, signal.SIGKILL)
+        nodes.end(2, signal.SIGKILL)
+        pack(nodes, out / "format9.tar.xz", "n1", "n2", "n3")
+    finally:
+        nodes.close()
+
+
 def main():
+    if sys.argv[3:] == ["--format9"]:
+        return make_format9(sys.argv[1], pathlib.Path(sys.argv[2]).resolve())
     if sys.argv[3:] == ["--format5"]:
         return make_format5(sys.argv[1], pathlib.Path(sys.argv[2]).resolve())
     if len(sys.argv) == 3:

@@ -107,6 +107,8 @@ class Upgrade:
         for programs in (today, earlier):
             for node in session.chance.sample(session.nodes, len(session.nodes)):
                 node.end()
+                if programs == earlier:
+                    Tools(session, today).expect([0], [*node.command(), "--downgrade"], "can start")
                 node.daemon = str(programs / "dynamod")
                 session.progress(30)
                 node.must_start()

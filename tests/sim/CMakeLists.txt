@@ -36,9 +36,9 @@ target_precompile_headers(dynamo_node_planted REUSE_FROM dynamo_node)
 # The client library without sockets, clocks and threads: client/system.cc takes their place.
 set(library ${PROJECT_SOURCE_DIR}/libdynamo)
 file(GLOB library_files CONFIGURE_DEPENDS ${library}/client/session/*.cc ${library}/watch/*.cc)
-foreach(name client/backlog client/client client/listing client/parts client/types client/watch
+foreach(name client/backlog client/client client/expiry client/listing client/parts client/types client/watch
              client/client_io client/listing_quorum client/watcher recipes/key_kinds
-             admin/cached_ring admin/ring_view os/poll_set os/threads recipes/client_base
+             admin/cached_ring admin/ring_view os/cluster_clock os/poll_set os/threads recipes/client_base
              recipes/cluster_lock recipes/holder recipes/lease recipes/scan recipes/update)
     list(APPEND library_files ${library}/${name}.cc)
 endforeach()

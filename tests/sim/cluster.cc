@@ -329,7 +329,7 @@ void Cluster::announced(unsigned node, const std::vector<Disk::Change>& changes)
 
 void Cluster::proposed(unsigned node, const wire::ConditionalWrite& write) {
     if (is_in_ledger(write.key))
-        world_.ledger.proposed(node, write.key, *wire::decode_object(write.object));
+        world_.ledger.proposed(node, write.key, *wire::decode_object(write.object, write.calls));
 }
 
 void Cluster::committed(unsigned node, const std::vector<Disk::Change>& changes) {

@@ -76,7 +76,8 @@ WriteSet Ledger::covered(const Bytes& key, const Clock& clock) {
         if (clock.covers(all[i].dot)) set.add(i);
     std::uint64_t dots = 0;
     for (const Clock::Entry& entry : clock.entries())
-        if (!touched_.contains(key) || entry.actor != shortening_mark({entry.actor}).actor)
+        if (entry.actor.node != resend_node &&
+            (!touched_.contains(key) || entry.actor != shortening_mark({entry.actor}).actor))
             dots += entry.interval.last - entry.interval.first + 1;
     if (dots != set.size())
         verdict_.fail(rule::invented, key,
@@ -137,6 +138,7 @@ void Ledger::mint(unsigned node, const Bytes& key, const Sibling& sibling, Write
     write.wall_ms = sibling.wall_ms;
     write.ends_ms = write.first_end_ms = sibling.ends_ms;
     write.minted_at = now_();
+    write.call = sibling.call;
     const auto intent = intents_.find(sibling.value);
     const bool known = intent != intents_.end() && intent->second.key == key;
     if (!sibling.tombstone && !known)
@@ -155,17 +157,48 @@ void Ledger::mint(unsigned node, const Bytes& key, const Sibling& sibling, Write
     });
     entry.writes.push_back(std::move(write));
     entry.by_dot.emplace(sibling.dot, number);
+    order_attempts(entry);
     if (ruled_out_.contains(sibling.value))
         verdict_.fail(rule::applied, key,
                       show(key, number) + " was reported as not applied, and is stored now");
+}
+
+/// A conditional write counts as minted when it is stored, so the first copy may come last.
+void Ledger::order_attempts(Key& entry) {
+    const std::size_t last = entry.writes.size() - 1;
+    const CallId call = entry.writes[last].call;
+    for (std::size_t other = 0; other < last && !call.is_none(); ++other) {
+        const CallId its = entry.writes[other].call;
+        if (its.resent() != call.resent() || its == call) continue;
+        if (call.is_resent()) {
+            entry.writes[last].past.add(other);
+            continue;
+        }
+        entry.writes[other].past.add(last);
+        for (Write& later : entry.writes)
+            if (later.past.has(other)) later.past.add(last);
+    }
 }
 
 void Ledger::proposed(unsigned node, const Bytes& key, const Object& state) {
     keys_[key].proposals[state.siblings.front().dot] = {node, state};
 }
 
+void Ledger::mint_resent_proposals(const Bytes& key, const Object& after) {
+    for (const auto& [dot, proposal] : keys_[key].proposals) {
+        const auto& [node, state] = proposal;
+        const Sibling& version = state.siblings.front();
+        // A proposal that all owners have declined leaves its dot to the next write.
+        if (std::ranges::find(after.siblings, dot, &Sibling::dot) != after.siblings.end()) continue;
+        if (after.clock.covers(version.call.resend_mark()) && after.clock.covers(dot) &&
+            !find(key, dot))
+            mint(node, key, version, superseded(key, state), {});
+    }
+}
+
 void Ledger::announced(const Where& where, const Bytes& key, const Object& before,
                        const Object& after) {
+    mint_resent_proposals(key, after);
     const Sibling* fresh = nullptr;
     const std::pair<unsigned, Object>* proposal = nullptr;
     for (const Sibling& sibling : after.siblings) {

@@ -9,8 +9,11 @@
 // the writes that its clock covers: no loss, no return, no false sibling, no false claim. That is
 // checked on every record that any node commits.
 //
+// The version of a resend supersedes that of its call's first attempt, but not what that one
+// supersedes: it has not seen those.
+//
 // Shape:   writes of a key are numbered from 0 in the order in which they were minted; `past` is
-//          transitively closed
+//          transitively closed, but for that
 // Threads: one
 #pragma once
 
@@ -57,6 +60,7 @@ struct Write {
     WallMs ends_ms = 0;
     WallMs first_end_ms = 0;  ///< the earliest that it ever had, with touches
     Instant minted_at;
+    CallId call;
 };
 
 /// A state of a key, as the ledger reads it.
@@ -164,6 +168,10 @@ class Ledger {
     /// `effect`: what the minting was seen to supersede.
     void mint(unsigned node, const Bytes& key, const Sibling& sibling, WriteSet effect,
               WriteSet beside);
+    /// A first copy that arrives after its resend is stored in the clock alone.
+    void mint_resent_proposals(const Bytes& key, const Object& after);
+    /// Puts the last write in order with the other attempts of its call.
+    static void order_attempts(Key& entry);
     /// Whether a record was reduced: what is left is its live siblings, and less of its clock.
     [[nodiscard]] bool is_reduction(const Object& before, const Object& after) const;
     void purge(const Bytes& key, const Seen& was, const Seen& seen, bool erased);

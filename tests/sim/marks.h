@@ -75,6 +75,8 @@ enum class Mark : std::uint8_t {
     call_in_doubt,
     lock_taken,
     power_lost_during_sync,
+    value_replaced_during_its_call,
+    expiry_checked,
     count_,
 };
 
@@ -144,6 +146,8 @@ inline constexpr std::array<std::string_view, static_cast<std::size_t>(Mark::cou
     "the library did not know an outcome",
     "the library took a lock",
     "power was lost during a sync",
+    "a value was replaced before its call returned",
+    "the expiry of a key was checked",
 };
 
 class Marks {

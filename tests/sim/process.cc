@@ -13,6 +13,21 @@ namespace {
 
 constexpr std::size_t inputs_per_turn = 64;
 constexpr Duration wake_delay{50};
+constexpr unsigned old_member = 1;
+
+/// A release that knows no calls neither sends nor reads the newer fields. The node in its place
+/// takes the others for old ones, and so stores no calls and refuses resends.
+void strip_newer_fields(wire::PeerMessage& message) {
+    const auto strip = []<typename Message>(Message& body) {
+        if constexpr (requires { body.calls; }) body.calls.clear();
+        if constexpr (std::is_same_v<Message, wire::ExchangeReply>)
+            for (wire::ExchangeState& state : body.states) state.calls.clear();
+        if constexpr (std::is_same_v<Message, wire::GossipDigest>)
+            body = {body.root, body.wall_ms, std::to_underlying(wire::Stores::dropped),
+                    body.losses};
+    };
+    std::visit(strip, message);
+}
 
 }  // namespace
 
@@ -23,6 +38,7 @@ Process::Process(World& world, Surroundings& around, unsigned index, NodeOptions
       options_(std::move(options)),
       member_(options_.self.id),
       loops_(index % 3 == 2 ? 1 : world.setup.loops) {
+    options_.keeps_calls = !world.setup.old_member;
     disk_.watch([this](const std::vector<Disk::Change>& changes) {
         world_.trace.fold(folded::commit, index_, changes.size());
         around_.committed(index_, changes);
@@ -308,6 +324,8 @@ void Process::take_peer(const Packet& packet) {
         return world_.verdict.fail(rule::answered, {},
                                    "a peer's frame is refused: " + frame.error().message);
     for (wire::PeerMessage& message : frame->messages) {
+        if (world_.setup.old_member && (index_ == old_member || packet.from == old_member))
+            strip_newer_fields(message);
         if (world_.trace.wordy())
             world_.say(options_.self.name + " <- n" + std::to_string(packet.from + 1) + "  " +
                        describe(message));

@@ -127,6 +127,7 @@ void fields(Setup& setup, const Visit& visit) {
     visit("caller_keys", setup.caller_keys), visit("call_mix", setup.call_mix);
     visit("old_caller", setup.old_caller), visit("one_fault", setup.one_fault);
     visit("resenders", setup.resenders);
+    visit("reacts", setup.reacts), visit("old_member", setup.old_member);
 }
 
 template <typename Visit>

@@ -343,6 +343,26 @@ void draw_callers(Setup& setup, Random random) {
     if (!setup.sends_exactly_w && random.chance(0.25)) setup.durability = Durability::one;
 }
 
+/// Races of a resend need an answer that is lost, and a reader who is quick.
+void draw_reactions(Setup& setup, Random random) {
+    if (setup.callers == 0 || setup.old_caller || setup.has(Fault::new_machines) ||
+        (setup.call_mix != "all" && setup.call_mix != "puts") || random.chance(0.3))
+        return;
+    setup.reacts = true;
+    setup.old_member = !setup.one_fault && setup.nodes > 1 && random.chance(0.1);
+    if (setup.operations > 0) return;
+    setup.last_write_wins = random.chance(0.25);
+    if (setup.one_fault || setup.has(Fault::skew) || setup.caller_keys > 24) return;
+    setup.call_mix = random.chance(0.2) ? "expiries" : "puts";
+    setup.calls = 150;
+    setup.caller_keys = 1 + static_cast<unsigned>(random.below(6));
+    setup.caller_strikes = 12;
+    for (const Fault fault : {Fault::reset, Fault::crash, Fault::hold})
+        setup.faults[static_cast<std::size_t>(fault)] |= random.chance(0.5);
+    if (random.chance(0.5)) setup.network.drop = random.chance(0.5) ? 0.05 : 0.25;
+    if (random.chance(0.3)) setup.purge_every = std::chrono::milliseconds(100);
+}
+
 }  // namespace
 
 Setup draw_setup(std::uint64_t seed) {
@@ -377,6 +397,7 @@ Setup draw_setup(std::uint64_t seed) {
     setup.deltas = Chance(seed).at(Stream::setup, 16).chance(0.5);
     draw_size(setup, Chance(seed).at(Stream::setup, 17));
     draw_callers(setup, Chance(seed).at(Stream::setup, 18));
+    draw_reactions(setup, Chance(seed).at(Stream::setup, 19));
     return setup;
 }
 
@@ -389,6 +410,7 @@ std::string describe(const Setup& setup) {
         (setup.callers > 0
              ? " callers=" + std::to_string(setup.callers) + " calls=" + setup.call_mix
              : "") +
+        (setup.reacts ? " reacts" : "") + (setup.old_member ? " old-member" : "") +
         (setup.zones ? " zones" : "") + (setup.last_write_wins ? " last-write-wins" : "") +
         (setup.loops > 1 ? " loops=" + std::to_string(setup.loops) : "") +
         (setup.one_compares ? " one-compares" : "") +

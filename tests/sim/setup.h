@@ -134,7 +134,9 @@ struct Setup {
     unsigned resenders = 0;       ///< so many of them have the default options
     unsigned calls = 30;          ///< of each, about
     unsigned caller_keys = 2;
-    Bytes call_mix = "all";   ///< or only "puts", "sums", "seats", "updates" or "locks"
+    Bytes call_mix = "all";   ///< or only "puts", "sums", "seats", "updates", "locks" or "expiries"
+    bool reacts = false;      ///< they also replace the values that they read, and check expiries
+    bool old_member = false;  ///< the second node runs a release that knows no calls
     bool old_caller = false;  ///< the first one sends no deadlines
     bool one_fault = false;   ///< one node has a fault at a time, so their calls must succeed
     unsigned caller_strikes = 0;

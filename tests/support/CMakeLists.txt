@@ -8,4 +8,5 @@ dynamo_add_test(NAME support_environment
 set_tests_properties(support_environment PROPERTIES LABELS cluster TIMEOUT 600)
 add_library(slow_disk MODULE slow_disk.cc)
 target_link_libraries(slow_disk PRIVATE ${CMAKE_DL_LIBS})
-set_target_properties(slow_disk PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
+add_library(wrong_clock MODULE wrong_clock.cc)
+set_target_properties(slow_disk wrong_clock PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)

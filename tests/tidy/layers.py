@@ -63,7 +63,7 @@ LAYERS = {
     "daemon/salvage": ["daemon/node/local", "daemon/storage/salvage"],
     "daemon/shell/process": ["daemon/node/runtime", "daemon/fs"],
     "daemon/shell/auth": ["daemon/node/runtime", "daemon/fs"],
-    "daemon/shell/data_dir": ["daemon/shell/process", "daemon/node/local"],
+    "daemon/shell/data_dir": ["daemon/shell/process", "daemon/node/local", "daemon/storage/format"],
     "daemon/shell/transport": ["daemon/shell/auth", "daemon/shell/process"],
     "daemon/shell": ["daemon/shell/transport", "daemon/shell/data_dir", "daemon/node"],
     "daemon/config": ["daemon/shell"],

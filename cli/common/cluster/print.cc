@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "cli/common/io/output.h"
+#include "libdynamo/os/cluster_clock.h"
 
 namespace dynamo::cli {
 namespace {
@@ -230,7 +231,7 @@ void put_verdict(nlohmann::ordered_json& object, const ClusterHealth& survey) {
     object["effect"] = survey.effect;
     object["outage"] = survey.is_outage;
     object["notes"] = survey.notes;
-    if (const auto made = survey.progress(wall_now_ms())) {
+    if (const auto made = survey.progress(cluster_now_ms())) {
         object["progress"] = {{"done", made->done}, {"total", made->total}, {"left_ms", nullptr}};
         if (made->left_ms) {
             object["progress"]["left_ms"] = *made->left_ms;

@@ -3,21 +3,20 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <cstdlib>
 #include <map>
 #include <string_view>
 #include <vector>
 
 #include "dynamo/admin.h"
-#include "libdynamo/os/clocks.h"
 
 namespace dynamo::cli {
 
+/// Values that have expired by `now_ms` do not count.
 [[nodiscard]] inline bool has_same_values(const RingView& ring, std::string_view key,
                                           const std::vector<Version>& left,
-                                          const std::vector<Version>& right) {
+                                          const std::vector<Version>& right, std::int64_t now_ms) {
     const bool latest_only = ring.shows_latest_only(key) || ring.is_consistent(key);
-    const auto expiries = [&, now_ms = wall_now_ms()](const std::vector<Version>& versions) {
+    const auto expiries = [&](const std::vector<Version>& versions) {
         std::map<std::string_view, std::int64_t> values;
         // Of equal times the last dot wins.
         const auto latest =
@@ -30,12 +29,7 @@ namespace dynamo::cli {
         }
         return values;
     };
-    // A consistent key is restored by a compare-and-set, whose TTL counts from its arrival.
-    const std::int64_t slack_ms = ring.is_consistent(key) ? 10'000 : 0;
-    return std::ranges::equal(
-        expiries(left), expiries(right), [&](const auto& one, const auto& other) {
-            return one.first == other.first && std::abs(one.second - other.second) <= slack_ms;
-        });
+    return expiries(left) == expiries(right);
 }
 
 }  // namespace dynamo::cli

@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "cli/common/report/report.h"
+#include "libdynamo/os/cluster_clock.h"
 
 namespace dynamo::cli {
 namespace {
@@ -40,7 +41,7 @@ Result<Report> ask_report(Admin& admin) {
     }
 
     Report report;
-    report.wall_ms = wall_now_ms();
+    report.wall_ms = cluster_now_ms();
     report.transfers = transfers_of(admin, *health);
     report.keys = count_keys(admin, health->ring);
     report.health = std::move(*health);

@@ -24,13 +24,14 @@ std::optional<wire::Warning> clock_warning(const NodeRuntime& runtime) {
         return std::to_string((std::abs(ms) + 500) / 1000) + " s";
     };
     const std::string clock = "the clock of " + runtime.options.self.name;
-    if (const std::int64_t apart = runtime.cluster_time.dispute_ms(runtime.now); apart != 0)
+    if (const std::int64_t apart = runtime.cluster_time.dispute_ms(runtime.now);
+        apart >= ClusterTime::tolerance_ms)
         return wire::Warning{
             clock + " and those of the members that it hears are " + seconds(apart) +
                 " apart, and no majority says which is right, so values expire late",
             "compare the clocks of the hosts, and set the wrong one"};
     const std::int64_t error = runtime.cluster_time.error_ms(runtime.now);
-    if (error == 0) return std::nullopt;
+    if (std::abs(error) < ClusterTime::tolerance_ms) return std::nullopt;
     return wire::Warning{clock + " is " + seconds(error) + (error > 0 ? " ahead of" : " behind") +
                              " the other members",
                          "set the clock of its host, for example with NTP"};
@@ -49,6 +50,7 @@ Result<wire::HelloReply> answer(const NodeView& node, const wire::HelloRequest&)
                       "tree",        "watch",   "create",      "reverse_range"};
     if (!node.runtime.who_lacks(wire::Stores::attempts))
         reply.features.emplace_back(wire::resend_feature);
+    if (node.runtime.knows_resends()) reply.features.emplace_back(wire::calls_feature);
     std::ranges::sort(reply.features);
     reply.steady_us = microseconds_of(node.runtime.now.instant);
     reply.time_ms = node.runtime.time();
@@ -105,6 +107,10 @@ Result<wire::StatsReply> answer(const NodeView& node, const wire::StatsRequest&)
     add("partitions.gaining", node.transfer.gaining());
     add("partitions.leaving", node.transfer.leaving());
     add("tombstones.pending", node.tombstone_count.look(node.stores, node.runtime.time()));
+    const ClusterTime& time = node.runtime.cluster_time;
+    add("clock.skew_ms",
+        static_cast<std::uint64_t>(std::max(std::abs(time.error_ms(node.runtime.now)),
+                                            time.dispute_ms(node.runtime.now))));
     add("purge.fence", node.runtime.fence.number());
     add("storage.stored_bytes", node.runtime.load.stored_bytes);
     add("storage.free_bytes", node.runtime.load.free_bytes);

@@ -152,6 +152,13 @@ void Coordinator::on(const Origin& origin, wire::PutRequest request, Duration ti
 }
 
 void Coordinator::on(const Origin& origin, wire::TimedPutRequest request, Duration timeout) {
+    const NodeRuntime& runtime = services_.runtime;
+    if (const NodeId* const behind =
+            request.keep_expiry ? runtime.who_lacks(wire::Stores::calls) : nullptr)
+        return services_.answer(
+            origin, Error{Code::refused, runtime.name_of(*behind) +
+                                             " runs an older release, which cannot keep an expiry; "
+                                             "upgrade it first; nothing was written"});
     write(origin, std::move(request), timeout);
 }
 

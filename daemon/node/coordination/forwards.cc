@@ -6,6 +6,7 @@ namespace dynamo {
 namespace {
 
 constexpr std::size_t remembered = 4096;  // forwards in flight from one shard, with room
+constexpr std::uint64_t passed_us = 1;
 
 }  // namespace
 
@@ -32,7 +33,7 @@ void Forward::send() {
     sent_at_ = probed_at_ = runtime.now.instant;
     const auto left = deadline_ - sent_at_;
     wire::Attempt attempt = origin_.attempt;
-    attempt.deadline_us = owner.clock.at(origin_.late_from(deadline_));
+    attempt.deadline_us = is_trial() ? passed_us : owner.clock.at(origin_.late_from(deadline_));
     sent_deadline_us_ = attempt.deadline_us;
     runtime.send(owner_,
                  wire::ForwardRequest{id_, named_run_, static_cast<std::uint64_t>(left.count()),
@@ -55,10 +56,14 @@ void Forward::on_reply(const NodeId& from, const wire::ForwardReply& reply) {
     if (std::exchange(owner.run, run) != run) owner.clock = {};
     if (reply.steady_us != 0) owner.clock.add(reply.steady_us, sent_at_, now);
     // The owner has done nothing, for lack of what this reply has told.
-    const bool was_uninformed = named_run_ == 0 || reply.steady_us >= sent_deadline_us_;
-    was_refused_ = reply.code == static_cast<std::uint16_t>(Code::busy) && was_uninformed &&
-                   !origin_.is_late(now) && now < deadline_ && !std::exchange(sent_again_, true);
+    const bool was_uninformed =
+        is_trial() || named_run_ == 0 || reply.steady_us >= sent_deadline_us_;
+    // A trial has done nothing, whatever an owner says that has restarted.
+    const bool did_nothing = is_trial() || reply.code == static_cast<std::uint16_t>(Code::busy);
+    was_refused_ = did_nothing && was_uninformed && !origin_.is_late(now) && now < deadline_ &&
+                   !std::exchange(sent_again_, true);
     if (was_refused_) return;
+    if (is_trial()) return give_up("did not answer in time");
     auto body = wire::decode_reply_body(wire::op_of(request_), reply.code, reply.body);
     if (!body) {
         services_.runtime.counters.add("peers.malformed");
@@ -80,23 +85,24 @@ void Forward::on_timer() {
     // An owner may take long for a write, but not for a probe. The client's next attempt then
     // goes to another one.
     if (probed_at_ != sent_at_) (void)services_.failure_detector.silent_since(owner_, probed_at_);
-    if (now >= deadline_) return give_up("did not answer in time");
+    if (now >= deadline_ || (is_trial() && origin_.is_late(now)))
+        return give_up("did not answer in time");
     runtime.send(owner_, wire::Ping{runtime.next_id()});
     probed_at_ = now;
 }
 
 Instant Forward::wake_at() const {
     const Duration timeout = services_.runtime.options.replica_timeout;
-    return std::min(deadline_, probed_at_ + (probed_at_ == sent_at_ ? timeout / 4 : timeout));
+    const Instant last = is_trial() ? origin_.late_from(deadline_) : deadline_;
+    return std::min(last, probed_at_ + (probed_at_ == sent_at_ ? timeout / 4 : timeout));
 }
 
 void Forward::give_up(const std::string& why) {
     finished_ = true;
-    services_.answer(origin_, Error{Code::timed_out,
-                                    "the coordinator " + services_.runtime.name_of(owner_) + " " +
-                                        why + "; the write may be applied",
-                                    {},
-                                    Applied::maybe});
+    const std::string what = "the coordinator " + services_.runtime.name_of(owner_) + " " + why;
+    if (is_trial()) return services_.answer(origin_, Error{Code::busy, what + "; try again"});
+    services_.answer(
+        origin_, Error{Code::timed_out, what + "; the write may be applied", {}, Applied::maybe});
 }
 
 bool SeenForwards::first_time(const NodeId& from, std::uint64_t run, std::uint64_t id) {

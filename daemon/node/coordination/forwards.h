@@ -11,7 +11,9 @@
 // not executed.
 //
 // A forward has the client's deadline in the steady time of the owner, which each reply shows. The
-// first forward to a run has a deadline that has passed, and is sent again after the refusal.
+// first forward to a run has a deadline that has passed, and is sent again after the refusal. So
+// has the first forward of a resend: a call cannot afford a second attempt in doubt, and its first
+// one has often failed at this very owner.
 //
 // Threads: event loop only
 #pragma once
@@ -48,6 +50,8 @@ class Forward final : public Operation {
     [[nodiscard]] bool finished() const override { return finished_; }
 
   private:
+    /// Returns whether the present forward only finds out if the owner answers.
+    [[nodiscard]] bool is_trial() const { return origin_.attempt.is_resend() && !sent_again_; }
     void send();
     void give_up(const std::string& why);
 

@@ -24,6 +24,7 @@ wire::GetReply to_reply(const OperationServices& services, BytesView key, const 
     wire::GetReply reply;
     const Sibling* last = runtime.last_write_wins(key) ? newest(object) : nullptr;
     reply.versions = last ? versions_of({object.clock, {*last}}) : versions_of(object);
+    context.calls = calls_of(merged);
     reply.context = services.token_of(std::move(context));
     reply.clock_entries = object.clock.size();
     reply.is_counter =
@@ -68,7 +69,8 @@ bool answer_with_own_copy(OperationServices& services, const Origin& origin,
     wire::GetReply reply;
     if (!request.brief) {
         if (!state) return false;
-        const auto object = state->size == 0 ? Object{} : wire::decode_object(state->view());
+        const auto object =
+            state->size == 0 ? Object{} : wire::decode_object(state->view(), state->calls());
         if (!object) return false;
         reply = to_reply(
             services, request.key, *object,

@@ -16,6 +16,14 @@ std::unexpected<Error> no_use(std::string_view field, PutMode mode, std::string_
 
 constexpr std::uint64_t longest_ms = 100ull * 366 * 24 * 3600 * 1000;  // a century
 
+Result<void> check_expiry(WallMs ends_ms) {
+    constexpr WallMs year_10000_ms = 253'402'300'800'000;
+    if (ends_ms >= 0 && ends_ms < year_10000_ms) return {};
+    return fail(Code::bad_request,
+                "ends_ms must be in milliseconds since 1970, and before the year 10000; nothing "
+                "was written");
+}
+
 template <typename Request>
 Result<void> check_common(const Request& request, bool looks_first) {
     if (!request.context.empty() && request.mode != PutMode::context)
@@ -41,8 +49,11 @@ WriteIntent::WriteIntent(wire::PutRequest&& request, const Position& its_positio
 
 WriteIntent::WriteIntent(wire::TimedPutRequest&& request, const Position& its_position)
     : WriteIntent(wire::PutRequest(std::move(request)), its_position) {
-    // NOLINTNEXTLINE(bugprone-use-after-move): only its base was moved
+    // NOLINTBEGIN(bugprone-use-after-move): only its base was moved
     ttl_ms = request.ttl_ms;
+    ends_ms = request.ends_ms;
+    keeps_expiry = request.keep_expiry;
+    // NOLINTEND(bugprone-use-after-move)
 }
 
 WriteIntent::WriteIntent(wire::AddRequest&& request, const Position& its_position)
@@ -53,7 +64,8 @@ WriteIntent::WriteIntent(wire::AddRequest&& request, const Position& its_positio
       mode(PutMode::blind),
       w(request.w),
       trace(request.trace),
-      ttl_ms(request.ttl_ms) {}
+      ttl_ms(request.ttl_ms),
+      ends_ms(request.ends_ms) {}
 
 WriteIntent::WriteIntent(wire::SetCounterRequest&& request, const Position& its_position)
     : WriteIntent(wire::AddRequest(std::move(request)), its_position) {
@@ -67,7 +79,8 @@ WriteIntent::WriteIntent(wire::TouchRequest&& request, const Position& its_posit
       position(its_position),
       w(request.w),
       trace(request.trace),
-      ttl_ms(request.ttl_ms) {}
+      ttl_ms(request.ttl_ms),
+      ends_ms(request.ends_ms) {}
 
 WriteIntent::WriteIntent(wire::DelRequest&& request, const Position& its_position)
     : kind(Kind::remove),
@@ -107,7 +120,9 @@ Result<void> check_fields(const wire::PutRequest& request) {
 }
 
 Result<void> check_fields(const wire::TimedPutRequest& request) {
-    if (request.ttl_ms == 0 || request.ttl_ms > longest_ms)
+    if (auto valid = check_expiry(request.ends_ms); !valid) return valid;
+    const bool has_expiry = request.ttl_ms != 0 || request.ends_ms != 0 || request.keep_expiry;
+    if (!has_expiry || request.ttl_ms > longest_ms)
         return fail(Code::bad_request, "ttl_ms must be from 1 to " + std::to_string(longest_ms) +
                                            "; nothing was written");
     return check_fields(static_cast<const wire::PutRequest&>(request));
@@ -120,11 +135,11 @@ Result<void> check_fields(const wire::AddRequest& request) {
     if (request.by > max_subtotal || request.by < -max_subtotal)
         return fail(Code::bad_request, "the amount must be within +/-" +
                                            std::to_string(max_subtotal) + "; nothing was written");
-    return {};
+    return check_expiry(request.ends_ms);
 }
 
 Result<void> check_fields(const wire::TouchRequest& request) {
-    return check_fields(wire::AddRequest{.ttl_ms = request.ttl_ms});
+    return check_fields(wire::AddRequest{.ttl_ms = request.ttl_ms, .ends_ms = request.ends_ms});
 }
 
 Result<void> check_fields(const wire::DelRequest& request) {

@@ -33,7 +33,10 @@ struct WriteIntent {
     bool overwrite = false;
     bool if_absent = false;
     bool trace = false;
-    std::uint64_t ttl_ms = 0;  ///< of a put; 0: the value does not end
+    std::uint64_t ttl_ms = 0;   ///< of a put; 0: the value does not end
+    WallMs ends_ms = 0;         ///< if not 0, it counts instead of `ttl_ms`
+    bool keeps_expiry = false;  ///< that of the values which it replaces counts, if there are any
+    bool is_repeated = false;   ///< an earlier attempt has made the version; `value` is a state
 
     WriteIntent(wire::PutRequest&& request, const Position& its_position);
     WriteIntent(wire::TimedPutRequest&& request, const Position& its_position);
@@ -47,11 +50,13 @@ struct WriteIntent {
     [[nodiscard]] std::string_view op() const;
     /// Returns whether it does something else if the key is absent.
     [[nodiscard]] bool depends_on_absence() const {
-        return if_absent || kind == Kind::touch ||
+        return if_absent || keeps_expiry || kind == Kind::touch ||
                (kind == Kind::remove && mode == PutMode::observe);
     }
     /// Returns whether it makes a version with a new dot.
-    [[nodiscard]] bool mints() const { return kind != Kind::merge && kind != Kind::touch; }
+    [[nodiscard]] bool mints() const {
+        return kind != Kind::merge && kind != Kind::touch && !is_repeated;
+    }
     /// Returns whether it is an addition that starts from 0.
     [[nodiscard]] bool sets_counter() const { return kind == Kind::add && overwrite; }
     /// Returns the TTL that makes all attempts of a call expire together.
@@ -59,7 +64,9 @@ struct WriteIntent {
         return ttl_ms > attempt.age_ms ? ttl_ms - attempt.age_ms : 1;
     }
     /// Returns whether other copies are read before the write.
-    [[nodiscard]] bool looks_first() const { return mode == PutMode::observe || if_absent; }
+    [[nodiscard]] bool looks_first() const {
+        return mode == PutMode::observe || if_absent || keeps_expiry;
+    }
 };
 
 [[nodiscard]] Result<void> check_fields(const wire::PutRequest& request);

@@ -16,6 +16,23 @@ std::string_view op_of(const wire::ClientReply& reply) {
     return wire::PutRequest::op;
 }
 
+/// A lock is a register, and its holder notes the time also if the key is absent.
+bool needs_no_time(const wire::VersionReply& version) {
+    return !version.tombstone && version.ends_ms == 0 &&
+           version.node != register_actor.node.bytes();
+}
+
+/// The frequent replies leave it out: those of writes, and values that never expire.
+bool tells_time(const wire::ClientReply& reply) {
+    if (const auto* const got = std::get_if<wire::GetReply>(&reply))
+        return (got->versions.empty() && !got->context.empty()) ||
+               !std::ranges::all_of(got->versions, needs_no_time);
+    return std::holds_alternative<wire::RingReply>(reply) ||
+           std::holds_alternative<wire::StatusReply>(reply) ||
+           std::holds_alternative<wire::StatsReply>(reply) ||
+           std::holds_alternative<wire::PeekReply>(reply);
+}
+
 }  // namespace
 
 void OperationServices::answer(const Origin& origin, wire::ClientReply&& reply, ReplyBasis basis) {
@@ -29,9 +46,10 @@ void OperationServices::answer(const Origin& origin, wire::ClientReply&& reply, 
             basis.is_durable);
         return;
     }
+    const WallMs time_ms = tells_time(reply) && runtime.routes.number() > 0 ? runtime.time() : 0;
     runtime.outbox.clients.emplace_back(
         origin.client,
-        wire::Reply{origin.id, runtime.routes.number(), std::move(reply), runtime.drained},
+        wire::Reply{origin.id, runtime.routes.number(), std::move(reply), runtime.drained, time_ms},
         basis.after_write, basis.is_durable);
 }
 
@@ -66,15 +84,16 @@ Error OperationServices::too_late() {
 }
 
 Bytes OperationServices::token_of(Context context) const {
+    // An older release would store them as writes of the key.
+    if (!runtime.knows_resends()) context.calls = {};
     if (runtime.options.tags) runtime.options.tags->add_to(context);
     return wire::encode(context);
 }
 
-Result<Clock> OperationServices::seen_in(BytesView token, const Position& position) const {
+Result<Context> OperationServices::context_in(BytesView token, const Position& position) const {
     auto context = wire::decode_context(token, runtime.cluster, position);
-    if (!context) return std::unexpected(context.error());
     const ContextTags* const tags = runtime.options.tags;
-    if (!tags) return std::move(context->seen);
+    if (!context || !tags) return context;
     const auto found = tags->check(*context);
     if (found == ContextTags::Finding::forged)
         return fail(Code::bad_context, "the context token was changed after a node had made it");
@@ -85,7 +104,7 @@ Result<Clock> OperationServices::seen_in(BytesView token, const Position& positi
                         "the context token has no valid tag of this cluster: it was made by an "
                         "older daemon, or by no daemon; read the key again");
     }
-    return std::move(context->seen);
+    return context;
 }
 
 Result<Quorum> OperationServices::quorum(std::uint32_t asked, Quorum::Kind standard,

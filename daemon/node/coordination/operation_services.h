@@ -67,7 +67,7 @@ struct OperationServices {
     [[nodiscard]] Bytes token_of(Context context) const;
     /// Returns what a client has seen according to its token. bad_context: it is damaged, of
     /// another key, or was not made by a node.
-    [[nodiscard]] Result<Clock> seen_in(BytesView token, const Position& position) const;
+    [[nodiscard]] Result<Context> context_in(BytesView token, const Position& position) const;
 
     /// Returns the quorum for a request, over the partition's lists in force. `asked`: the
     /// request's value; 0: the cluster's default. bad_request if it is more than N.

@@ -29,9 +29,7 @@ void Put::start() {
     const NodeRuntime& runtime = services_.runtime;
     enter(Observing{});
     looks_from_ = runtime.now.instant;
-    // It would land in another subtotal than the first attempt.
-    if (intent_.kind == WriteIntent::Kind::add && origin_.attempt.is_resend())
-        return give_up({Code::refused, "an addition to an ordinary counter is not resent"});
+    if (const auto safe = check_resend(); !safe) return give_up(safe.error());
     auto w = services_.quorum(intent_.w, &Replication::write_quorum, partition_, "W");
     if (!w) return give_up(w.error());
     w_ = std::move(*w);
@@ -41,7 +39,7 @@ void Put::start() {
     auto given = parse_given();
     if (!given) return give_up(given.error());
     given_ = std::move(*given);
-    if (!intent_.looks_first()) return claim();
+    if (!intent_.looks_first() && !is_resend()) return claim();
     if (write_conditionally()) return;
     if (const auto observed = observe(); !observed) give_up(observed.error());
 }
@@ -50,9 +48,9 @@ Result<Object> Put::parse_given() const {
     if (intent_.kind == WriteIntent::Kind::merge)
         return given_state(intent_.value, services_.runtime.options);
     if (intent_.context.empty()) return Object{};
-    auto seen = services_.seen_in(intent_.context, intent_.position);
-    if (!seen) return std::unexpected(seen.error());
-    return Object{.clock = std::move(*seen)};
+    auto context = services_.context_in(intent_.context, intent_.position);
+    if (!context) return std::unexpected(context.error());
+    return Object{.clock = std::move(context->seen), .replaced = std::move(context->calls)};
 }
 
 /// Writes with the client's context, after the nodes named in it have heard of the claim.
@@ -174,12 +172,16 @@ void Put::decide(const Object& seen, bool enough) {
     const bool is_unknown =
         round_ ? round_->is_unknown() : !existed_ && services_.runtime.losses.is_lost(partition_);
     if (is_unknown && intent_.depends_on_absence()) return give_up(lost_key_error(partition_));
+    if (is_resend() && settles_resend(seen, enough)) return;
     if (intent_.kind == WriteIntent::Kind::touch) return touch_values(seen, enough);
-    const auto is_own = [&](const Sibling& version) { return may_be_own(version); };
-    const bool finds_own =
-        origin_.attempt.is_resend() && values <= 1 && std::ranges::any_of(seen.siblings, is_own);
-    if (intent_.if_absent && existed_ && !finds_own)
+    if (intent_.if_absent && existed_)
         return give_up({Code::exists, "the key already has a value; nothing was written"});
+    if (intent_.keeps_expiry) {
+        // Other nodes may hold the value, and it would never expire.
+        if (!enough) return give_up(too_few_read());
+        const Clock& replaced = intent_.mode == PutMode::observe ? seen.clock : given_.clock;
+        kept_expiry_ = last_expiry(services_.runtime, intent_.key, seen, replaced);
+    }
     if (intent_.kind == WriteIntent::Kind::add && !intent_.sets_counter() &&
         round_->has_all_owners())
         if (take_counter(seen)) (void)services_.objects.compact(slot());
@@ -190,12 +192,11 @@ void Put::decide(const Object& seen, bool enough) {
                             " differing values; nothing was written; merge them (dyn-merge), put "
                             "with a context, or overwrite them all" +
                             siblings_advice(intent_.key)});
-    // The tombstone of an earlier attempt may be on fewer than W nodes, so it is written again.
-    if (finds_own) existed_ = !intent_.if_absent;
     // A touch may be on its way to a value that has just expired.
     const bool may_return = enough && !has_counter(seen) && first_end(seen) != 0;
     if (intent_.kind == WriteIntent::Kind::remove && !existed_ && !may_return)
         return reply_absent(seen, enough);
+    given_.replaced = calls_of(seen);
     if (has_counter(seen)) {
         const auto context = take_counter(seen);
         return context ? write(*context) : give_up(context.error());
@@ -209,8 +210,12 @@ void Put::reply_absent(const Object& seen, bool enough) {
     if (!enough) return give_up(too_few_read());
     enter(Finished{});
     end_trace();
-    Context context{services_.runtime.cluster, intent_.position, seen.clock,
-                    round_ ? round_->first_owner() : services_.runtime.self()};
+    Context context{services_.runtime.cluster,
+                    intent_.position,
+                    seen.clock,
+                    round_ ? round_->first_owner() : services_.runtime.self(),
+                    {},
+                    calls_of(seen)};
     Bytes token = services_.token_of(std::move(context));
     if (intent_.kind == WriteIntent::Kind::touch)
         return services_.answer(origin_, wire::PutReply{{}, false, trace_.take()});
@@ -227,9 +232,10 @@ void Put::touch_values(const Object& seen, bool enough) {
     given_ = seen;
     // A touch that shortens the life beats concurrent ones, which skew or a resend must not cause.
     const WallMs slack_ms =
-        std::min(ClusterTime::tolerance_ms, static_cast<WallMs>(intent_.ttl_ms / 10));
-    const WallMs ends_ms =
-        intent_.ttl_ms == 0 ? 0 : runtime.expiry_after(intent_.ttl_left(origin_.attempt));
+        intent_.ends_ms != 0
+            ? 0
+            : std::min(ClusterTime::tolerance_ms, static_cast<WallMs>(intent_.ttl_ms / 10));
+    const WallMs ends_ms = expiry_of(runtime, intent_, origin_.attempt);
     const Sibling* const only = runtime.last_write_wins(intent_.key) ? newest(given_) : nullptr;
     for (Sibling& version : given_.siblings) {
         if (version.tombstone || (version.ends_ms != 0 && version.ends_ms <= runtime.time()))
@@ -243,6 +249,13 @@ void Put::touch_values(const Object& seen, bool enough) {
         if (!is_close && (only == nullptr || only == &version)) touch(version, ends_ms);
         if (version.wall_ms != time) given_.clock.add(shortening_mark(version.dot));
     }
+    given_.replaced.add(call());
+    given_.replaced.trim(runtime.time());
+    write_back();
+}
+
+void Put::write_back() {
+    const NodeRuntime& runtime = services_.runtime;
     intent_.value = wire::encode(given_);
     if (round_) intent_.fence = round_->stamp() + 1 + runtime.losses.fence_offset(partition_);
     write({});
@@ -262,7 +275,9 @@ void Put::write(const Clock& context) {
         reserved->waiting.push_back(id_);
         return enter(Waiting{context});
     }
+    if (is_resend() && intent_.mints() && settles_resend_locally()) return;
     Writing writing{new_write()};
+    if (intent_.is_repeated) writing.context = repeated_context(given_);
     if (const auto healthy = writing.write.check_healthy(); !healthy)
         return give_up(healthy.error());
 
@@ -300,45 +315,25 @@ Result<WriteRound::State> Put::merge(std::uint64_t stamp) {
 
 Sibling Put::new_version() {
     const NodeRuntime& runtime = services_.runtime;
-    Sibling sibling{{},
-                    intent_.kind == WriteIntent::Kind::remove,
-                    runtime.now.wall_ms,
-                    std::move(intent_.value)};
-    if (intent_.ttl_ms > 0)
-        sibling.ends_ms = runtime.expiry_after(intent_.ttl_left(origin_.attempt));
+    Sibling sibling{
+        {}, intent_.kind == WriteIntent::Kind::remove, runtime.time(), std::move(intent_.value)};
+    sibling.ends_ms = kept_expiry_ ? *kept_expiry_ : expiry_of(runtime, intent_, origin_.attempt);
     sibling.subtotal = intent_.kind == WriteIntent::Kind::add;
+    if (!sibling.subtotal) sibling.call = call();
+    // Where the last write wins, it must not hide a successor of its first copy.
+    if (is_resend()) sibling.wall_ms = std::min(sibling.wall_ms, sibling.call.began_ms);
     return sibling;
-}
-
-bool Put::may_be_own(const Sibling& version) const {
-    const bool removes = intent_.kind == WriteIntent::Kind::remove;
-    if (version.tombstone != removes || version.subtotal || version.value != intent_.value)
-        return false;
-    const bool has_ended = version.ends_ms != 0 && version.ends_ms <= services_.runtime.time();
-    // Another client may have created the same value before. Then "unknown" is better than success.
-    constexpr WallMs create_tolerance_ms = 20;
-    const WallMs tolerance_ms = intent_.if_absent ? create_tolerance_ms : ClusterTime::tolerance_ms;
-    return !has_ended && version.wall_ms + tolerance_ms >= origin_.attempt.began_ms;
-}
-
-/// Otherwise the caller's next put, with the context of this one, would leave them as siblings.
-Clock Put::with_own_copies(Clock context) {
-    if (const auto held = services_.objects.read(slot()); held)
-        for (const Sibling& version : (*held)->object.siblings)
-            if (!version.tombstone && may_be_own(version)) context.add(version.dot);
-    return context;
 }
 
 Result<WriteRound::State> Put::mint(const Clock& given, std::uint64_t stamp, Writing& writing) {
     const NodeRuntime& runtime = services_.runtime;
-    const bool is_resend = origin_.attempt.is_resend();
-    const Clock widened = is_resend ? with_own_copies(given) : Clock{};
-    const Clock& context = is_resend ? widened : given;
+    Clock context = given;
+    if (is_resend()) context.add(call().resend_mark());
     Sibling sibling = new_version();
     const Sibling* seen_last =
         runtime.last_write_wins(intent_.key) && round_ ? newest(round_->merged()) : nullptr;
     if (seen_last) sibling.wall_ms = std::max(sibling.wall_ms, seen_last->wall_ms + 1);
-    auto stored = services_.objects.write(slot(), context, std::move(sibling));
+    auto stored = services_.objects.write(slot(), context, std::move(sibling), given_.replaced);
     if (!stored) return std::unexpected(stored.error());
     WriteRound::State state{std::move(stored->object), std::move(stored->encoded), stamp};
     if (intent_.kind == WriteIntent::Kind::add) {
@@ -350,11 +345,16 @@ Result<WriteRound::State> Put::mint(const Clock& given, std::uint64_t stamp, Wri
     // The context covers only what the writer has seen: its own context and its own write. If it
     // covered the node's whole clock, the writer's next put would drop siblings that the writer
     // never saw.
-    Context seen{runtime.cluster, intent_.position, context, {}};
+    Context seen{runtime.cluster,           intent_.position, std::move(context), {}, {},
+                 std::move(given_.replaced)};
+    seen.calls.add(call());
     if (stands_for_.is_none()) seen.fastest = runtime.self();
     seen.seen.add(stored->dot);
     // With last write wins, this write has superseded all of that.
-    if (runtime.last_write_wins(intent_.key)) seen.seen = state.object.clock;
+    if (runtime.last_write_wins(intent_.key)) {
+        seen.seen = state.object.clock;
+        seen.calls = calls_of(state.object);
+    }
     writing.context = services_.token_of(std::move(seen));
     return state;
 }

@@ -19,6 +19,8 @@
 // No version is made after the deadline of the attempt (libdynamo/wire/attempt.h). One that was
 // made in time may arrive at any time: it covers only older writes.
 //
+// A resend reads first in every mode, and makes no version if its call is known (put_resend.cc).
+//
 // Mostly the other owners hold nothing that this node has not seen. So it first tries to read and
 // write in one round trip (conditional_round.h, put_conditional.cc).
 //
@@ -132,10 +134,18 @@ class Put final : public Operation {
     /// Makes the error one that says "may be applied", and releases the dot.
     void abandon_conditional(Error& error);
     [[nodiscard]] Sibling new_version();
-    /// Returns whether an earlier attempt of this call may have written the version.
-    [[nodiscard]] bool may_be_own(const Sibling& version) const;
-    /// Adds the values that earlier attempts have left at this node.
-    [[nodiscard]] Clock with_own_copies(Clock context);
+
+    [[nodiscard]] bool is_resend() const { return origin_.attempt.is_resend(); }
+    /// Returns the id of the version that this attempt makes.
+    [[nodiscard]] CallId call() const;
+    [[nodiscard]] Result<void> check_resend() const;
+    /// Returns false if `seen` shows that the resend has to make a version. Otherwise it has ended,
+    /// or repeats what an earlier attempt has made.
+    [[nodiscard]] bool settles_resend(const Object& seen, bool enough);
+    /// The same for what has arrived here since the read.
+    [[nodiscard]] bool settles_resend_locally();
+    void repeat(const Object& seen);
+    [[nodiscard]] Bytes repeated_context(const Object& seen) const;
 
     [[nodiscard]] Result<Object> parse_given() const;
     void claim();
@@ -151,6 +161,8 @@ class Put final : public Operation {
     void decide(const Object& seen, bool enough);
     void reply_absent(const Object& seen, bool enough);
     void touch_values(const Object& seen, bool enough);
+    /// Brings `given_`, which was read, to W nodes.
+    void write_back();
     void write(const Clock& context);
     [[nodiscard]] WriteRound new_write();
     /// Stores a new version here, and notes in `writing` what the reply will say.
@@ -175,9 +187,10 @@ class Put final : public Operation {
     std::uint16_t partition_;
     Trace trace_;
     Quorum w_;                        ///< without answers
-    Object given_;                    ///< the state to merge; of a context only the clock
+    Object given_;                    ///< the state to merge; of a context its clock and calls
     std::optional<ReadRound> round_;  ///< what was read; later phases look at it too
     bool existed_ = false;
+    std::optional<WallMs> kept_expiry_;  ///< of the values that it replaces
     std::variant<Observing, InDoubt, Claiming, Waiting, Writing, Finished> phase_;
 };
 

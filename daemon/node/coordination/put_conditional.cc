@@ -16,9 +16,9 @@ bool Put::write_conditionally() {
     const bool removes = intent_.kind == WriteIntent::Kind::remove;
     // With W=1 the read is the only round trip. The others may have to refuse after any answer.
     if ((intent_.kind != WriteIntent::Kind::put && !removes) || intent_.mode != PutMode::observe ||
-        intent_.if_absent || intent_.observe_r != 0 || w_.needed() < 2 ||
-        intent_.value.size() > runtime.options.max_object_bytes || !stands_for_.is_none() ||
-        origin_.is_late(runtime.now.instant) ||
+        intent_.if_absent || intent_.keeps_expiry || is_resend() || intent_.observe_r != 0 ||
+        w_.needed() < 2 || intent_.value.size() > runtime.options.max_object_bytes ||
+        !stands_for_.is_none() || origin_.is_late(runtime.now.instant) ||
         !ConditionalRound::is_possible(services_, partition_))
         return false;
     const RecordLocation& own = slot();
@@ -37,6 +37,8 @@ bool Put::write_conditionally() {
         sibling.wall_ms = std::max(sibling.wall_ms, last->wall_ms + 1);
     sibling.dot = store.reserve_dot(own, **held);
     WriteRound::State state{.stamp = runtime.fence.number()};
+    state.object.replaced = calls_of(before);
+    state.object.replaced.trim(runtime.time());
     add_version(state.object, before.clock, std::move(sibling));
     state.encoded = wire::encode(state.object);
     trace_.add(runtime.self(), "read answered");
@@ -119,8 +121,12 @@ void Put::store_conditional() {
     services_.objects.reserved().release(own.row, true);
     runtime.counters.add("put.conditional");
     services_.objects.note_change(intent_.key);
-    Bytes context =
-        services_.token_of({runtime.cluster, intent_.position, state.object.clock, runtime.self()});
+    Bytes context = services_.token_of({runtime.cluster,
+                                        intent_.position,
+                                        state.object.clock,
+                                        runtime.self(),
+                                        {},
+                                        calls_of(state.object)});
     doubt.write.confirm(doubt.verdicts);
     enter(Writing{std::move(doubt.write), std::move(doubt.verdicts), std::move(context)});
     if (!outdated()) advance_writing();

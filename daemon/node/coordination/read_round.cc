@@ -66,7 +66,8 @@ void ReadRound::ask(ActivePreferenceList::Place& place) {
     const bool is_large = state.size() >= large_state;
     known_ = is_large ? digest_bytes(services_.objects.digest_of(slot_, state)) : Bytes{};
     own_ = is_large ? known_ : Bytes(state);
-    take(services_.runtime.self(), state, *own_, services_.runtime.fence.number());
+    take(services_.runtime.self(), {state, stored->calls()}, *own_,
+         services_.runtime.fence.number());
 }
 
 /// The owner is up, but its copy is incomplete or outdated. A fallback has no hints for it, and its
@@ -92,7 +93,7 @@ bool ReadRound::has_copy(const NodeId& owner) const {
            routes.is_synced(owner, slot_.partition);
 }
 
-void ReadRound::take(const NodeId& from, BytesView state, Bytes mark, std::uint64_t stamp) {
+void ReadRound::take(const NodeId& from, Encoded state, Bytes mark, std::uint64_t stamp) {
     ActivePreferenceList::Place* place = preference_list_.place_of(from);
     if (!place) return;
     const bool empty = mark.empty();
@@ -102,7 +103,7 @@ void ReadRound::take(const NodeId& from, BytesView state, Bytes mark, std::uint6
         // Equal bytes are equal states, because the encoding is canonical: most answers need no
         // merge.
         if (std::ranges::find(merged_marks_, mark) == merged_marks_.end()) {
-            auto object = wire::decode_object(state);
+            auto object = wire::decode_object(state.object, state.calls);
             if (!object) {
                 services_.runtime.counters.add("peers.malformed");
                 return;
@@ -112,7 +113,7 @@ void ReadRound::take(const NodeId& from, BytesView state, Bytes mark, std::uint6
             else
                 merge(merged_, *object);
             merged_marks_.push_back(mark);
-            largest_answer_ = std::max(largest_answer_, state.size());
+            largest_answer_ = std::max(largest_answer_, state.object.size());
         }
         stamp_ = std::min(stamp_, stamp);
     }
@@ -131,7 +132,7 @@ void ReadRound::on(const NodeId& from, const wire::ReadReply& reply) {
         if (reply.same && own_)
             take(from, {}, *own_, reply.fence);
         else
-            take(from, reply.object, mark_of(reply.object), reply.fence);
+            take(from, {reply.object, reply.calls}, mark_of(reply.object), reply.fence);
         return;
     }
     ActivePreferenceList::Place* place = preference_list_.place_of(from);
@@ -233,7 +234,9 @@ void ReadRound::repair() {
         if (node == runtime.self())
             (void)services_.objects.merge_in(slot_, merged_, joined, stamp_);
         else
-            services_.runtime.send(node, wire::WriteRequest{0, {}, key_, joined, stamp_, true});
+            services_.runtime.send(
+                node,
+                wire::WriteRequest{0, {}, key_, joined, stamp_, true, wire::encode_calls(merged_)});
     }
 }
 

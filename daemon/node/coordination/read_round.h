@@ -86,8 +86,12 @@ class ReadRound {
   private:
     [[nodiscard]] bool has_copy(const NodeId& owner) const;
     void ask(ActivePreferenceList::Place& place);
+    struct Encoded {
+        BytesView object;
+        BytesView calls;
+    };
     /// `mark` identifies the state; the bytes may be missing if they were merged before.
-    void take(const NodeId& from, BytesView state, Bytes mark, std::uint64_t stamp);
+    void take(const NodeId& from, Encoded state, Bytes mark, std::uint64_t stamp);
     void leave_vacant(ActivePreferenceList::Place& place);
     void replace(ActivePreferenceList::Place& place, ActivePreferenceList::Because because);
 

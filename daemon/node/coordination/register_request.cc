@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "daemon/node/coordination/write_rules.h"
 #include "daemon/node/local/given_state.h"
 #include "daemon/node/local/shown.h"
 #include "libdynamo/version/context.h"
@@ -87,10 +88,10 @@ Result<void> RegisterRequest::prepare(const OperationServices& services,
         add_up(given_);
     }
     if (intent_->mode != PutMode::context) return {};
-    const auto seen = services.seen_in(intent_->context, position_);
-    if (!seen) return std::unexpected(seen.error());
-    seen_ = seen->top(register_actor);
-    saw_none_ = seen->covers(no_value_mark);
+    const auto context = services.context_in(intent_->context, position_);
+    if (!context) return std::unexpected(context.error());
+    seen_ = context->seen.top(register_actor);
+    saw_none_ = context->seen.covers(no_value_mark);
     return {};
 }
 
@@ -119,8 +120,9 @@ Result<std::optional<Object>> RegisterRequest::next(const Found& found, std::uin
     if (intent_->mode == PutMode::context && !is_latest) return changed_since();
     if (intent_->if_absent && live)
         return fail(Code::exists, "the key already has a value; nothing was written");
-    Sibling sibling{{register_actor, round}, false, runtime.now.wall_ms, {}, 0, false};
-    if (intent_->ttl_ms > 0) sibling.ends_ms = runtime.expiry_after(intent_->ttl_ms);
+    Sibling sibling{{register_actor, round}, false, runtime.time(), {}, 0, false};
+    sibling.ends_ms =
+        intent_->keeps_expiry && live ? live->ends_ms : expiry_of(runtime, *intent_, {});
     switch (intent_->kind) {
         case WriteIntent::Kind::put:
             sibling.value = intent_->value;

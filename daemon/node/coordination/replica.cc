@@ -75,7 +75,9 @@ PeerStatusCode Replica::read(const wire::ReadRequest& request, const RecordLocat
                                                   : PeerStatusCode::storage;
     reply.same = !request.known.empty() &&
                  digest_bytes(services_.objects.digest_of(slot, held->view())) == request.known;
-    if (!reply.same) reply.object = std::move(*held).take();
+    if (reply.same) return PeerStatusCode::ok;
+    reply.calls = held->calls();
+    reply.object = std::move(*held).take();
     return PeerStatusCode::ok;
 }
 
@@ -152,7 +154,7 @@ PeerStatusCode Replica::store(const wire::WriteRequest& request, std::uint64_t r
     const auto may = may_serve(ring, slot.partition, own ? NodeId{} : hint_for);
     if (may != PeerStatusCode::ok) return may;
 
-    const auto object = wire::decode_object(request.object);
+    const auto object = wire::decode_object(request.object, request.calls);
     if (!object) {
         runtime.counters.add("peers.malformed");
         return PeerStatusCode::storage;

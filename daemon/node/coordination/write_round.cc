@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "libdynamo/base/check.h"
+#include "libdynamo/wire/state_codec.h"
 
 namespace dynamo {
 
@@ -33,6 +34,7 @@ void WriteRound::start(State state) {
     DYN_CHECK(state_.encoded.empty());
     const NodeRuntime& runtime = services_.runtime;
     state_ = std::move(state);
+    calls_ = wire::encode_calls(state_.object);
     for (Place& place : preference_list_.places()) {
         if (place.asked == runtime.self())
             stored_here();
@@ -45,13 +47,15 @@ ConditionalRound WriteRound::start_conditionally(State state) {
     DYN_CHECK(state_.encoded.empty() && state.object.siblings.size() == 1);
     const NodeRuntime& runtime = services_.runtime;
     state_ = std::move(state);
+    calls_ = wire::encode_calls(state_.object);
     for (Place& place : preference_list_.places()) {
         if (place.asked == runtime.self()) continue;
         place.asks = 1;
         trace_.add(place.asked, "write asked on condition");
     }
     return {services_, partition_,
-            wire::ConditionalWrite{{id_, {}, intent_.key, state_.encoded, state_.stamp}}};
+            wire::ConditionalWrite{
+                {id_, {}, intent_.key, state_.encoded, state_.stamp, false, calls_}}};
 }
 
 void WriteRound::confirm(const ConditionalRound& verdicts) {
@@ -125,7 +129,7 @@ void WriteRound::ask(Place& place) {
     // If this node knew all of a merged state, the receiver has missed it, and it is no news.
     const bool late = !state_.is_news;
     runtime.send(place.asked, wire::WriteRequest{id_, hint_for, intent_.key, state_.encoded,
-                                                 state_.stamp, late});
+                                                 state_.stamp, late, calls_});
 }
 
 void WriteRound::replace(Place& place, ActivePreferenceList::Because because) {

@@ -115,6 +115,7 @@ class WriteRound {
     Quorum quorum_;  ///< owners whose place has stored it durably
     ActivePreferenceList preference_list_;
     State state_;
+    Bytes calls_;               ///< of the state, encoded
     bool awaits_disk_ = false;  ///< this node's copy is stored, and not durable yet
 };
 

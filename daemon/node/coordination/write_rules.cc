@@ -13,8 +13,9 @@ Result<void> apply_rules(const NodeRuntime& runtime, WriteIntent& intent) {
     if (rule && intent.ttl_ms == 0 &&
         (adds || intent.kind == WriteIntent::Kind::put || intent.kind == WriteIntent::Kind::touch))
         intent.ttl_ms = rule->ttl_ms;
-    const NodeId* const behind =
-        intent.ttl_ms > 0 || adds ? runtime.who_lacks(wire::Stores::ends) : nullptr;
+    const NodeId* const behind = intent.ttl_ms > 0 || intent.ends_ms != 0 || adds
+                                     ? runtime.who_lacks(wire::Stores::ends)
+                                     : nullptr;
     if (behind)
         return fail(Code::refused, runtime.name_of(*behind) +
                                        " runs an older release, which cannot store counters and "
@@ -27,6 +28,12 @@ Result<void> apply_rules(const NodeRuntime& runtime, WriteIntent& intent) {
                                               quote(rule->prefix) + ", and such a prefix") +
                                        " has no counters; nothing was written");
     return {};
+}
+
+WallMs expiry_of(const NodeRuntime& runtime, const WriteIntent& intent,
+                 const wire::Attempt& attempt) {
+    if (intent.ends_ms != 0 || intent.ttl_ms == 0) return intent.ends_ms;
+    return runtime.expiry_after(intent.ttl_left(attempt));
 }
 
 Result<void> check_ordinary(const NodeRuntime& runtime, BytesView key) {

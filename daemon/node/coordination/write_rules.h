@@ -16,4 +16,8 @@ namespace dynamo {
 /// Returns refused if the key's prefix is consistent, or is about to become so.
 [[nodiscard]] Result<void> check_ordinary(const NodeRuntime& runtime, BytesView key);
 
+/// Returns when a version expires that the attempt makes now; 0: never.
+[[nodiscard]] WallMs expiry_of(const NodeRuntime& runtime, const WriteIntent& intent,
+                               const wire::Attempt& attempt);
+
 }  // namespace dynamo

@@ -40,7 +40,11 @@ bool drop_values(Object& object, WallMs by) {
     bool has_dropped = false;
     for (Sibling& version : object.siblings) {
         if (!has_expired(version, by)) continue;
-        version = {.dot = version.dot, .tombstone = true, .wall_ms = version.wall_ms, .value = {}};
+        version = {.dot = version.dot,
+                   .tombstone = true,
+                   .wall_ms = version.wall_ms,
+                   .value = {},
+                   .call = version.call};
         has_dropped = true;
     }
     return has_dropped;

@@ -29,7 +29,7 @@ ObjectSize::ObjectSize(const Object& object) : value_bytes(object.value_bytes())
 }
 
 Result<Object> given_state(BytesView encoded, const NodeOptions& options) {
-    auto object = wire::decode_object(encoded);
+    auto object = wire::decode_object(encoded, {});
     if (!object) return fail(Code::bad_request, "state: " + object.error().message);
     // A state without versions would remove what its clock covers and leave no tombstone.
     if (std::ranges::all_of(object->siblings, is_offset))

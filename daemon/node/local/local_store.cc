@@ -171,7 +171,8 @@ Result<StoredState> LocalStore::read_state(const RecordLocation& slot) {
     const auto object = object_bytes(slot.row, **stored);
     if (object && !is_partial(**stored)) {
         const auto before = static_cast<std::size_t>(object->data() - (*stored)->data());
-        return StoredState{std::move(**stored), before, object->size()};
+        const std::size_t calls_size = calls_bytes(**stored).size();
+        return StoredState{std::move(**stored), before, object->size(), calls_size};
     }
     if (!object) runtime_.counters.add("storage.damaged_records");
     note_damage(slot);
@@ -181,10 +182,17 @@ Result<StoredState> LocalStore::read_state(const RecordLocation& slot) {
 
 Result<void> LocalStore::store(const RecordLocation& slot, const Changing& changing,
                                BytesView encoded) {
-    const Bytes after = encode_record(slot.row, changing.record, encoded);
+    const Bytes calls = runtime_.keeps_calls ? wire::encode_calls(changing.record.object) : Bytes{};
+    const Bytes after = encode_record(slot.row, changing.record, encoded, calls);
+    if (!calls.empty())
+        if (auto ok = runtime_.storage.lock_out_older_releases(format_with_named_calls); !ok)
+            return ok;
     if (wire::needs_longer_format(changing.record.object))
         if (auto ok = runtime_.storage.lock_out_older_releases(format_with_ends); !ok) return ok;
     const bool in_tree = slot.hint_for.is_none();
+    // First, because it reads: after an error the record must not be committed without its key.
+    if (changing.is_new && in_tree)
+        if (auto listed = index_.insert(slot.key()); !listed) return listed;
     if (in_tree)
         if (auto told = trees_.changes(slot.partition, slot.row); !told) return told;
     Bytes room;
@@ -202,8 +210,6 @@ Result<void> LocalStore::store(const RecordLocation& slot, const Changing& chang
     if (in_tree && runtime_.is_watched)
         if (const WallMs end = first_end(changing.record.object, runtime_.time()); end != 0)
             changes_.push_back({Bytes(slot.key()), true, end});
-    if (changing.is_new && in_tree)
-        if (auto listed = index_.insert(slot.key()); !listed) return listed;
     return note_reducible(slot, changing);
 }
 
@@ -343,9 +349,9 @@ Result<bool> LocalStore::merge_into(const RecordLocation& slot, Changing& changi
 /// halves it. One that cannot be read stays as it is, and a put that fails also fails the commit.
 void LocalStore::shrink_hints(const RecordLocation& slot, const Changing& changing,
                               BytesView encoded) {
-    constexpr std::size_t min_gain_bytes = 64;
-    if (hints_.empty() || !slot.hint_for.is_none() || changing.record.partial ||
-        changing.before.size() < 2 * encoded.size() + min_gain_bytes)
+    constexpr std::size_t min_gain_bytes = 40;
+    if (hints_.empty() || !slot.hint_for.is_none() || changing.record.partial || changing.is_new ||
+        known_object_bytes(changing.before).size() < 2 * encoded.size() + min_gain_bytes)
         return;
     for (const NodeId& owner : hint_owners()) {
         const RecordLocation hint{slot.partition, owner, slot.row};
@@ -422,7 +428,7 @@ Dot LocalStore::next_dot(Record& record) {
 }
 
 Result<LocalStore::Written> LocalStore::write(const RecordLocation& slot, const Clock& context,
-                                              Sibling sibling) {
+                                              Sibling sibling, const RecentCalls& calls) {
     auto changing = read_to_change(slot);
     if (!changing) return std::unexpected(changing.error());
     Record& record = changing->record;
@@ -438,7 +444,14 @@ Result<LocalStore::Written> LocalStore::write(const RecordLocation& slot, const 
     const Clock& seen = credible ? *credible : context;
     const ObjectSize before(record.object);
     const bool counts = sibling.subtotal || has_counter(record.object);
-    if (counts && !seen.empty()) supersede_counter(record.object, seen);
+    RecentCalls& known = record.object.replaced;
+    if (!record.object.clock.covers(seen))
+        known.join(calls, std::max(known.forgotten_ms(), calls.forgotten_ms()));
+    if (counts && !seen.empty()) {
+        remember_calls(record.object, seen);
+        supersede_counter(record.object, seen);
+    }
+    const WallMs written_ms = sibling.wall_ms;
     const Dot dot = next_dot(record);
     sibling.dot = dot;
     Clock replaced;
@@ -457,6 +470,7 @@ Result<LocalStore::Written> LocalStore::write(const RecordLocation& slot, const 
     } else {
         add_version(record.object, counts ? replaced : seen, std::move(sibling));
     }
+    known.trim(written_ms);
     if (grows_past_limits(before, ObjectSize(record.object), runtime_.options))
         return fail(Code::object_full, "one more sibling would make the object too large (" +
                                            std::to_string(before.siblings) +
@@ -479,7 +493,11 @@ Result<bool> LocalStore::reduce(const RecordLocation& slot, const Digest& expect
     if (changing->is_new || record.partial || reserved_.find(slot.row)) return false;
     const auto held = object_bytes(slot.row, changing->before);
     if (!held || digest(*held) != expected) return false;
+    const WallMs last_call_ms = calls_of(record.object).last_ms();
     record.object = purged(runtime_, slot.key(), record.object, ended_by);
+    record.object.replaced.forget_until(last_call_ms);
+    if (record.object.empty())
+        purged_calls_ms_ = std::max(purged_calls_ms_, std::min(last_call_ms, runtime_.time()));
     // If the clock has lost its entry for the actor, the actor would count from 1 again.
     const Actor own{runtime_.self(), record.own_birth};
     if (record.object.clock.top(own) == 0) record.own_birth = record.own_run = 0;
@@ -613,10 +631,7 @@ Result<StoredState> LocalStore::state_of(const RecordLocation& own) {
         if (!record) return std::unexpected(record.error());
         merge(kept, (*record)->object);
     }
-    if (kept.empty()) return StoredState{};
-    Bytes joined = wire::encode(kept);
-    const std::size_t size = joined.size();
-    return StoredState{std::move(joined), 0, size};
+    return StoredState::of(kept);
 }
 
 Digest LocalStore::digest_of(const RecordLocation& own, BytesView state) {
@@ -719,9 +734,9 @@ Result<void> LocalStore::review(std::uint16_t partition) {
     const auto scanned = scan_objects(partition, {}, [&](BytesView row, BytesView bytes) {
         if (row.size() > position_bytes) keys.emplace_back(row.substr(position_bytes));
         auto record = decode_record(row, bytes);
-        if (!record || record->partial) {
-            damaged.push_back({partition, {}, Bytes(row)});
-        } else if (dynamo::reducible(record->object) || first_end(record->object) != 0) {
+        if (!record || record->partial) damaged.push_back({partition, {}, Bytes(row)});
+        // A partial one too: its repair sets no timer for the versions that it already has.
+        if (record && (dynamo::reducible(record->object) || first_end(record->object) != 0)) {
             for (Sibling& sibling : record->object.siblings) Bytes().swap(sibling.value);
             reducibles.emplace_back(RecordLocation{partition, {}, Bytes(row)},
                                     Changing{.record = std::move(*record)});

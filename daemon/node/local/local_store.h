@@ -88,9 +88,10 @@ class LocalStore {
     /// Assigns a dot to `sibling`, supersedes what `context` covers, and stores the result. A
     /// subtotal is added to this node's last one, and supersedes only that. With last write wins
     /// the sibling supersedes everything that is stored here, and gets a newer time.
-    /// object_full if the record grows beyond the limits of the options.
+    /// `calls` are those of the context. object_full if the record grows beyond the limits of the
+    /// options.
     [[nodiscard]] Result<Written> write(const RecordLocation& slot, const Clock& context,
-                                        Sibling sibling);
+                                        Sibling sibling, const RecentCalls& calls = {});
 
     /// Returns the dot of this node's next write of `record`, and reserves it. The caller has to
     /// release it.
@@ -106,6 +107,8 @@ class LocalStore {
     /// is still `expected`; returns whether it was.
     [[nodiscard]] Result<bool> reduce(const RecordLocation& slot, const Digest& expected,
                                       WallMs ended_by);
+    /// Returns the latest beginning of a call whose record this run has removed as a whole.
+    [[nodiscard]] WallMs purged_calls_ms() const { return purged_calls_ms_; }
     [[nodiscard]] const Reducible& reducible() const { return reducible_; }
     struct Swept {
         bool has_dropped = false;
@@ -271,6 +274,7 @@ class LocalStore {
     ExpiryTimers timers_;
     StateDigests digests_;
     std::vector<KeyChange> changes_;
+    WallMs purged_calls_ms_ = 0;
 };
 
 }  // namespace dynamo

@@ -7,6 +7,7 @@
 #include "libdynamo/base/hash.h"
 #include "libdynamo/base/numbers.h"
 #include "libdynamo/ring/ring.h"
+#include "libdynamo/wire/state_codec.h"
 
 namespace dynamo {
 namespace {
@@ -54,8 +55,11 @@ Bytes NodeRowRules::merge(Table table, BytesView key, BytesView earlier, BytesVi
         const auto other = decode_record(row, later);
         if (!one || !other) return Bytes(other ? later : earlier);
         dynamo::merge(one->object, other->object);
-        return encode_record(
-            row, {.object = std::move(one->object), .partial = one->partial && other->partial});
+        // Records without calls stay readable for older releases.
+        const bool has_calls = !calls_bytes(earlier).empty() || !calls_bytes(later).empty();
+        return encode_record(row, {.object = {}, .partial = one->partial && other->partial},
+                             wire::encode(one->object),
+                             has_calls ? wire::encode_calls(one->object) : Bytes{});
     }
     // If the fence has risen further in the lost changes, they may have had a delete and the
     // removal of its tombstone. The node then has to take itself for a backup that was restored.

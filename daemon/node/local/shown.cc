@@ -1,5 +1,7 @@
 #include "daemon/node/local/shown.h"
 
+#include <algorithm>
+
 #include "libdynamo/version/counter.h"
 #include "libdynamo/version/siblings.h"
 #include "libdynamo/wire/state_codec.h"
@@ -22,6 +24,21 @@ std::size_t values_shown(const NodeRuntime& runtime, BytesView key, const Object
         return live_values(object).size();
     const Sibling* last = newest(object);
     return last && !last->tombstone ? 1 : 0;
+}
+
+std::optional<WallMs> last_expiry(const NodeRuntime& runtime, BytesView key, const Object& stored,
+                                  const Clock& among) {
+    Object room;
+    const Object& object = shown(runtime, stored, room);
+    const Sibling* const only = runtime.last_write_wins(key) ? newest(object) : nullptr;
+    std::optional<WallMs> last;
+    for (const Sibling& version : object.siblings) {
+        const bool counts = only != nullptr ? only == &version : among.covers(version.dot);
+        if (!counts || version.tombstone) continue;
+        if (version.ends_ms == 0) return 0;
+        last = std::max(last.value_or(0), version.ends_ms);
+    }
+    return last;
 }
 
 Object purged(const NodeRuntime& runtime, BytesView key, Object object, WallMs ended_by) {

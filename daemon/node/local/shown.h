@@ -16,6 +16,11 @@ namespace dynamo {
 [[nodiscard]] std::size_t values_shown(const NodeRuntime& runtime, BytesView key,
                                        const Object& stored);
 
+/// Returns when the last of the values expires that readers get and `among` covers; 0 if one of
+/// them never does, none if there is no such value.
+[[nodiscard]] std::optional<WallMs> last_expiry(const NodeRuntime& runtime, BytesView key,
+                                                const Object& stored, const Clock& among);
+
 /// Returns what has to stay once nothing that the object replaced can come back (reduced() in
 /// siblings.h). `ended_by`: versions whose end is not later have ended.
 [[nodiscard]] Object purged(const NodeRuntime& runtime, BytesView key, Object object,

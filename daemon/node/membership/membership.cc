@@ -212,6 +212,11 @@ void Membership::on(const wire::PeerEnvelope& from, const wire::GossipDigest& me
         if (!message.root.empty()) answer(from, root_message());
         return;
     }
+    // Without an echo the sender cannot tell that its clock is ahead, and not our messages late.
+    if (message.steady_us != 0 && message.echo_us == 0 &&
+        runtime_.routes.find(NodeId::from(from.from)) &&
+        message.wall_ms - runtime_.time() >= ClusterTime::precision_ms)
+        greet(NodeId::from(from.from));
     const bool is_of_summary = message.root.size() == summary_.root.size();
     if (message.root == (is_of_summary ? BytesView(summary_.root) : view_of(root()))) return;
     // An unknown node that has not joined gets no ring state until an operator has named it.
@@ -361,8 +366,13 @@ const Sha256& Membership::root() {
 wire::GossipDigest Membership::root_message(const NodeId& to) {
     Bytes digest;
     if (ring_) digest = takes_deltas(to) ? summary_.root : view_of(root());
-    return {std::move(digest), runtime_.now.wall_ms,
-            static_cast<std::uint32_t>(wire::newest_stored), runtime_.losses.fingerprint()};
+    return {std::move(digest),
+            runtime_.now.wall_ms,
+            static_cast<std::uint32_t>(wire::newest_stored),
+            runtime_.losses.fingerprint(),
+            microseconds_of(runtime_.now.instant),
+            runtime_.cluster_time.echo_for(to, runtime_.now.instant),
+            runtime_.passed_by_most()};
 }
 
 // ---------------------------------------------------------------------------------------- adopting

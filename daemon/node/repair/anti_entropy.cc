@@ -265,7 +265,7 @@ Result<bool> AntiEntropy::merge(const std::vector<wire::ExchangeState>& states,
     DYN_CHECK(!hands_over());
     std::vector<Object> objects;
     for (const wire::ExchangeState& state : states) {
-        auto object = wire::decode_object(state.object);
+        auto object = wire::decode_object(state.object, state.calls);
         if (!object) return false;
         objects.push_back(std::move(*object));
     }
@@ -284,12 +284,12 @@ Result<bool> AntiEntropy::merge(const std::vector<wire::ExchangeState>& states,
 /// An owner skips a record that became unreadable after the offer: another owner will send it. A
 /// node that hands the partition over may have the only copy. It sends what is left of a damaged
 /// record, and fails if the record may become readable later.
-Result<Bytes> AntiEntropy::to_be_given(const RecordLocation& slot) {
-    if (!hands_over()) return stores_.of(slot.partition).read_bytes(slot).value_or(Bytes{});
+Result<StoredState> AntiEntropy::to_be_given(const RecordLocation& slot) {
+    if (!hands_over()) return stores_.of(slot.partition).read_state(slot).value_or(StoredState{});
     const auto record = stores_.of(slot.partition).read(slot);
-    if (!record && record.error().code == Code::corrupt) return Bytes{};
+    if (!record && record.error().code == Code::corrupt) return StoredState{};
     if (!record) return std::unexpected(record.error());
-    return (*record)->object.empty() ? Bytes{} : wire::encode((*record)->object);
+    return StoredState::of((*record)->object);
 }
 
 Result<std::size_t> AntiEntropy::give(const std::vector<Bytes>& rows) {
@@ -298,16 +298,20 @@ Result<std::size_t> AntiEntropy::give(const std::vector<Bytes>& rows) {
         const RecordLocation slot{pass_->partition, {}, row};
         auto object = to_be_given(slot);
         if (!object) return std::unexpected(object.error());
-        if (object->empty()) continue;
-        bytes += object->size();
-        runtime_.throttle.spend(BackgroundThrottle::Kind::exchange, 1, object->size(),
+        if (object->size == 0) continue;
+        bytes += object->size;
+        runtime_.throttle.spend(BackgroundThrottle::Kind::exchange, 1, object->size,
                                 runtime_.now.instant);
         const std::uint64_t id = hands_over() ? runtime_.next_id() : 0;
         if (id != 0) pass_->unconfirmed.insert(id);
-        runtime_.send(
-            pass_->partner,
-            wire::WriteRequest{
-                id, {}, Bytes(slot.key()), std::move(*object), runtime_.fence.number(), true});
+        Bytes calls(object->calls());
+        runtime_.send(pass_->partner, wire::WriteRequest{id,
+                                                         {},
+                                                         Bytes(slot.key()),
+                                                         std::move(*object).take(),
+                                                         runtime_.fence.number(),
+                                                         true,
+                                                         std::move(calls)});
         runtime_.counters.add("exchange.states_given");
     }
     return bytes;

@@ -145,7 +145,7 @@ class AntiEntropy final : public BackgroundPart {
     [[nodiscard]] Result<bool> merge(const std::vector<wire::ExchangeState>& states,
                                      std::uint64_t stamp);
     /// Returns the encoded record to send.
-    [[nodiscard]] Result<Bytes> to_be_given(const RecordLocation& slot);
+    [[nodiscard]] Result<StoredState> to_be_given(const RecordLocation& slot);
     [[nodiscard]] Result<std::size_t> give(const std::vector<Bytes>& rows);
     void finish_pass();
     void abandon_pass();

@@ -88,9 +88,10 @@ bool Comparison::take(BytesView row, BytesView record) {
         return true;
     }
     if (!offer_.hands_over) {
-        if (!has_room(object->size())) return stop_at(row);
-        reply_.states.push_back({Bytes(row.substr(position_bytes)), Bytes(*object)});
-        bytes_ += object->size();
+        const BytesView calls = calls_bytes(record);
+        if (!has_room(object->size() + calls.size())) return stop_at(row);
+        reply_.states.push_back({Bytes(row.substr(position_bytes)), Bytes(*object), Bytes(calls)});
+        bytes_ += object->size() + calls.size();
     }
     if (offered) want_item();
     return true;

@@ -213,16 +213,19 @@ void HintedHandoff::deliver(Found found) {
     for (const NodeId& node : targets(found.slot)) {
         if (node != runtime_.self())
             delivery.waiting.insert(node);
-        else if (!take_over(found.slot, *object))
+        else if (!take_over(found.slot, found.record))
             return;
     }
     delivery.slot = std::move(found.slot);
     const std::uint64_t id = runtime_.next_id();
     for (const NodeId& node : delivery.waiting)
-        runtime_.send(
-            node,
-            wire::WriteRequest{
-                id, {}, Bytes(delivery.slot.key()), Bytes(*object), runtime_.fence.number(), true});
+        runtime_.send(node, wire::WriteRequest{id,
+                                               {},
+                                               Bytes(delivery.slot.key()),
+                                               Bytes(*object),
+                                               runtime_.fence.number(),
+                                               true,
+                                               Bytes(calls_bytes(found.record))});
     runtime_.counters.add("hints.sent");
     if (delivery.waiting.empty()) return erase(delivery);
     in_flight_.insert(delivery.slot.storage_key());
@@ -240,8 +243,9 @@ bool HintedHandoff::report_loss(const RecordLocation& hint) {
 
 /// Merges a hint into this node's own record, because it has become an owner of the key. If no
 /// other owner has to confirm, the same commit erases the hint.
-bool HintedHandoff::take_over(const RecordLocation& hint, BytesView object) {
-    const auto decoded = wire::decode_object(object);
+bool HintedHandoff::take_over(const RecordLocation& hint, BytesView record) {
+    const BytesView object = known_object_bytes(record);
+    const auto decoded = wire::decode_object(object, calls_bytes(record));
     if (!decoded) return false;
     const auto merged = store_.merge_in(RecordLocation::of(runtime_.routes, hint.key()), *decoded,
                                         object, runtime_.fence.number());

@@ -70,7 +70,7 @@ class HintedHandoff final : public BackgroundPart {
     void deliver(Found found);
     /// Notes that the hint has lost versions; returns whether that is stored.
     [[nodiscard]] bool report_loss(const RecordLocation& hint);
-    [[nodiscard]] bool take_over(const RecordLocation& hint, BytesView object);
+    [[nodiscard]] bool take_over(const RecordLocation& hint, BytesView record);
     void expire();
     void open_looks();
     void land(std::map<std::uint64_t, Delivery>::iterator at);

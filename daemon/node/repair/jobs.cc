@@ -264,7 +264,7 @@ Result<void> Jobs::begin(const wire::KeyJobRequest& request) {
     if (!keys) return std::unexpected(keys.error());
     Job job;
     job.share.id = request.id;
-    job.share.began_ms = runtime_.now.wall_ms;
+    job.share.began_ms = runtime_.time();
     static_cast<wire::JobTerms&>(job.share) = static_cast<const wire::JobTerms&>(request);
     job.keys = std::move(*keys);
     job.noted = true;

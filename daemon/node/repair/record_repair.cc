@@ -117,7 +117,7 @@ bool RecordRepair::on(const NodeId& from, const wire::ReadReply& reply) {
     const bool whole = reply.status == wire::PeerStatusCode::ok;
     if (!whole && reply.status != wire::PeerStatusCode::not_ready) return true;
     if (!reply.object.empty()) {
-        const auto object = wire::decode_object(reply.object);
+        const auto object = wire::decode_object(reply.object, reply.calls);
         if (!object) {
             runtime_.counters.add("peers.malformed");
             return true;

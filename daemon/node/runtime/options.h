@@ -51,7 +51,10 @@ struct NodeOptions {
     Duration keep_trees_every = std::chrono::seconds(60);
     /// Time between two scrubs of all files; 0: only on request.
     Duration scrub_interval = std::chrono::hours(24);
-    bool reports_losses = true;       ///< false if the storage is meant to end with the process
+    bool reports_losses = true;  ///< false if the storage is meant to end with the process
+    /// False for a store of an older release. It stays readable for that release until all members
+    /// are known to run this one.
+    bool keeps_calls = true;
     std::size_t exchange_rows = 256;  ///< most rows in one offer of a comparison
     std::size_t scrub_every = 8;  ///< one of this many comparisons with an owner reads all records
     std::size_t hints_in_flight = 64;  ///< being delivered

@@ -68,6 +68,7 @@ void NodeRuntime::follow(const RingState& ring, const Sha256& head) {
     common_->cluster_time.keep(is_member);
     std::erase_if(common_->behind, [&](const auto& entry) { return !is_member(entry.first); });
     std::erase_if(common_->heard, [&](const NodeId& node) { return !is_member(node); });
+    note_releases();
 }
 
 Result<void> NodeRuntime::check_room(bool for_delete) const {
@@ -85,11 +86,19 @@ Result<void> NodeRuntime::check_room(bool for_delete) const {
 void NodeRuntime::heard(const NodeId& from, const wire::GossipDigest& message) {
     if (!routes.find(from)) return;
     common_->heard.insert(from);
-    if (message.wall_ms != 0) common_->cluster_time.heard(from, message.wall_ms, now_);
+    if (message.wall_ms != 0)
+        common_->cluster_time.heard(
+            from, {message.wall_ms, message.steady_us, message.echo_us, message.passed_ms}, now_);
     if (message.objects < static_cast<std::uint32_t>(wire::newest_stored))
         common_->behind[from] = static_cast<wire::Stores>(message.objects);
     else
         common_->behind.erase(from);
+    note_releases();
+}
+
+void NodeRuntime::note_releases() {
+    if (!keeps_calls && who_lacks(wire::Stores::calls) == nullptr && unheard().empty())
+        common_->keeps_calls = true;
 }
 
 void NodeRuntime::note_restored(std::uint16_t partition, bool is_covered) {
@@ -122,12 +131,19 @@ Result<void> NodeRuntime::store_losses() {
     return losses.store(node_notes(), outbox.commits);
 }
 
-WallMs NodeRuntime::expired_by() const {
+WallMs NodeRuntime::passed_by_most() const {
     // In a large cluster gossip brings no majority of the clocks while they count.
     constexpr std::size_t enough_clocks = 16;
-    if (routes.partitions() == 0 || who_lacks(wire::Stores::dropped)) return 0;
+    if (routes.partitions() == 0) return 0;
     const std::size_t clocks = std::min(routes.peers().size() / 2 + 1, enough_clocks);
-    const WallMs passed = std::min(time(), cluster_time.passed_by(clocks, now_));
+    return std::min(time(), cluster_time.passed_by(clocks, now_));
+}
+
+WallMs NodeRuntime::expired_by() const {
+    if (routes.partitions() == 0 || who_lacks(wire::Stores::dropped)) return 0;
+    // Members that hear more clocks would drop a value, and be sent it from here again and again.
+    const WallMs passed =
+        std::max(passed_by_most(), std::min(time(), cluster_time.passed_elsewhere(now_)));
     return std::max<WallMs>(passed - ClusterTime::tolerance_ms, 0);
 }
 

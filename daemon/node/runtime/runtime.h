@@ -33,12 +33,10 @@
 #include "daemon/storage/storage.h"
 #include "libdynamo/base/random.h"
 #include "libdynamo/ring/route.h"
+#include "libdynamo/text/reserved_keys.h"
 #include "libdynamo/wire/state_codec.h"
 
 namespace dynamo {
-
-/// Keys with this prefix always have one winner; dyn-lock uses them.
-inline constexpr BytesView lock_prefix = ".lock/";
 
 /// Returns the shard that holds a partition. Each holds a range of them, so that the rows of all
 /// shards, one after the other, are in order.
@@ -78,6 +76,7 @@ class NodeRuntime {
         ClusterTime cluster_time;
         std::map<NodeId, wire::Stores> behind;  ///< members of older releases
         std::set<NodeId> heard;                 ///< members whose release is known
+        bool keeps_calls = options.keeps_calls;
         bool drained = false;
         bool is_watched = false;
         bool is_shut_out = false;
@@ -87,6 +86,7 @@ class NodeRuntime {
     Now now_;
     std::uint64_t last_id_ = 0;  ///< of requests to peers
     bool doubts_run_ = false;
+    void note_releases();
     friend class Whereabouts;  ///< changes `moved`
 
   public:
@@ -121,6 +121,8 @@ class NodeRuntime {
     const Routes& routes = common_->routes;               ///< of the current ring
     const std::map<NodeId, Found>& moved = common_->moved;
     const ClusterTime& cluster_time = common_->cluster_time;
+    /// Records are stored with their calls (libdynamo/version/calls.h).
+    const bool& keeps_calls = common_->keeps_calls;
     /// About to be stopped: other nodes take over what they can.
     const bool& drained = common_->drained;
     const bool& is_watched = common_->is_watched;  ///< a client follows the changes of keys
@@ -149,7 +151,10 @@ class NodeRuntime {
     /// Membership: a member has gossiped.
     void heard(const NodeId& from, const wire::GossipDigest& message);
     /// Node: a member was started again, perhaps with another release.
-    void restarted(const NodeId& node) { common_->heard.erase(node); }
+    void restarted(const NodeId& node) {
+        common_->heard.erase(node);
+        common_->cluster_time.restarted(node);
+    }
     /// An operator wants to stop this node, or not.
     void drain(bool drains) { common_->drained = drains; }
     /// Watches: the feed of changes has begun or ended.
@@ -200,6 +205,10 @@ class NodeRuntime {
     /// Returns the nodes that use the ring and have not gossiped since this one was started: their
     /// releases are unknown.
     [[nodiscard]] std::vector<NodeId> unheard() const;
+    /// Returns whether a resent write of an ordinary key can be recognized.
+    [[nodiscard]] bool knows_resends() const {
+        return keeps_calls && who_lacks(wire::Stores::calls) == nullptr;
+    }
     /// Returns whether the key is kept in a register (daemon/node/registers/voter.h).
     [[nodiscard]] bool is_consistent(BytesView key) const {
         const PrefixRule* const rule = rule_of(key);
@@ -219,6 +228,8 @@ class NodeRuntime {
     /// Returns the time that decides whether versions have ended.
     [[nodiscard]] WallMs time() const { return cluster_time.at(now_); }
 
+    /// Returns a time that this node has seen most members' clocks pass; 0 if it hears too few.
+    [[nodiscard]] WallMs passed_by_most() const;
     /// Returns the time up to which expired values may be dropped; 0: none may. It lags behind
     /// most members' clocks, so neither a wrong clock nor a node that is cut off drops one early.
     [[nodiscard]] WallMs expired_by() const;

@@ -16,6 +16,7 @@
 
 #include "daemon/fs/files.h"
 #include "daemon/node/runtime/options.h"
+#include "daemon/storage/format/format.h"
 
 namespace dynamo {
 
@@ -116,6 +117,20 @@ unsigned ShardDirectories::present() const {
     unsigned count = most_shards;
     while (count > count_ && !is_there(path(count - 1))) --count;
     return count;
+}
+
+bool ShardDirectories::is_new() const { return is_missing(path(0)); }
+
+bool ShardDirectories::has_named_calls() const {
+    for (unsigned shard = 0; shard < present(); ++shard)
+        if (dynamo::has_named_calls(path(shard))) return true;
+    return false;
+}
+
+Result<void> ShardDirectories::clear_named_calls() const {
+    for (unsigned shard = 0; shard < present(); ++shard)
+        if (auto cleared = dynamo::clear_named_calls(path(shard)); !cleared) return cleared;
+    return {};
 }
 
 /// The shards together need no more memory than one, and recover no longer.

@@ -66,6 +66,14 @@ class ShardDirectories {
     /// Returns how often damaged shards were set aside that are still there.
     [[nodiscard]] std::size_t set_aside() const;
 
+    /// Returns whether there is no shard yet. Call it before open().
+    [[nodiscard]] bool is_new() const;
+    /// Returns whether records of any shard may name calls. Call it before open(), which may move
+    /// or salvage them.
+    [[nodiscard]] bool has_named_calls() const;
+    /// Lets older releases open the shards, which are closed and have no calls.
+    [[nodiscard]] Result<void> clear_named_calls() const;
+
     [[nodiscard]] std::filesystem::path path(unsigned shard) const;
 
   private:

@@ -104,7 +104,7 @@ Result<void> BdbStorage::repair_file(const std::string& name) {
     environment_->notice(StorageNotice::warning,
                          (directory / name).string() +
                              " is damaged or missing; it is replaced, and nothing is lost");
-    if (name == format_file) return set_format(directory, journal_.format());
+    if (name == format_file) return journal_.restore_format();
     if (name == high_water_file) return high_water_->renew();
     const auto number = parse_log_name(name);
     if (!number) {

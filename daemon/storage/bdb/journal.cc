@@ -24,18 +24,29 @@ void BdbJournal::open() {
     has_marked_ = oldest_ != none_needed;
     const unsigned format = format_of(environment_.options().directory);
     kept_format_ = format >= format_with_ends ? format : 0;
+    has_named_calls_ = has_named_calls(environment_.options().directory);
 }
 
 Result<void> BdbJournal::lock_out_older_releases(unsigned format) {
+    if (format == format_with_named_calls) {
+        if (has_named_calls_) return {};
+        auto marked = set_format(environment_.options().directory, this->format(), true);
+        has_named_calls_ = marked.has_value();
+        return marked;
+    }
     if (kept_format_ >= format) return {};
-    auto marked = set_format(environment_.options().directory, format);
+    auto marked = set_format(environment_.options().directory, format, has_named_calls_);
     if (marked) kept_format_ = format;
     return marked;
 }
 
+Result<void> BdbJournal::restore_format() const {
+    return set_format(environment_.options().directory, format(), has_named_calls_);
+}
+
 Result<void> BdbJournal::close() {
     if (kept_format_ != 0 || !has_marked_ || oldest_ != none_needed) return {};
-    return set_format(environment_.options().directory, format_without_journals);
+    return set_format(environment_.options().directory, format_without_journals, has_named_calls_);
 }
 
 Result<DbLsn> BdbJournal::write(std::uint64_t commit, std::uint16_t journal, BytesView key,
@@ -54,7 +65,8 @@ Result<DbLsn> BdbJournal::write(std::uint64_t commit, std::uint16_t journal, Byt
 Result<void> BdbJournal::put(DbTxn* transaction, std::uint64_t commit, std::uint16_t journal,
                              BytesView key, BytesView value) {
     if (!has_marked_ && kept_format_ == 0) {
-        if (auto marked = set_format(environment_.options().directory, format_with_journals);
+        if (auto marked = set_format(environment_.options().directory, format_with_journals,
+                                     has_named_calls_);
             !marked)
             return marked;
         has_marked_ = true;

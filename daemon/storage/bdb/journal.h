@@ -64,6 +64,8 @@ class BdbJournal {
     /// Called after the last checkpoint.
     [[nodiscard]] Result<void> close();
     [[nodiscard]] Result<void> lock_out_older_releases(unsigned format);
+    /// Writes the file of the format anew.
+    [[nodiscard]] Result<void> restore_format() const;
     /// Returns the format that the directory has to have now.
     [[nodiscard]] unsigned format() const {
         return kept_format_ != 0 ? kept_format_
@@ -115,7 +117,8 @@ class BdbJournal {
     std::atomic<Lsn> oldest_ = 0;
     std::uint32_t written_ = 0;  ///< records of the present transaction
     bool has_marked_ = false;    ///< set the directory's format
-    unsigned kept_format_ = 0;   ///< if the format does not depend on the journals: the format
+    bool has_named_calls_ = false;
+    unsigned kept_format_ = 0;  ///< if the format does not depend on the journals: the format
     Bytes record_;
 };
 

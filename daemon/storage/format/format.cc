@@ -69,15 +69,28 @@ bool is_whole(BytesView text) {
     return text == format_line(version_in(text)) || text == std::string(format_name) + "1\n";
 }
 
+bool includes_calls(unsigned version) {
+    return version > format_with_named_calls && version <= format_with_named_calls + newest_format;
+}
+
+unsigned without_calls(unsigned version) {
+    return includes_calls(version) ? version - format_with_named_calls : version;
+}
+
+unsigned written_version(const std::filesystem::path& directory) {
+    const auto content = read_small_file(directory / format_file);
+    return content && *content && is_whole(**content) ? version_in(**content) : 0;
+}
+
 Result<void> check_version(const std::filesystem::path& directory, BytesView text) {
     const unsigned version = version_in(text);
     if (!is_whole(text) || version == 0)
         return fail(Code::corrupt,
                     (directory / format_file).string() + " does not name a storage format");
-    if (version > newest_format)
+    if (without_calls(version) > newest_format)
         return fail(Code::refused, directory.string() + " has storage format " +
                                        std::to_string(version) + "; this release reads up to " +
-                                       std::to_string(newest_format) +
+                                       std::to_string(format_with_named_calls + newest_format) +
                                        ": start a newer dynamod on it");
     return {};
 }
@@ -122,12 +135,21 @@ Result<BdbFormat> look_at_format(const std::filesystem::path& directory) {
 }
 
 unsigned format_of(const std::filesystem::path& directory) {
-    const auto content = read_small_file(directory / format_file);
-    return content && *content && is_whole(**content) ? version_in(**content) : 0;
+    return without_calls(written_version(directory));
 }
 
-Result<void> set_format(const std::filesystem::path& directory, unsigned version) {
+Result<void> set_format(const std::filesystem::path& directory, unsigned version, bool adds_calls) {
+    if (adds_calls || has_named_calls(directory)) version += format_with_named_calls;
     return replace_file(directory / format_file, format_line(version));
+}
+
+bool has_named_calls(const std::filesystem::path& directory) {
+    return includes_calls(written_version(directory));
+}
+
+Result<void> clear_named_calls(const std::filesystem::path& directory) {
+    if (!has_named_calls(directory)) return {};
+    return replace_file(directory / format_file, format_line(format_of(directory)));
 }
 
 Result<void> begin_making(const std::filesystem::path& directory) {

@@ -29,10 +29,16 @@ inline constexpr unsigned format_with_journals = 2;
 /// take any other for damage.
 inline constexpr unsigned format_with_rocksdb = 9;
 inline constexpr unsigned newest_format = format_with_rocksdb;
-/// Returns the directory's version; 0 if it has none, or the file is damaged.
+/// Returns the directory's version, without format_with_named_calls; 0 if it has none, or the file
+/// is damaged.
 [[nodiscard]] unsigned format_of(const std::filesystem::path& directory);
-/// Replaces the version; returns when that is on the disk.
-[[nodiscard]] Result<void> set_format(const std::filesystem::path& directory, unsigned version);
+/// Replaces that version; returns when that is on the disk. `adds_calls`: also add
+/// format_with_named_calls, which otherwise stays as it is.
+[[nodiscard]] Result<void> set_format(const std::filesystem::path& directory, unsigned version,
+                                      bool adds_calls = false);
+[[nodiscard]] bool has_named_calls(const std::filesystem::path& directory);
+/// Takes format_with_named_calls off the version. No record may have calls.
+[[nodiscard]] Result<void> clear_named_calls(const std::filesystem::path& directory);
 
 /// Returns the name of the engine whose files are there; empty if there are none.
 [[nodiscard]] std::string_view engine_in(const std::filesystem::path& directory);

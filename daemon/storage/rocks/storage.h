@@ -59,6 +59,7 @@ class RocksStorage final : public Storage {
     [[nodiscard]] const std::map<Table, Salvage>& salvaged() const override {
         return notes_.salvaged();
     }
+    [[nodiscard]] Result<void> lock_out_older_releases(unsigned format) override;
     [[nodiscard]] std::optional<Error> broken() const override { return events_->broken(); }
 
   private:
@@ -101,6 +102,7 @@ class RocksStorage final : public Storage {
     std::mutex note_lock_;  // guards the file of the note, and what follows
     std::uint64_t noted_commits_ = 0;
     bool is_flush_due_ = false;
+    bool has_named_calls_ = false;
     std::atomic<bool> is_closing_ = false;
     std::future<Result<void>> flush_;
     std::future<rocksdb::Status> compaction_;

@@ -183,12 +183,23 @@ void RocksStorage::reclaim_space(bool is_short) {
     });
 }
 
+/// A release that reads RocksDB knows all other formats.
+Result<void> RocksStorage::lock_out_older_releases(unsigned format) {
+    if (format != format_with_named_calls || has_named_calls_) return {};
+    // A full disk must not keep a marked store from opening.
+    if (!has_named_calls(options_.directory))
+        if (auto marked = set_format(options_.directory, format_with_rocksdb, true); !marked)
+            return marked;
+    has_named_calls_ = true;
+    return {};
+}
+
 /// The log, the manifest and the note are not read but replaced: a flush writes them anew.
 Result<Scrubbed> RocksStorage::scrub(BytesView first) {
     if (first.empty()) {
         if (!HighWater::read(options_.directory / high_water_file, {})) (void)high_water_->renew();
         if (format_of(options_.directory) != format_with_rocksdb)
-            (void)set_format(options_.directory, format_with_rocksdb);
+            (void)set_format(options_.directory, format_with_rocksdb, has_named_calls_);
         // An empty memtable is not flushed.
         rocksdb::WriteOptions how;
         how.no_slowdown = true;

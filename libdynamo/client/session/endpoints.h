@@ -27,9 +27,10 @@ namespace dynamo {
 /// What a daemon has said in answer to `hello`, on the present connection.
 struct Greeting {
     Instant at;
-    RemoteClock clock;     ///< unknown for a release that knows no deadlines
-    WallMs time_ms = 0;    ///< cluster time
-    bool resends = false;  ///< its cluster can recognize a write that is sent again
+    RemoteClock clock;         ///< unknown for a release that knows no deadlines
+    WallMs time_ms = 0;        ///< cluster time
+    bool resends = false;      ///< its cluster can recognize a write that is sent again
+    bool names_calls = false;  ///< that holds for ordinary keys too
 
     [[nodiscard]] WallMs cluster_time(Instant now) const {
         return time_ms + static_cast<WallMs>(in_milliseconds(now - at));

@@ -4,6 +4,8 @@
 #include <utility>
 
 #include "libdynamo/base/address.h"
+#include "libdynamo/ring/rules.h"
+#include "libdynamo/text/reserved_keys.h"
 #include "libdynamo/wire/state_codec.h"
 
 namespace dynamo {
@@ -28,7 +30,8 @@ bool is_likelier(const Endpoint& one, const Endpoint& other) {
     return one.avoid_until < other.avoid_until;
 }
 
-/// Returns the key of a request that belongs to a partition; null for all others.
+}  // namespace
+
 const Bytes* key_of(const wire::ClientRequest& request) {
     return std::visit(
         [](const auto& body) -> const Bytes* {
@@ -40,14 +43,18 @@ const Bytes* key_of(const wire::ClientRequest& request) {
         request);
 }
 
-}  // namespace
-
 Router::Router(Routing routing, const std::vector<std::string>& seeds, std::string zone)
     : routing_(routing), zone_(std::move(zone)) {
     for (const auto& seed : seeds) {
         const auto index = endpoints_.intern(seed);
         if (!holds(seeds_, index)) seeds_.push_back(index);
     }
+}
+
+bool Router::is_consistent(BytesView key) const {
+    const PrefixRule* const rule = rules_.empty() ? nullptr : rule_for(rules_, key);
+    return key.starts_with(lock_prefix) ||
+           (rule != nullptr && rule->consistency == PrefixRule::Consistency::open);
 }
 
 void Router::adopt(const RingState& state) {
@@ -57,6 +64,7 @@ void Router::adopt(const RingState& state) {
         return;
     routes_ = Routes(state, wire::digest_of(state.head()));
     cluster_ = state.cluster;
+    rules_ = state.head().rules;
     members_.clear();
     for (const auto& member : routes_.members()) {
         // A member with an unusable address is reached through other members.

@@ -24,6 +24,9 @@
 
 namespace dynamo {
 
+/// Returns the key of a request that belongs to a partition; null for all others.
+[[nodiscard]] const Bytes* key_of(const wire::ClientRequest& request);
+
 class Router {
   public:
     /// `zone`: of the client; empty: that of the first seed that is a member.
@@ -33,6 +36,8 @@ class Router {
     [[nodiscard]] const Endpoints& endpoints() const { return endpoints_; }
     [[nodiscard]] const Routes& routes() const { return routes_; }
     [[nodiscard]] bool has_ring() const { return routes_.number() > 0; }
+    /// Returns whether the key is known to be strongly consistent.
+    [[nodiscard]] bool is_consistent(BytesView key) const;
 
     /// Uses this ring from now on, unless the cached one is as new.
     void adopt(const RingState& state);
@@ -81,6 +86,7 @@ class Router {
 
     Routes routes_;
     ClusterId cluster_;
+    std::vector<PrefixRule> rules_;
     std::map<NodeId, EndpointIndex> members_;
     std::vector<std::vector<EndpointIndex>> owners_;  ///< per partition
 };

@@ -130,10 +130,9 @@ Session::Ticket Session::start(Purpose purpose, wire::ClientRequest&& body,
     request.pinned = pinned;
     request.timeout = timeout > Duration{0} ? timeout : timeout_;
     request.deadline = now + request.timeout;
-    const bool resends = options_.resend != Resend::off || options_.resend_unknown;
     if (const wire::Traits traits = wire::traits_of(request.body);
         traits.changes == Changes::records && !traits.repeatable)
-        request.write.emplace(resends ? 1 + random_.below(wire::max_client_number) : 0);
+        request.write = call_for(request.body);
     const bool is_hello = std::holds_alternative<wire::HelloRequest>(request.body);
     if (options_.cluster.empty() || !cluster_.empty() || is_hello) {
         if (!ask_owners(ticket, request, now)) dispatch(ticket, now);
@@ -250,7 +249,10 @@ void Session::on_closed(EndpointIndex index, const std::string& reason,
         attempts_.erase(found);
         Request& request = requests_.at(ticket);
         std::erase(request.sent, id);
-        if (request.write) request.write->close(id);
+        if (request.write) {
+            request.write->close(id);
+            request.write->rule_out(id);
+        }
         request.waiting_on = index;
         // The daemon may be running again meanwhile.
         request.again = true;
@@ -330,7 +332,7 @@ void Session::take_reply(EndpointIndex index, wire::Reply&& reply, Instant now) 
                  {Code::not_joined, hello->node + " at " + endpoints_[index].address +
                                         " belongs to no cluster yet; join it with dyn-ring"},
                  now);
-    else
+    else if (!request.write || !awaits_resend(request, attempt, reply.body, now))
         complete(ticket, std::move(reply.body), endpoints_[index].address, now);
     keep_ring_fresh(now);
 }

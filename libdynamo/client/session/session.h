@@ -104,6 +104,8 @@ class Session {
     [[nodiscard]] Outbox& outbox() { return outbox_; }
     /// Returns the operation that a reply with this id answers; empty when none is expected.
     [[nodiscard]] std::string_view op_of(EndpointIndex index, std::uint64_t id) const;
+    /// Returns when the request with this id was sent; none if no reply to it is expected.
+    [[nodiscard]] std::optional<Instant> sent_at(std::uint64_t id) const;
     /// Returns whether both addresses have led to the same daemon. Their connections are then
     /// closed when they are idle, so that the names are looked up again.
     [[nodiscard]] bool are_aliases(const std::string& one, const std::string& other);
@@ -146,8 +148,9 @@ class Session {
         EndpointIndex reader = 0;           ///< the owner that was asked for the versions
         std::vector<EndpointIndex> unable;  ///< they could not reach enough nodes
         std::optional<WriteCall> write;
-        std::optional<Error> doubt;         ///< the first error that said "may be applied"
-        std::optional<Completion> outcome;  ///< waits for the window of the last attempt
+        std::optional<Error> doubt;               ///< the first error that said "may be applied"
+        std::optional<Completion> outcome;        ///< waits for the window of the last attempt
+        std::optional<Completion> first_success;  ///< counts if no resend is applied
 
         [[nodiscard]] bool is_in_doubt() const { return unknown || !sent.empty(); }
     };
@@ -178,6 +181,10 @@ class Session {
     [[nodiscard]] Instant silent_from(const Request& request) const;
 
     // Writes (session_writes.cc).
+    [[nodiscard]] WriteCall call_for(const wire::ClientRequest& request);
+    /// Returns false if this success ends the call. Otherwise it takes the reply.
+    [[nodiscard]] bool awaits_resend(Request& request, const Attempt& attempt,
+                                     wire::ClientReply& reply, Instant now);
     [[nodiscard]] bool is_ready(EndpointIndex index, const Request& request, Instant now) const;
     void on_greeting(const Attempt& attempt, const wire::ClientReply& reply, Instant now);
     void send_write(Ticket ticket, Request& request, EndpointIndex index, Instant now);

@@ -3,6 +3,8 @@
 #include <utility>
 
 #include "libdynamo/client/session/session.h"
+#include "libdynamo/wire/context_cluster.h"
+#include "libdynamo/wire/state_codec.h"
 
 namespace dynamo {
 namespace {
@@ -17,13 +19,63 @@ constexpr Duration max_resend_delay = std::chrono::seconds(2);
 /// A daemon that has missed a window says so at its end, which leaves nothing in doubt.
 constexpr Duration refusal_delay = std::chrono::milliseconds(50);
 
+/// An older daemon ignores `ends_ms`, and takes the age of a resend off `ttl_ms`.
+void set_ttl_for_older(wire::Request& request, WallMs now_ms) {
+    constexpr WallMs max_ttl_ms = std::chrono::milliseconds(std::chrono::years(100)).count();
+    const auto set = [&](auto& body) {
+        if constexpr (requires { body.ends_ms; })
+            if (body.ends_ms != 0)
+                body.ttl_ms = static_cast<std::uint64_t>(
+                                  std::clamp<WallMs>(body.ends_ms - now_ms, 1, max_ttl_ms)) +
+                              request.attempt.age_ms;
+    };
+    std::visit(set, request.body);
+}
+
+/// A register recognizes any number of resends, and its contexts show that it is one.
+bool may_leave_second_value(const wire::ClientRequest& request, const wire::ClientReply& reply) {
+    const wire::PutReply* put = std::get_if<wire::PutReply>(&reply);
+    if (put == nullptr) put = std::get_if<wire::TimedPutReply>(&reply);
+    const Bytes* const key = key_of(request);
+    const auto cluster = put != nullptr ? wire::cluster_of_context(put->context) : std::nullopt;
+    if (!cluster || key == nullptr) return false;
+    const auto context = wire::decode_context(put->context, *cluster, position_of(*key));
+    return context && (context->seen.top(register_actor) == 0 || context->calls.last_ms() != 0);
+}
+
 }  // namespace
+
+WriteCall Session::call_for(const wire::ClientRequest& request) {
+    const bool resends = options_.resend != Resend::off || options_.resend_unknown;
+    const bool adds = std::holds_alternative<wire::AddRequest>(request) ||
+                      std::holds_alternative<wire::SetCounterRequest>(request);
+    const Bytes* const key = key_of(request);
+    return {resends ? 1 + random_.below(wire::max_client_number) : 0,
+            adds || (key != nullptr && router_.is_consistent(*key))};
+}
+
+bool Session::awaits_resend(Request& request, const Attempt& attempt, wire::ClientReply& reply,
+                            Instant now) {
+    if (attempt.is_resend || !request.write->has_resend_in_doubt() ||
+        !may_leave_second_value(request.body, reply))
+        return false;
+    request.first_success = {attempt.ticket, std::move(reply),
+                             endpoints_[attempt.endpoint].address};
+    request.unknown = true;
+    go_on(attempt.ticket, request, now);
+    return true;
+}
 
 bool Session::is_ready(EndpointIndex index, const Request& request, Instant now) const {
     const Endpoint& endpoint = endpoints_[index];
     if (endpoint.state != Endpoint::State::connected) return false;
     return !request.write || (endpoint.greeting && now < endpoint.greeting->at + greeting_lasts &&
                               now - min_silence < endpoint.silent_since);
+}
+
+std::optional<Instant> Session::sent_at(std::uint64_t id) const {
+    const auto found = attempts_.find(id);
+    return found == attempts_.end() ? std::nullopt : std::optional(found->second.sent_at);
 }
 
 void Session::on_greeting(const Attempt& attempt, const wire::ClientReply& reply, Instant now) {
@@ -35,14 +87,14 @@ void Session::on_greeting(const Attempt& attempt, const wire::ClientReply& reply
     if (hello == nullptr || hello->steady_us == 0) return;
     greeting.clock.add(hello->steady_us, attempt.sent_at, now);
     greeting.time_ms = hello->time_ms;
-    greeting.resends =
-        std::ranges::find(hello->features, wire::resend_feature) != hello->features.end();
+    greeting.resends = std::ranges::count(hello->features, wire::resend_feature) > 0;
+    greeting.names_calls = std::ranges::count(hello->features, wire::calls_feature) > 0;
 }
 
 void Session::send_write(Ticket ticket, Request& request, EndpointIndex index, Instant now) {
     const Greeting& greeting = *endpoints_[index].greeting;
     const bool is_resend = request.is_in_doubt();
-    if (is_resend && (!request.write->may_resend() || !greeting.resends)) {
+    if (is_resend && (!request.write->may_resend() || !request.write->is_recognized_by(greeting))) {
         request.waiting_on.reset();
         return dispatch(ticket, now);
     }
@@ -53,6 +105,8 @@ void Session::send_write(Ticket ticket, Request& request, EndpointIndex index, I
         endpoints_[index],
         {last_id_, now, request.deadline, request.timeout - (request.deadline - now),
          bytes_of(request.body), response_time_.limit(), is_resend});
+    if (greeting.time_ms != 0)
+        set_ttl_for_older(outbox_.sends.back().request, greeting.cluster_time(now));
     if (request.write->may_resend())
         request.patient_until = std::max(request.write->open_until() + refusal_delay,
                                          now + std::min(request.timeout / 4, max_resend_delay));
@@ -61,6 +115,8 @@ void Session::send_write(Ticket ticket, Request& request, EndpointIndex index, I
 }
 
 bool Session::holds_back(Ticket ticket, Request& request, Instant now) {
+    if (request.first_success && !request.write->has_resend_in_doubt())
+        request.outcome = std::exchange(request.first_success, std::nullopt);
     if (request.outcome) {
         Completion outcome = *std::exchange(request.outcome, std::nullopt);
         complete(ticket, std::move(outcome.result), std::move(outcome.address), now);
@@ -88,7 +144,9 @@ void Session::on_write_error(Request& request, std::uint64_t id, const Attempt& 
         for (const auto earlier : std::exchange(request.sent, {})) attempts_.erase(earlier);
         request.unknown = false;
         request.doubt.reset();
+        write.rule_out_all();
     }
+    if (error.applied == Applied::no) write.rule_out(id);
     note_refusal(request, attempt.endpoint, error, now);
     if (error.applied != Applied::no) {
         const bool may_pass = error.code == Code::timed_out || error.code == Code::quorum_not_met;

@@ -21,7 +21,7 @@ wire::Attempt WriteCall::open(const Endpoint& endpoint, const Sending& sending) 
     if (!sending.is_resend) {
         first_sent_ = now;
         began_ms_ = greeting.cluster_time(now);
-        is_known_ = greeting.resends;
+        is_known_ = is_recognized_by(greeting);
     }
     if (!greeting.clock.is_known()) return {};
     // The rest is left for a resend. A coordinator that lacks answers goes on at half of its time.
@@ -36,8 +36,10 @@ wire::Attempt WriteCall::open(const Endpoint& endpoint, const Sending& sending) 
     if (!may_resend()) return attempt;
     attempt.call = id_;
     attempt.began_ms = began_ms_;
-    if (sending.is_resend)
-        attempt.age_ms = std::max<std::uint64_t>(in_milliseconds(now - first_sent_), 1);
+    if (!sending.is_resend) return attempt;
+    attempt.age_ms = std::max<std::uint64_t>(in_milliseconds(now - first_sent_), 1);
+    attempt.follows_resend = has_resend_in_doubt();
+    resends_.push_back(sending.request_id);
     return attempt;
 }
 

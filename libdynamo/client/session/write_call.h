@@ -8,11 +8,15 @@
 // sent, and the call returns, when that window has ended or the daemon has said that the attempt
 // is over. The first window is short, so that a crash costs little time.
 //
+// While a resent put is in doubt, the success of the first attempt does not end the call: the
+// resend's version could appear after the caller's next write (put_resend.cc in the daemon).
+//
 // Threads: value type
 #pragma once
 
 #include <cstdint>
 #include <optional>
+#include <vector>
 
 #include "dynamo/error.h"
 #include "libdynamo/client/session/endpoints.h"
@@ -23,7 +27,8 @@ namespace dynamo {
 class WriteCall {
   public:
     /// `id`: random; 0: the call is never resent.
-    explicit WriteCall(std::uint64_t id) : id_(id) {}
+    /// `is_consistent`: its key is known to be strongly consistent, or any other refuses a resend.
+    WriteCall(std::uint64_t id, bool is_consistent) : id_(id), is_consistent_(is_consistent) {}
 
     struct Sending {
         std::uint64_t request_id = 0;
@@ -47,9 +52,19 @@ class WriteCall {
     void allow_more_time() { is_slow_ = true; }
     [[nodiscard]] bool may_resend() const { return is_known_ && id_ != 0; }
     void stop_resending() { is_known_ = false; }
+    /// Returns whether this daemon and its peers would take a resend for the same write.
+    [[nodiscard]] bool is_recognized_by(const Greeting& greeting) const {
+        return greeting.resends && (greeting.names_calls || is_consistent_);
+    }
+    /// The attempt with this request id has had no effect, and will have none.
+    void rule_out(std::uint64_t request_id) { std::erase(resends_, request_id); }
+    void rule_out_all() { resends_.clear(); }
+    [[nodiscard]] bool has_resend_in_doubt() const { return !resends_.empty(); }
 
   private:
     std::uint64_t id_;
+    bool is_consistent_;
+    std::vector<std::uint64_t> resends_;  ///< request ids of those that may be applied
     std::uint64_t last_ = 0;
     Instant open_until_;
     Instant first_sent_;  ///< of the attempts that may be applied

@@ -32,7 +32,7 @@ using UpdateFunction = std::function<Result<std::string>(const std::optional<std
 struct UpdateOptions {
     /// Merges siblings into the old value. Without it they end the update with conflict.
     std::function<Result<std::string>(const Values&)> resolve = {};
-    /// None: the time that the old value has left; 0: the new value is kept.
+    /// None: the expiry of the old value; 0: the new value is kept.
     std::optional<std::chrono::milliseconds> ttl = {};
     bool if_present = false;  ///< leave an absent key as it is
     unsigned r = 0;

@@ -62,10 +62,13 @@ struct PutOptions {
     /// several writers at once can all succeed.
     bool if_absent = false;
     bool trace = false;
-    /// The value counts as deleted after this time; 0: it is kept.
+    /// The value counts as deleted after this time; 0: it is kept. Or keep_ttl, or expire_at().
     std::chrono::milliseconds ttl{0};
     std::chrono::milliseconds timeout{0};  ///< as in GetOptions
 };
+/// Returns the options of a put that replaces what a get has returned, and keeps its expiry.
+[[nodiscard]] PutOptions replacing(const Got& got);
+
 struct DelOptions {
     PutMode mode = PutMode::observe;
     ContextToken context = {};

@@ -59,8 +59,17 @@ class Values : public std::vector<const Version*> {
     std::shared_ptr<std::vector<Version>> kept_;
 };
 
-/// Returns the time until the last of these values ends; 0 if one of them never does.
+/// Returns the time until the last of these values ends, by the cluster's clock; 0 if one of them
+/// never does.
 [[nodiscard]] std::chrono::milliseconds time_left(const Values& values);
+
+/// In place of the TTL of a put: the value expires with the last of those that it replaces.
+inline constexpr std::chrono::milliseconds keep_ttl = std::chrono::milliseconds::min();
+/// In place of the TTL of a write: the value expires when the cluster's clock shows these
+/// milliseconds since 1970. As in Version::ends_ms, 0 is like no TTL.
+[[nodiscard]] std::chrono::milliseconds expire_at(std::int64_t ends_ms);
+/// In place of the TTL of a write: the value expires exactly with the last of these.
+[[nodiscard]] std::chrono::milliseconds expire_with(const Values& values);
 
 /// Used only by Got: passes its versions on to the Values that still point to them.
 class Legacy {

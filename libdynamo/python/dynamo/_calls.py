@@ -10,7 +10,7 @@ from typing import Any
 from . import _native as native
 from ._native import Call, Error, Handle, Options, copy, lib
 from ._steps import Steps
-from ._values import (Data, Got, Resolver, Seconds, context_of, encoded, got_of, milliseconds,
+from ._values import (Data, Got, Resolver, Seconds, Ttl, context_of, encoded, got_of, milliseconds,
                       number_of, options, rule_command, seconds, values_of)
 
 
@@ -87,11 +87,15 @@ def value(client: BaseClient, key: Data, resolve: Resolver | None = None, *, r: 
 
 
 def put(client: BaseClient, key: Data, value: Data, *, context: bytes | None = None,
-        ttl: Seconds | None = None, blind: bool = False, overwrite: bool = False,
+        ttl: Ttl | None = None, keep_ttl: bool = False, blind: bool = False, overwrite: bool = False,
         if_absent: bool = False, w: int = 0, timeout: Seconds | None = None) -> Steps[bytes]:
     """Stores the value in place of what the context covers, and returns a new context.
+    `keep_ttl` keeps the expiry of the values that it replaces.
     `if_absent` has one winner only on a strongly consistent key."""
+    if keep_ttl and ttl is not None:
+        raise ValueError("keep_ttl goes without ttl")
     flags = blind * native.BLIND | overwrite * native.OVERWRITE | if_absent * native.IF_ABSENT
+    flags |= native.KEEP_TTL if keep_ttl else 0
     value = encoded(value)
     if if_absent and not client._has_warned:
         try:
@@ -115,7 +119,7 @@ def delete(client: BaseClient, key: Data, *, context: bytes | None = None, w: in
     return bool(number_of(call))
 
 
-def touch(client: BaseClient, key: Data, ttl: Seconds | None, *, w: int = 0,
+def touch(client: BaseClient, key: Data, ttl: Ttl | None, *, w: int = 0,
           timeout: Seconds | None = None) -> Steps[bool]:
     """Gives the key a new TTL, or none, and returns whether it has a value.
     It never undoes a concurrent write or delete."""
@@ -125,7 +129,7 @@ def touch(client: BaseClient, key: Data, ttl: Seconds | None, *, w: int = 0,
 
 
 def add(client: BaseClient, key: Data, by: int = 1, *, replace: bool = False,
-        ttl: Seconds | None = None, w: int = 0, timeout: Seconds | None = None) -> Steps[int]:
+        ttl: Ttl | None = None, w: int = 0, timeout: Seconds | None = None) -> Steps[int]:
     """Adds to a counter and returns its total. With `replace` the counter starts anew at `by`."""
     if not -1 << 63 <= operator.index(by) < 1 << 63:
         raise OverflowError("a counter has 64 bits")
@@ -135,7 +139,7 @@ def add(client: BaseClient, key: Data, by: int = 1, *, replace: bool = False,
 
 
 def compare_and_set(client: BaseClient, key: Data, value: Data, context: bytes | None, *,
-                    ttl: Seconds | None = None, timeout: Seconds | None = None) -> Steps[bytes]:
+                    ttl: Ttl | None = None, timeout: Seconds | None = None) -> Steps[bytes]:
     """Stores the value if the key has not changed since the context was read, or, with None, if it
     is absent; else raises Conflict. The key has to be strongly consistent."""
     value = encoded(value)
@@ -177,7 +181,7 @@ def get_many(client: BaseClient, keys: Iterable[Data], *, r: int = 0,
     return list(map(got_of, calls, names))
 
 
-def put_many(client: BaseClient, pairs: Mapping[Any, Data], *, ttl: Seconds | None = None,
+def put_many(client: BaseClient, pairs: Mapping[Any, Data], *, ttl: Ttl | None = None,
              overwrite: bool = False, w: int = 0, timeout: Seconds | None = None) -> Steps[None]:
     """Stores each value under its key, side by side; not atomically."""
     given = options(overwrite * native.OVERWRITE, 0, w, timeout, ttl)
@@ -197,7 +201,7 @@ def delete_many(client: BaseClient, keys: Iterable[Data], *, w: int = 0,
 
 def update(client: BaseClient, key: Data,
            function: Callable[[bytes | None], Data | Awaitable[Data]], *,
-           resolve: Resolver | None = None, ttl: Seconds | None = None, persist: bool = False,
+           resolve: Resolver | None = None, ttl: Ttl | None = None, persist: bool = False,
            timeout: Seconds | None = None) -> Steps[bytes]:
     """Stores what the function makes of the old value, and returns it. No concurrent update is
     lost, and the TTL is kept. The function runs in the caller's thread or task, perhaps several

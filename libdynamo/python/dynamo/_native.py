@@ -9,7 +9,7 @@ from typing import Any, Literal
 Applied = Literal["no", "maybe", "yes"]
 APPLIED: tuple[Applied, ...] = ("no", "maybe", "yes")
 BLIND, OVERWRITE, IF_ABSENT, SET, PERSIST, NO_WAIT, KEYS_ONLY, CURRENT = (1 << n for n in range(8))
-NO_RESEND, LAST_WRITE_WINS, CONSISTENT, MAY_BLOCK = (1 << n for n in range(8, 12))
+NO_RESEND, LAST_WRITE_WINS, CONSISTENT, MAY_BLOCK, KEEP_TTL, EXPIRE_AT = (1 << n for n in range(8, 14))
 
 
 class Error(Exception):

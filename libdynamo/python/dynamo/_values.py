@@ -4,12 +4,13 @@ import re
 import shlex
 from collections.abc import Callable
 from dataclasses import dataclass, field
-from datetime import timedelta
+from datetime import datetime, timedelta
 
-from ._native import Call, Conflict, Options, copy, lib
+from ._native import EXPIRE_AT, Call, Conflict, Options, copy, lib
 
 Data = bytes | bytearray | memoryview | str
 Seconds = float | timedelta
+Ttl = Seconds | datetime  # a datetime is the expiry itself, by the cluster's clock
 Resolver = Callable[[list[bytes]], Data]
 
 
@@ -72,13 +73,16 @@ def milliseconds(name: str, time: Seconds | None) -> int:
 
 
 def options(flags: int = 0, r: int = 0, w: int = 0, timeout: Seconds | None = None,
-            ttl: Seconds | None = None, context: bytes | None = None) -> Options | None:
+            ttl: Ttl | None = None, context: bytes | None = None) -> Options | None:
     if not (flags or r or w) and timeout is None and ttl is None and context is None:
         return None
     if not (0 <= r < 1 << 16 and 0 <= w < 1 << 16):
         raise ValueError("r and w are numbers of replicas")
-    return Options(flags, r, w, milliseconds("timeout", timeout), milliseconds("ttl", ttl),
-                   context, len(context or b""))
+    if isinstance(ttl, datetime):
+        flags, ttl_ms = flags | EXPIRE_AT, max(round(ttl.timestamp() * 1000), 1)
+    else:
+        ttl_ms = milliseconds("ttl", ttl)
+    return Options(flags, r, w, milliseconds("timeout", timeout), ttl_ms, context, len(context or b""))
 
 
 def number_of(call: Call) -> int:

@@ -52,7 +52,7 @@ class Documented(unittest.TestCase):
 
     def test_dynamod_conf_5_lists_the_options_that_are_no_commands(self):
         page = re.findall(r"^\.Ic ([a-z0-9-]+)", generated("dynamod.conf.5"), re.MULTILINE)
-        commands = {"config", "instance", "check-config", "help", "version"}
+        commands = {"config", "instance", "check-config", "downgrade", "help", "version"}
         self.assertCountEqual(page, [name for name, _ in help_options() if name not in commands])
 
     def test_the_defaults_of_dynamod_8_are_those_in_force(self):

@@ -5,5 +5,5 @@ target_compile_options(dynamo_wire_samples PRIVATE ${DYNAMO_TEST_SPEED})
 
 set(test_program core_tests)
 dynamo_test(wire_test codec_test.cc messages_test.cc frames_test.cc state_codec_test.cc
-            golden_test.cc hostile_test.cc
+            calls_codec_test.cc golden_test.cc hostile_test.cc
             LINKS dynamo_wire_samples rapidcheck)

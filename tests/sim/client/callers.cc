@@ -1,6 +1,7 @@
 #include "tests/sim/client/callers.h"
 
 #include <algorithm>
+#include <array>
 #include <set>
 #include <utility>
 
@@ -26,6 +27,7 @@ constexpr std::string_view consistent_list = ".lock/list";
 constexpr std::string_view lock_name = "job";
 /// Longer than any run.
 constexpr milliseconds long_ttl = std::chrono::minutes(45);
+constexpr std::array<WallMs, 4> clock_errors_ms = {3'600'000, -3'600'000, 2500, 0};
 constexpr Duration max_call = seconds(120);
 constexpr Duration to_catch_up = seconds(15);
 
@@ -81,6 +83,8 @@ void Callers::begin() {
     ends_ = world_.timeline.now() + setup.chaos;
     for (unsigned number = 0; number < setup.callers; ++number)
         callers_.push_back(&start([this, number] { call_at_random(number); }));
+    for (std::size_t at = 0; at < callers_.size() && setup.reacts; ++at)
+        callers_[at]->set_clock_error(clock_errors_ms[at % clock_errors_ms.size()]);
     if (setup.old_caller) callers_.front()->send_no_deadlines();
     for (const std::string_view prefix : {ordinary_prefix, seat_prefix}) {
         watches_[Bytes(prefix)] = {};
@@ -145,6 +149,11 @@ void Callers::call_at_random(unsigned number) {
 void Callers::call_once(Caller& caller, Random& random) {
     const Bytes ordinary = numbered(ordinary_prefix, random.below(world_.setup.caller_keys));
     const Bytes seat = numbered(seat_prefix, random.below(random.chance(0.5) ? 1 : seats));
+    if (world_.setup.reacts) {
+        if (world_.setup.call_mix == "expiries" || random.chance(0.03))
+            return expiries_.play(caller.client, random);
+        if (random.chance(0.5)) return react(caller, ordinary, random);
+    }
     const std::uint64_t drawn = draw_call(world_.setup.call_mix, random);
     if (drawn < 30) return put(caller, ordinary, random);
     if (drawn < 36) return remove(caller, ordinary);
@@ -200,7 +209,10 @@ void Callers::put(Caller& caller, const Bytes& key, Random& random) {
     PutOptions options{.overwrite = world_.setup.one_fault || random.chance(0.7)};
     if (!world_.setup.has(Fault::clock) && random.chance(0.3)) options.ttl = long_ttl;
     if (!world_.setup.one_fault) options.if_absent = random.chance(0.1);
-    if (is_in_ledger(key)) world_.ledger.expect({key, call.value, !caller.resends, true, {}});
+    if (world_.setup.reacts && is_in_ledger(key) && random.chance(0.1))
+        options = {.mode = PutMode::blind};
+    const bool observes = options.mode == PutMode::observe || world_.setup.last_write_wins;
+    if (is_in_ledger(key)) world_.ledger.expect({key, call.value, !caller.resends, observes, {}});
     const auto stored = caller.client.put(key, call.value, options);
     if (end_call(call, stored)) note_stored(call, *stored);
     if (is_in_ledger(key) && call.was_refused()) world_.ledger.rule_out(call.value);
@@ -218,6 +230,30 @@ void Callers::remove(Caller& caller, const Bytes& key) {
     Call& call = begin_call(caller, Kind::remove, key);
     if (const auto stored = caller.client.del(key); end_call(call, stored))
         note_stored(call, *stored);
+}
+
+/// Replaces or deletes what it reads, as a worker does with a job.
+void Callers::react(Caller& caller, const Bytes& key, Random& random) {
+    const Call& read = get(caller, key);
+    if (!read.succeeded() || read.context.empty()) return;
+    const bool deletes = !read.shown.empty() && random.chance(0.3);
+    Call& call = begin_call(caller, deletes ? Kind::remove : Kind::put, key);
+    if (!deletes)
+        world_.ledger.expect({key, call.value, !caller.resends, world_.setup.last_write_wins,
+                              token_set(world_, cluster_, key, read.context)});
+    const auto stored =
+        deletes ? caller.client.del(key, {.mode = PutMode::context, .context = {read.context}})
+                : caller.client.put(key, call.value,
+                                    {.mode = PutMode::context, .context = {read.context}});
+    if (!deletes && !stored && stored.error().applied == Applied::no)
+        world_.ledger.rule_out(call.value);
+    if (!end_call(call, stored)) return;
+    note_stored(call, *stored);
+    const auto is_overtaken = [&](const Call& other) {
+        return other.returned == Instant::max() && std::ranges::count(read.shown, other.value) > 0;
+    };
+    if (std::ranges::any_of(history_, is_overtaken))
+        world_.marks.hit(Mark::value_replaced_during_its_call);
 }
 
 /// Sometimes with a context that is old, or has won before.
@@ -242,7 +278,10 @@ void Callers::note_stored(Call& call, const Stored& stored) {
     call.round = round_in(cluster_, call.key, stored.context);
     if (!is_in_ledger(call.key) || call.kind != Kind::put) return;
     const WriteSet covered = token_set(world_, cluster_, call.key, stored.context.octets);
-    const std::vector<std::size_t> copies = world_.ledger.find_value(call.key, call.value);
+    std::vector<std::size_t> copies = world_.ledger.find_value(call.key, call.value);
+    std::ranges::stable_sort(copies, {}, [&](std::size_t copy) {
+        return world_.ledger.writes(call.key)[copy].call.is_resent();
+    });
     const auto own = std::ranges::find_if(copies.rbegin(), copies.rend(),
                                           [&](std::size_t copy) { return covered.has(copy); });
     if (own == copies.rend())
@@ -303,6 +342,7 @@ void Callers::finish(const Scene& scene) {
     world_.run_for(max_call, [&] { return reader.has_ended(); });
     for (auto& [prefix, watched] : watches_) watched.is_ending = true;
     check_calls_are_over(world_, history_);
+    check_calls_are_one_write(world_, history_);
     check_calls_told_the_truth(world_, history_);
     check_consistent_keys();
 }
@@ -325,6 +365,7 @@ void Callers::read_all(bool is_whole) {
             query.cursor = page->cursor;
         } while (!query.cursor.empty());
     }
+    if (is_whole) expiries_.check(reader.client);
     const std::map<Bytes, Watched> printed = watches_;
     for (const Bytes& key : keys()) {
         const Call& call = get(reader, key);

@@ -1,6 +1,9 @@
 // Programs that use the real library while faults strike: they put, delete, count, compare and set,
 // update, lock, watch and list, mostly with default options.
 //
+// With Setup::reacts they also replace what others have just written, their clocks are wrong, and
+// they follow the expiry of keys of their own (expiries.h).
+//
 // The clients of workload.h speak the wire protocol themselves, so that a story can choose each
 // node. These show what the library makes of it.
 //
@@ -13,6 +16,7 @@
 
 #include "dynamo/client.h"
 #include "tests/sim/checkers.h"
+#include "tests/sim/client/expiries.h"
 #include "tests/sim/client/history.h"
 #include "tests/sim/client/host.h"
 
@@ -20,7 +24,7 @@ namespace dynamo::sim {
 
 class Callers {
   public:
-    Callers(World& world, Cluster& cluster) : world_(world), cluster_(cluster) {}
+    Callers(World& world, Cluster& cluster) : world_(world), cluster_(cluster), expiries_(world) {}
 
     /// Starts the programs of the setup. They begin no call after the faults have ended.
     void begin();
@@ -52,6 +56,7 @@ class Callers {
     const Call& get(Caller& caller, const Bytes& key);
     void put(Caller& caller, const Bytes& key, Random& random);
     void remove(Caller& caller, const Bytes& key);
+    void react(Caller& caller, const Bytes& key, Random& random);
     void swap(Caller& caller, const Bytes& key);
     void update(Caller& caller, const Bytes& key);
     void lock(Caller& caller);
@@ -65,6 +70,7 @@ class Callers {
     World& world_;
     Cluster& cluster_;
     History history_;
+    Expiries expiries_;
     std::map<Bytes, Watched> watches_;  ///< by prefix
     Instant ends_;
     std::vector<Host*> callers_;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <map>
+#include <utility>
 
 namespace dynamo::sim {
 namespace {
@@ -36,6 +37,77 @@ const Call* maker_of(const History& history, const Bytes& key, const Write& writ
             maker = &call;
     }
     return maker;
+}
+
+/// Deletes have no value to tell them by.
+bool are_copies(const Write& one, const Write& other) {
+    if (one.tombstone != other.tombstone) return false;
+    if (!one.tombstone) return one.value == other.value;
+    return !one.call.is_none() && one.call.resent() == other.call.resent();
+}
+
+/// Returns whether the last write wins, and the version has a later time than a write that it has
+/// not seen, although nothing that it replaces has.
+bool hides(const World& world, const std::vector<Write>& writes, const Write& version,
+           const Write& other) {
+    if (!world.setup.last_write_wins || world.setup.hides_repairs() ||
+        version.wall_ms <= other.wall_ms)
+        return false;
+    return std::ranges::none_of(version.past.members(), [&](std::size_t replaced) {
+        return writes[replaced].wall_ms + 1 >= other.wall_ms;
+    });
+}
+
+void check_successors_stand(World& world, const Bytes& key, std::size_t version, std::size_t copy) {
+    const std::vector<Write>& writes = world.ledger.writes(key);
+    for (std::size_t other = 0; other < writes.size(); ++other) {
+        if (are_copies(writes[other], writes[copy]) || !writes[other].past.has(copy) ||
+            writes[other].past.has(version))
+            continue;
+        if (writes[version].past.has(other) ||
+            (writes[version].call.is_resent() &&
+             hides(world, writes, writes[version], writes[other])))
+            world.verdict.fail(rule::destroyed, key,
+                               world.ledger.show(key, version) + " has replaced " +
+                                   world.ledger.show(key, other) + ", which had replaced " +
+                                   world.ledger.show(key, copy));
+    }
+}
+
+void check_stays_replaced(World& world, const Call& last_get, std::size_t told) {
+    const std::vector<Write>& writes = world.ledger.writes(last_get.key);
+    if (std::ranges::count(last_get.shown, writes[told].value) == 0) return;
+    const bool is_lost = !world.ever_lost.empty() || world.setup.breaks_promises();
+    for (std::size_t other = 0; other < writes.size() && !is_lost; ++other)
+        if (writes[other].acknowledged && !writes[other].is_destroyed &&
+            !are_copies(writes[other], writes[told]) && writes[other].past.has(told))
+            world.verdict.fail(rule::twice, last_get.key,
+                               world.ledger.show(last_get.key, other) + " has replaced " +
+                                   world.ledger.show(last_get.key, told) +
+                                   ", and the value is there at the end");
+}
+
+/// The checks above need a rare race. This one and the next see what would lose it.
+void check_reported_covers(World& world, const Bytes& key, std::size_t told, std::size_t copy) {
+    const std::vector<Write>& writes = world.ledger.writes(key);
+    if (!writes[told].tombstone && !writes[told].call.is_none() && !writes[told].past.has(copy))
+        world.verdict.fail(rule::twice, key,
+                           "a put has reported " + world.ledger.show(key, told) + ", and " +
+                               world.ledger.show(key, copy) + " would outlive its successor");
+}
+
+void check_not_later(World& world, const Bytes& key, std::size_t resent, std::size_t first) {
+    constexpr WallMs max_skew_ms = 200;
+    const std::vector<Write>& writes = world.ledger.writes(key);
+    if (!writes[resent].call.is_resent() || writes[first].call.is_resent() ||
+        world.setup.has(Fault::clock) || world.setup.has(Fault::skew))
+        return;
+    Write successor;
+    successor.wall_ms = writes[first].wall_ms + max_skew_ms;
+    if (hides(world, writes, writes[resent], successor))
+        world.verdict.fail(rule::destroyed, key,
+                           world.ledger.show(key, resent) + " would hide a successor of " +
+                               world.ledger.show(key, first));
 }
 
 void check_order(World& world, const Call& before, const Call& after) {
@@ -84,6 +156,23 @@ void check_calls_are_over(World& world, const History& history) {
                     !writes[replaced].tombstone && makers[at]->returned < makers[replaced]->began)
                     fail(world, rule::over, *makers[at], *makers[replaced],
                          "the first has replaced the second");
+    }
+}
+
+void check_calls_are_one_write(World& world, const History& history) {
+    std::map<Bytes, const Call*> last_calls;
+    for (const Call& call : history) last_calls[call.key] = &call;
+    for (const auto& [key, last] : last_calls) {
+        const std::vector<Write>& writes = std::as_const(world.ledger).writes(key);
+        for (std::size_t one = 0; one < writes.size(); ++one)
+            for (std::size_t other = 0; other < writes.size(); ++other) {
+                if (one == other || !are_copies(writes[one], writes[other])) continue;
+                check_successors_stand(world, key, one, other);
+                check_not_later(world, key, one, other);
+                if (!writes[one].acknowledged) continue;
+                check_stays_replaced(world, *last, one);
+                check_reported_covers(world, key, one, other);
+            }
     }
 }
 

@@ -44,6 +44,10 @@ using History = std::deque<Call>;
 
 /// No write of an ordinary key has replaced one that began after its call had returned.
 void check_calls_are_over(World& world, const History& history);
+/// No attempt of a call has replaced or hidden a write that knew of the call. If the version that
+/// its caller was told of is replaced, no other of its versions is left. The last get of each key
+/// comes after all other calls.
+void check_calls_are_one_write(World& world, const History& history);
 /// No get has shown what a call had not applied by its own word, nor an update twice.
 void check_calls_told_the_truth(World& world, const History& history);
 /// For the calls of one strongly consistent key. Its last get comes after all others.

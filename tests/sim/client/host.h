@@ -9,6 +9,7 @@
 // Threads: one
 #pragma once
 
+#include <atomic>
 #include <functional>
 #include <map>
 #include <string>
@@ -37,8 +38,12 @@ class Host {
     [[nodiscard]] bool is_stopping() const { return is_stopping_; }
     /// Its library takes the daemons for old ones, and so behaves like an old library.
     void send_no_deadlines() { hides_clocks_ = true; }
+    /// Its wall clock is ahead by so much.
+    void set_clock_error(WallMs error_ms) { clock_error_ms_ = error_ms; }
 
     // For the program.
+    [[nodiscard]] WallMs clock_error_ms() const { return clock_error_ms_; }
+    [[nodiscard]] std::atomic<std::int64_t>& cluster_offset_ms() { return cluster_offset_ms_; }
     [[nodiscard]] Instant now() const { return world_.timeline.now() + ahead_; }
     [[nodiscard]] Random& random() { return random_; }
     /// Returns after this time, or as soon as there are events.
@@ -81,6 +86,8 @@ class Host {
     const Events* awaited_ = nullptr;
     std::uint64_t waits_ = 0;
     Duration ahead_{0};
+    WallMs clock_error_ms_ = 0;
+    std::atomic<std::int64_t> cluster_offset_ms_ = 0;
     bool is_stopping_ = false;
     bool hides_clocks_ = false;
     Fiber fiber_;

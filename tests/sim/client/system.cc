@@ -73,7 +73,9 @@ Instant steady_now() { return Host::current().now(); }
 
 Moment moment_now() { return std::chrono::duration_cast<Moment>(steady_now().time_since_epoch()); }
 
-std::int64_t wall_now_ms() { return sim::wall_at(steady_now()); }
+std::int64_t wall_now_ms() { return sim::wall_at(steady_now()) + Host::current().clock_error_ms(); }
+
+std::atomic<std::int64_t>& cluster_offset_ms() { return Host::current().cluster_offset_ms(); }
 
 std::string time_text(std::int64_t wall_ms) { return std::to_string(wall_ms); }
 

@@ -213,13 +213,13 @@ TEST_F(bdb_storage, its_usage_grows_and_shrinks_with_what_it_stores) {
 TEST_F(bdb_storage, refuses_a_newer_format) {
     open();
     close();
-    const Bytes text = "dynamo storage bdb 10";
+    const Bytes text = "dynamo storage bdb 20";
     Bytes sum;
     append_big_endian(sum, checksum(text));
     std::ofstream(file("format")) << text << " " << to_hex(sum) << "\n";
     const Error error = open_error();
     EXPECT_EQ(error.code, Code::refused);
-    EXPECT_TRUE(mentions(error, "storage format 10; this release reads up to 9")) << error.message;
+    EXPECT_TRUE(mentions(error, "storage format 20; this release reads up to 19")) << error.message;
     EXPECT_TRUE(mentions(error, options_.directory.string())) << error.message;
 }
 

@@ -51,7 +51,7 @@ class SessionTest : public testing::Test {
     std::optional<Session> session_;
     /// The answer to the hello that a first write waits for; none: the test gets that hello.
     std::optional<wire::HelloReply> greeting_ = wire::HelloReply{
-        .features = {"resend"}, .steady_us = 7'000'000, .time_ms = 1'700'000'000'000};
+        .features = {"calls", "resend"}, .steady_us = 7'000'000, .time_ms = 1'700'000'000'000};
 
   private:
     void gather();

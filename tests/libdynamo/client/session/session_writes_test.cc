@@ -1,4 +1,5 @@
 // Deadlines and resends of writes.
+#include "libdynamo/wire/state_codec.h"
 #include "session_fixture.h"
 
 namespace dynamo {
@@ -23,6 +24,19 @@ class Writes : public SessionTest {
         pass(window);
         connected("s2:7100");
         return sent_to("s2:7100");
+    }
+
+    /// Returns the first attempt and the resend, neither of which is answered yet.
+    std::pair<Session::Send, Session::Send> two_attempts() {
+        const auto first = begin();
+        pass(milliseconds(500));
+        connected("s2:7100");
+        return {first, sent_to("s2:7100")};
+    }
+    static wire::PutReply stored_by(const Actor& actor) {
+        Context context{.cluster = {}, .key = position_of("k"), .seen = {}, .fastest = {}};
+        context.seen.add({actor, 1});
+        return {wire::encode(context)};
     }
 
     static constexpr milliseconds window{402};  ///< with the upload, before any answer is timed
@@ -74,6 +88,59 @@ TEST_F(Writes, return_only_when_no_attempt_can_read_any_more) {
     EXPECT_FALSE(completion(ticket_));
     pass(milliseconds(1));
     EXPECT_TRUE(completion(ticket_)->result);
+}
+
+TEST_F(Writes, take_the_first_success_only_when_the_resend_is_refused) {
+    const auto [first, second] = two_attempts();
+    reply(first, stored_by({}));
+    pass(window);
+    EXPECT_FALSE(completion(ticket_));
+    reply_error(second, Code::busy);
+    EXPECT_TRUE(completion(ticket_)->result);
+}
+
+TEST_F(Writes, may_be_applied_while_the_resend_of_a_success_is_in_doubt) {
+    reply(two_attempts().first, stored_by({}));
+    pass(milliseconds(1500));
+    EXPECT_EQ(failure(ticket_).applied, Applied::maybe);
+}
+
+TEST_F(Writes, of_a_register_take_the_first_success) {
+    reply(two_attempts().first, stored_by(register_actor));
+    pass(window);
+    EXPECT_TRUE(completion(ticket_)->result);
+}
+
+TEST_F(Writes, say_whether_an_earlier_resend_may_be_applied) {
+    for (const Applied applied : {Applied::no, Applied::maybe}) {
+        open(with_seeds({"s1:7100", "s2:7100", "s3:7100"}));
+        begin();
+        const auto second = resend();
+        EXPECT_FALSE(second.request.attempt.follows_resend);
+        reply_error(second, applied == Applied::no ? Code::busy : Code::timed_out, applied);
+        pass(applied == Applied::no ? milliseconds(0) : window);
+        connected("s3:7100");
+        EXPECT_EQ(sent_to("s3:7100").request.attempt.follows_resend, applied == Applied::maybe);
+    }
+}
+
+TEST_F(Writes, are_resent_to_a_release_without_calls_only_for_consistent_keys) {
+    greeting_->features = {"resend"};
+    begin();
+    close("s1:7100");
+    pass(window);
+    EXPECT_EQ(failure(ticket_).applied, Applied::maybe);
+    open(with_seeds({"s1:7100", "s2:7100"}));
+    put(".lock/k");
+    connected("s1:7100");
+    sent_to("s1:7100");
+    EXPECT_TRUE(resend().request.attempt.is_resend());
+}
+
+TEST_F(Writes, give_an_older_daemon_the_expiry_as_a_ttl_by_its_own_clock) {
+    begin();
+    (void)session_->submit(wire::TimedPutRequest{{"k", "v"}, 1, greeting_->time_ms + 9000}, now_);
+    EXPECT_EQ(std::get<wire::TimedPutRequest>(sent_to("s1:7100").request.body).ttl_ms, 9000U);
 }
 
 TEST_F(Writes, stay_in_doubt_when_only_the_resend_is_refused) {

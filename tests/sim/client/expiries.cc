@@ -1,0 +1,101 @@
+#include "tests/sim/client/expiries.h"
+
+#include <algorithm>
+#include <array>
+#include <cstdlib>
+#include <string>
+
+#include "tests/sim/client/host.h"
+#include "tests/sim/cluster.h"
+
+namespace dynamo::sim {
+namespace {
+
+constexpr std::chrono::milliseconds story_short_ttl{1500};
+constexpr std::chrono::milliseconds story_long_ttl = std::chrono::minutes(45);
+
+/// The atlas and the ledger protect the copies of a version, and know nothing of a touch.
+bool keeps_expiries(const Setup& setup) {
+    const auto has = [&](Fault fault) { return setup.has(fault); };
+    return !setup.breaks_promises() &&
+           std::ranges::none_of(std::array{Fault::clock, Fault::skew, Fault::lose_shard,
+                                           Fault::damage, Fault::bad_page, Fault::wreck},
+                                has) &&
+           (setup.durability == Durability::sync ||
+            (!has(Fault::power) && !has(Fault::failed_sync)));
+}
+
+}  // namespace
+
+void Expiries::play(Client& client, Random& random) {
+    if (!keeps_expiries(world_.setup)) return;
+    const Bytes key = Bytes(unledgered_prefix) + "expiry/" + std::to_string(++stories_);
+    const std::uint64_t drawn = random.below(4);
+    if (drawn == 0)
+        extend(client, key);
+    else if (drawn == 1)
+        shorten(client, key);
+    else
+        rewrite(client, key, drawn == 2);
+}
+
+void Expiries::extend(Client& client, const Bytes& key) {
+    if (!client.put(key, "v", {.ttl = story_short_ttl})) return;
+    if (client.touch(key, story_long_ttl).value_or(false)) endings_.push_back({key, true});
+}
+
+void Expiries::shorten(Client& client, const Bytes& key) {
+    const auto first = client.put(key, "for ever");
+    if (first &&
+        client.put(key, "briefly",
+                   {.mode = PutMode::context, .context = first->context, .ttl = story_short_ttl}))
+        endings_.push_back({key, false});
+}
+
+void Expiries::rewrite(Client& client, const Bytes& key, bool updates) {
+    const Host& host = Host::current();
+    if (!client.put(key, "old", {.ttl = story_long_ttl})) return;
+    const Instant asked = host.now();
+    const auto before = client.get(key);
+    if (!before || before->values().size() != 1) return;
+    const WallMs ends_ms = before->values().front()->ends_ms;
+    const WallMs error_ms = time_left(before->values()).count() - (ends_ms - wall_at(host.now()));
+    if (std::abs(error_ms) > 2 + static_cast<WallMs>(in_milliseconds(host.now() - asked)))
+        return world_.verdict.fail(rule::own_clock, key,
+                                   "the time left is wrong by " + std::to_string(error_ms) + " ms");
+    // The value tells whether the write has seen the old one: a sloppy quorum may miss it.
+    const auto renew = [](const std::optional<std::string>& old) -> Result<std::string> {
+        return old ? "new" : "first";
+    };
+    if (updates) {
+        const UpdateOptions options{.retries = 1,
+                                    .is_cancelled = [&host] { return host.is_stopping(); }};
+        if (!client.update(key, renew, options)) return;
+    } else if (const auto stored = client.put(key, "new", {.ttl = keep_ttl});
+               !stored || !stored->existed) {
+        return;
+    }
+    const Got after = client.get(key).value_or(Got{});
+    for (const Version& version : after.versions) {
+        const bool has_replaced = after.versions.size() == 1 && version.value == "new";
+        if (version.ends_ms != ends_ms &&
+            (has_replaced || (version.tombstone && version.ends_ms != 0)))
+            world_.verdict.fail(
+                rule::own_clock, key,
+                "the expiry has moved by " + std::to_string(version.ends_ms - ends_ms) + " ms");
+    }
+}
+
+void Expiries::check(Client& client) {
+    for (const Ending& ending : endings_) {
+        const auto got = client.get(ending.key);
+        if (!got) continue;
+        world_.marks.hit(Mark::expiry_checked);
+        if (got->values().empty() == ending.has_value)
+            world_.verdict.fail(rule::ended, ending.key,
+                                ending.has_value ? "it was touched, and has no value"
+                                                 : "it has expired, and has a value");
+    }
+}
+
+}  // namespace dynamo::sim
