@@ -62,6 +62,7 @@ dynamo_cluster_tests(changes_test.py Joins Leaves FormerSeeds Groups DownReceive
 dynamo_cluster_tests(backups_test.py Folders SecondLoads LastOwner RemovedOwners)
 dynamo_cluster_tests(backup_model_test.py BackupModel)
 dynamo_cluster_tests(chains_test.py Chains)
+dynamo_cluster_tests(clocks_test.py CallerClocks NodeClocks)
 dynamo_cluster_tests(cookbook_test.py Cookbook)
 dynamo_cluster_tests(cookbook_kills_test.py CookbookKills)
 dynamo_cluster_tests(crossings_test.py Commands Values Inputs Memory SlowLinks)

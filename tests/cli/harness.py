@@ -16,11 +16,20 @@ sys.path += [str(TESTS), str(TESTS / "interop")]
 
 from support import Daemon, LocalCluster, Programs, eventually, free_base_port  # noqa: E402
 
-__all__ = ["BIN", "Daemon", "LocalCluster", "Programs", "Tools", "eventually", "free_base_port"]
+__all__ = ["BIN", "Daemon", "LocalCluster", "Programs", "Tools", "eventually", "free_base_port",
+           "with_wrong_clock"]
 
 BIN = pathlib.Path(sys.argv.pop(1)).resolve() if len(sys.argv) > 1 else sys.exit(__doc__)
 # No test depends on the machine's speed, except in ./check --long timeouts.
 REQUEST_TIMEOUT = {} if os.environ.get("DYN_TEST_DEFAULT_TIMEOUT") else {"DYN_TIMEOUT": "20s"}
+
+
+def with_wrong_clock(seconds):
+    """Returns the words before a command whose wall clock is so much ahead."""
+    library = BIN.parent / "tests" / "libwrong_clock.so"
+    if not library.is_file():
+        raise FileNotFoundError(f"{library} is missing; build the target wrong_clock")
+    return "env", f"LD_PRELOAD={library}", f"WRONG_CLOCK_MS={round(seconds * 1000)}"
 
 
 class Tools(unittest.TestCase):

@@ -3,8 +3,9 @@
 
     usage: [DYN_MODEL_MINUTES=N] [DYN_MODEL_SEED=N] model_test.py BIN
 
-Exit codes, output and a watcher's lines are compared with a model of one state per key. Without
-DYN_MODEL_MINUTES one fixed sequence runs; with it, new ones until the time is over.
+Exit codes, output and a watcher's lines are compared with a model of one state per key. The
+clock of each tool is wrong in another way. Without DYN_MODEL_MINUTES one fixed sequence runs; with it,
+new ones until the time is over.
 """
 import collections
 import itertools
@@ -18,12 +19,13 @@ import unittest
 import hypothesis
 from hypothesis import stateful, strategies
 
-from harness import Tools
+from harness import Tools, with_wrong_clock
 
 KINDS = ("plain/", "counter/", "lww/", "expiring/", "strong/", ".lock/")
 CONSISTENT = ("strong/", ".lock/")
 NODES = ("n1", "n2", "n3", "n4")
 ADD_ONE = ("awk", "{n=$1} END {printf \"%d\", n+1}")
+CLOCK_ERRORS = (86400, 0, -86400, 5400, 3)  # seconds; the TTLs are one hour and two
 State = collections.namedtuple("State", "value is_counter expires", defaults=(None, False, False))
 
 kinds = strategies.sampled_from(KINDS + ("counter/",))
@@ -45,11 +47,13 @@ class Machine(stateful.RuleBasedStateMachine):
         self.down = self.exported = None
         self.has_dump = self.is_replaced = False
         self.token = 0
+        self.clock_errors = itertools.cycle(CLOCK_ERRORS)
         self.lines = f"{test.scratch}/watched"
         since = test.ok("dyn-watch", "--print-token").decode().strip()
         with open(self.lines, "wb") as out:
             self.watcher = subprocess.Popen(
-                ["dyn-watch", "-q", "--since", since, "--format", "ndjson", *self.keys.values()],
+                [*with_wrong_clock(86400), "dyn-watch", "-q", "--since", since, "--format", "ndjson",
+                 *self.keys.values()],
                 env=test.environment, stdout=out, stderr=subprocess.DEVNULL)
 
     def teardown(self):
@@ -71,7 +75,7 @@ class Machine(stateful.RuleBasedStateMachine):
         done = []
 
         def is_answered():
-            done[:] = [self.test.tool(tool, *words)]
+            done[:] = [self.test.tool(*with_wrong_clock(next(self.clock_errors)), tool, *words)]
             return done[0].returncode != 5
         self.test.eventually(is_answered, f"{tool} {words}")
         self.counts[tool] += 1
@@ -238,7 +242,8 @@ class Machine(stateful.RuleBasedStateMachine):
     # ------------------------------------------------------------------------------------ checks
 
     def read(self):
-        return self.test.ok("dyn-get", "--batch", "-", stdin="\n".join(self.keys.values())).decode()
+        return self.test.ok(*with_wrong_clock(next(self.clock_errors)), "dyn-get", "--batch", "-",
+                            stdin="\n".join(self.keys.values())).decode()
 
     @stateful.invariant()
     def reads_show_the_model(self):

@@ -91,6 +91,34 @@ class Caller:
                 break
         any(self.put(key) for _ in range(3))
 
+    def sequence(self, prefix):
+        """Puts a key, and replaces or deletes the value with the context of that put."""
+        key, contexts = f"{prefix}sequence:{next(self.names)}", []
+        if self.write(self.history.begin(key, "put"), lambda: contexts.append(self.client.put(key, "0"))):
+            self.replace(key, contexts[0])
+
+    def replace(self, key, context):
+        if self.chance.random() < 0.5:
+            self.write(self.history.begin(key, "delete"), lambda: self.client.delete(key, context=context))
+        else:
+            self.write(self.history.begin(key, "put"), lambda: self.client.put(key, "1", context=context))
+
+    def order(self, prefix):
+        """Puts a key for which payment() waits."""
+        key = f"{prefix}order:{next(self.names)}"
+        call = self.history.begin(key, "put")
+        self.load.open_orders.add(key)
+        self.write(call, lambda: self.client.put(key, "0"))
+        self.load.open_orders.discard(key)
+
+    def payment(self, _prefix):
+        """Replaces the value of a put that has not returned yet."""
+        self.load.ending.wait(THINK_SECONDS)
+        for key in list(self.load.open_orders):
+            got = self.read(key)
+            if got and got.values == [b"0"] and len(self.history.calls[key]) == 1:
+                self.replace(key, got.context)
+
     def counter(self, prefix):
         key, call = self.load.shared_call(f"{prefix}counter", "add", MAX_ADDITIONS)
         self.write(call, lambda: self.client.add(key, BASE ** call.number))
@@ -115,7 +143,8 @@ class Caller:
 
 
 WORKERS = (6 * [(Caller.register, "")] + [(Caller.register, CONSISTENT), (Caller.counter, "")]
-           + 2 * [(Caller.counter, CONSISTENT), (Caller.chain, CONSISTENT)])
+           + 2 * [(Caller.counter, CONSISTENT), (Caller.chain, CONSISTENT)]
+           + 3 * [(Caller.sequence, ""), (Caller.order, "")] + [(Caller.payment, "")])
 
 
 class Callers:
@@ -125,6 +154,7 @@ class Callers:
         self.dynamo, self.seeds, self.history = dynamo, seeds, history
         self.ending = threading.Event()
         self.errors = []
+        self.open_orders = set()
         self.refusals = collections.Counter()
         self.current = collections.Counter()  # the number of the shared key of each workload
         self.threads = [threading.Thread(target=Caller(self, number, seed).run, args=worker,

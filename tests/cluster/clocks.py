@@ -78,18 +78,15 @@ class Clock:
 
 
 def shows(session, node):
-    """The node believes its clock; otherwise this would try nothing."""
-    wire = session.cluster.wire
+    """The node has its wrong clock; otherwise this would try nothing."""
 
     def ahead():
-        # A node that does not own the key passes the write on, to be timed by another.
-        key = b"clock-%d" % session.chance.randrange(100)
-        if not wire.ask(node, "put", key=key, value=b"x", overwrite=True).ok:
-            return False
-        versions = session.cluster.told(node, "get", key=key).get("versions", [])
-        return any(version["wall_ms"] / 1000 - time.time() > HOUR / 2 for version in versions)
+        # It follows the other members, and reports the difference; unless they are as wrong.
+        stats = {one["name"]: one["value"] for one in session.cluster.told(node, "stats").get("stats", [])}
+        cluster_ms = session.cluster.told(node, "hello").get("time_ms", 0)
+        return cluster_ms + stats.get("clock.skew_ms", 0) - 1000 * time.time() > 1000 * HOUR / 2
 
     try:
-        eventually(ahead, "a version from the future", 60)
+        eventually(ahead, "a clock in the future", 60)
     except Stuck as error:
         raise Stuck(f"{node.name} does not see its wrong clock") from error

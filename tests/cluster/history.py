@@ -2,6 +2,8 @@
 
     late     a call that has returned replaces no write that began after it (invariant 16)
     untrue   a write that was reported as not applied is never seen (17)
+    back     a value stays away once a write with its put's context is acknowledged (21)
+    undone   a put that was made in knowledge of a call is not replaced by that call (21)
     twice    a context wins once (19), and no addition or update is applied twice
     lost     an acknowledged change of a counter or a chain is in its final value
 """
@@ -45,6 +47,19 @@ def judge_register(calls, final):
         yield f"late: put {last} was acknowledged, and no later call has replaced it"
 
 
+def judge_order(calls, final):
+    """The second call has the context of a reader, who has seen the value of the first."""
+    if [(call.kind, call.status) for call in calls[1:]] == [("put", OK)] and 1 not in numbers_in(final):
+        yield "undone: put 1 was acknowledged, and only the call that it had replaced was left"
+
+
+def judge_sequence(calls, final):
+    """The second call has the context that the first has returned."""
+    yield from judge_order(calls, final)
+    if [call.status for call in calls] == [OK, OK] and 0 in numbers_in(final):
+        yield f"back: {calls[1]} has replaced put 0"
+
+
 def judge_applications(calls, counts):
     for call in calls:
         count = counts[call.number]
@@ -72,7 +87,8 @@ def judge_chain(calls, final):
     yield from judge_applications(calls, collections.Counter(numbers_in(final)))
 
 
-JUDGES = {"register": judge_register, "counter": judge_counter, "chain": judge_chain}
+JUDGES = {"register": judge_register, "counter": judge_counter, "chain": judge_chain,
+          "order": judge_order, "sequence": judge_sequence}
 
 
 class History:

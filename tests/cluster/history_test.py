@@ -30,6 +30,14 @@ class Verdicts(unittest.TestCase):
         self.assertEqual(verdict("register", [("put", OK), ("delete", UNKNOWN)]), set())
         self.assertEqual(verdict("register", [("put", OK), ("delete", FAILED)]), {"late"})
 
+    def test_a_call_is_one_write(self):
+        calls = [("put", OK), ("put", OK)]
+        self.assertEqual(verdict("order", calls, b"0"), {"undone"})
+        self.assertEqual(verdict("order", calls, b"0", b"1"), set())
+        self.assertEqual(verdict("sequence", calls, b"0", b"1"), {"back"})
+        self.assertEqual(verdict("sequence", [("put", OK), ("delete", OK)], b"0"), {"back"})
+        self.assertEqual(verdict("sequence", [("put", OK), ("delete", UNKNOWN)], b"0"), set())
+
     def test_what_was_not_applied_is_not_seen(self):
         self.assertEqual(verdict("register", [("put", FAILED)], b"0"), {"untrue"})
         self.assertEqual(verdict("chain", [(CAS, FAILED)], b"0"), {"untrue"})

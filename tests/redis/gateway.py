@@ -62,10 +62,11 @@ class Gateways(Tools):
         cls.shell("dyn-ring prefix last: --last-write-wins && dyn-ring commit --wait && "
                   "dyn-ring prefix one: --consistent").check_returncode()
 
-    def serve(self, prefix, *words):
-        """Returns its port or socket."""
+    def serve(self, prefix, *words, before=()):
+        """Returns its port or socket. `before`: a command that runs it."""
         self.server = self.enterContext(subprocess.Popen(
-            ["dyn-redis", "--prefix", prefix, *(() if "--listen" in words else ("--listen", "127.0.0.1:0")), *words],
+            [*before, "dyn-redis", "--prefix", prefix,
+             *(() if "--listen" in words else ("--listen", "127.0.0.1:0")), *words],
             env=self.environment, cwd=self.scratch, stdout=subprocess.PIPE, text=True))
         self.addCleanup(self.server.terminate)
         url = self.server.stdout.readline().strip()
