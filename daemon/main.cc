@@ -154,9 +154,10 @@ void announce(const Config& config, const DataDirectory& directory,
 }
 
 /// A shard that was salvaged or divided has a new format file, and its records still have calls.
+/// A new one is marked now, so that its first write does not wait for that sync.
 Result<OpenShards> open_shards(ShardDirectories& shards, const Config& config,
                                const StorageOptions& options) {
-    const bool has_calls = shards.has_named_calls();
+    const bool has_calls = shards.is_new() || shards.has_named_calls();
     auto opened = shards.open(options, config.set_aside_limit, now_of_system().wall_ms);
     if (!opened || !has_calls) return opened;
     for (Storage* const shard : opened->set.shards())
