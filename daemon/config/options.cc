@@ -155,7 +155,7 @@ OptionGroup cluster_group(NodeOptions& node) {
                      "values) or last-write-wins (the latest by wall clock; the others are lost)"),
          "New cluster: siblings (keep concurrent writes until a client merges them) or "
          "last-write-wins (keep the latest by wall clock)",
-         "`last-write-wins` uses the clocks of the nodes that took the writes, and loses "
+         "`last-write-wins` uses the cluster time of the nodes that took the writes, and loses "
          "acknowledged writes. It is the timestamp mode of section 6 of the paper."},
     };
     return {"Cluster",
