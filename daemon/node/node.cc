@@ -244,8 +244,8 @@ void Node::Parts::hear(const wire::PeerEnvelope& envelope, const Heard& heard) {
     if (heard == last_heard) return;
     last_heard = heard;
     const std::uint64_t run = failure_detector.run_of(heard.from);
-    failure_detector.set_run(heard.from, heard.run);
     if (run != heard.run) {
+        failure_detector.set_run(heard.from, heard.run);
         // One of the two was started, and does not know the other's release.
         runtime.restarted(heard.from);
         membership.greet(heard.from);
@@ -447,16 +447,15 @@ bool Node::is_ready() const { return !parts_->membership.is_listening(); }
 
 wire::PeerEnvelope Node::envelope() const {
     const NodeRuntime& runtime = parts_->runtime;
-    wire::PeerEnvelope envelope;
-    if (!runtime.cluster.is_none()) envelope.cluster = Bytes(runtime.cluster.bytes());
-    envelope.from = Bytes(runtime.self().bytes());
-    envelope.peer_address = runtime.options.self.peer_address;
-    envelope.run = runtime.run;
-    envelope.ring = runtime.routes.number();
-    envelope.fingerprint = runtime.routes.fingerprint();
-    envelope.fence = runtime.fence.number();
-    envelope.drained = runtime.leaves_writes();
-    return envelope;
+    return {.cluster = runtime.cluster.is_none() ? Bytes() : Bytes(runtime.cluster.bytes()),
+            .from = Bytes(runtime.self().bytes()),
+            .to = {},
+            .peer_address = runtime.options.self.peer_address,
+            .run = runtime.run,
+            .ring = runtime.routes.number(),
+            .fingerprint = runtime.routes.fingerprint(),
+            .fence = runtime.fence.number(),
+            .drained = runtime.leaves_writes()};
 }
 
 Result<bool> Node::tree_is_right(std::uint16_t partition) const {

@@ -57,9 +57,11 @@ std::optional<RecentCalls> RecentCalls::from(WallMs forgotten_ms, BytesView pack
     }
     RecentCalls calls;
     calls.forgotten_ms_ = forgotten_ms;
+    if (packed.empty()) return calls;
     // Mostly a write adds one.
-    if (!packed.empty()) calls.packed_.reserve(packed.size() + CallId::bytes);
-    calls.packed_.append(packed);
+    calls.packed_.resize_and_overwrite(packed.size() + CallId::bytes, [&](char* room, std::size_t) {
+        return packed.copy(room, packed.size());
+    });
     return calls;
 }
 

@@ -48,7 +48,8 @@ void Clock::add(const Dot& dot) { add(dot.actor, {dot.counter, dot.counter}); }
 
 void Clock::add(const Actor& actor, Interval interval) {
     DYN_CHECK(interval.first >= 1 && interval.first <= interval.last);
-    if (entries_.empty() || entries_.back().actor < actor) {
+    if (entries_.empty() || Dot{entries_.back().actor, entries_.back().interval.last} <
+                                Dot{actor, interval.first - 1}) {
         entries_.push_back({actor, interval});
         return;
     }

@@ -1,5 +1,7 @@
 // The calls of an object (state_codec.h).
 #include <algorithm>
+#include <array>
+#include <bit>
 
 #include "libdynamo/base/numbers.h"
 #include "libdynamo/version/counter.h"
@@ -16,6 +18,12 @@ WallMs last_write_ms(const Object& object) {
     for (const Sibling& sibling : object.siblings)
         if (!is_offset(sibling)) last = std::max(last, sibling.wall_ms);
     return std::min(last, CallId::max_ms);
+}
+
+void append_time(Bytes& out, WallMs time_ms) {
+    const auto octets = std::bit_cast<std::array<char, sizeof time_ms>>(
+        detail::ordered(static_cast<std::uint64_t>(time_ms), std::endian::big));
+    out.append(octets.end() - CallId::time_bytes, CallId::time_bytes);
 }
 
 bool read_calls(Object& object, BytesView calls) {
@@ -59,8 +67,7 @@ Bytes encode_calls(const Object& object) {
     for (const Sibling& sibling : object.siblings)
         if (may_name_call(sibling)) sibling.call.append_to(out);
     if (out.empty() || replaced.size() > 0 || replaced.forgotten_ms() > last_ms - max_call_age_ms) {
-        append_big_endian(out, static_cast<std::uint64_t>(replaced.forgotten_ms()),
-                          CallId::time_bytes);
+        append_time(out, replaced.forgotten_ms());
         out += replaced.packed();
     }
     return out;

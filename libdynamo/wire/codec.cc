@@ -210,6 +210,7 @@ class TapeBuilder : public msgpack::null_visitor {
 }  // namespace
 
 Reader::~Reader() {
+    if (tape_.capacity() == 0) return;  // most messages are plain
     if (tape_.capacity() > spare_tape.capacity() && tape_.capacity() <= most_spare_tokens)
         tape_.swap(spare_tape);
 }

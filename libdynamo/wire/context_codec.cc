@@ -5,6 +5,8 @@
 // entry with the object, where it does no harm: all tags of one secret are one interval there.
 // Clocks from such objects lose it here. The calls are such an entry too.
 #include <algorithm>
+#include <array>
+#include <bit>
 
 #include "libdynamo/base/numbers.h"
 #include "libdynamo/wire/context_cluster.h"
@@ -75,6 +77,14 @@ void read_call(const Clock::Entry& entry, RecentCalls& calls) {
     }
 }
 
+/// Position::bytes() would allocate.
+void encode_position(Writer& writer, const Position& position) {
+    const auto octets = std::bit_cast<std::array<char, sizeof position>>(
+        std::array{detail::ordered(position.high, std::endian::big),
+                   detail::ordered(position.low, std::endian::big)});
+    writer.bin({octets.data(), octets.size()});
+}
+
 void encode_seen(Writer& writer, const Context& context) {
     const bool has_calls = context.calls.last_ms() != 0;
     if (!has_calls && context.tags.empty() &&
@@ -117,7 +127,7 @@ Bytes encode(const Context& context) {
     Writer writer(out);
     writer.array(context.fastest.is_none() ? 3 : 4);
     writer.bin(context.cluster.bytes());
-    writer.bin(context.key.bytes());
+    encode_position(writer, context.key);
     encode_seen(writer, context);
     if (!context.fastest.is_none()) writer.bin(context.fastest.bytes());
     append_big_endian(out, checksum(out));

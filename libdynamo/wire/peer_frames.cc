@@ -48,6 +48,28 @@ void decode_message_into(Reader& reader, std::vector<PeerMessage>& messages) {
     if (reader.failed()) reader.within("message " + std::to_string(place));
 }
 
+Result<void> decode_peer_into(PeerFrame& frame, BytesView header, BytesView body) {
+    if (auto checked = check_frames(header, body); !checked) return checked;
+    Reader reader;
+    bool is_begun = false;
+    const auto decode_header = [&] {
+        if (std::exchange(is_begun, true)) frame.envelope = {};
+        decode_envelope(reader, frame.envelope);
+    };
+    if (!reader.read(header, decode_header))
+        return fail(Code::bad_request, "header: " + reader.reason());
+    const auto decode_messages = [&] {
+        frame.messages.clear();
+        const std::size_t count = reader.array();
+        frame.messages.reserve(count);
+        for (std::size_t i = 0; i < count && !reader.failed(); ++i)
+            decode_message_into(reader, frame.messages);
+    };
+    if (!reader.read(body, decode_messages))
+        return fail(Code::bad_request, "peer: " + reader.reason());
+    return {};
+}
+
 }  // namespace
 
 Frames encode_peer(const PeerFrame& frame) {
@@ -87,21 +109,9 @@ Frames encode_peer(const PeerEnvelope& envelope, std::span<const PeerMessage* co
 }
 
 Result<PeerFrame> decode_peer(BytesView header, BytesView body) {
-    if (auto checked = check_frames(header, body); !checked)
-        return std::unexpected(checked.error());
-    Reader reader;
-    PeerFrame frame;
-    if (!reader.read(header, [&] { decode_envelope(reader, frame.envelope = {}); }))
-        return fail(Code::bad_request, "header: " + reader.reason());
-    const auto decode_messages = [&] {
-        frame.messages.clear();
-        const std::size_t count = reader.array();
-        frame.messages.reserve(count);
-        for (std::size_t i = 0; i < count && !reader.failed(); ++i)
-            decode_message_into(reader, frame.messages);
-    };
-    if (!reader.read(body, decode_messages))
-        return fail(Code::bad_request, "peer: " + reader.reason());
+    Result<PeerFrame> frame;  // the only one that is returned, so it is not moved
+    if (auto decoded = decode_peer_into(*frame, header, body); !decoded)
+        frame = std::unexpected(std::move(decoded.error()));
     return frame;
 }
 

@@ -24,11 +24,12 @@ ConditionalRound::ConditionalRound(OperationServices& services, std::uint16_t pa
     asked_.reserve(owners.size());
     for (const NodeId& owner : owners)
         if (owner != services.runtime.self()) asked_.push_back({owner});
-    const auto send = [&](const NodeId& owner, wire::ConditionalWrite message) {
+    const auto send = [&](const NodeId& owner, wire::ConditionalWrite&& message) {
         message.run = services.failure_detector.run_of(owner);
         services.runtime.send(owner, std::move(message));
     };
-    for (std::size_t at = 0; at + 1 < asked_.size(); ++at) send(asked_[at].owner, write);
+    for (std::size_t at = 0; at + 1 < asked_.size(); ++at)
+        send(asked_[at].owner, wire::ConditionalWrite(write));
     send(asked_.back().owner, std::move(write));
 }
 

@@ -86,16 +86,16 @@ LocalStore::LocalStore(NodeRuntime& runtime)
       timers_(runtime.options.max_timer_bytes) {}
 
 Result<const Record*> LocalStore::read(const RecordLocation& slot) {
-    Bytes bytes;
-    auto record = read(slot, bytes);
-    if (!record) return std::unexpected(record.error());
-    const bool is_current = !bytes.empty() && !record->partial;
-    seen_ = {slot.hint_for,        slot.row,  std::move(bytes), std::move(*record),
-             runtime_.now.instant, is_current};
+    if (auto ok = read_into(slot, seen_.bytes, seen_.record); !ok)
+        return std::unexpected(std::move(ok.error()));
+    seen_.hint_for = slot.hint_for;
+    seen_.row = slot.row;
+    seen_.at = runtime_.now.instant;
+    seen_.is_current = !seen_.bytes.empty() && !seen_.record.partial;
     return &seen_.record;
 }
 
-Result<Record> LocalStore::read(const RecordLocation& slot, Bytes& bytes) {
+Result<void> LocalStore::read_into(const RecordLocation& slot, Bytes& bytes, Record& record) {
     seen_.is_current = false;
     Bytes room;
     auto stored = runtime_.storage.get(slot.table(), stored_key(slot, room));
@@ -103,37 +103,45 @@ Result<Record> LocalStore::read(const RecordLocation& slot, Bytes& bytes) {
         runtime_.counters.add("storage.read_errors");
         return engine_failed(stored.error());
     }
-    if (!stored->has_value()) return Record{};
-    bytes = std::move(**stored);
-    auto record = decode_record(slot.row, bytes);
-    if (!record) {
-        runtime_.counters.add("storage.damaged_records");
-        note_damage(slot);
-    } else if (record->partial) {
-        note_damage(slot);
+    if (!stored->has_value()) {
+        bytes.clear();
+        record = {};
+        return {};
     }
-    return record;
+    bytes = std::move(**stored);
+    auto decoded = decode_record(slot.row, bytes);
+    if (!decoded || decoded->partial) note_damage(slot);
+    if (!decoded) {
+        runtime_.counters.add("storage.damaged_records");
+        return std::unexpected(std::move(decoded.error()));
+    }
+    record = std::move(*decoded);
+    return {};
 }
 
 Result<LocalStore::Changing> LocalStore::read_to_change(const RecordLocation& slot) {
-    Changing changing;
-    const bool is_seen = seen_.is_current && seen_.at == runtime_.now.instant &&
-                         seen_.row == slot.row && seen_.hint_for == slot.hint_for;
-    seen_.is_current = false;
-    if (is_seen) changing.before = std::move(seen_.bytes);
-    auto stored = is_seen ? std::move(seen_.record) : read(slot, changing.before);
-    if (stored) {
-        changing.record = std::move(*stored);
-        changing.is_new = changing.before.empty();
-        changing.reducible =
-            dynamo::reducible(changing.record.object) || first_end(changing.record.object) != 0;
-        changing.timer = first_value_end(changing.record.object);
-        return changing;
+    Result<Changing> changing;  // the only one that is returned, so it is not moved
+    Record& record = changing->record;
+    const bool is_seen = std::exchange(seen_.is_current, false) &&
+                         seen_.at == runtime_.now.instant && seen_.row == slot.row &&
+                         seen_.hint_for == slot.hint_for;
+    if (is_seen) {
+        changing->before = std::move(seen_.bytes);
+        record = std::move(seen_.record);
     }
-    if (stored.error().code != Code::corrupt) return std::unexpected(stored.error());
-    // A hint stays partial: it cannot be fetched from another node, and its delivery reports that.
-    changing.record.partial = true;
-    changing.reducible = true;
+    auto ok = is_seen ? Result<void>() : read_into(slot, changing->before, record);
+    if (ok) {
+        changing->is_new = changing->before.empty();
+        changing->reducible = dynamo::reducible(record.object) || first_end(record.object) != 0;
+        changing->timer = first_value_end(record.object);
+    } else if (ok.error().code == Code::corrupt) {
+        // A hint stays partial: it cannot be fetched from another node, and its delivery reports
+        // that.
+        record.partial = true;
+        changing->reducible = true;
+    } else {
+        changing = std::unexpected(std::move(ok.error()));
+    }
     return changing;
 }
 

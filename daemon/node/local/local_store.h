@@ -226,8 +226,8 @@ class LocalStore {
         Bytes before;            ///< the row as it was
         WallMs timer = 0;        ///< it has one that is no later; 0: unknown
     };
-    /// Also returns the row's bytes; empty if there is none.
-    [[nodiscard]] Result<Record> read(const RecordLocation& slot, Bytes& bytes);
+    /// `bytes`: the row; empty if there is none. An error leaves `record` as it was.
+    [[nodiscard]] Result<void> read_into(const RecordLocation& slot, Bytes& bytes, Record& record);
     /// Returns whether `claimed` has more writes of the record's present actor than were ever made.
     [[nodiscard]] bool is_invented(const RecordLocation& slot, const Record& record,
                                    const Clock& claimed);

@@ -108,7 +108,8 @@ Result<Record> decode_record(BytesView row, BytesView bytes) {
     if (!object) return std::unexpected(object.error());
     auto decoded = wire::decode_object(*object, calls_bytes(bytes));
     if (!decoded) return fail(Code::corrupt, "a stored record: " + decoded.error().message);
-    return Record{std::move(*decoded), number_at(bytes, 1), number_at(bytes, 9), is_partial(bytes)};
+    return Result<Record>(std::in_place, std::move(*decoded), number_at(bytes, 1),
+                          number_at(bytes, 9), is_partial(bytes));
 }
 
 }  // namespace dynamo
