@@ -1,6 +1,7 @@
 // dyn-merge: merges the siblings of a key with a command (paper section 4.4: the client merges).
 #include <fmt/format.h>
 
+#include <functional>
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <string>
@@ -11,13 +12,32 @@
 #include "cli/common/io/filter.h"
 #include "cli/common/kv/key_io.h"
 #include "cli/common/kv/key_list.h"
-#include "cli/common/kv/ttl.h"
 #include "cli/common/tool/options.h"
 #include "cli/common/tool/spec.h"
+#include "libdynamo/recipes/blocking_io.h"
+#include "libdynamo/recipes/merge_siblings.h"
 #include "libdynamo/text/rule_commands.h"
 
 namespace dynamo::cli {
 namespace {
+
+using recipes::Merged;
+using Resolved = recipes::MergeSettings::Resolved;
+
+Outcome outcome_of(const std::string& key, const Merged& merged) {
+    if (merged.error) {
+        return failed_item({}, key, *merged.error);
+    }
+    if (merged.values_after <= 1) {
+        return {.absent = merged.values_before == 0};
+    }
+    return failed_item(
+        {}, key,
+        {Code::conflict,
+         "merged, but the key has siblings again; run dyn-merge again" + siblings_advice(key),
+         {},
+         Applied::yes});
+}
 
 class MergeTool {
   public:
@@ -27,11 +47,8 @@ class MergeTool {
     void build(App& app);
     int run();
     int run_batch();
-    void merge_item(Client& client, const std::string& key, const Got& got,
-                    const Batch::Finish& finish);
-    int merge(Client& client, const std::string& key, const Got& got);
-    int finish(Client& client, const std::string& key, std::size_t siblings, std::size_t octets);
-    [[nodiscard]] Result<std::string> merged(const Got& got) const;
+    int merge(Client& client, const std::string& key);
+    [[nodiscard]] Result<Resolved> resolve(const Values& values) const;
     [[nodiscard]] int report(const std::string& key, std::size_t siblings, std::size_t left) const;
 
     CommonOptions common_{"dyn-merge"};
@@ -124,56 +141,46 @@ int MergeTool::run() {
     if (!client) {
         return reporter.error(client.error());
     }
-    const auto got = client->get(*key, {.r = r_});
-    if (!got) {
-        return reporter.error(got.error(), *key);
-    }
-    const std::size_t siblings = got->values().size();
-    if (siblings == 0) {
-        return reporter.no(fmt::format("{}: no such key", printable(*key)));
-    }
-    if (siblings == 1) {
-        reporter.remark(fmt::format("{}: one value, nothing to merge", printable(*key)));
-        return report(*key, 1, 1);
-    }
-    return merge(*client, *key, *got);
+    return merge(*client, *key);
 }
 
-int MergeTool::merge(Client& client, const std::string& key, const Got& got) {
-    const Reporter reporter = common_.reporter();
-    const auto value = merged(got);
-    if (!value) {
-        return reporter.error(value.error(), key, "nothing was written");
-    }
-    PutOptions options = replacing(got);
-    options.w = w_;
-    const auto stored = client.put(key, *value, options);
-    if (!stored) {
-        return reporter.error(stored.error(), key);
-    }
-    return finish(client, key, got.values().size(), value->size());
-}
-
-Result<std::string> MergeTool::merged(const Got& got) const {
+Result<Resolved> MergeTool::resolve(const Values& values) const {
     // In a batch, stdin may be the list of keys; keep the command from reading it.
-    auto value = run_on_values(command_, bytes_of(got.values()),
+    auto value = run_on_values(command_, bytes_of(values),
                                batch_ ? CommandInput::nothing : CommandInput::ours);
-    if (value && value->empty() && !allow_empty_) {
+    if (!value) {
+        return std::unexpected(value.error());
+    }
+    if (value->empty() && !allow_empty_) {
         return fail(Code::bad_request,
                     fmt::format("'{}' printed nothing (see --allow-empty)", command_));
     }
-    return value;
+    return Resolved{std::move(*value)};
 }
 
-int MergeTool::finish(Client& client, const std::string& key, std::size_t siblings,
-                      std::size_t octets) {
+int MergeTool::merge(Client& client, const std::string& key) {
     const Reporter reporter = common_.reporter();
-    const auto after = client.get(key, {.r = r_});
-    if (!after) {
-        return reporter.error_after_write(after.error(), key,
-                                          "the merge itself succeeded; read the key again");
+    std::string advice;
+    std::size_t octets = 0;
+    const auto run_command = [&](const Values& values) {
+        auto resolved = resolve(values);
+        advice = resolved ? "" : "nothing was written";
+        octets = resolved ? resolved->value.size() : 0;
+        return resolved;
+    };
+    recipes::BlockingIo io(client);
+    const Merged merged =
+        recipes::merge_siblings(io, key, {.resolve = run_command, .r = r_, .w = w_}).take();
+    if (merged.error) {
+        return reporter.error(
+            *merged.error, key,
+            merged.context ? "the merge itself succeeded; read the key again" : advice);
     }
-    const std::size_t left = after->values().size();
+    const std::size_t siblings = merged.values_before;
+    const std::size_t left = merged.values_after;
+    if (siblings == 0) {
+        return reporter.no(fmt::format("{}: no such key", printable(key)));
+    }
     if (left > 1) {
         static_cast<void>(report(key, siblings, left));
         return reporter.error(Error{Code::conflict,
@@ -182,8 +189,9 @@ int MergeTool::finish(Client& client, const std::string& key, std::size_t siblin
                                     Applied::yes},
                               key, "run dyn-merge again" + siblings_advice(key));
     }
-    reporter.remark(
-        fmt::format("{}: merged {} siblings into {} bytes", printable(key), siblings, octets));
+    reporter.remark(siblings == 1 ? fmt::format("{}: one value, nothing to merge", printable(key))
+                                  : fmt::format("{}: merged {} siblings into {} bytes",
+                                                printable(key), siblings, octets));
     return report(key, siblings, left);
 }
 
@@ -199,45 +207,12 @@ int MergeTool::run_batch() {
             return;
         }
         batch.in_turn(*key, finish, [this, &client, key = *key](const Batch::Finish& done) {
-            client.get_async(key, {.r = r_}, [this, &client, key, done](const Result<Got>& got) {
-                if (!got) {
-                    done(failed_item({}, key, got.error()));
-                } else if (got->values().size() <= 1) {
-                    done({.absent = got->values().empty()});
-                } else {
-                    merge_item(client, key, *got, done);
-                }
-            });
+            recipes::merge_siblings(
+                client, key,
+                {.resolve = std::bind_front(&MergeTool::resolve, this), .r = r_, .w = w_},
+                [key, done](const Merged& merged) { done(outcome_of(key, merged)); });
         });
     });
-}
-
-void MergeTool::merge_item(Client& client, const std::string& key, const Got& got,
-                           const Batch::Finish& finish) {
-    const auto value = merged(got);
-    if (!value) {
-        finish(failed_item({}, key, value.error()));
-        return;
-    }
-    PutOptions options = replacing(got);
-    options.w = w_;
-    client.put_async(
-        key, *value, options, [this, &client, key, finish](const Result<Stored>& stored) {
-            if (!stored) {
-                finish(failed_item({}, key, stored.error()));
-                return;
-            }
-            client.get_async(key, {.r = r_}, [key, finish](const Result<Got>& after) {
-                Error error =
-                    after ? Error{Code::conflict,
-                                  "merged, but the key has siblings again; run dyn-merge again" +
-                                      siblings_advice(key)}
-                          : after.error();
-                error.applied = Applied::yes;
-                const bool settled = after && after->values().size() <= 1;
-                finish(settled ? Outcome{} : failed_item({}, key, error));
-            });
-        });
 }
 
 int MergeTool::report(const std::string& key, std::size_t siblings, std::size_t left) const {

@@ -1,58 +1,19 @@
 #include "cli/put/last_write.h"
 
-#include <memory>
 #include <utility>
 
 #include "cli/common/kv/key_io.h"
-#include "cli/common/kv/ttl.h"
+#include "libdynamo/recipes/merge_siblings.h"
 
 namespace dynamo::cli {
 namespace {
 
-/// One key after its put.
-struct Settling : std::enable_shared_from_this<Settling> {
-    Client& client;
-    std::string key;
-    PutOptions options;
-    Result<Stored> stored;
-    std::function<void(Result<Stored>)> done;
-    int reads_left = 5;  ///< so that a key that is written all the time ends too
+constexpr unsigned max_merges = 4;
 
-    Settling(Client& with, std::string of, PutOptions how, Result<Stored> first,
-             std::function<void(Result<Stored>)> then)
-        : client(with),
-          key(std::move(of)),
-          options(std::move(how)),
-          stored(std::move(first)),
-          done(std::move(then)) {}
-
-    void look() {
-        --reads_left;
-        client.get_async(
-            key, {}, [self = shared_from_this()](const Result<Got>& got) { self->settle(got); });
-    }
-
-    void settle(const Result<Got>& got) {
-        const auto values = got ? got->values() : Values();
-        if (values.size() < 2 || reads_left == 0) {
-            return done(std::move(stored));
-        }
-        options.mode = PutMode::context;
-        options.context = got->context;
-        options.overwrite = false;
-        Values last;
-        last.push_back(&newest(values));
-        options.ttl = expire_with(last);
-        client.put_async(key, last.front()->value, options,
-                         [self = shared_from_this()](const Result<Stored>& again) {
-                             if (!again) {
-                                 return self->done(std::move(self->stored));
-                             }
-                             self->stored->context = again->context;
-                             self->look();
-                         });
-    }
-};
+Result<recipes::MergeSettings::Resolved> newest_of(const Values& values) {
+    const Version& last = newest(values);
+    return recipes::MergeSettings::Resolved{last.value, expire_at(last.ends_ms)};
+}
 
 }  // namespace
 
@@ -60,16 +21,18 @@ void put_last(Client& client, const std::string& key, std::string value, PutOpti
               std::function<void(Result<Stored>)> done) {
     options.mode = PutMode::observe;
     options.overwrite = true;
-    client.put_async(
-        key, std::move(value), options,
-        [&client, key = key, options, done = std::move(done)](Result<Stored> stored) mutable {
-            if (!stored) {
-                return done(std::move(stored));
-            }
-            std::make_shared<Settling>(client, std::move(key), std::move(options),
-                                       std::move(stored), std::move(done))
-                ->look();
-        });
+    auto settle = [&client, key, w = options.w, done = std::move(done)](Result<Stored> stored) {
+        if (!stored) {
+            return done(std::move(stored));
+        }
+        recipes::merge_siblings(
+            client, key, {.resolve = newest_of, .w = w, .max_writes = max_merges},
+            [done, put = std::move(*stored)](const recipes::Merged& merged) mutable {
+                put.context = merged.context.value_or(put.context);
+                done(std::move(put));
+            });
+    };
+    client.put_async(key, std::move(value), options, std::move(settle));
 }
 
 }  // namespace dynamo::cli

@@ -4,9 +4,13 @@
 #include <ranges>
 
 #include "libdynamo/os/cluster_clock.h"
+#include "libdynamo/recipes/read_modify_write.h"
 
 namespace dynamo::cli::redis {
 namespace {
+
+using recipes::Next;
+using Deciding = async::Task<Result<Next>>;
 
 constexpr std::size_t max_keys_at_once = 64;
 constexpr std::size_t max_turns_per_batch = 256;
@@ -20,6 +24,10 @@ std::chrono::milliseconds ttl_of(const Entry& entry) {
     return entry.is_relative && left < std::chrono::years(100) ? left : expire_at(entry.ends_ms);
 }
 
+bool may_pass(const Error& error) {
+    return error.code == Code::conflict || is_retryable(error.code);
+}
+
 }  // namespace
 
 struct Keyspace::Execution {
@@ -31,6 +39,98 @@ struct Keyspace::Execution {
     std::size_t running = 0;
     std::size_t bytes = 0;  ///< of the replies
     std::optional<Reply> failure = {};
+};
+
+/// The turns of one key that share a read and a write.
+class Keyspace::Batch final : public recipes::Modifier {
+  public:
+    Batch(Keyspace& keyspace, const KeyQueue& queue)
+        : keyspace_(keyspace),
+          key_(queue.first),
+          queue_(queue.second),
+          deadline_(serve::Caller::Clock::now() + keyspace.client_.options().timeout) {}
+
+    async::Task<Result<Got>> read() override {
+        return is_blind() ? async::Task<Result<Got>>(Got()) : keyspace_.io_->get(key_, {});
+    }
+
+    Deciding modify(Result<Got>& got) override {
+        if (!got) return on_error(got.error());
+        // Neither kind of key shows siblings.
+        const auto live = std::ranges::find(got->versions, false, &Version::tombstone);
+        entry_ = {.now_ms = cluster_now_ms()};
+        if (live != got->versions.end()) {
+            entry_.ends_ms = live->ends_ms;
+            entry_.value = std::move(live->value);
+        }
+        const bool was_absent = !is_blind() && !entry_.value;
+        run_steps();
+        if (entry_.change == Entry::Change::none || (was_absent && !entry_.value))
+            return Deciding(Next());
+        const bool overwrites = !keyspace_.is_consistent_ || is_blind();
+        if (!entry_.value)
+            return Deciding(Next{.kind = Next::Kind::remove, .overwrites = overwrites});
+        // A put of the value that was read would undo a concurrent write.
+        if (!keyspace_.is_consistent_ && entry_.change == Entry::Change::expiry) return touch();
+        return Deciding(Next{Next::Kind::put, &*entry_.value, ttl_of(entry_), overwrites});
+    }
+
+    Deciding on_written(const Got& /*got*/, const Result<Stored>& stored) override {
+        return stored ? Deciding(Next()) : on_error(stored.error());
+    }
+
+  private:
+    [[nodiscard]] bool is_blind() const {
+        const Turn& first = queue_.turns.front();
+        return first.execution->plan.steps[first.steps.front()].is_blind;
+    }
+
+    void run_steps() {
+        for (const Turn& turn : queue_.turns | std::views::take(queue_.batch)) {
+            Execution& execution = *turn.execution;
+            for (const std::size_t at : turn.steps) {
+                Reply& reply = execution.replies[at];
+                execution.bytes -= reply.kind == Reply::Kind::null ? 0 : reply.bytes();
+                reply = execution.plan.steps[at].run(entry_);
+                if (execution.bytes + reply.bytes() > max_reply_bytes)
+                    execution.failure = reply = reply_too_large();
+                execution.bytes += reply.kind == Reply::Kind::null ? 0 : reply.bytes();
+            }
+        }
+    }
+
+    Deciding touch() {
+        const async::Task<Result<bool>> touching;
+        keyspace_.client_.touch_async(key_, ttl_of(entry_), {}, touching);
+        const Result<bool> touched = co_await touching;
+        if (touched) co_return Next();
+        co_return co_await on_error(touched.error());
+    }
+
+    Deciding on_error(Error error) {
+        if (error.applied != Applied::no || !may_pass(error))
+            return Deciding(std::unexpected(std::move(error)));
+        if (serve::Caller::Clock::now() >= deadline_) {
+            if (error.code == Code::conflict)
+                error = {
+                    error.code,
+                    "other writers of the key came first until --timeout; nothing was written"};
+            return Deciding(std::unexpected(std::move(error)));
+        }
+        const auto longest = first_wait * (1U << std::min(attempts_++, max_doublings));
+        const std::chrono::microseconds wait(
+            std::uniform_int_distribution<std::int64_t>(0, longest.count())(keyspace_.random_));
+        const Deciding later;
+        keyspace_.server_.after(wait, [later] { later(Next{Next::Kind::read}); });
+        return later;
+    }
+
+    Keyspace& keyspace_;
+    const std::string& key_;
+    const Queue& queue_;
+    serve::Caller::Clock::time_point deadline_;
+    Entry entry_;
+    unsigned attempts_ = 0;
 };
 
 void Keyspace::run(Plan plan, std::function<void(Reply)> done) {
@@ -55,90 +155,23 @@ void Keyspace::begin(KeyQueue& queue) {
     Queue& own = queue.second;
     own.batch = own.alone > 0 ? 1 : std::min(own.turns.size(), max_turns_per_batch);
     own.alone -= std::min<std::size_t>(own.alone, 1);
-    own.attempts = 0;
-    own.deadline = serve::Caller::Clock::now() + client_.options().timeout;
-    read(queue);
+    const auto batch = std::make_shared<Batch>(*this, queue);
+    const auto running = recipes::read_modify_write(*io_, queue.first, *batch);
+    running.then([this, &queue, batch, running] { finish(queue, running.take()); });
 }
 
-void Keyspace::read(KeyQueue& queue) {
-    const Turn& first = queue.second.turns.front();
-    if (first.execution->plan.steps[first.steps.front()].is_blind)
-        return apply(queue, {}, std::nullopt);
-    client_.get_async(queue.first, {}, [this, &queue](Result<Got> got) {
-        if (!got) return on_error(queue, got.error());
-        // Neither kind of key shows siblings.
-        const auto live = std::ranges::find(got->versions, false, &Version::tombstone);
-        Entry entry;
-        if (live != got->versions.end()) {
-            entry.ends_ms = live->ends_ms;
-            entry.value = std::move(live->value);
-        }
-        apply(queue, std::move(entry), got->context);
-    });
-}
-
-void Keyspace::apply(KeyQueue& queue, Entry entry, const std::optional<ContextToken>& seen) {
-    const std::string& key = queue.first;
-    const bool was_absent = seen && !entry.value;
-    entry.now_ms = cluster_now_ms();
-    for (const Turn& turn : queue.second.turns | std::views::take(queue.second.batch)) {
-        Execution& execution = *turn.execution;
-        for (const std::size_t at : turn.steps) {
-            Reply& reply = execution.replies[at];
-            execution.bytes -= reply.kind == Reply::Kind::null ? 0 : reply.bytes();
-            reply = execution.plan.steps[at].run(entry);
-            if (execution.bytes + reply.bytes() > max_reply_bytes)
-                execution.failure = reply = reply_too_large();
-            execution.bytes += reply.kind == Reply::Kind::null ? 0 : reply.bytes();
-        }
-    }
-    if (entry.change == Entry::Change::none || (was_absent && !entry.value))
-        return finish(queue, std::nullopt);
-    const auto written = [this, &queue](const auto& result) {
-        result ? finish(queue, std::nullopt) : on_error(queue, result.error());
-    };
-    const bool compares = is_consistent_ && seen;
-    const PutMode mode = compares ? PutMode::context : PutMode::observe;
-    const ContextToken context = compares ? *seen : ContextToken{};
-    if (!entry.value) return client_.del_async(key, {.mode = mode, .context = context}, written);
-    const auto ttl = ttl_of(entry);
-    // A put of the value that was read would undo a concurrent write.
-    if (!is_consistent_ && entry.change == Entry::Change::expiry)
-        return client_.touch_async(key, ttl, {}, written);
-    client_.put_async(key, std::move(*entry.value),
-                      {.mode = mode, .context = context, .overwrite = !compares, .ttl = ttl},
-                      written);
-}
-
-void Keyspace::on_error(KeyQueue& queue, const Error& error) {
-    Queue& own = queue.second;
-    const bool is_lost_race = error.code == Code::conflict;
-    const bool may_pass = is_lost_race || is_retryable(error.code);
-    if (error.applied != Applied::no) return finish(queue, error);
-    if (!may_pass && own.batch > 1) {
+void Keyspace::finish(KeyQueue& queue, const Result<void>& ended) {
+    if (!ended && ended.error().applied == Applied::no && !may_pass(ended.error()) &&
+        queue.second.batch > 1) {
         // A value that is too large, say, fails only its own command.
-        own.alone = own.batch;
+        queue.second.alone = queue.second.batch;
         return begin(queue);
     }
-    if (!may_pass || serve::Caller::Clock::now() >= own.deadline)
-        return finish(
-            queue,
-            is_lost_race
-                ? Error{error.code,
-                        "other writers of the key came first until --timeout; nothing was written"}
-                : error);
-    const auto longest = first_wait * (1U << std::min(own.attempts++, max_doublings));
-    server_.after(std::chrono::microseconds(
-                      std::uniform_int_distribution<std::int64_t>(0, longest.count())(random_)),
-                  [this, &queue] { read(queue); });
-}
-
-void Keyspace::finish(KeyQueue& queue, const std::optional<Error>& error) {
     for (std::size_t left = queue.second.batch; left > 0; --left) {
         const std::shared_ptr<Execution> execution =
             std::move(queue.second.turns.front().execution);
         queue.second.turns.pop_front();
-        if (error) execution->failure = Reply::error(*error);
+        if (!ended) execution->failure = Reply::error(ended.error());
         --execution->running;
         if (!execution->failure && !execution->waiting.empty()) submit_next(execution);
         if (execution->running > 0) continue;

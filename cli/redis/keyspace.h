@@ -12,12 +12,14 @@
 #pragma once
 
 #include <deque>
+#include <memory>
 #include <random>
 #include <unordered_map>
 
 #include "cli/common/serve/server.h"
 #include "cli/redis/plan.h"
 #include "dynamo/client.h"
+#include "libdynamo/async/io.h"
 
 namespace dynamo::cli::redis {
 
@@ -25,6 +27,7 @@ class Keyspace {
   public:
     Keyspace(Client& client, serve::Server& server, std::string prefix, bool is_consistent)
         : client_(client),
+          io_(async::io_of(client)),
           server_(server),
           prefix_(std::move(prefix)),
           is_consistent_(is_consistent) {}
@@ -34,6 +37,7 @@ class Keyspace {
 
   private:
     struct Execution;
+    class Batch;
     /// The steps of one plan for one key.
     struct Turn {
         std::shared_ptr<Execution> execution;
@@ -43,8 +47,6 @@ class Keyspace {
         std::deque<Turn> turns;
         std::size_t batch = 0;  ///< the first so many are running
         std::size_t alone = 0;  ///< the next so many run one by one
-        unsigned attempts = 0;
-        serve::Caller::Clock::time_point deadline;
     };
     using Queues = std::unordered_map<std::string, Queue>;
     /// Stays where it is while the map grows.
@@ -52,13 +54,10 @@ class Keyspace {
 
     void submit_next(const std::shared_ptr<Execution>& execution);
     void begin(KeyQueue& queue);
-    void read(KeyQueue& queue);
-    /// `seen`: none if the key was not read.
-    void apply(KeyQueue& queue, Entry entry, const std::optional<ContextToken>& seen);
-    void on_error(KeyQueue& queue, const Error& error);
-    void finish(KeyQueue& queue, const std::optional<Error>& error);
+    void finish(KeyQueue& queue, const Result<void>& ended);
 
     Client& client_;
+    std::unique_ptr<async::Io> io_;
     serve::Server& server_;
     std::string prefix_;
     bool is_consistent_;

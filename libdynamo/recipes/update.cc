@@ -156,7 +156,7 @@ bool Update::may_retry(const Error& error) {
     return true;
 }
 
-Task<Result<Got>> Update::read() {
+Task<Result<Got>> Update::get() {
     for (;;) {
         const GetOptions options{.r = settings_.r, .timeout = request_timeout()};
         auto got = co_await io_.get(key_, options);
@@ -169,9 +169,13 @@ Task<Result<Got>> Update::read() {
 
 /// Reads until the key has one value, or until siblings can be resolved. Another update may be
 /// about to replace them.
-Task<Result<Got>> Update::read_settled() {
+Task<Result<Got>> Update::read() {
+    if (is_cancelled()) {
+        co_return fail(Code::cancelled, "the update was cancelled");
+    }
+    ++reads_;
     for (;;) {
-        auto got = co_await read();
+        auto got = co_await get();
         if (!got || got->values().size() <= 1 || settings_.resolve) {
             co_return got;
         }
@@ -221,42 +225,45 @@ Task<Result<void>> Update::compute_from(const Base& base) {
     co_return is_cancelled() ? fail(Code::cancelled, "the update was cancelled") : Result<void>();
 }
 
-PutOptions Update::options_for(const Got& got) const {
-    PutOptions options = replacing(got);
-    if (settings_.ttl && *settings_.ttl != keep_ttl) {
-        options.ttl = *settings_.ttl;
-    }
-    options.w = settings_.w;
-    options.timeout = request_timeout();
-    return options;
+Next Update::put() const {
+    return {.kind = Next::Kind::put,
+            .value = &result_,
+            .ttl = settings_.ttl == keep_ttl ? std::nullopt : settings_.ttl,
+            .w = settings_.w,
+            .timeout = request_timeout()};
 }
 
-/// Returns nothing if another client was first.
-Task<Result<std::optional<ContextToken>>> Update::compare_and_set(const Got& got) {
-    std::optional<Error> unknown;
-    for (;;) {
-        const PutOptions options = options_for(got);
-        auto stored = co_await io_.put(key_, result_, options);
-        if (stored) {
-            co_return std::move(stored->context);
-        }
-        const Error& error = stored.error();
-        // At most one put with this context succeeds, so it can be repeated. But a conflict may
-        // then be with the first one.
-        if (error.applied != Applied::no && retried_++ < settings_.retries) {
-            unknown = error;
-        } else if (error.code == Code::conflict && !unknown) {
-            co_return std::nullopt;
-        } else if (error.code == Code::conflict || !may_retry(error)) {
-            co_return std::unexpected(unknown.value_or(error));
-        } else {
-            co_await pause();
-        }
+Task<Result<Next>> Update::on_written(const Got& got, const Result<Stored>& stored) {
+    if (stored) {
+        updated_ = {false, result_, stored->context, runs_};
+        co_return Next();
     }
+    const auto deciding = ring_->is_consistent(key_) ? after_failed_swap(stored.error())
+                                                     : after_failed_put(got, stored.error());
+    const auto next = co_await deciding;
+    if (next && next->kind == Next::Kind::read) {
+        co_await io_.sleep(a_moment(reads_));
+    }
+    co_return next;
+}
+
+/// At most one put with this context succeeds, so it can be repeated. But a conflict may then be
+/// with the first one.
+Task<Result<Next>> Update::after_failed_swap(const Error& error) {
+    if (error.applied != Applied::no && retried_++ < settings_.retries) {
+        doubt_ = error;
+    } else if (error.code == Code::conflict && !doubt_) {
+        co_return Next{Next::Kind::read};
+    } else if (error.code == Code::conflict || !may_retry(error)) {
+        co_return std::unexpected(doubt_.value_or(error));
+    } else {
+        co_await pause();
+    }
+    co_return put();
 }
 
 /// A put would make an ordinary value of it, and lose additions.
-Task<Result<Updated>> Update::expire_counter(const Got& got) {
+Task<Result<Next>> Update::expire_counter(const Got& got) {
     const auto ttl = settings_.ttl.value_or(std::chrono::milliseconds(0));
     const bool expires = got.values().front()->ends_ms != 0;
     if (expires) {
@@ -273,21 +280,14 @@ Task<Result<Updated>> Update::expire_counter(const Got& got) {
             co_return std::unexpected(added.error());
         }
     }
-    co_return Updated{false, result_, got.context, runs_};
+    updated_ = {false, result_, got.context, runs_};
+    co_return Next();
 }
 
-/// Stores the new value. Returns nothing if it was not stored and the caller should read the key
-/// again.
-Task<Result<std::optional<ContextToken>>> Update::put(const Got& got) {
-    const PutOptions options = options_for(got);
-    auto stored = co_await io_.put(key_, result_, options);
-    if (stored) {
-        co_return std::move(stored->context);
-    }
-    const Error& error = stored.error();
+Task<Result<Next>> Update::after_failed_put(const Got& got, const Error& error) {
     if (may_retry(error)) {
         co_await pause();
-        co_return std::nullopt;
+        co_return Next{Next::Kind::read};
     }
     if (error.applied != Applied::no) {
         doubted_ = got;
@@ -296,7 +296,7 @@ Task<Result<std::optional<ContextToken>>> Update::put(const Got& got) {
         co_return std::unexpected(error);
     }
     ++retried_;
-    co_return std::nullopt;
+    co_return Next{Next::Kind::read};
 }
 
 /// The function must not run again: it may get its own result, or a value that was made of it.
@@ -316,58 +316,54 @@ Task<Result<Updated>> Update::in_turn() {
     if (!learned) {
         co_return std::unexpected(learned.error());
     }
-    const bool is_consistent = ring_->is_consistent(key_);
-    bool needs_lock = !is_consistent;
-    for (unsigned round = 1;; ++round) {
-        if (is_cancelled()) {
-            co_return fail(Code::cancelled, "the update was cancelled");
-        }
-        const auto got = co_await read_settled();
-        if (got && doubted_) {
-            const auto settled = settle_doubt(*got);
-            if (!settled) {
-                co_return std::unexpected(settled.error());
-            }
-            if (*settled) {
-                co_return **settled;
-            }
-        }
-        const auto base = !got       ? std::unexpected(got.error())
-                          : doubted_ ? *computed_
-                                     : base_of(*got);
-        if (!base) {
-            co_return std::unexpected(base.error());
-        }
-        if (base->absent && (settings_.if_present || !function_)) {
-            co_return Updated{.absent = true, .value = {}, .context = {}};
-        }
-        if (got->is_counter && !function_) {
-            co_return co_await expire_counter(*got);
-        }
-        // The first run comes before the lock, so that a slow or failing function blocks no others.
-        if (computed_ != *base) {
-            const auto ran = co_await compute_from(*base);
-            if (!ran) {
-                co_return std::unexpected(ran.error());
-            }
-            if (!is_consistent && !needs_lock) {
-                continue;  // clients that take no lock may have written meanwhile
-            }
-        }
-        if (std::exchange(needs_lock, false)) {
-            co_await lock();
-            continue;
-        }
-        const auto writing = is_consistent ? compare_and_set(*got) : put(*got);
-        const auto context = co_await writing;
-        if (!context) {
-            co_return std::unexpected(context.error());
-        }
-        if (*context) {
-            co_return Updated{false, result_, **context, runs_};
-        }
-        co_await io_.sleep(a_moment(round));
+    needs_lock_ = !ring_->is_consistent(key_);
+    const auto ended = co_await read_modify_write(io_, key_, *this);
+    if (!ended) {
+        co_return std::unexpected(ended.error());
     }
+    co_return std::move(updated_);
+}
+
+Task<Result<Next>> Update::modify(Result<Got>& got) {
+    if (!got) {
+        co_return std::unexpected(got.error());
+    }
+    if (doubted_) {
+        const auto settled = settle_doubt(*got);
+        if (!settled) {
+            co_return std::unexpected(settled.error());
+        }
+        if (*settled) {
+            updated_ = **settled;
+            co_return Next();
+        }
+    }
+    const auto base = doubted_ ? *computed_ : base_of(*got);
+    if (!base) {
+        co_return std::unexpected(base.error());
+    }
+    if (base->absent && (settings_.if_present || !function_)) {
+        updated_.absent = true;
+        co_return Next();
+    }
+    if (got->is_counter && !function_) {
+        co_return co_await expire_counter(*got);
+    }
+    // The first run comes before the lock, so that a slow or failing function blocks no others.
+    if (computed_ != *base) {
+        const auto ran = co_await compute_from(*base);
+        if (!ran) {
+            co_return std::unexpected(ran.error());
+        }
+        if (!ring_->is_consistent(key_) && !needs_lock_) {
+            co_return Next{Next::Kind::read};  // clients that take no lock may have written
+        }
+    }
+    if (std::exchange(needs_lock_, false)) {
+        co_await lock();
+        co_return Next{Next::Kind::read};
+    }
+    co_return put();
 }
 
 /// Checks whether another client wrote at the same time.
@@ -376,7 +372,7 @@ Task<Result<Updated>> Update::confirmed(const ContextToken& context) {
     if (ring_->shows_latest_only(key_) || ring_->is_consistent(key_)) {
         co_return done;
     }
-    const auto after = co_await read();
+    const auto after = co_await get();
     if (!after) {
         Error error = after.error();
         error.applied = Applied::yes;

@@ -23,11 +23,12 @@
 
 #include "dynamo/admin.h"
 #include "libdynamo/recipes/cluster_lock.h"
+#include "libdynamo/recipes/read_modify_write.h"
 #include "libdynamo/recipes/turn.h"
 
 namespace dynamo::recipes {
 
-class Update {
+class Update final : Modifier {
   public:
     using Function = std::function<Task<Result<std::string>>(const std::optional<std::string>&)>;
 
@@ -48,17 +49,20 @@ class Update {
         bool operator==(const Base&) const = default;
     };
 
-    Task<Result<Got>> read();
-    Task<Result<Got>> read_settled();
+    Task<Result<Got>> read() override;
+    Task<Result<Next>> modify(Result<Got>& got) override;
+    Task<Result<Next>> on_written(const Got& got, const Result<Stored>& stored) override;
+
+    Task<Result<Got>> get();
     [[nodiscard]] Result<Base> base_of(const Got& got) const;
     Task<Result<void>> compute_from(const Base& base);
     Task<Turn> await_turn();
     Task<Result<void>> learn_ring();
     Task<> lock();
-    Task<Result<std::optional<ContextToken>>> compare_and_set(const Got& got);
-    [[nodiscard]] PutOptions options_for(const Got& got) const;
-    Task<Result<Updated>> expire_counter(const Got& got);
-    Task<Result<std::optional<ContextToken>>> put(const Got& got);
+    [[nodiscard]] Next put() const;
+    Task<Result<Next>> after_failed_swap(const Error& error);
+    Task<Result<Next>> after_failed_put(const Got& got, const Error& error);
+    Task<Result<Next>> expire_counter(const Got& got);
     /// Returns nothing if the key is unchanged, so that the same value can be put again.
     [[nodiscard]] Result<std::optional<Updated>> settle_doubt(const Got& now) const;
     Task<Result<Updated>> in_turn();
@@ -81,6 +85,10 @@ class Update {
     std::optional<Base> computed_;     ///< the input from which `result_` was made
     std::string result_;
     std::optional<Got> doubted_;  ///< the read before a put that may be applied
+    std::optional<Error> doubt_;  ///< of a compare-and-set that may be applied
+    Updated updated_;
+    bool needs_lock_ = false;
+    unsigned reads_ = 0;
     unsigned runs_ = 0;
     unsigned retried_ = 0;
 };

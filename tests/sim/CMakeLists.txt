@@ -39,7 +39,8 @@ file(GLOB library_files CONFIGURE_DEPENDS ${library}/client/session/*.cc ${libra
 foreach(name client/backlog client/client client/expiry client/listing client/parts client/types client/watch
              client/client_io client/listing_quorum client/watcher recipes/key_kinds
              admin/cached_ring admin/ring_view os/cluster_clock os/poll_set os/threads recipes/client_base
-             recipes/cluster_lock recipes/holder recipes/lease recipes/scan recipes/update)
+             recipes/cluster_lock recipes/holder recipes/lease recipes/read_modify_write
+             recipes/scan recipes/update)
     list(APPEND library_files ${library}/${name}.cc)
 endforeach()
 dynamo_with_bugs(dynamo_client_planted ${library_files} LINKS dynamo_wire COLD)
