@@ -6,7 +6,6 @@
 #include <nlohmann/json.hpp>
 
 #include "libdynamo/os/clocks.h"
-#include "libdynamo/os/cluster_clock.h"
 #include "libdynamo/os/entropy.h"
 #include "libdynamo/os/process_identity.h"
 #include "libdynamo/text/encodings.h"
@@ -51,7 +50,7 @@ Holder this_process(const std::string& command, milliseconds ttl) {
             .pid = self.pid,
             .user = self.user,
             .command = command,
-            .since = time_text(cluster_now_ms()),
+            .since = {},
             .ttl = ttl,
             .count = 0,
             .id = new_id()};

@@ -23,7 +23,7 @@ struct Holder {
     std::int64_t pid = 0;
     std::string user;
     std::string command;  ///< its name without arguments, which may be secret
-    std::string since;
+    std::string since;    ///< set when the lock is taken
     std::chrono::milliseconds ttl = default_lock_ttl;
     std::int64_t count = 0;  ///< number of renewals
     std::string id;          ///< random; differs for each acquisition

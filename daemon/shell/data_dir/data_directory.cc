@@ -189,7 +189,7 @@ Result<void> DataDirectory::take_lock() {
         const std::string process(holder.data(), static_cast<std::size_t>(read < 0 ? 0 : read));
         return fail(
             Code::refused,
-            fmt::format("{} is in use by process {}; stop that daemon, or give this one "
+            fmt::format("{} is in use by process {}; stop that daemon first; a second daemon needs "
                         "another --data-dir",
                         directory_.string(),
                         process.empty() ? "(unknown)" : process.substr(0, process.find('\n'))));
