@@ -15,10 +15,11 @@ Instant Salvages::wake_at() const {
     const bool has_work = std::ranges::any_of(stores_.all(), [](const LocalStore* store) {
         return !store->storage().salvaged().empty();
     });
-    return has_work ? retry_at_ : Instant::max();
+    return has_work || !lost_alone_.empty() ? retry_at_ : Instant::max();
 }
 
 void Salvages::tick() {
+    if (!has_looked_for_lost_ && !anti_entropy_.notes_unread()) find_lost_alone();
     if (runtime_.now.instant < wake_at()) return;
     const auto handled = handle_all();
     retry_at_ = runtime_.now.instant + (handled ? Duration(1) : retry_interval);
@@ -42,7 +43,22 @@ Result<void> Salvages::handle_all() {
             if (!done) return done;
         }
     }
-    return {};
+    return review_lost_alone();
+}
+
+void Salvages::find_lost_alone() {
+    has_looked_for_lost_ = true;
+    for (const std::uint16_t partition : runtime_.routes.served_by(runtime_.self()))
+        if (runtime_.losses.is_lost(partition) && runtime_.routes.serving(partition).size() == 1)
+            lost_alone_.push_back(partition);
+}
+
+/// One partition in each step, because all records have to be read.
+Result<void> Salvages::review_lost_alone() {
+    if (lost_alone_.empty()) return {};
+    auto reviewed = stores_.of(lost_alone_.back()).review(lost_alone_.back());
+    if (reviewed) lost_alone_.pop_back();
+    return reviewed;
 }
 
 std::optional<std::uint64_t> Salvages::noted_in(const LocalStore& store, Table table,

@@ -8,6 +8,9 @@
 // Shards commit one after the other. So the engine's note is erased in a later commit than the one
 // that stores what follows from it.
 //
+// Which records are damaged is only in memory. After a restart a comparison finds them again. A
+// lost partition without another owner has none, so it is read once more.
+//
 // Threads: event loop only
 // Errors:  storage; tried again later
 #pragma once
@@ -15,6 +18,7 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <vector>
 
 #include "daemon/node/local/local_stores.h"
 #include "daemon/node/repair/anti_entropy.h"
@@ -47,6 +51,8 @@ class Salvages final : public BackgroundPart {
     [[nodiscard]] Result<void> finish(LocalStore& store, Table table);
     [[nodiscard]] Result<void> list_reducible(LocalStore& store);
     void lose_registers();
+    void find_lost_alone();
+    [[nodiscard]] Result<void> review_lost_alone();
 
     NodeRuntime& runtime_;
     LocalStores& stores_;
@@ -54,6 +60,8 @@ class Salvages final : public BackgroundPart {
     /// Notes that were acted on, by shard, and the number of the commit that stores the result.
     std::map<std::pair<const LocalStore*, Table>, std::pair<Salvage, std::uint64_t>> handled_;
     std::map<const LocalStore*, std::uint16_t> listed_;  ///< partitions before it are done
+    bool has_looked_for_lost_ = false;
+    std::vector<std::uint16_t> lost_alone_;  ///< partitions that are not read yet
     Instant retry_at_;
 };
 
