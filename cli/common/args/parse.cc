@@ -5,6 +5,7 @@
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <array>
+#include <functional>
 #include <list>
 #include <map>
 #include <utility>
@@ -265,10 +266,26 @@ std::vector<const Option*> options_in_order(const App& command) {
     return options;
 }
 
+/// Of other options the last value counts. Here that would leave out keys or nodes in silence.
+Result<void> check_selected_once(const Option& option, const std::vector<std::string>& values) {
+    constexpr std::array<std::string_view, 9> selecting = {
+        "--prefix", "--partition", "--partitions", "--scope",       "--keys-from",
+        "--batch",  "--node",      "--from-dir",   "--with-cluster"};
+    const auto other = std::ranges::adjacent_find(values, std::not_equal_to<>());
+    if (option.text.repeated || other == values.end() ||
+        std::ranges::count(selecting, option.display()) == 0) {
+        return {};
+    }
+    return fail(Code::bad_request,
+                fmt::format("{} takes one value, not '{}' and '{}'; run the command once for each",
+                            option.display(), *other, *std::next(other)));
+}
+
 Result<void> set_options(const App& command, const Given& given) {
     for (const Option* option : options_in_order(command)) {
         const auto& values = given.values_of(*option);
-        Result<void> set = values.empty() ? set_from_environment(*option) : Result<void>();
+        Result<void> set =
+            values.empty() ? set_from_environment(*option) : check_selected_once(*option, values);
         for (const std::string& value : values) {
             if (set && (option->text.repeated || &value == &values.back())) {
                 set = set_option(*option, value, option->display());

@@ -109,8 +109,14 @@ TEST(parse, says_which_value_is_missing) {
 
 TEST(parse, takes_the_last_of_a_repeated_option) {
     Tool tool;
-    EXPECT_EQ(tool.error_of({"k", "--node", "n1", "--node", "n2"}), "");
-    EXPECT_EQ(tool.node, "n2");
+    EXPECT_EQ(tool.error_of({"k", "-r", "1", "-r", "2"}), "");
+    EXPECT_EQ(tool.r, 2);
+}
+
+TEST(parse, drops_no_selection) {
+    EXPECT_EQ(Tool().error_of({"k", "--node", "n1", "-n", "n2"}),
+              "--node takes one value, not 'n1' and 'n2'; run the command once for each");
+    EXPECT_EQ(Tool().error_of({"k", "--node", "n1", "--node", "n1"}), "");
 }
 
 TEST(parse, takes_a_value_that_looks_like_an_option) {
