@@ -68,7 +68,9 @@ class DumpTool {
 
     [[nodiscard]] std::optional<KeyPage> next_page(Client& client, unsigned partition);
     [[nodiscard]] Result<void> take_answers(Client& client, bool all);
-    [[nodiscard]] Result<void> finish();
+    void count_live(const DumpedKey& before, const KeyState& now);
+    [[nodiscard]] Result<void> finish(const DumpHead& head);
+    [[nodiscard]] int fail_with(const Error& error);
     [[nodiscard]] int summarise() const;
 
     CommonOptions common_{"dyn-dump"};
@@ -82,6 +84,7 @@ class DumpTool {
     std::optional<std::string> into_;
     std::optional<std::chrono::milliseconds> full_every_;
     unsigned keep_ = 0;
+    DumpEnd end_{.live_keys = 0};
 
     DumpOrigin origin_;
     std::optional<Repository> repository_;
@@ -167,10 +170,10 @@ void DumpTool::build(App& app) {
     common_.declare(
         app,
         {.formats = {"human", "json"}, .format_help = "how to print the summary", .keys = true});
-    app.modes().only_with({"--into"}, Elsewhere::refused, {"--full-every", "--keep"});
+    app.modes().only_with({"--into"}, Elsewhere::refused,
+                          {"--full-every", "--keep", "--accept-fall"});
     app.modes().only_with({"--since", "--into"}, Elsewhere::refused, {"--full"});
     app.modes().not_with({"--full"}, Elsewhere::warned, {"--full-every"});
-    explain_only_seed(app, common_);
     app.action([this] { return run(); });
 }
 
@@ -197,6 +200,11 @@ void DumpTool::build_repository(App& app) {
                        "default: remove none",
                .value = "N"},
               keep_);
+    app.flag({.letter = "",
+              .name = "--accept-fall",
+              .help = "the keys that have gone so far were meant to, so --keep may remove the "
+                      "dumps that still have them"},
+             end_.accepts_falls);
 }
 
 Result<DumpHead> DumpTool::head_of(const RingView& ring) const {
@@ -263,6 +271,9 @@ Result<void> DumpTool::follow(DumpHead& head) {
     head.wall_ms = std::max(head.wall_ms, older.wall_ms + 1);
     head.since = std::move(*link);
     chain_ = std::move(*chain);
+    if (!full_) {
+        end_.live_keys = read_end(since_).value_or(DumpEnd{}).live_keys;
+    }
     return {};
 }
 
@@ -409,6 +420,13 @@ Result<void> DumpTool::dump_changes(Client& client, KeyQuery query,
     return {};
 }
 
+void DumpTool::count_live(const DumpedKey& before, const KeyState& now) {
+    if (end_.live_keys) {
+        *end_.live_keys += is_live_state(now) ? 1 : 0;
+        *end_.live_keys -= !full_ && is_live_state(before.outline) ? 1 : 0;
+    }
+}
+
 /// Writes the answers that have arrived; with `all`, waits for the others.
 Result<void> DumpTool::take_answers(Client& client, bool all) {
     for (;;) {
@@ -423,8 +441,9 @@ Result<void> DumpTool::take_answers(Client& client, bool all) {
             if (!record) {
                 progress_.clear();
                 unread_.key(common_.key_text(before.key), record.error(), common_.reporter());
-            } else {
+            } else if (!record->empty()) {
                 records += *record;
+                count_live(before, *state);
             }
         }
         if (auto put = write(records); !put) {
@@ -471,8 +490,9 @@ Result<void> DumpTool::dump_all(Client& client, CommonOptions::Operator& with,
     return take_answers(client, true);
 }
 
-Result<void> DumpTool::finish() {
-    if (auto put = write(writer_.tail(unread_.keys(), unread_.partitions())); !put) {
+Result<void> DumpTool::finish(const DumpHead& head) {
+    end_.wall_ms = std::max(cluster_now_ms(), head.wall_ms);
+    if (auto put = write(writer_.tail(unread_.keys(), unread_.partitions(), end_)); !put) {
         return put;
     }
     if (unread_.none()) {
@@ -490,6 +510,27 @@ Result<void> DumpTool::finish() {
     return {};
 }
 
+/// Old chains go only after a new dump, so a full disk would keep all of them for ever.
+int DumpTool::fail_with(const Error& error) {
+    const Reporter reporter = common_.reporter();
+    if (!repository_ || !is_disk_full(error)) {
+        return reporter.error(error);
+    }
+    file_.reset();
+    const auto removed = keep_ == 0 ? std::vector<std::string>()
+                                    : repository_->prune(keep_, end_.accepts_falls, reporter);
+    if (!removed) {
+        reporter.error(removed.error());
+    } else if (!removed->empty()) {
+        return reporter.error(error, {},
+                              fmt::format("--keep has removed {}; run the command again",
+                                          count_text(removed->size(), "older dump")));
+    }
+    return reporter.error(error, {},
+                          "free some space there, or run the command with a smaller --keep, which "
+                          "then removes older chains");
+}
+
 int DumpTool::summarise() const {
     const bool complete = unread_.none();
     const std::chrono::duration<double> seconds = std::chrono::steady_clock::now() - begun_;
@@ -503,6 +544,7 @@ int DumpTool::summarise() const {
                                          {"complete", complete},
                                          {"seconds", seconds.count()},
                                          {"limited", origin_.is_limited}};
+        put_end(object, end_);
         if (into_) {
             object["file"] = as_utf8(complete ? output_ : kept_as_);
             object["removed"] = removed_;
@@ -560,6 +602,10 @@ int DumpTool::dump() {
     if (!with) {
         return reporter.error(with.error());
     }
+    // Otherwise each partition would fail by itself, and blame its owners.
+    if (const auto reached = check_members_reached(common_); !reached) {
+        return reporter.partial(reached.error().message + "; nothing was written");
+    }
     auto head = head_of(with->ring);
     if (!head) {
         return reporter.error(head.error());
@@ -573,7 +619,7 @@ int DumpTool::dump() {
     }
     auto file = OutputFile::open(output_, OutputFile::Readers::owner);
     if (!file) {
-        return reporter.error(file.error());
+        return fail_with(file.error());
     }
     file_.emplace(std::move(*file));
     pipeline_.emplace(*client);
@@ -582,18 +628,18 @@ int DumpTool::dump() {
     const auto dumped_all = dump_all(*client, *with, *head);
     progress_.clear();
     if (!dumped_all) {
-        return reporter.error(dumped_all.error());
+        return fail_with(dumped_all.error());
     }
     if (interrupted()) {
         return reporter.partial(
             fmt::format("interrupted after {} records; {}", writer_.records(),
                         output_ == "-" ? "the dump has no trailer" : "nothing is kept"));
     }
-    if (const auto finished = finish(); !finished) {
-        return reporter.error(finished.error());
+    if (const auto finished = finish(*head); !finished) {
+        return fail_with(finished.error());
     }
     if (keep_ != 0 && unread_.none()) {
-        auto removed = repository_->prune(keep_, reporter);
+        auto removed = repository_->prune(keep_, end_.accepts_falls, reporter);
         if (!removed) {
             return reporter.error(removed.error(), {}, output_ + " is written");
         }

@@ -16,6 +16,7 @@
 #include "cli/common/kv/key_io.h"
 #include "cli/common/kv/key_list.h"
 #include "cli/common/kv/pair_line.h"
+#include "cli/common/kv/siblings_advice.h"
 #include "cli/common/tool/only_seed.h"
 #include "cli/common/tool/options.h"
 #include "cli/common/tool/spec.h"
@@ -24,7 +25,6 @@
 #include "cli/get/show.h"
 #include "cli/get/to_directory.h"
 #include "cli/get/wait.h"
-#include "libdynamo/text/rule_commands.h"
 
 namespace dynamo::cli {
 namespace {
@@ -488,7 +488,7 @@ Outcome GetTool::outcome_of(const std::string& key, const Got& got) {
                   fmt::format(
                       "{} siblings; merge them with dyn-merge, or read them with --format json",
                       values.size()) +
-                      siblings_advice(key)});
+                      siblings_advice(common_, key)});
     }
     if (values.empty()) {
         return {.absent = true};

@@ -122,6 +122,8 @@ Spec LoadTool::spec() {
         .build = [this](App& app) { build(app); },
         .examples = {{"dyn-load monday.dump", "Restore a backup."},
                      {"dyn-load --verify backups", "Check and list the dumps of a folder."},
+                     {"dyn-load -q --verify --max-age 26h backups >/dev/null",
+                      "For monitoring: also fail if the nightly dump is missing."},
                      {"dyn-load --at 2036-12-28 backups",
                       "Restore its last state before that day."},
                      {"dyn-load monday.dump tuesday.dump",
@@ -143,7 +145,8 @@ Spec LoadTool::spec() {
              {exits::no, "--dry-run: loading would change something"},
              {exits::partial,
               "some records were refused, the dump itself lacks some or the selected keys, or the "
-              "load was interrupted; --verify: a link is missing"},
+              "load was interrupted; --verify: a link is missing, or the latest dump is older than "
+              "--max-age"},
              {exits::server, "the dump is damaged or truncated, or a node's storage failed"}}),
     };
 }
@@ -436,6 +439,9 @@ Result<void> LoadTool::prepare_rules(CommonOptions::Operator& with, const ChainI
         is_plain || args_.rules == RuleChoice::apply ? args_.rules : RuleChoice::skip;
     DumpHead selected = input.head();
     selected.prefix = std::max(selected.prefix, selection_.prefix());
+    if (args_.selected.to_prefix) {
+        selected = moved_head(std::move(selected), selection_);
+    }
     auto missing = adopt_settings(common_, with, selected, choice);
     if (!missing) {
         return fail(missing.error().code,
@@ -446,7 +452,7 @@ Result<void> LoadTool::prepare_rules(CommonOptions::Operator& with, const ChainI
     if (choice == RuleChoice::skip) {
         return {};
     }
-    if (auto kept = consistent_keys_.check(with.ring); !kept) {
+    if (auto kept = consistent_keys_.check(with.ring, selection_); !kept) {
         // Dumps from before release 0.8 have always been loaded without rules.
         if (selected.settings || input.origin().is_salvage) {
             return kept;
@@ -582,7 +588,8 @@ int LoadTool::run_verify() {
             reporter.warn(chain.error().message);
         }
     }
-    return summarise(*input);
+    const int exit = summarise(*input);
+    return exit == exits::done ? verify_age(input->head().wall_ms, args_.max_age, reporter) : exit;
 }
 
 int LoadTool::run_load() {
@@ -616,7 +623,7 @@ int LoadTool::run() {
     }
     catch_interrupt();
     if (args_.verify && args_.names_folder() && !args_.at_ms) {
-        return verify_folder(args_.operands.front().text, reporter);
+        return verify_folder(args_.operands.front().text, args_.max_age, reporter);
     }
     auto files = args_.files(reporter);
     if (!files) {

@@ -12,31 +12,32 @@
 #include "cli/common/io/filter.h"
 #include "cli/common/kv/key_io.h"
 #include "cli/common/kv/key_list.h"
+#include "cli/common/kv/siblings_advice.h"
 #include "cli/common/tool/options.h"
 #include "cli/common/tool/spec.h"
 #include "libdynamo/recipes/blocking_io.h"
 #include "libdynamo/recipes/merge_siblings.h"
-#include "libdynamo/text/rule_commands.h"
 
 namespace dynamo::cli {
 namespace {
 
-using recipes::Merged;
+using recipes::MergeOutcome;
 using Resolved = recipes::MergeSettings::Resolved;
 
-Outcome outcome_of(const std::string& key, const Merged& merged) {
+Outcome outcome_of(const CommonOptions& common, const std::string& key,
+                   const MergeOutcome& merged) {
     if (merged.error) {
         return failed_item({}, key, *merged.error);
     }
     if (merged.values_after <= 1) {
         return {.absent = merged.values_before == 0};
     }
-    return failed_item(
-        {}, key,
-        {Code::conflict,
-         "merged, but the key has siblings again; run dyn-merge again" + siblings_advice(key),
-         {},
-         Applied::yes});
+    return failed_item({}, key,
+                       {Code::conflict,
+                        "merged, but the key has siblings again; run dyn-merge again" +
+                            siblings_advice(common, key),
+                        {},
+                        Applied::yes});
 }
 
 class MergeTool {
@@ -169,7 +170,7 @@ int MergeTool::merge(Client& client, const std::string& key) {
         return resolved;
     };
     recipes::BlockingIo io(client);
-    const Merged merged =
+    const MergeOutcome merged =
         recipes::merge_siblings(io, key, {.resolve = run_command, .r = r_, .w = w_}).take();
     if (merged.error) {
         return reporter.error(
@@ -187,7 +188,7 @@ int MergeTool::merge(Client& client, const std::string& key) {
                                     fmt::format("merged, but the key has {} siblings again", left),
                                     {},
                                     Applied::yes},
-                              key, "run dyn-merge again" + siblings_advice(key));
+                              key, "run dyn-merge again" + siblings_advice(common_, key));
     }
     reporter.remark(siblings == 1 ? fmt::format("{}: one value, nothing to merge", printable(key))
                                   : fmt::format("{}: merged {} siblings into {} bytes",
@@ -210,7 +211,9 @@ int MergeTool::run_batch() {
             recipes::merge_siblings(
                 client, key,
                 {.resolve = std::bind_front(&MergeTool::resolve, this), .r = r_, .w = w_},
-                [key, done](const Merged& merged) { done(outcome_of(key, merged)); });
+                [this, key, done](const MergeOutcome& merged) {
+                    done(outcome_of(common_, key, merged));
+                });
         });
     });
 }

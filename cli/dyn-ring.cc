@@ -77,7 +77,7 @@ Spec RingTool::spec() {
                       "Go on after most members are gone for good."},
                      {"dyn-ring drain n2 --timeout 1m && ssh n2 reboot",
                       "Reboot a node without failed requests."},
-                     {"dyn-ring prefix session: --ttl 8h && dyn-ring commit",
+                     {"dyn-ring prefix session: --ttl 8h --commit",
                       "Let all keys that begin with session: end after 8 hours."},
                      {"dyn-ring leave h5-1 h5-2 && dyn-ring commit --wait",
                       "Empty a machine that runs two nodes."},

@@ -15,6 +15,7 @@
 #include "cli/common/kv/key_io.h"
 #include "cli/common/kv/key_list.h"
 #include "cli/common/kv/pair_line.h"
+#include "cli/common/kv/siblings_advice.h"
 #include "cli/common/tool/only_seed.h"
 #include "cli/common/tool/options.h"
 #include "cli/common/tool/spec.h"
@@ -22,7 +23,6 @@
 #include "cli/watch/place_file.h"
 #include "dynamo/watch.h"
 #include "libdynamo/text/reserved_keys.h"
-#include "libdynamo/text/rule_commands.h"
 
 namespace dynamo::cli {
 namespace {
@@ -320,7 +320,7 @@ Result<void> WatchTool::take(const Change& change, const std::string& token) {
     common_.reporter().error(done.error(), change.key,
                              "CMD was not run; choose one with --resolve, or merge them with "
                              "dyn-merge" +
-                                 siblings_advice(change.key));
+                                 siblings_advice(common_, change.key));
     return {};
 }
 

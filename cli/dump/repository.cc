@@ -14,6 +14,7 @@
 #include <utility>
 
 #include "cli/common/dumps/chain_input.h"
+#include "cli/common/dumps/falls.h"
 #include "cli/common/io/interrupt.h"
 #include "cli/common/io/output.h"
 #include "cli/common/io/output_file.h"
@@ -47,6 +48,20 @@ Result<void> verify_backup(const FoundChain& chain) {
     }
     return input->is_complete() ? Result<void>()
                                 : fail(Code::corrupt, chain.back().path + " lacks some keys");
+}
+
+/// The dump after a fall stays too, or the next run could not see that there was one.
+std::set<std::string> hold_back_falls(const DumpFolder& folder, const Reporter& reporter) {
+    std::set<std::string> held;
+    for (Fall& fall : find_falls(folder)) {
+        reporter.warn(fall.text(folder.path));
+        fall.before.push_back(fall.after);
+        for (const CountedDump& counted : fall.before) {
+            const auto paths = paths_of(folder.chain_to(*counted.dump));
+            held.insert(paths.begin(), paths.end());
+        }
+    }
+    return held;
 }
 
 }  // namespace
@@ -115,11 +130,13 @@ std::string Repository::path_for(const DumpHead& head) const {
            (name + (head.is_incremental() ? "-incr.dump" : "-full.dump"));
 }
 
-Result<std::vector<std::string>> Repository::prune(unsigned keep, const Reporter& reporter) const {
+Result<std::vector<std::string>> Repository::prune(unsigned keep, bool accepts_falls,
+                                                   const Reporter& reporter) const {
     const auto folder = DumpFolder::read(folder_.path);
     if (!folder) {
         return std::unexpected(folder.error());
     }
+    const auto held = accepts_falls ? std::set<std::string>() : hold_back_falls(*folder, reporter);
     auto chains = folder->chains();
     std::vector<std::string> removed;
     // Chains that share their full dump count once.
@@ -148,7 +165,7 @@ Result<std::vector<std::string>> Repository::prune(unsigned keep, const Reporter
     // The latest first, so that an interruption leaves a shorter chain and no gap.
     for (const FoundDump& dump : folder->dumps | std::views::reverse) {
         if (chains.empty() || dump.head.wall_ms >= first_needed_ms || dump.origin.is_salvage ||
-            !has_same_keys(dump, chains.back().back())) {
+            !has_same_keys(dump, chains.back().back()) || held.contains(dump.path)) {
             continue;
         }
         if (::unlink(dump.path.c_str()) != 0) {

@@ -31,8 +31,9 @@ class Repository {
     /// Returns the earliest time that sorts after all dumps, also if the clock went back.
     [[nodiscard]] std::int64_t min_wall_ms() const;
 
-    /// Removes what is older than the last `keep` chains that verify, and returns those files.
-    [[nodiscard]] Result<std::vector<std::string>> prune(unsigned keep,
+    /// Removes what is older than the last `keep` chains that verify, and returns those files. The
+    /// dumps around a fall of the keys stay, with a warning, unless `accepts_falls`.
+    [[nodiscard]] Result<std::vector<std::string>> prune(unsigned keep, bool accepts_falls,
                                                          const Reporter& reporter) const;
 
   private:

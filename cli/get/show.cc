@@ -11,8 +11,8 @@
 #include "cli/common/io/terminal.h"
 #include "cli/common/kv/key_io.h"
 #include "cli/common/kv/pair_line.h"
+#include "cli/common/kv/siblings_advice.h"
 #include "cli/common/kv/ttl.h"
-#include "libdynamo/text/rule_commands.h"
 
 namespace dynamo::cli {
 namespace {
@@ -113,7 +113,7 @@ int Show::values(const std::string& key, const Values& values) const {
         return common_.reporter().error(
             Error{Code::conflict, fmt::format("{} siblings", values.size())}, key,
             "list them with --all, choose one with --resolve, or merge them with dyn-merge" +
-                siblings_advice(key));
+                siblings_advice(common_, key));
     }
     const auto value = values.size() > 1 ? resolved(values) : values.front()->value;
     if (!value) {

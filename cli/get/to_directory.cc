@@ -10,9 +10,9 @@
 #include "cli/common/bulk/key_pages.h"
 #include "cli/common/io/interrupt.h"
 #include "cli/common/io/progress.h"
+#include "cli/common/kv/siblings_advice.h"
 #include "cli/get/directory_writer.h"
 #include "cli/get/dropped_fields.h"
-#include "libdynamo/text/rule_commands.h"
 
 namespace dynamo::cli {
 namespace {
@@ -48,7 +48,7 @@ Result<void> Copy::write(const std::string& key, const Result<Got>& got) {
     if (values.size() > 1) {
         return fail(Code::conflict,
                     fmt::format("{} siblings; merge them with dyn-merge", values.size()) +
-                        siblings_advice(key));
+                        siblings_advice(common_, key));
     }
     if (values.empty()) {
         return {};  // deleted since it was listed

@@ -42,7 +42,7 @@ Response response_to(const std::string& key, const std::string& resolve, const R
     } else {
         const std::string advice =
             fmt::format("{} siblings; merge them, or read with ?resolve=newest{}", values.size(),
-                        siblings_advice(key));
+                        siblings_advice(key, nullptr));
         response = resolve == "fail" ? error_response({Code::conflict, advice})
                                      : json_response(300, key_fields(key, *got)["values"]);
         response.headers.emplace_back("Dynamo-Advice", advice);

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 
+#include "cli/common/dumps/chain_files.h"
 #include "cli/common/dumps/folder.h"
 #include "cli/load/time_option.h"
 
@@ -53,8 +54,8 @@ void LoadArguments::declare(App& app) {
         .excludes = {"--verify", "--resume"};
     app.option({.letter = "",
                 .name = "--at",
-                .help = "of a folder, take the last state until this time, such as '2026-12-28 "
-                        "14:30'; default: the latest",
+                .help = "of a folder, take the last dump that had ended at this time, such as "
+                        "'2026-12-28 14:30'; default: the latest",
                 .value = "DATE"},
                [this](const std::string& text) -> Result<void> {
                    const auto time = time_from_text(text);
@@ -62,6 +63,17 @@ void LoadArguments::declare(App& app) {
                    return time ? Result<void>() : std::unexpected(time.error());
                })
         .excludes = {"--from-dir"};
+    app.option({.letter = "",
+                .name = "--max-age",
+                .help = "exit 7 if the latest dump began longer ago than this, such as 26h",
+                .value = "TIME"},
+               [this](const std::string& text) -> Result<void> {
+                   const auto age = duration_from_text(text, std::chrono::days(3650));
+                   max_age = age.value_or(std::chrono::milliseconds(0));
+                   return age ? Result<void>() : std::unexpected(age.error());
+               })
+        .excludes = {"--at"};
+    app.modes().only_with({"--verify"}, Elsewhere::refused, {"--max-age"});
     declare_selection(app);
 }
 
@@ -156,8 +168,21 @@ Result<std::vector<std::string>> LoadArguments::files(const Reporter& reporter) 
         reporter.warn(error.message);
     }
     for (const FoundDump& dump : folder->dumps) {
-        if (dump.head.wall_ms > state_ms && dump.head.wall_ms <= at_ms.value_or(INT64_MAX)) {
-            reporter.warn(dump.path + " is later, but has only some keys; name it to load it too");
+        if (dump.head.wall_ms <= state_ms || dump.head.wall_ms > at_ms.value_or(INT64_MAX)) {
+            continue;
+        }
+        reporter.warn(
+            dump.is_backup()
+                ? fmt::format("{} is left out: it was still running at that time, and may "
+                              "have later changes; --at {} takes it",
+                              dump.path, time_text(dump.head.wall_ms))
+                : dump.path + " is later, but has only some keys; name it to load it too");
+    }
+    if (at_ms && *at_ms != state_ms) {
+        if (const auto end = read_end(chain->back().path); end && end->wall_ms == 0) {
+            reporter.warn(chain->back().path +
+                          " is of an older release, and does not tell whether it had ended at that "
+                          "time");
         }
     }
     return paths_of(*chain);

@@ -1,6 +1,7 @@
 // The command line of dyn-load.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -21,6 +22,7 @@ struct LoadArguments {
     std::string resume;
     std::string from_directory;
     std::optional<std::int64_t> at_ms;
+    std::optional<std::chrono::milliseconds> max_age;
     Selection::Texts selected;
     Restore restore = Restore::none;
     RuleChoice rules = RuleChoice::if_empty;

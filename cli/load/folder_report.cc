@@ -9,9 +9,12 @@
 #include <vector>
 
 #include "cli/common/dumps/chain_input.h"
+#include "cli/common/dumps/falls.h"
 #include "cli/common/dumps/folder.h"
 #include "cli/common/io/interrupt.h"
 #include "cli/common/io/output.h"
+#include "libdynamo/os/cluster_clock.h"
+#include "libdynamo/text/phrases.h"
 
 namespace dynamo::cli {
 namespace {
@@ -22,6 +25,7 @@ struct CheckedDump {
     std::uint64_t records = 0;
     std::string root = {};
     std::string state = "sound";
+    DumpEnd end = {};
     [[nodiscard]] bool is_usable() const { return state == "sound" || state == "incomplete"; }
     [[nodiscard]] const char* kind() const {
         if (dump->origin.is_salvage) {
@@ -42,6 +46,7 @@ CheckedDump check_dump(const FoundDump& dump, const CheckedDump* older, const Re
     }
     checked.records = input->records();
     checked.root = input->root();
+    checked.end = input->end();
     if (older != nullptr && !older->is_usable()) {
         checked.state = "orphaned";
     } else if (dump.head.is_incremental() &&
@@ -62,13 +67,15 @@ std::string folder_text(const std::vector<CheckedDump>& dumps, const Reporter& r
                  {"RECORDS", true},
                  {"SIZE", true},
                  {"STATE"},
-                 {"FILE"}});
+                 {"FILE"},
+                 {"KEYS", true}});
     auto rows = nlohmann::ordered_json::array();
     for (const CheckedDump& checked : dumps) {
         const FoundDump& dump = *checked.dump;
         table.add({std::to_string(checked.chain), time_text(dump.head.wall_ms), checked.kind(),
                    std::to_string(checked.records), bytes_text(dump.bytes), checked.state,
-                   printable(std::filesystem::path(dump.path).filename().string())});
+                   printable(std::filesystem::path(dump.path).filename().string()),
+                   checked.end.live_keys ? std::to_string(*checked.end.live_keys) : "-"});
         rows.push_back({{"chain", checked.chain},
                         {"wall_ms", dump.head.wall_ms},
                         {"kind", checked.kind()},
@@ -76,6 +83,7 @@ std::string folder_text(const std::vector<CheckedDump>& dumps, const Reporter& r
                         {"bytes", dump.bytes},
                         {"state", checked.state},
                         {"file", as_utf8(dump.path)}});
+        put_end(rows.back(), checked.end);
     }
     return reporter.json() ? dumped({{"schema", reporter.schema()}, {"dumps", rows}}) + "\n"
                            : table.text();
@@ -83,7 +91,19 @@ std::string folder_text(const std::vector<CheckedDump>& dumps, const Reporter& r
 
 }  // namespace
 
-int verify_folder(const std::string& path, const Reporter& reporter) {
+int verify_age(std::int64_t began_ms, MaxAge max_age, const Reporter& reporter) {
+    const std::chrono::milliseconds age(cluster_now_ms() - began_ms);
+    if (!max_age || std::chrono::abs(age) <= *max_age) {
+        return exits::done;
+    }
+    // A dump from the future would never become stale.
+    return reporter.partial(fmt::format(
+        "the latest dump is of {}, {}", time_text(began_ms),
+        age.count() > 0 ? age_text(age.count()) + " ago; see why dyn-dump makes no newer one"
+                        : "which is in the future; check the clock of this host"));
+}
+
+int verify_folder(const std::string& path, MaxAge max_age, const Reporter& reporter) {
     const auto folder = DumpFolder::read(path);
     if (!folder) {
         return reporter.error(folder.error());
@@ -112,6 +132,9 @@ int verify_folder(const std::string& path, const Reporter& reporter) {
     if (const int exit = dumps.empty() ? 0 : print(folder_text(dumps, reporter)); exit != 0) {
         return exit;
     }
+    for (const Fall& fall : find_falls(*folder)) {
+        reporter.warn(fall.text(path));
+    }
     states.erase("sound");
     if (!folder->unreadable.empty() || states.contains("damaged")) {
         return exits::server;
@@ -126,7 +149,7 @@ int verify_folder(const std::string& path, const Reporter& reporter) {
     reporter.remark(fmt::format("{} in {}; the latest state is of {}",
                                 count_text(dumps.size(), "dump"), count_text(chains, "chain"),
                                 time_text(latest->back().head.wall_ms)));
-    return exits::done;
+    return verify_age(latest->back().head.wall_ms, max_age, reporter);
 }
 
 }  // namespace dynamo::cli

@@ -16,8 +16,8 @@
 #include "cli/common/io/progress.h"
 #include "cli/common/io/terminal.h"
 #include "cli/common/kv/key_list.h"
+#include "cli/common/kv/siblings_advice.h"
 #include "cli/load/file_walk.h"
-#include "libdynamo/text/rule_commands.h"
 
 namespace dynamo::cli {
 namespace {
@@ -124,7 +124,7 @@ void Load::store(Client& client, const std::string& key, std::function<void(Resu
                 return done(fail(Code::conflict,
                                  fmt::format("the key has {} siblings; merge them with dyn-merge",
                                              values.size()) +
-                                     siblings_advice(key)));
+                                     siblings_advice(common_, key)));
             }
             const bool is_same = values.size() == 1 && values.front()->value == value;
             if (is_same || wanted_.dry_run) {

@@ -128,8 +128,7 @@ std::optional<std::string> Selection::take(const std::string& key) {
     if (!has(key) || (keys_ && keys_->erase(key) == 0)) {
         return std::nullopt;
     }
-
-    return to_prefix_ + key.substr(prefix_.size());
+    return target_of(key);
 }
 
 }  // namespace dynamo::cli

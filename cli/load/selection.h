@@ -35,6 +35,10 @@ class Selection {
     }
     /// Returns the key that a record goes to; none if it is left out. Call it once for each.
     [[nodiscard]] std::optional<std::string> take(const std::string& key);
+    /// Returns where a key goes; one that is not selected stays.
+    [[nodiscard]] std::string target_of(const std::string& key) const {
+        return key.starts_with(prefix_) ? to_prefix_ + key.substr(prefix_.size()) : key;
+    }
     [[nodiscard]] const std::string& prefix() const { return prefix_; }
     /// Returns the listed keys that were not taken.
     [[nodiscard]] std::set<std::string> missing() const {

@@ -7,8 +7,10 @@
 
 #include "cli/common/cluster/prefix_search.h"
 #include "cli/common/cluster/print.h"
-#include "cli/common/cluster/wait.h"
+#include "cli/common/cluster/rule_commit.h"
+#include "cli/common/dumps/folder.h"
 #include "libdynamo/archive/load_step.h"
+#include "libdynamo/text/rule_commands.h"
 
 namespace dynamo::cli {
 namespace {
@@ -35,6 +37,16 @@ bool has_own_rule(const RingView& ring, const std::vector<PrefixRule>& rules) {
     });
 }
 
+IsOwnChange is_one_of(const std::vector<PrefixRule>& rules) {
+    return [&rules](const StagedChange& change) {
+        PrefixRule rule = change.rule;
+        if (rule.consistency == Consistency::closed) {
+            rule.consistency = Consistency::open;
+        }
+        return change.kind == "set-rule" && std::ranges::count(rules, rule) > 0;
+    };
+}
+
 /// A consistent prefix is closed first, and opened when it is known to have no keys.
 Result<void> commit_rules(CommonOptions::Operator& with, const std::vector<PrefixRule>& rules,
                           Consistency step, std::chrono::milliseconds timeout) {
@@ -50,7 +62,8 @@ Result<void> commit_rules(CommonOptions::Operator& with, const std::vector<Prefi
         }
         is_staged = true;
     }
-    if (auto committed = is_staged ? commit_and_wait(with.admin, timeout) : Result<void>();
+    if (auto committed =
+            is_staged ? commit_alone(with.admin, is_one_of(rules), timeout) : Result<void>();
         !committed) {
         return committed;
     }
@@ -64,14 +77,8 @@ Result<void> commit_rules(CommonOptions::Operator& with, const std::vector<Prefi
 
 Result<void> set_rules(CommonOptions::Operator& with, const std::vector<PrefixRule>& rules,
                        std::chrono::milliseconds timeout) {
-    const auto is_own = [&](const StagedChange& change) {
-        return change.kind == "set-rule" &&
-               std::ranges::count(rules, change.rule.prefix, &PrefixRule::prefix) > 0;
-    };
-    if (!std::ranges::all_of(with.ring.staged, is_own)) {
-        return fail(Code::refused,
-                    "other changes are staged, which would be committed as well; commit or discard "
-                    "them first");
+    if (auto alone = check_alone(with.ring, is_one_of(rules)); !alone) {
+        return alone;
     }
     for (const Consistency step : {Consistency::closed, Consistency::open}) {
         for (const PrefixRule& rule : rules) {
@@ -106,8 +113,9 @@ void tell_differences(const Reporter& reporter, const RingView& ring, const Dump
     }
     if (dumped.last_write_wins && !ring.shows_latest_only("")) {
         reporter.remark(
-            "in the dumped cluster the last write won, here readers get siblings; to change that: "
-            "dyn-ring prefix '' --last-write-wins");
+            "in the dumped cluster the last write won, here readers get siblings; to change "
+            "that: " +
+            last_write_wins_command(""));
     }
 }
 
@@ -144,6 +152,27 @@ Result<std::vector<PrefixRule>> adopt_settings(const CommonOptions& common,
     return rules;
 }
 
+DumpHead moved_head(DumpHead head, const Selection& selection) {
+    const std::string& from = selection.prefix();
+    head.prefix = selection.target_of(head.prefix);
+    if (!head.settings) {
+        return head;
+    }
+    // They are sorted, so the longest of those that cover all selected keys comes last.
+    std::map<std::string, PrefixRule> moved;
+    for (PrefixRule rule : head.settings->rules) {
+        if (rule.prefix.starts_with(from) || from.starts_with(rule.prefix)) {
+            rule.prefix = selection.target_of(std::max(rule.prefix, from));
+            moved.insert_or_assign(rule.prefix, rule);
+        }
+    }
+    head.settings->rules.clear();
+    for (auto& [prefix, rule] : moved) {
+        head.settings->rules.push_back(std::move(rule));
+    }
+    return head;
+}
+
 void warn_of_rules(const Reporter& reporter, const std::vector<PrefixRule>& missing) {
     // The JSON summary has them.
     if (!missing.empty() && !reporter.json()) {
@@ -177,9 +206,9 @@ void ConsistentKeys::add_rules(const DumpHead& head, const std::string& prefix) 
     }
 }
 
-Result<void> ConsistentKeys::check(const RingView& ring) const {
+Result<void> ConsistentKeys::check(const RingView& ring, const Selection& selection) const {
     for (const auto& [prefix, key] : by_rule_) {
-        if (!ring.is_consistent(key)) {
+        if (!ring.is_consistent(selection.target_of(key))) {
             return fail(Code::refused,
                         "keys that begin with '" + prefix +
                             "' are strongly consistent in the dump, and would become ordinary "
@@ -187,7 +216,7 @@ Result<void> ConsistentKeys::check(const RingView& ring) const {
         }
     }
     for (const std::string& key : without_rule_) {
-        if (!ring.is_consistent(key)) {
+        if (!ring.is_consistent(selection.target_of(key))) {
             return fail(Code::refused,
                         "'" + key +
                             "' was strongly consistent, and becomes ordinary here, because the "
@@ -214,6 +243,10 @@ std::string head_text(const ChainInput& input) {
                             head.since->root.substr(0, 16),
                             head.since->is_full ? "full" : "incremental");
     }
+    if (const DumpEnd& end = input.end(); end.wall_ms != 0) {
+        text += "END " + time_text(end.wall_ms) +
+                (end.live_keys ? "  " + count_text(*end.live_keys, "key") + "\n" : "\n");
+    }
     text += input.origin().is_limited ? "PARTIAL a limited client has dumped only its keys\n" : "";
     text += input.origin().is_salvage ? "SALVAGE of one node\n" : "";
     if (!head.settings) {
@@ -230,6 +263,7 @@ std::string head_text(const ChainInput& input) {
 void put_head(nlohmann::ordered_json& object, const ChainInput& input) {
     const DumpHead& head = input.head();
     object["wall_ms"] = head.wall_ms;
+    put_end(object, input.end());
     object["cluster"] = as_utf8(head.cluster);
     object["cluster_id"] = head.cluster_id;
     object["incremental"] = head.is_incremental();

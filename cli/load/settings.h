@@ -11,6 +11,7 @@
 
 #include "cli/common/dumps/chain_input.h"
 #include "cli/common/tool/options.h"
+#include "cli/load/selection.h"
 #include "dynamo/dump.h"
 
 namespace dynamo::cli {
@@ -29,12 +30,15 @@ class ConsistentKeys {
     /// For a dump that cannot be read twice: each rule may have keys.
     void add_rules(const DumpHead& head, const std::string& prefix);
     /// Returns refused if the ring would make one of them ordinary.
-    [[nodiscard]] Result<void> check(const RingView& ring) const;
+    [[nodiscard]] Result<void> check(const RingView& ring, const Selection& selection) const;
 
   private:
     std::map<std::string, std::string> by_rule_;
     std::vector<std::string> without_rule_;
 };
+
+/// Returns the head with the prefixes that its keys and rules have after --to-prefix.
+[[nodiscard]] DumpHead moved_head(DumpHead head, const Selection& selection);
 
 void warn_of_rules(const Reporter& reporter, const std::vector<PrefixRule>& missing);
 

@@ -27,7 +27,7 @@ void put_last(Client& client, const std::string& key, std::string value, PutOpti
         }
         recipes::merge_siblings(
             client, key, {.resolve = newest_of, .w = w, .max_writes = max_merges},
-            [done, put = std::move(*stored)](const recipes::Merged& merged) mutable {
+            [done, put = std::move(*stored)](const recipes::MergeOutcome& merged) mutable {
                 put.context = merged.context.value_or(put.context);
                 done(std::move(put));
             });

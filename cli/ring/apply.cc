@@ -73,24 +73,35 @@ Result<unsigned> stage_wanted(Admin& admin, const WantedChange& change) {
         apply_note);
 }
 
-/// Returns the changes that are not staged yet. Discards what an apply with another list has left.
-Result<std::vector<WantedChange>> unstaged(Admin& admin, const std::string& member,
-                                           const std::vector<WantedChange>& changes) {
-    const auto ring = admin.ring_at(member);
-    if (!ring) return std::unexpected(ring.error());
-    auto missing = changes;
-    bool has_leftovers = false;
-    for (const StagedChange& staged : ring->staged) {
-        const auto is_it = [&](const WantedChange& change) { return change.is(staged); };
-        std::erase_if(missing, is_it);
-        if (std::ranges::any_of(changes, is_it)) continue;
-        if (staged.note != apply_note)
+bool is_wanted(const StagedChange& staged, const std::vector<WantedChange>& changes) {
+    return std::ranges::any_of(changes,
+                               [&](const WantedChange& change) { return change.is(staged); });
+}
+
+/// Refuses if an operator has staged something that the list does not ask for.
+Result<void> check_none_foreign(const RingView& ring, const std::vector<WantedChange>& changes) {
+    for (const StagedChange& staged : ring.staged)
+        if (!is_wanted(staged, changes) && staged.note != apply_note)
             return fail(
                 Code::refused,
                 fmt::format(
                     "another change is staged ({}); run dyn-ring commit or dyn-ring discard first",
                     staged_text(staged)));
-        has_leftovers = true;
+    return {};
+}
+
+/// Returns the changes that are not staged yet. Discards what an apply with another list has left.
+Result<std::vector<WantedChange>> unstaged(Admin& admin, const std::string& member,
+                                           const std::vector<WantedChange>& changes) {
+    const auto ring = admin.ring_at(member);
+    if (!ring) return std::unexpected(ring.error());
+    if (const auto alone = check_none_foreign(*ring, changes); !alone)
+        return std::unexpected(alone.error());
+    auto missing = changes;
+    bool has_leftovers = false;
+    for (const StagedChange& staged : ring->staged) {
+        std::erase_if(missing, [&](const WantedChange& change) { return change.is(staged); });
+        has_leftovers = has_leftovers || !is_wanted(staged, changes);
     }
     if (!has_leftovers) return missing;
     const auto discarded = admin.stage_discard(false, apply_note);
@@ -111,6 +122,12 @@ Result<void> check_plan(Admin& admin, const Plan& plan) {
          {returned_text(costs), stuck_text(costs), full_text(plan, costs)})
         if (!obstacle.empty()) return fail(Code::busy, obstacle);
     return {};
+}
+
+void advise_of_unlisted(const Reporter& reporter, const WantedChanges& wanted) {
+    if (!wanted.unlisted.empty())
+        reporter.advise("not listed, but still in the ring: " + names_text(wanted.unlisted) +
+                        "; see --remove-others");
 }
 
 }  // namespace
@@ -138,6 +155,11 @@ void RingApply::build(App& app) {
              "time limit for daemons to answer, and for a transfer without progress; default: 5m",
          .value = "TIME"},
         timeout_);
+    apply.flag({.letter = "",
+                .name = "--dry-run",
+                .help = "print the changes that it would make, and make none; exit 1 if there are "
+                        "any"},
+               dry_run_);
     apply.action([this] { return run(); });
 }
 
@@ -171,6 +193,11 @@ Result<std::optional<int>> RingApply::step(Admin& all) {
     const auto listed = ask_listed(all);
     if (!listed) return std::unexpected(listed.error());
     const auto member = std::ranges::find_if(*listed, is_member);
+    if (member == listed->end() && dry_run_) {
+        WantedChanges founders;
+        for (const ListedNode& node : *listed) founders.changes.push_back({"add", node.hello.node});
+        return tell(founders, 0);
+    }
     if (member == listed->end()) {
         if (const auto created = create(all, *listed); !created)
             return std::unexpected(created.error());
@@ -184,6 +211,13 @@ Result<std::optional<int>> RingApply::step(Admin& all) {
     if (!cluster) return std::unexpected(cluster.error());
     const auto wanted = wanted_changes(*cluster, *listed, allowed_);
     if (!wanted) return std::unexpected(wanted.error());
+    if (dry_run_) {
+        const auto alone = wanted->changes.empty()
+                               ? Result<void>()
+                               : check_none_foreign(cluster->ring, wanted->changes);
+        if (!alone) return std::unexpected(alone.error());
+        return tell(*wanted, cluster->ring.number);
+    }
     if (wanted->changes.empty()) return finish(all, cluster->ring, *wanted);
     if (const auto made = commit(*admin, member->address, wanted->changes); !made)
         return std::unexpected(made.error());
@@ -234,11 +268,32 @@ Result<void> RingApply::commit(Admin& admin, const std::string& member,
     return {};
 }
 
+int RingApply::tell(const WantedChanges& wanted, std::uint64_t ring) const {
+    const Reporter reporter = common_.reporter();
+    if (ring == 0) reporter.remark("no daemon is a member, so a cluster would be created");
+    advise_of_unlisted(reporter, wanted);
+    auto changes = nlohmann::ordered_json::array();
+    std::string lines;
+    for (const WantedChange& change : wanted.changes) {
+        const NodeInfo& node = change.node;
+        changes.push_back({{"kind", change.kind}});
+        changes.back().update(node_json(node));
+        lines += common_.format() == Format::tsv
+                     ? fmt::format("{}\t{}\t{}\n", change.kind, printable(node.name),
+                                   node.client_address)
+                     : staged_text({change.kind, node, 0, {}}) + "\n";
+    }
+    const nlohmann::ordered_json object = {{"schema", reporter.schema()},
+                                           {"ring", ring},
+                                           {"changes", changes},
+                                           {"unlisted", wanted.unlisted}};
+    const int exit = print(common_.json() ? dumped(object) + "\n" : lines);
+    return exit == exits::done && !wanted.changes.empty() ? exits::no : exit;
+}
+
 int RingApply::finish(Admin& all, const RingView& ring, const WantedChanges& wanted) const {
     const Reporter reporter = common_.reporter();
-    if (!wanted.unlisted.empty())
-        reporter.advise("not listed, but still in the ring: " + names_text(wanted.unlisted) +
-                        "; see --remove-others");
+    advise_of_unlisted(reporter, wanted);
     for (const std::string& note : size_notes(ring)) reporter.warn(note);
     // Progress shows only from time to time.
     const auto number = wait_until_at_rest(all, ring.number, timeout_ + std::chrono::seconds(30));

@@ -31,12 +31,15 @@ class RingApply {
     [[nodiscard]] Result<void> create(Admin& all, const std::vector<ListedNode>& listed);
     [[nodiscard]] Result<void> commit(Admin& admin, const std::string& member,
                                       const std::vector<WantedChange>& changes);
+    /// For --dry-run. `ring`: its number; 0 if there is no cluster.
+    [[nodiscard]] int tell(const WantedChanges& wanted, std::uint64_t ring) const;
     [[nodiscard]] int finish(Admin& all, const RingView& ring, const WantedChanges& wanted) const;
 
     const CommonOptions& common_;
     std::vector<Operand> addresses_;
     AllowedRemovals allowed_;
     std::chrono::milliseconds timeout_ = std::chrono::minutes(5);
+    bool dry_run_ = false;
     bool has_changed_ = false;
 };
 

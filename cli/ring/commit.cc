@@ -269,6 +269,7 @@ int RingCommit::show_plan(const Plan& plan, const Estimate& costs) const {
     }
     if (common_.format() == Format::tsv) {
         // It has no column for them.
+        write_note(staged_lines(costs));
         for (const std::string& note : costs.notes) {
             common_.reporter().warn(note);
         }
@@ -322,8 +323,8 @@ int RingCommit::commit(Admin& admin) {
         return nothing_staged(admin);
     }
     const Estimate costs = estimate(admin, **plan, 0);
-    if (!reporter.json() && !plan_id_) {
-        write_note(plan_text(**plan, costs));
+    if (!reporter.json()) {
+        write_note(plan_id_ ? staged_lines(costs) : plan_text(**plan, costs));
     }
     if (!costs.returned.empty()) {
         return reporter.error(Error{Code::refused, returned_text(costs)}, (*plan)->id);

@@ -303,6 +303,9 @@ Estimate estimate(Admin& admin, const Plan& plan, std::uint64_t rate) {
         rate == 0 ? present_rate(admin, plan, statuses) : std::pair(rate, std::string());
     Estimate costs = estimate(plan, statuses, limited);
     costs.rate_limit = cause;
+    if (const auto ring = seen ? seen->ring : admin.ring()) {
+        costs.staged = ring->staged;
+    }
     if (seen) {
         costs.notes = plan_notes(*seen, plan);
         costs.returned = returned_nodes(*seen);
@@ -329,6 +332,14 @@ std::string keys_text(const KeyCount& count) {
                           count.unheld, count.unheld == 1 ? "" : "s"));
 }
 
+std::string staged_lines(const Estimate& costs) {
+    std::string lines;
+    for (const StagedChange& change : costs.staged) {
+        lines += fmt::format("STAGED {}\n", staged_text(change));
+    }
+    return lines;
+}
+
 std::string plan_text(const Plan& plan, const Estimate& estimate) {
     std::string out = fmt::format("PLAN {}  ring v{}->v{}  Q={} N={}\n", plan.id, plan.from,
                                   plan.to, plan.after.partitions, plan.after.copies);
@@ -341,8 +352,8 @@ std::string plan_text(const Plan& plan, const Estimate& estimate) {
                            bytes_text(estimate.rate));
         out += estimate.rate_limit.empty() ? "" : ", limited by " + estimate.rate_limit;
     }
-    return out + "\n" + plan_table(plan, estimate, false).text() + checks_text(plan, estimate) +
-           notes_text(plan, estimate);
+    return out + "\n" + plan_table(plan, estimate, false).text() + staged_lines(estimate) +
+           checks_text(plan, estimate) + notes_text(plan, estimate);
 }
 
 std::string plan_tsv(const Plan& plan, const Estimate& estimate) {
@@ -375,6 +386,10 @@ nlohmann::ordered_json plan_json(const Plan& plan, const Estimate& estimate) {
         object["eta_rate"] = estimate.rate;
     }
     object.update(quorums_json(plan.after.quorums()));
+    object["changes"] = nlohmann::ordered_json::array();
+    for (const StagedChange& change : estimate.staged) {
+        object["changes"].push_back(change_json(change));
+    }
     object["notes"] = estimate.notes;
     object["returned"] = estimate.returned;
     if (plan.losses) {

@@ -41,6 +41,7 @@ struct Estimate {
     /// node was asked.
     std::optional<KeyCount> short_keys;
     std::string rate_limit;  ///< why the rate is below the default; empty: it is not
+    std::vector<StagedChange> staged;
     std::vector<std::string> notes;
     std::vector<std::string> returned;  ///< members that are staged as lost, and live again
     std::vector<std::string> keys_without_majority;
@@ -72,6 +73,8 @@ void find_stuck(const ClusterHealth& before, const Plan& plan, Estimate& costs);
 /// Returns "300 keys" or "about 5000 keys", and the number of partitions that no reachable node
 /// holds.
 [[nodiscard]] std::string keys_text(const KeyCount& count);
+/// Returns one line for each staged change.
+[[nodiscard]] std::string staged_lines(const Estimate& costs);
 /// Returns the whole plan, without the next command.
 [[nodiscard]] std::string plan_text(const Plan& plan, const Estimate& estimate);
 /// Returns only the rows, separated by TABs.

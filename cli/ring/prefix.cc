@@ -7,8 +7,8 @@
 
 #include "cli/common/cluster/prefix_search.h"
 #include "cli/common/cluster/print.h"
-#include "cli/common/cluster/wait.h"
 #include "cli/common/kv/key_list.h"
+#include "cli/ring/rule_effects.h"
 
 namespace dynamo::cli {
 namespace {
@@ -17,13 +17,14 @@ using Consistency = PrefixRule::Consistency;
 
 constexpr std::chrono::hours longest_ttl{24 * 366 * 100};
 
+std::optional<PrefixRule> own_rule(const RingView& ring, const std::string& prefix) {
+    const auto own = std::ranges::find(ring.rules, prefix, &PrefixRule::prefix);
+    return own == ring.rules.end() ? std::nullopt : std::optional(*own);
+}
+
 /// Returns the rule of exactly this prefix, as the staged changes leave it.
 std::optional<PrefixRule> rule_to_be(const RingView& ring, const std::string& prefix) {
-    std::optional<PrefixRule> rule;
-    const auto present = std::ranges::find(ring.rules, prefix, &PrefixRule::prefix);
-    if (present != ring.rules.end()) {
-        rule = *present;
-    }
+    std::optional<PrefixRule> rule = own_rule(ring, prefix);
     for (const StagedChange& change : ring.staged) {
         if (change.kind == "set-rule" && change.rule.prefix == prefix) {
             rule = change.rule;
@@ -35,29 +36,13 @@ std::optional<PrefixRule> rule_to_be(const RingView& ring, const std::string& pr
 }
 
 Consistency present_consistency(const RingView& ring, const std::string& prefix) {
-    const auto present = std::ranges::find(ring.rules, prefix, &PrefixRule::prefix);
-    return present == ring.rules.end() ? Consistency::ordinary : present->consistency;
-}
-
-/// Refuses if a commit would also make changes that others have staged.
-Result<void> check_alone(const RingView& ring, const std::string& prefix) {
-    const auto is_own = [&](const StagedChange& change) {
-        return (change.kind == "set-rule" || change.kind == "remove-rule") &&
-               change.rule.prefix == prefix;
-    };
-    if (std::ranges::all_of(ring.staged, is_own)) {
-        return {};
-    }
-    return fail(Code::refused,
-                "other changes are staged, which this command would commit as well; commit or "
-                "discard them first");
+    return own_rule(ring, prefix).value_or(PrefixRule{}).consistency;
 }
 
 }  // namespace
 
 void RingPrefix::build(App& app) {
-    App& verb = app.verb(
-        "prefix", "print the rules for keys with certain prefixes, or stage a change of one");
+    App& verb = app.verb("prefix", "print the rules for keys with certain prefixes, or change one");
     verb.operands(
         {.name = "PREFIX",
          .help = "the rule is for all keys that begin with it; '' is all keys. If several "
@@ -97,10 +82,15 @@ void RingPrefix::build(App& app) {
         .excludes = {"--remove"};
     verb.flag({.letter = "", .name = "--remove", .help = "the prefix has no rule of its own"},
               remove_);
+    verb.flag({.letter = "",
+               .name = "--commit",
+               .help = "commit this rule and nothing else, and wait until all nodes know it; may "
+                       "be repeated. Without it, the change is staged"},
+              commits_);
     verb.option({.letter = "", .name = "--note", .help = "kept with the change", .value = "TEXT"},
                 note_);
     verb.modes().define("PREFIX", [this] { return !operands_.empty(); });
-    verb.modes().only_with({"PREFIX"}, Elsewhere::warned, {"--note"});
+    verb.modes().only_with({"PREFIX"}, Elsewhere::warned, {"--note", "--commit"});
     verb.modes().not_with({"PREFIX"}, Elsewhere::warned, {"--format tsv"});
     verb.action([this] { return run(); });
 }
@@ -126,10 +116,16 @@ int RingPrefix::run() {
     if (!with) {
         return reporter.error(with.error());
     }
-    return !changes      ? list(with->ring)
-           : consistent_ ? make_consistent(with->admin, with->ring)
-           : remove_     ? remove(with->admin, with->ring)
-                         : stage(with->admin, with->ring);
+    if (!changes) {
+        return list(with->ring);
+    }
+    if (consistent_) {
+        return make_consistent(with->admin, with->ring);
+    }
+    if (remove_ && present_consistency(with->ring, prefix_) != Consistency::ordinary) {
+        return make_ordinary(with->admin, with->ring);
+    }
+    return commits_ ? set_at_once(with->admin, with->ring) : stage(with->admin, with->ring);
 }
 
 int RingPrefix::list(const RingView& ring) const {
@@ -155,37 +151,81 @@ int RingPrefix::list(const RingView& ring) const {
     return print(plain ? table.tsv() : table.text());
 }
 
+std::optional<PrefixRule> RingPrefix::with_options(PrefixRule rule) const {
+    rule.ttl_ms = ttl_ms_.value_or(rule.ttl_ms);
+    rule.last_write_wins = rule.last_write_wins || last_write_wins_;
+    return remove_ ? std::nullopt : std::optional(rule);
+}
+
+Result<void> RingPrefix::stage_change(Admin& admin, const std::optional<PrefixRule>& rule) const {
+    const auto staged =
+        rule ? admin.stage_rule(*rule, note_) : admin.stage_rule_removal(prefix_, note_);
+    return staged ? Result<void>() : std::unexpected(staged.error());
+}
+
 int RingPrefix::stage(Admin& admin, const RingView& ring) {
     const Reporter reporter = common_.reporter();
     const auto before = rule_to_be(ring, prefix_);
-    PrefixRule rule = before.value_or(PrefixRule{.prefix = prefix_});
-    rule.ttl_ms = ttl_ms_.value_or(rule.ttl_ms);
-    rule.last_write_wins = rule.last_write_wins || last_write_wins_;
-    if (rule == before) {
+    const auto rule = with_options(before.value_or(PrefixRule{.prefix = prefix_}));
+    if (rule && rule == before) {
         return reporter.usage(Error{Code::bad_request, "that is the rule already, or it is staged"},
                               "see dyn-ring prefix and dyn-ring status");
     }
-    const auto staged = admin.stage_rule(rule, note_);
-    return staged ? say("the rule is staged; next: dyn-ring commit")
-                  : reporter.error(staged.error(), quoted());
+    if (const auto staged = stage_change(admin, rule); !staged) {
+        return reporter.error(staged.error(), quoted());
+    }
+    return say(fmt::format("the {} is staged; next: dyn-ring commit", rule ? "rule" : "removal"),
+               rule_effects(ring, prefix_, rule));
 }
 
-int RingPrefix::remove(Admin& admin, const RingView& ring) {
-    const Reporter reporter = common_.reporter();
-    const Consistency present = present_consistency(ring, prefix_);
-    if (present == Consistency::ordinary) {
-        const auto staged = admin.stage_rule_removal(prefix_, note_);
-        return staged ? say("the removal is staged; next: dyn-ring commit")
-                      : reporter.error(staged.error(), quoted());
+int RingPrefix::set_at_once(Admin& admin, const RingView& ring) {
+    const auto own = own_rule(ring, prefix_);
+    PrefixRule inherited = rule_in_force(ring.rules, prefix_);
+    inherited.consistency = present_consistency(ring, prefix_);
+    const auto rule = with_options(inherited);
+    if (rule == own) {
+        return say(rule ? "that is the rule already" : "the prefix has no rule of its own");
     }
-    Result<void> done = check_alone(ring, prefix_);
-    if (done && present == Consistency::open) {
+    // An earlier run may have staged it, with or without --commit.
+    const auto as_staged = with_options(own.value_or(PrefixRule{.prefix = prefix_}));
+    const IsOwnChange is_own = [&](const StagedChange& change) {
+        return rule ? change.kind == "set-rule" && (change.rule == rule || change.rule == as_staged)
+                    : change.kind == "remove-rule" && change.rule.prefix == prefix_;
+    };
+    Result<void> done = check_alone(ring, is_own);
+    done = done ? stage_change(admin, rule) : done;
+    done = done ? commit_alone(admin, is_own, common_.timeout()) : done;
+    if (!done) {
+        // The same command may have been quicker on another host.
+        const bool may_have_lost_race =
+            done.error().code == Code::refused || done.error().code == Code::stale_plan;
+        const auto now = may_have_lost_race ? admin.ring() : std::unexpected(done.error());
+        if (!now || own_rule(*now, prefix_) != rule) {
+            return common_.reporter().error(done.error(), quoted());
+        }
+    }
+    return say(rule ? "the rule is committed: " + rule_text(*rule) : "the rule is removed",
+               rule_effects(ring, prefix_, rule));
+}
+
+IsOwnChange RingPrefix::is_consistency_step() const {
+    return [this](const StagedChange& change) {
+        return change.rule.prefix == prefix_ &&
+               (change.kind == "remove-rule" ||
+                (change.kind == "set-rule" && change.rule.consistency != Consistency::ordinary));
+    };
+}
+
+int RingPrefix::make_ordinary(Admin& admin, const RingView& ring) {
+    Result<void> done = check_alone(ring, is_consistency_step());
+    if (done && present_consistency(ring, prefix_) == Consistency::open) {
         done = close_empty(admin);
     }
     if (done) {
         done = commit(admin, Consistency::ordinary);
     }
-    return done ? say("the keys are ordinary again") : reporter.error(done.error(), quoted());
+    return done ? say("the keys are ordinary again", rule_effects(ring, prefix_, std::nullopt))
+                : common_.reporter().error(done.error(), quoted());
 }
 
 /// Refuses further writes under a consistent prefix, if it has no keys.
@@ -211,7 +251,7 @@ int RingPrefix::make_consistent(Admin& admin, const RingView& ring) {
     if (present == Consistency::open) {
         return say("the prefix is consistent already");
     }
-    Result<void> done = check_alone(ring, prefix_);
+    Result<void> done = check_alone(ring, is_consistency_step());
     if (done && present == Consistency::ordinary) {
         // Keys that exist already cause no interruption of writes.
         done = check_no_keys(admin, prefix_);
@@ -225,7 +265,8 @@ int RingPrefix::make_consistent(Admin& admin, const RingView& ring) {
     done = check_no_keys(admin, prefix_);
     if (done) {
         done = commit(admin, Consistency::open);
-        return done ? say("the prefix is consistent")
+        const PrefixRule rule{.prefix = prefix_, .consistency = Consistency::open};
+        return done ? say("the prefix is consistent", rule_effects(ring, prefix_, rule))
                     : reporter.error(done.error(), quoted(),
                                      "its keys refuse writes; run this command again");
     }
@@ -239,23 +280,26 @@ int RingPrefix::make_consistent(Admin& admin, const RingView& ring) {
 }
 
 Result<void> RingPrefix::commit(Admin& admin, Consistency consistency) const {
-    const auto staged =
-        consistency == Consistency::ordinary
-            ? admin.stage_rule_removal(prefix_, note_)
-            : admin.stage_rule({.prefix = prefix_, .consistency = consistency}, note_);
-    return staged ? commit_and_wait(admin, common_.timeout()) : std::unexpected(staged.error());
+    const PrefixRule rule{.prefix = prefix_, .consistency = consistency};
+    const auto staged = stage_change(
+        admin, consistency == Consistency::ordinary ? std::nullopt : std::optional(rule));
+    return staged ? commit_alone(admin, is_consistency_step(), common_.timeout()) : staged;
 }
 
 std::string RingPrefix::quoted() const { return "'" + printable(prefix_) + "'"; }
 
-int RingPrefix::say(const std::string& remark) const {
+int RingPrefix::say(const std::string& remark, const std::vector<std::string>& effects) const {
     const Reporter reporter = common_.reporter();
+    for (const std::string& effect : effects) {
+        reporter.remark(effect);
+    }
     reporter.remark(remark);
     if (!common_.json()) {
         return exits::done;
     }
     nlohmann::ordered_json object = {{"schema", reporter.schema()}};
     put_bytes(object, "prefix", prefix_);
+    object["effects"] = effects;
     return print(dumped(object) + "\n");
 }
 

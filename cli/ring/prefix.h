@@ -1,7 +1,7 @@
 // dyn-ring prefix: shows and changes the rules for all keys that begin with a prefix.
 //
-// A rule is staged like other changes. To make a prefix consistent takes two rings and a search in
-// between, which this command commits by itself:
+// A rule is staged like other changes; --commit also commits it, alone. To make a prefix consistent
+// takes two rings and a search in between, which this command always commits by itself:
 //
 //     search ──► commit "closed" ──► search ──► commit "open"
 //                 writes are refused    └─► a key was found: commit the rule from before
@@ -16,6 +16,7 @@
 #include <string>
 #include <vector>
 
+#include "cli/common/cluster/rule_commit.h"
 #include "cli/common/tool/options.h"
 #include "dynamo/admin.h"
 
@@ -30,15 +31,22 @@ class RingPrefix {
     int run();
     [[nodiscard]] int list(const RingView& ring) const;
     int stage(Admin& admin, const RingView& ring);
-    int remove(Admin& admin, const RingView& ring);
+    int set_at_once(Admin& admin, const RingView& ring);
+    int make_ordinary(Admin& admin, const RingView& ring);
     int make_consistent(Admin& admin, const RingView& ring);
 
+    /// Returns the rule with the settings of the command line; none with --remove.
+    [[nodiscard]] std::optional<PrefixRule> with_options(PrefixRule rule) const;
+    /// `rule`: none for its removal.
+    [[nodiscard]] Result<void> stage_change(Admin& admin,
+                                            const std::optional<PrefixRule>& rule) const;
+    [[nodiscard]] IsOwnChange is_consistency_step() const;
     [[nodiscard]] Result<void> close_empty(Admin& admin) const;
     /// Commits that change, and waits until all nodes know it.
-
     [[nodiscard]] Result<void> commit(Admin& admin, PrefixRule::Consistency consistency) const;
     [[nodiscard]] std::string quoted() const;
-    [[nodiscard]] int say(const std::string& remark) const;
+    [[nodiscard]] int say(const std::string& remark,
+                          const std::vector<std::string>& effects = {}) const;
 
     const CommonOptions& common_;
     std::vector<Operand> operands_;
@@ -47,6 +55,7 @@ class RingPrefix {
     bool last_write_wins_ = false;
     bool consistent_ = false;
     bool remove_ = false;
+    bool commits_ = false;
     std::string note_;
 };
 

@@ -118,7 +118,15 @@ std::string DumpWriter::add(char kind, std::string_view body, const DumpedKey& b
 }
 
 std::string DumpWriter::tail(std::uint64_t unread_keys, std::uint64_t unread_partitions) {
+    return tail(unread_keys, unread_partitions, {});
+}
+
+std::string DumpWriter::tail(std::uint64_t unread_keys, std::uint64_t unread_partitions,
+                             const DumpEnd& end) {
     DumpTailBody body{records_, {}, unread_keys, unread_partitions, IndexLeaf::max_bits, {}, {}};
+    body.ended_ms = end.wall_ms;
+    body.live_keys = end.live_keys ? static_cast<std::int64_t>(*end.live_keys) : -1;
+    body.accepts_falls = end.accepts_falls;
     (void)from_hex(root_.text(), body.root);
     // The leaves of an incremental dump have to fit under those of any full one.
     if (!head_.is_incremental()) {
@@ -141,6 +149,20 @@ std::string DumpWriter::tail(std::uint64_t unread_keys, std::uint64_t unread_par
 DumpOrigin dump_origin(std::string_view bytes) {
     const auto frame = cut_frame(bytes.substr(std::min(magic.size(), bytes.size())), 0);
     return frame && *frame ? decode_origin((*frame)->body) : DumpOrigin{};
+}
+
+DumpEnd dump_end(std::string_view bytes) {
+    constexpr std::size_t number_bytes = 8;
+    if (bytes.size() <= number_bytes) return {};
+    const auto frame = cut_frame(bytes, big_endian_at(bytes, 1));
+    if (!frame || !*frame) return {};
+    const auto body = wire::decode_message<DumpTailBody>((*frame)->body, wire::Style::map);
+    return body ? body->end() : DumpEnd{};
+}
+
+bool is_live_state(const KeyState& state) {
+    const auto object = object_in(state);
+    return object && !std::ranges::all_of(object->siblings, &Sibling::tombstone);
 }
 
 std::unexpected<Error> DumpReader::damaged(const std::string& why) const {

@@ -123,6 +123,11 @@ struct DumpChain::Link {
 
 bool has_index(const DumpFile& file) { return indexed_tail(file).has_value(); }
 
+std::optional<DumpEnd> indexed_end(const DumpFile& file) {
+    const auto tail = indexed_tail(file);
+    return tail ? std::optional(tail->body.end()) : std::nullopt;
+}
+
 bool has_loaded(const KeyState& held, const KeyState& witness) {
     const Object there = wire::decode_object(held.octets).value_or(Object{});
     const Object loaded = wire::decode_object(witness.octets).value_or(Object{});

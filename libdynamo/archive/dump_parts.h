@@ -60,12 +60,23 @@ struct DumpTailBody {
     std::uint64_t unread_partitions = 0;
     std::uint32_t index_bits = 0;
     Bytes index;
-    Bytes offset;  ///< of this part, in 8 bytes; the last field, so that it is found from the end
+    Bytes offset;  ///< of this part, in 8 bytes; encoded last, so that it is found from the end
+    std::int64_t ended_ms = 0;
+    std::int64_t live_keys = -1;  ///< -1: unknown
+    bool accepts_falls = false;
+
+    [[nodiscard]] DumpEnd end() const {
+        return {ended_ms, live_keys < 0 ? std::nullopt : std::optional<std::uint64_t>(live_keys),
+                accepts_falls};
+    }
     static constexpr auto fields(auto&& use) {
         using Body = DumpTailBody;
         return use(wire::field("records", &Body::records), wire::bin("root", &Body::root),
                    wire::field("unread_keys", &Body::unread_keys),
                    wire::field("unread_partitions", &Body::unread_partitions),
+                   wire::field("ended_ms", &Body::ended_ms),
+                   wire::field("live_keys", &Body::live_keys),
+                   wire::field("accepts_falls", &Body::accepts_falls),
                    wire::field("index_bits", &Body::index_bits), wire::bin("index", &Body::index),
                    wire::bin("offset", &Body::offset));
     }

@@ -1,6 +1,6 @@
 """A shop with sessions, carts, a rate limit and a checkout. It works while a node is down.
 
-    dyn-ring prefix session: --last-write-wins && dyn-ring commit --wait
+    dyn-ring prefix session: --last-write-wins --commit
     dyn-ring prefix rate: --consistent
     dyn-ring prefix orders: --consistent
     gunicorn --workers 4 --threads 4 shop:app

@@ -3,6 +3,7 @@
 #include "libdynamo/recipes/blocking_io.h"
 #include "libdynamo/recipes/key_kinds.h"
 #include "libdynamo/recipes/update.h"
+#include "libdynamo/ring/rules.h"
 #include "libdynamo/text/rule_commands.h"
 
 namespace dynamo {
@@ -14,9 +15,11 @@ Result<std::optional<std::string>> ClientBase::value(std::string_view key,
     const Values values = got->values();
     if (values.empty()) return std::nullopt;
     if (values.size() == 1) return values.front()->value;
+    const auto ring = cached_ring(false);
+    const PrefixRule* const rule = ring ? rule_for((*ring)->rules, key) : nullptr;
     return fail(Code::conflict, "the key has " + std::to_string(values.size()) +
                                     " siblings; read them with get(), or merge them with update()" +
-                                    siblings_advice(key));
+                                    siblings_advice(key, rule));
 }
 
 Result<void> ClientBase::require(std::string_view prefix, Requirement needed) {

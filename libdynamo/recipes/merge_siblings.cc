@@ -11,7 +11,7 @@ namespace {
 class SiblingMerger final : public Modifier {
   public:
     SiblingMerger(async::Io& io, const std::string& key, const MergeSettings& settings,
-                  Merged& merged)
+                  MergeOutcome& merged)
         : io_(io), key_(key), settings_(settings), merged_(merged) {}
 
     async::Task<Result<Got>> read() override { return io_.get(key_, {.r = settings_.r}); }
@@ -44,15 +44,15 @@ class SiblingMerger final : public Modifier {
     async::Io& io_;
     const std::string& key_;
     const MergeSettings& settings_;
-    Merged& merged_;
+    MergeOutcome& merged_;
     std::string value_;
     unsigned writes_ = 0;
 };
 
 }  // namespace
 
-async::Task<Merged> merge_siblings(async::Io& io, std::string key, MergeSettings settings) {
-    Merged merged;
+async::Task<MergeOutcome> merge_siblings(async::Io& io, std::string key, MergeSettings settings) {
+    MergeOutcome merged;
     SiblingMerger merger(io, key, settings, merged);
     const auto ended = co_await read_modify_write(io, key, merger);
     if (!ended) merged.error = ended.error();
@@ -60,7 +60,7 @@ async::Task<Merged> merge_siblings(async::Io& io, std::string key, MergeSettings
 }
 
 void merge_siblings(Client& client, std::string key, MergeSettings settings,
-                    std::function<void(Merged)> done) {
+                    std::function<void(MergeOutcome)> done) {
     const std::shared_ptr<async::Io> io = async::io_of(client);
     const auto task = merge_siblings(*io, std::move(key), std::move(settings));
     task.then([io, task, done = std::move(done)] { done(task.take()); });

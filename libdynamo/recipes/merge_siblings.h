@@ -7,7 +7,7 @@
 // The last read shows whether another client has written meanwhile.
 //
 // Threads: that of the Io or the client
-// Errors:  in Merged, beside what was done before
+// Errors:  in MergeOutcome, beside what was done before
 #pragma once
 
 #include <chrono>
@@ -32,7 +32,7 @@ struct MergeSettings {
     unsigned max_writes = 1;  ///< so that a key that is written all the time ends too
 };
 
-struct Merged {
+struct MergeOutcome {
     std::size_t values_before = 0;
     std::size_t values_after = 0;
     std::optional<ContextToken> context;  ///< of the last write; none if none has succeeded
@@ -40,9 +40,9 @@ struct Merged {
     std::optional<Error> error;
 };
 
-async::Task<Merged> merge_siblings(async::Io& io, std::string key, MergeSettings settings);
+async::Task<MergeOutcome> merge_siblings(async::Io& io, std::string key, MergeSettings settings);
 /// `done` is called once, from poll() or run() of the client.
 void merge_siblings(Client& client, std::string key, MergeSettings settings,
-                    std::function<void(Merged)> done);
+                    std::function<void(MergeOutcome)> done);
 
 }  // namespace dynamo::recipes

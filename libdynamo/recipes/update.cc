@@ -6,6 +6,7 @@
 
 #include "libdynamo/os/entropy.h"
 #include "libdynamo/recipes/doubt.h"
+#include "libdynamo/ring/rules.h"
 #include "libdynamo/text/reserved_keys.h"
 #include "libdynamo/text/rule_commands.h"
 
@@ -183,7 +184,7 @@ Task<Result<Got>> Update::read() {
             co_return fail(Code::conflict,
                            std::to_string(got->values().size()) +
                                " siblings, nothing was written; merge them with dyn-merge" +
-                               siblings_advice(key_));
+                               siblings_advice(key_, rule_for(ring_->rules, key_)));
         }
         ++retried_;
         co_await pause();
@@ -392,7 +393,7 @@ Task<Result<Updated>> Update::confirmed(const ContextToken& context) {
             Code::conflict,
             "stored, but another client wrote at the same time, so the key has siblings; "
             "merge them with dyn-merge" +
-                siblings_advice(key_),
+                siblings_advice(key_, rule_for(ring_->rules, key_)),
             Applied::yes);
     }
     co_return done;

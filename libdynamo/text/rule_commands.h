@@ -4,14 +4,20 @@
 #include <string>
 #include <string_view>
 
+#include "dynamo/types.h"
+
 namespace dynamo {
+
+/// Returns the text as one word for a shell, or `placeholder` if that would be hard to read.
+[[nodiscard]] std::string shell_word(std::string_view text, std::string_view placeholder);
 
 /// Returns the key up to its first colon or slash, or all of it.
 [[nodiscard]] std::string_view usual_prefix(std::string_view key);
 /// Return lines for a shell, in which the prefix stays one word.
 [[nodiscard]] std::string last_write_wins_command(std::string_view prefix);
 [[nodiscard]] std::string consistent_command(std::string_view prefix);
-/// Returns the end of every message about siblings, with its semicolon.
-[[nodiscard]] std::string siblings_advice(std::string_view key);
+/// Returns the end of every message about siblings, with its semicolon. `rule`: that of the key;
+/// null if it has none, or that is unknown.
+[[nodiscard]] std::string siblings_advice(std::string_view key, const PrefixRule* rule);
 
 }  // namespace dynamo

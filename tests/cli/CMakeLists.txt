@@ -59,7 +59,7 @@ set_tests_properties(cli_cluster_alerts cli_cluster_manyverdicts PROPERTIES LABE
 dynamo_cluster_tests(formats_test.py Formats)
 dynamo_cluster_tests(changes_test.py Joins Leaves FormerSeeds Groups DownReceivers Replacements
                      Addresses TwoLostNodes)
-dynamo_cluster_tests(backups_test.py Folders SecondLoads LastOwner RemovedOwners)
+dynamo_cluster_tests(backups_test.py Folders Accidents SecondLoads LastOwner RemovedOwners)
 dynamo_cluster_tests(backup_model_test.py BackupModel)
 dynamo_cluster_tests(chains_test.py Chains)
 dynamo_cluster_tests(clocks_test.py CallerClocks NodeClocks)
@@ -94,7 +94,7 @@ dynamo_cluster_tests(ring_test.py Rings)
 dynamo_cluster_tests(report_test.py Pages)
 # A browser takes longer to install than most tests to run.
 set_tests_properties(cli_cluster_pages PROPERTIES LABELS "cluster;long")
-dynamo_cluster_tests(rules_test.py Rules)
+dynamo_cluster_tests(rules_test.py Rules RulesAtOnce)
 dynamo_cluster_tests(scripts_test.py Scripts)
 dynamo_cluster_tests(stats_test.py Statistics Promtool)
 set_tests_properties(cli_cluster_dashboard cli_cluster_promtool PROPERTIES LABELS "cluster;long")

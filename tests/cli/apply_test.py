@@ -49,14 +49,21 @@ class Apply(Daemons):
         self.says(4, self.address(5), *self.apply(0, 1, 5), "--wait-for=200ms")
         self.says(6, "only its first seed", *self.apply(1, 2, 3))
         self.says(4, "both lead to n0", *self.apply(0, 1), f"localhost:{self.base}", "--wait-for=200ms")
+        self.says(1, "a cluster would be created", *self.apply(0, 1, 2), "--dry-run")
+        self.says(1, "not ready", "dyn-ring", "probe")
         with subprocess.Popen(self.apply(0, 1, 2), env=self.tools.environment, stderr=subprocess.PIPE) as killed:
             self.assertTrue(any(b"created" in line for line in killed.stderr))
             killed.kill()
         self.tools.ok(*self.apply(2, 1, 0, 0))
         self.says(0, '"changed":false,"unlisted":["n2"]', *self.apply(0, 1), "--format=json")
 
+        self.says(0, '"changes":[]', *self.apply(0, 1, 2), "--dry-run", "--format=json")
+        self.says(1, f"add n3 {self.address(3)}", *self.apply(0, 1, 2, 3), "--dry-run")
+        self.says(1, "nothing is staged", "dyn-ring", "plan")
+
         self.tools.ok("dyn-ring", "leave", "n2")
-        self.says(6, "another change is staged", *self.apply(0, 1, 2, 3))
+        for options in ((), ("--dry-run",)):
+            self.says(6, "another change is staged", *self.apply(0, 1, 2, 3), *options)
         self.tools.ok("dyn-ring", "discard")
         self.says(6, "belongs to a cluster", *self.apply(3))
         self.start(4, seeds=[4])

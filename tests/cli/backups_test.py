@@ -6,13 +6,16 @@
 import datetime
 import fcntl
 import json
+import lzma
 import os
 import pathlib
 import re
+import shlex
+import subprocess
 import tempfile
 import unittest
 
-from harness import BIN, Tools
+from harness import BIN, Tools, with_wrong_clock
 from support import LocalCluster
 
 
@@ -35,15 +38,18 @@ class BackupTools(Tools):
     def collect(self, *there):
         self.ok("dyn-repair", *there, "gc", "--wait", "60s")
 
-
-class Folders(BackupTools):
-    def add(self, folder, value, *options):
-        self.ok("dyn-put", "note", value)
+    def dump_into(self, folder, *options):
         told = json.loads(self.ok("dyn-dump", "--into", folder, "--format", "json", *options))
         return pathlib.Path(self.scratch, told["file"])
 
     def listed(self, code, folder, field):
         return [dump[field] for dump in json.loads(self.exits(code, "dyn-load", "--verify", folder, "--format", "json"))["dumps"]]
+
+
+class Folders(BackupTools):
+    def add(self, folder, value, *options):
+        self.ok("dyn-put", "note", value)
+        return self.dump_into(folder, *options)
 
     def test_each_state_can_be_restored(self):
         files = [self.add("states", value) for value in "ab"] + [self.add("states", "c", "--full-every", "1ms")]
@@ -99,6 +105,92 @@ class Folders(BackupTools):
         fcntl.flock(folder, fcntl.LOCK_EX)
         self.assertIn("another dyn-dump", self.says(6, "dyn-dump", "--into", "locked"))
         self.assertIn("goes with --into", self.says(2, "dyn-dump", "-o", "x", "--keep", "1"))
+
+
+class Accidents(BackupTools):
+    def fill(self, prefix, count, value="x"):
+        self.ok("dyn-put", "--batch", "-", "--format", "tsv", stdin="".join(f"{prefix}{n}\t{value}\n" for n in range(count)))
+
+    def count(self, prefix):
+        return int(self.ok("dyn-keys", "--count", "--prefix", prefix))
+
+    def test_a_dump_that_was_still_running_is_not_the_state_of_that_time(self):
+        self.fill("run/", 200)
+        self.dump_into("running", "--prefix", "run/")
+        self.ok("dyn-del", "--prefix", "run/1", "--yes")
+        later = self.dump_into("running", "--prefix", "run/", "--full", "--max-rate", "200")
+        began, ended = (self.listed(0, "running", field) for field in ("wall_ms", "ended_ms"))
+
+        def restore(wall_ms, code=0):
+            at = datetime.datetime.fromtimestamp(wall_ms / 1000 + 0.0005, datetime.UTC).isoformat()
+            return self.says(code, "dyn-load", "-q", "--restore", "deleted", "--at", at, "running")
+        for at in (began[1], ended[1]):
+            self.assertEqual((restore(at), self.count("run/")), ("", 89))
+        self.assertIn("still running", restore(ended[1] - 1))
+        self.assertEqual(self.count("run/"), 200)
+        self.ok("gzip", later)
+        self.assertIn("still running", restore(ended[1] - 1))
+        min(later.parent.iterdir()).unlink()
+        self.assertIn("was still running", restore(ended[1] - 1, 2))
+
+    def test_keep_holds_back_the_dumps_before_a_fall(self):
+        def nightly(*more):
+            return self.says(0, "dyn-dump", "-q", "--into", "my falls", "--prefix", "fall/", "--keep", "2", *more)
+        self.fill("fall/", 300)
+        self.assertEqual(nightly(), "")
+        self.ok("dyn-del", "--prefix", "fall/1", "--yes")
+        self.assertEqual(nightly("--full"), "")
+        self.ok("dyn-del", "--prefix", "fall/", "--yes")
+        for more in ((), ("--full",), ("--full",), ("--full",), ("--full",)):
+            warning = nightly(*more)
+            self.assertIn("fallen from 300", warning)
+        self.assertEqual(self.listed(0, "my falls", "live_keys"), [300, 189, 0, 0, 0])
+        self.assertIn("fallen from 300", self.says(0, "dyn-load", "-q", "--verify", "my falls"))
+        self.ok(*shlex.split(re.search("dyn-load [^;]*", warning)[0]))
+        self.assertEqual(self.count("fall/"), 300)
+        self.assertIn("--accept-fall", nightly("--full"))
+        self.assertEqual(nightly("--full", "--accept-fall") + nightly(), "")
+        self.assertEqual(self.listed(0, "my falls", "live_keys"), [300, 300, 300])
+
+    def test_a_dump_of_an_older_release_does_not_tell_its_end(self):
+        folder = pathlib.Path(self.scratch, "old")
+        folder.mkdir()
+        old = pathlib.Path(__file__).resolve().parents[1] / "release/data/released.dump.xz"
+        (folder / "released.dump").write_bytes(lzma.decompress(old.read_bytes()))
+        self.assertEqual(self.listed(0, "old", "live_keys"), [None])
+        self.assertIn("does not tell whether it had ended", self.says(0, "dyn-load", "-q", "--verify", "--at", "2099-01-01", "old"))
+
+    def test_a_stale_folder_fails_the_monitor(self):
+        dump = self.dump_into("stale")
+        for name in ("stale", dump):
+            for hours, text in ((0, None), (3, "ago"), (-3, "in the future")):
+                done = self.tool(*with_wrong_clock(hours * 3600), "dyn-load", "-q", "--verify", "--max-age", "2h", name)
+                self.assertEqual(done.returncode, 7 if text else 0, done)
+                self.assertIn(text or "", done.stderr.decode())
+        self.assertIn("goes with --verify", self.says(2, "dyn-load", "--max-age", "1h", "stale"))
+
+    def test_a_full_disk_has_a_way_out(self):
+        if subprocess.run("unshare -rm mount -t tmpfs x /mnt", shell=True, capture_output=True, check=False).returncode:
+            self.skipTest("no namespaces")
+        self.fill("big/", 100, "v" * 3000)
+        done = self.shell("""mkdir disk; unshare -rm sh -c 'mount -t tmpfs -o size=1100k x disk
+            for keep in 3 3 3 3 2 2; do dyn-dump -q --into disk --prefix big/ --full --keep $keep; echo $?; done
+            ls disk | wc -l; dyn-load -q --verify disk >/dev/null'""")
+        self.assertEqual((done.returncode, done.stdout.split()), (0, b"0 0 0 8 8 0 2".split()), done)
+        self.assertRegex(done.stderr.decode(), "a smaller --keep.*\n.*has removed 1 older dump; run the command again")
+
+    def test_rules_go_where_their_keys_go(self):
+        for rule in (("from/", "--ttl", "5h"), ("from/a/seat/", "--consistent"), ("from/b/", "--last-write-wins")):
+            self.ok("dyn-ring", "prefix", *rule, "--commit")
+        for key in ("from/a/1", "from/a/seat/1"):
+            self.ok("dyn-put", key, "x")
+        self.ok("dyn-dump", "-o", "ruled")
+        there = self.another()
+        self.ok("dyn-load", there, "--prefix", "from/a/", "--to-prefix", "to/", "--rules", "apply", "ruled")
+        rules = json.loads(self.ok("dyn-ring", there, "prefix", "--format", "json"))["rules"]
+        self.assertEqual([(rule["prefix"], rule["ttl_ms"], rule["consistency"]) for rule in rules],
+                         [("to/", 5 * 3600_000, "ordinary"), ("to/seat/", 0, "open")])
+        self.assertEqual(self.ok("dyn-get", there, "to/seat/1"), b"x")
 
 
 class SecondLoads(BackupTools):

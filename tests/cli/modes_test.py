@@ -21,6 +21,8 @@ MODES = re.findall(r"^\$ (.*)", GOLDEN.read_text(), re.M)
 STOPPED = Programs(BIN, "/", DYN_KEY="/dev/null/stop", DYN_DAEMON_KEYS="none", DYN_CLUSTER_DIR="/dev/null/stop")
 SAMPLES = {"--theta": "0.5", "--at": "2026-01-01", "--slo": "p99<1s", "--pause-if": "p99>1s", "--window": "01:00-02:00",
            "--dir": "/dev/null/stop", "--rate": "10000", "--key-encoding": "hex"}
+# A second value would be refused.
+SELECTING = ("--prefix", "--partition", "--scope", "--keys-from", "--batch", "--node", "--from-dir", "--with-cluster")
 EVERYWHERE = ("--help", "--version", "--quiet", "--profile")
 
 
@@ -74,7 +76,8 @@ class Modes(unittest.TestCase):
         text, counted = "", set()
         for line in MODES:
             self.assertEqual(self.outcome(line, []), "counts", line)
-            outcomes = {name: self.outcome(line, words) for name, words in options_of(command_of(line)).items()}
+            outcomes = {name: self.outcome(line, [] if name in SELECTING and name in line.split() else words)
+                        for name, words in options_of(command_of(line)).items()}
             counted |= {(line.split()[0], name) for name in outcomes if outcomes[name] == "counts"}
             text += f"$ {line}\n" + "".join(
                 f"  {kind}: {' '.join(name for name in outcomes if outcomes[name] == kind)}\n"
@@ -116,7 +119,8 @@ class DryRuns(Tools):
 
     def test_the_cluster_is_unchanged(self):
         repairs = [f"dyn-repair run {scope}" for scope in self.REPAIRS]
-        self.assertEqual({command_of(line) for line in (*self.LINES, *repairs)},
+        apply = f"dyn-ring apply --remove-others 127.0.0.1:{self.base} 127.0.0.1:{self.base + 10}"
+        self.assertEqual({command_of(line) for line in (*self.LINES, *repairs, apply)},
                          {command for command in commands() if re.search(r"^ +--dry-run", help_of(command), re.M)})
         self.addCleanup(self.tool, "dyn-cluster", "--dir", "other", "clean")
         self.ok("bash", "-ec", f"""
@@ -125,7 +129,7 @@ class DryRuns(Tools):
              dyn-put k1 a; dyn-put k2 a; dyn-incr k3; dyn-put t/1 a; dyn-dump -o other.dump; dyn-dump --into dumps)
             dyn-put -w 3 k1 b; dyn-put -w 3 k2 b; dyn-del -w 3 k2
             mkdir files; echo k1 >list; echo late >late; cp list files""")
-        self.changes_nothing(self.LINES)
+        self.changes_nothing((*self.LINES, apply))
         self.ok("bash", "-ec", """dyn-cluster stop; cp -a cluster/n3 old; dyn-cluster start; dyn-put -w 3 late v
             dyn-cluster stop; rm -r cluster/n3; mv old cluster/n3; dyn-cluster start""")
         before = self.changes_nothing(repairs)

@@ -5,6 +5,7 @@
 """
 import contextlib
 import json
+import re
 import unittest
 
 from harness import Tools
@@ -95,6 +96,76 @@ class Rules(Tools):
             client.ask("stage", kind=7, prefix=prefix.encode(), consistency=1)
         self.ok("dyn-ring", "commit", "--wait")
         self.assertEqual(self.rules()[prefix]["consistency"], "closed")
+
+
+class RulesAtOnce(Tools):
+    nodes = 4
+    daemon_options = ("--partitions", "8", "--durability", "os")
+
+    def says(self, code, *words):
+        done = self.tool(*words)
+        self.assertEqual(done.returncode, code, done)
+        return done.stderr.decode()
+
+    def prefix(self, code, *words):
+        return self.says(code, "dyn-ring", "prefix", *words, "--commit")
+
+    def ring(self):
+        status = json.loads(self.ok("dyn-ring", "status", "--format", "json"))
+        return status["ring"], [change["kind"] for change in status["staged"]]
+
+    def test_it_commits_nothing_else_and_leaves_nothing_behind(self):
+        self.prefix(0, "done:", "--ttl", "1h")
+        for other in (("leave", "n4"), ("prefix", "alone:", "--ttl", "1s")):
+            self.ok("dyn-ring", *other)
+            before = self.ring()
+            for rule in ("--last-write-wins", "--consistent"):
+                self.assertIn(other[1], self.prefix(6, "alone:", rule))
+            self.prefix(0, "done:", "--ttl", "1h")
+            self.assertEqual(self.ring(), before)
+            self.ok("dyn-ring", "discard")
+
+    def test_it_can_be_repeated_and_completes_half_a_run(self):
+        for change in ("--last-write-wins", "--remove"):
+            number, _ = self.ring()
+            self.ok("dyn-ring", "prefix", "again:", change)
+            for _ in range(2):
+                self.prefix(0, "again:", change)
+                self.assertEqual(self.ring(), (number + 1, []))
+
+    def test_several_hosts_can_run_it_at_once(self):
+        for number in range(5):
+            done = self.shell(f"seq 3 | xargs -P3 -I. dyn-ring prefix race{number}: --ttl 1h --commit")
+            self.assertEqual((done.returncode, self.ring()[1]), (0, []), done)
+
+    def test_it_says_what_it_does_to_the_keys(self):
+        self.assertIn("expire after 8h", self.prefix(0, "say:", "--ttl", "8h"))
+        self.assertRegex(self.prefix(0, "say:a:", "--last-write-wins"), "keeps the TTL of 8h.*\n.*counters")
+        self.ok("dyn-put", "say:a:1", "x")
+        self.assertGreater(float(self.ok("dyn-get", "--ttl", "say:a:1")), 0)
+        self.assertIn("no longer expire after 8h", self.prefix(0, "say:b:", "--consistent"))
+        self.assertIn("keeps its own rule: say:a:", self.prefix(0, "say:", "--ttl", "9h"))
+        self.assertIn("become siblings", self.prefix(0, "say:a:", "--remove"))
+
+    def test_the_advice_on_siblings_cures_the_key(self):
+        for number, tool in enumerate((("dyn-get", "{}"), ("dyn-put", "{}", "x"), ("dyn-update", "--retries=0", "{}", "--", "cat"))):
+            key = f"web:tab{number}:1"
+            self.prefix(0, key[:-1], "--ttl", "8h")
+            for value in "ab":
+                self.ok("dyn-put", "--blind", key, value)
+            advice = re.search("dyn-ring prefix .*--commit", self.says(3, *(word.format(key) for word in tool)))[0]
+            self.assertEqual(advice, f"dyn-ring prefix {key[:-1]} --last-write-wins --commit")
+            self.ok(*advice.split())
+            self.assertEqual(self.ok("dyn-get", key), b"b")
+
+    def test_plan_and_commit_name_all_that_is_staged(self):
+        self.ok("dyn-ring", "prefix", "named:", "--ttl", "1s")
+        self.ok("dyn-ring", "set", "n1", "--weight", "101")
+        plan = json.loads(self.ok("dyn-ring", "plan", "--format", "json"))
+        self.assertEqual([change["kind"] for change in plan["changes"]], ["set-rule", "set"])
+        for words in (("plan",), ("plan", "--format", "tsv"), ("commit", "--plan", plan["plan"], "--wait")):
+            done = self.tool("dyn-ring", *words)
+            self.assertRegex((done.stdout + done.stderr).decode(), "STAGED set-rule named: ttl 1s\nSTAGED set n1")
 
 
 if __name__ == "__main__":

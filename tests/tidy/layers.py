@@ -99,6 +99,9 @@ DOORS = {
 # These headers show no more than the installed ones, but are no part of the library's interface.
 DOORS |= {f"cli/load/{name}": ["libdynamo/archive/load_*.h"]
           for name in ("earlier_loads.h", "record_loader.h", "settings.cc")}
+DOORS |= {name: ["libdynamo/ring/rules.h"]
+          for name in ("libdynamo/recipes/update.cc", "libdynamo/recipes/client_base.cc",
+                       "cli/common/kv/siblings_advice.cc", "cli/ring/rule_effects.cc")}
 
 # Outside libraries, and the files that may know them.
 LIBRARIES = {

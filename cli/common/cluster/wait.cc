@@ -148,18 +148,4 @@ Result<std::uint64_t> wait_until_at_rest(Admin& admin, std::uint64_t ring,
     }
 }
 
-Result<void> commit_and_wait(Admin& admin, std::chrono::milliseconds timeout) {
-    const auto plan = admin.plan();
-    if (!plan) {
-        return std::unexpected(plan.error());
-    }
-    const auto number = admin.commit(plan->id);
-    if (!number) {
-        return std::unexpected(number.error());
-    }
-    // A new ring needs some rounds of gossip.
-    const auto known = wait_until_at_rest(admin, *number, timeout + std::chrono::seconds(30));
-    return known ? Result<void>{} : std::unexpected(known.error());
-}
-
 }  // namespace dynamo::cli

@@ -46,7 +46,4 @@ class Headway {
 [[nodiscard]] Result<std::uint64_t> wait_until_at_rest(Admin& admin, std::uint64_t ring,
                                                        std::chrono::milliseconds patience);
 
-/// Commits what is staged, and waits until all nodes know it. `timeout`: of one request.
-[[nodiscard]] Result<void> commit_and_wait(Admin& admin, std::chrono::milliseconds timeout);
-
 }  // namespace dynamo::cli

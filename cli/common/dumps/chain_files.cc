@@ -111,6 +111,25 @@ Result<std::vector<std::string>> chain_ending_in(const std::string& path) {
     return paths_of(chain);
 }
 
+Result<DumpEnd> read_end(const std::string& path) {
+    const auto file = file_at(path, path);
+    if (const auto end = file ? indexed_end(*file) : std::nullopt; end && end->wall_ms != 0) {
+        return *end;
+    }
+    std::uint64_t live_keys = 0;
+    const auto input = ChainInput::verified({path}, [&](const DumpRecord& record) {
+        live_keys += is_live_state(record.state) ? 1 : 0;
+    });
+    if (!input) {
+        return std::unexpected(input.error());
+    }
+    DumpEnd end = input->end();
+    if (!input->head().is_incremental()) {
+        end.live_keys = live_keys;
+    }
+    return end;
+}
+
 Result<DumpChain> open_chain(const std::vector<std::string>& paths) {
     std::vector<DumpFile> files;
     for (const std::string& path : paths) {

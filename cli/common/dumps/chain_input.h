@@ -33,9 +33,10 @@ class ChainInput {
     [[nodiscard]] bool at_end() const;
 
     [[nodiscard]] const DumpHead& oldest_head() const { return *links_.front().input.head(); }
-    /// These are of the latest dump; the tail is set at the end.
+    /// These are of the latest dump; tail() and end() are set at the end.
     [[nodiscard]] const DumpHead& head() const { return *links_.back().input.head(); }
     [[nodiscard]] const std::optional<DumpTail>& tail() const { return links_.back().input.tail(); }
+    [[nodiscard]] const DumpEnd& end() const { return links_.back().input.end(); }
     [[nodiscard]] const DumpOrigin& origin() const { return links_.back().input.origin(); }
     [[nodiscard]] bool is_complete() const { return tail() && tail()->complete(); }
     /// Returns whether it has the dump of that time, or was made with --since that dump.

@@ -7,9 +7,12 @@
 #include <array>
 #include <filesystem>
 #include <fstream>
+#include <nlohmann/json.hpp>
+#include <ranges>
 #include <tuple>
 #include <utility>
 
+#include "cli/common/dumps/chain_files.h"
 #include "cli/common/dumps/chain_input.h"
 #include "cli/common/io/output.h"
 
@@ -34,7 +37,19 @@ std::int64_t modified_ms(const std::filesystem::path& file) {
                : INT64_MAX;
 }
 
+/// A dump that does not tell its end counts from its start.
+bool is_state_until(const FoundDump& dump, std::int64_t wall_ms) {
+    return dump.head.wall_ms == wall_ms ||
+           (dump.head.wall_ms < wall_ms &&
+            read_end(dump.path).value_or(DumpEnd{}).wall_ms <= wall_ms);
+}
+
 }  // namespace
+
+void put_end(nlohmann::ordered_json& object, const DumpEnd& end) {
+    object["ended_ms"] = end.wall_ms == 0 ? nullptr : nlohmann::ordered_json(end.wall_ms);
+    object["live_keys"] = end.live_keys ? nlohmann::ordered_json(*end.live_keys) : nullptr;
+}
 
 bool FoundDump::is_backup() const { return !origin.is_salvage && !path.ends_with(".incomplete"); }
 
@@ -146,19 +161,25 @@ Result<FoundChain> DumpFolder::state_at(std::optional<std::int64_t> wall_ms) con
                                            " has no complete dump; name a dump's file, or a "
                                            "folder of dyn-dump --into");
     }
-    const FoundDump* last = nullptr;
-    for (const FoundDump& dump : dumps) {
-        if (dump.is_backup() && !has_same_keys(dump, *first)) {
+    auto latest_first = dumps | std::views::filter(&FoundDump::is_backup) | std::views::reverse;
+    for (const FoundDump& dump : latest_first) {
+        if (!has_same_keys(dump, *first)) {
             return fail(Code::bad_request,
                         fmt::format("{} and {} are of different clusters or keys; name the files",
                                     first->path, dump.path));
         }
-        last = dump.is_backup() && dump.head.wall_ms <= wall_ms.value_or(INT64_MAX) ? &dump : last;
     }
-    if (last == nullptr) {
+    const auto last = std::ranges::find_if(latest_first, [&](const FoundDump& dump) {
+        return !wall_ms || is_state_until(dump, *wall_ms);
+    });
+    if (last == latest_first.end()) {
+        const std::int64_t until_ms = wall_ms.value_or(0);
         return fail(Code::bad_request,
-                    fmt::format("{} has no dump until {}; the first one is of {}", path,
-                                time_text(wall_ms.value_or(0)), time_text(first->head.wall_ms)));
+                    fmt::format("{} has no dump until {}; the first one is of {}{}", path,
+                                time_text(until_ms), time_text(first->head.wall_ms),
+                                first->head.wall_ms < until_ms
+                                    ? ", and was still running; give that time to load it anyway"
+                                    : ""));
     }
     FoundChain chain = chain_to(*last);
     if (const FoundDump& oldest = chain.front(); oldest.head.is_incremental()) {

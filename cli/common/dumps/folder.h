@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <nlohmann/json_fwd.hpp>
 #include <optional>
 #include <string>
 #include <vector>
@@ -22,6 +23,9 @@ struct FoundDump {
     [[nodiscard]] bool is_backup() const;
 };
 [[nodiscard]] Result<FoundDump> find_dump(const std::string& path);
+
+/// Adds ended_ms and live_keys; null if they are unknown.
+void put_end(nlohmann::ordered_json& object, const DumpEnd& end);
 
 /// Dumps that follow each other, the oldest first. If that is incremental, there is a gap before
 /// it.
@@ -43,7 +47,8 @@ struct DumpFolder {
     [[nodiscard]] FoundChain chain_to(const FoundDump& last) const;
     /// Returns the chain of each backup that no other continues, by the time of that backup.
     [[nodiscard]] std::vector<FoundChain> chains() const;
-    /// Returns the whole chain of the last backup, or of the last one until that time.
+    /// Returns the whole chain of the last backup, or of the last one that had ended at that time.
+    /// The exact time of its start names a dump too.
     [[nodiscard]] Result<FoundChain> state_at(std::optional<std::int64_t> wall_ms) const;
 };
 

@@ -49,6 +49,7 @@ Result<std::optional<DumpRecord>> DumpInput::next(std::chrono::milliseconds wait
             origin_ = dump_origin(std::string_view(here_).substr(taken_));
         } else if (auto* tail = std::get_if<DumpTail>(&*part)) {
             tail_ = std::move(*tail);
+            end_ = dump_end(std::string_view(here_).substr(taken_));
         } else {
             const auto filled = fill(wait);
             if (!filled) {

@@ -32,6 +32,7 @@ class DumpInput {
     [[nodiscard]] const DumpOrigin& origin() const { return origin_; }
     /// Set at the end.
     [[nodiscard]] const std::optional<DumpTail>& tail() const { return tail_; }
+    [[nodiscard]] const DumpEnd& end() const { return end_; }
     [[nodiscard]] std::uint64_t records() const { return reader_.records(); }
     [[nodiscard]] std::string root() const { return reader_.root(); }
     [[nodiscard]] const Source& source() const { return source_; }
@@ -49,6 +50,7 @@ class DumpInput {
     std::optional<DumpHead> head_;
     DumpOrigin origin_;
     std::optional<DumpTail> tail_;
+    DumpEnd end_;
 };
 
 }  // namespace dynamo::cli

@@ -128,6 +128,11 @@ std::unexpected<Error> cannot_write(const std::string& name, const std::string& 
                             consequence.empty() ? "" : "; ", consequence));
 }
 
+bool is_disk_full(const Error& error) {
+    return error.code == Code::storage &&
+           (error.message.contains(strerror(ENOSPC)) || error.message.contains(strerror(EDQUOT)));
+}
+
 bool sync_name(const std::string& path) {
     const auto parent = std::filesystem::path(path).parent_path() / ".";
     const Descriptor directory(::open(parent.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));

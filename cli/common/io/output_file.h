@@ -72,4 +72,7 @@ void make_alike(int descriptor, const struct stat& old);
 [[nodiscard]] std::unexpected<Error> cannot_write(const std::string& name,
                                                   const std::string& consequence = {});
 
+/// Returns whether an error of cannot_write() is for lack of free space.
+[[nodiscard]] bool is_disk_full(const Error& error);
+
 }  // namespace dynamo::cli

@@ -24,7 +24,7 @@ Result<void> check_members_reached(const CommonOptions& common) {
     return fail(
         Code::unreachable,
         fmt::format("only {} can be reached from here, through the seed {}, and this command needs "
-                    "the members at their own addresses; run it where {} can be reached",
+                    "the members at their advertised addresses; run it where {} can be reached",
                     seed->node.name, fmt::join(common.seeds(), ","), seed->node.client_address));
 }
 

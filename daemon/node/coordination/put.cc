@@ -191,7 +191,7 @@ void Put::decide(const Object& seen, bool enough) {
                         "the key has " + std::to_string(values) +
                             " differing values; nothing was written; merge them (dyn-merge), put "
                             "with a context, or overwrite them all" +
-                            siblings_advice(intent_.key)});
+                            siblings_advice(intent_.key, services_.runtime.rule_of(intent_.key))});
     // A touch may be on its way to a value that has just expired.
     const bool may_return = enough && !has_counter(seen) && first_end(seen) != 0;
     if (intent_.kind == WriteIntent::Kind::remove && !existed_ && !may_return)

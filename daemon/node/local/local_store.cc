@@ -480,10 +480,11 @@ Result<LocalStore::Written> LocalStore::write(const RecordLocation& slot, const 
     }
     known.trim(written_ms);
     if (grows_past_limits(before, ObjectSize(record.object), runtime_.options))
-        return fail(Code::object_full, "one more sibling would make the object too large (" +
-                                           std::to_string(before.siblings) +
-                                           " siblings); read it, merge, and put with the context" +
-                                           (counts ? "" : siblings_advice(slot.key())));
+        return fail(Code::object_full,
+                    "one more sibling would make the object too large (" +
+                        std::to_string(before.siblings) +
+                        " siblings); read it, merge, and put with the context" +
+                        (counts ? "" : siblings_advice(slot.key(), runtime_.rule_of(slot.key()))));
     // The paper truncates clocks at ten entries; here they are only counted (section 4.4).
     if (record.object.clock.size() > 10 && entries_before <= 10)
         runtime_.counters.add("versions.large_clocks");

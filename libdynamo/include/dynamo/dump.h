@@ -4,7 +4,7 @@
 //     "DYNDUMP1"                 "DYNDUMP2" if it follows an older dump (dump_chain.h)
 //     H  number 0                the head: cluster, time, selection and settings
 //     R  number 1 .. n           a record: key and state
-//     T  number n + 1            the tail: n, the root, what could not be read, and an index
+//     T  number n + 1            the tail: n, the root, what could not be read, its end, an index
 //
 // Each part has a kind, its number, two lengths, its bytes, and a checksum over all of that. The
 // root is a hash chain over the records' checksums. dyn-dump(1) has the layout. Records are sorted
@@ -98,6 +98,18 @@ struct DumpTail {
     [[nodiscard]] bool complete() const { return unread_keys == 0 && unread_partitions == 0; }
 };
 
+/// The state of the cluster when a dump ended; a part of its tail since release 0.15.
+struct DumpEnd {
+    std::int64_t wall_ms = 0;  ///< in cluster time; 0: unknown
+    /// Keys with a value. Those of the older dumps count too, if it is incremental.
+    std::optional<std::uint64_t> live_keys = {};
+    bool accepts_falls = false;  ///< the operator knows of the keys that have gone until now
+};
+/// `bytes`: those from which DumpReader has returned the tail.
+[[nodiscard]] DumpEnd dump_end(std::string_view bytes);
+/// Returns whether it counts in DumpEnd::live_keys.
+[[nodiscard]] bool is_live_state(const KeyState& state);
+
 /// Computes the root from the records, in their order.
 class DumpRoot {
   public:
@@ -122,6 +134,8 @@ class DumpWriter {
     [[nodiscard]] Result<std::string> change(const DumpedKey& before, const KeyState& now,
                                              bool may_be_old);
     [[nodiscard]] std::string tail(std::uint64_t unread_keys, std::uint64_t unread_partitions);
+    [[nodiscard]] std::string tail(std::uint64_t unread_keys, std::uint64_t unread_partitions,
+                                   const DumpEnd& end);
     [[nodiscard]] std::uint64_t records() const { return records_; }
     [[nodiscard]] std::string root() const { return root_.text(); }
 

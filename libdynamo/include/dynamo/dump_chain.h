@@ -12,6 +12,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -30,6 +31,9 @@ struct DumpFile {
 
 /// Returns false for dumps before release 0.8; a copy through DumpWriter has an index.
 [[nodiscard]] bool has_index(const DumpFile& file);
+
+/// Reads only the tail. Returns none if the dump has no index.
+[[nodiscard]] std::optional<DumpEnd> indexed_end(const DumpFile& file);
 
 /// Returns whether a key with the state `held` shows that the witness was merged into it.
 [[nodiscard]] bool has_loaded(const KeyState& held, const KeyState& witness);

@@ -37,8 +37,8 @@ class Got:
             return self.values[0] if self.values else None
         if resolve is None:
             raise Conflict(f"{self.key!r} has {len(self.values)} siblings; give a resolver; "
-                           "if the newest value may win for all keys that begin so: "
-                           f"{rule_command(self.key, '--last-write-wins')} && dyn-ring commit --wait",
+                           "if the newest value may win for all keys with its prefix, and none is a counter: "
+                           + rule_command(self.key, "--last-write-wins --commit"),
                            "conflict")
         return encoded(resolve(self.values))
 
