@@ -1,6 +1,7 @@
 // dyn-update: changes a value with a command; concurrent updates wait for each other.
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <nlohmann/json.hpp>
 #include <string>
 #include <vector>
@@ -179,7 +180,9 @@ int UpdateTool::run() {
     if (!updated) {
         const bool is_unchanged = updated.error().applied == Applied::no;
         if (is_unchanged && updated.error().code == Code::conflict) {
-            updated.error().message += ", or use --resolve";
+            // The message may end with a command.
+            std::string& message = updated.error().message;
+            message.insert(std::min(message.find("; if "), message.size()), ", or use --resolve");
         }
         const bool failed = is_unchanged && updated.error().code == Code::bad_request;
         return reporter.error(updated.error(), *key, failed ? "nothing was written" : "");

@@ -243,19 +243,18 @@ std::string head_text(const ChainInput& input) {
                             head.since->root.substr(0, 16),
                             head.since->is_full ? "full" : "incremental");
     }
-    if (const DumpEnd& end = input.end(); end.wall_ms != 0) {
-        text += "END " + time_text(end.wall_ms) +
-                (end.live_keys ? "  " + count_text(*end.live_keys, "key") + "\n" : "\n");
-    }
     text += input.origin().is_limited ? "PARTIAL a limited client has dumped only its keys\n" : "";
     text += input.origin().is_salvage ? "SALVAGE of one node\n" : "";
     if (!head.settings) {
-        return text + (input.origin().is_salvage
-                           ? "RULES unknown: the node's ring was lost\n"
-                           : "RULES unknown: an older release wrote the dump\n");
+        text += input.origin().is_salvage ? "RULES unknown: the node's ring was lost\n"
+                                          : "RULES unknown: an older release wrote the dump\n";
     }
-    for (const PrefixRule& rule : head.settings->rules) {
+    for (const PrefixRule& rule : head.settings.value_or(DumpSettings{}).rules) {
         text += fmt::format("RULE {}\n", rule_text(rule));
+    }
+    if (const DumpEnd& end = input.end(); end.wall_ms != 0) {
+        text += "END " + time_text(end.wall_ms) +
+                (end.live_keys ? "  " + count_text(*end.live_keys, "key") + "\n" : "\n");
     }
     return text;
 }

@@ -323,8 +323,8 @@ int RingCommit::commit(Admin& admin) {
         return nothing_staged(admin);
     }
     const Estimate costs = estimate(admin, **plan, 0);
-    if (!reporter.json()) {
-        write_note(plan_id_ ? staged_lines(costs) : plan_text(**plan, costs));
+    if (!reporter.json() && !plan_id_) {
+        write_note(plan_text(**plan, costs));
     }
     if (!costs.returned.empty()) {
         return reporter.error(Error{Code::refused, returned_text(costs)}, (*plan)->id);

@@ -175,7 +175,7 @@ int RingPrefix::stage(Admin& admin, const RingView& ring) {
         return reporter.error(staged.error(), quoted());
     }
     return say(fmt::format("the {} is staged; next: dyn-ring commit", rule ? "rule" : "removal"),
-               rule_effects(ring, prefix_, rule));
+               rule_effects(ring, prefix_, rule), false);
 }
 
 int RingPrefix::set_at_once(Admin& admin, const RingView& ring) {
@@ -183,7 +183,7 @@ int RingPrefix::set_at_once(Admin& admin, const RingView& ring) {
     PrefixRule inherited = rule_in_force(ring.rules, prefix_);
     inherited.consistency = present_consistency(ring, prefix_);
     const auto rule = with_options(inherited);
-    if (rule == own) {
+    if (rule == own && rule == rule_to_be(ring, prefix_)) {
         return say(rule ? "that is the rule already" : "the prefix has no rule of its own");
     }
     // An earlier run may have staged it, with or without --commit.
@@ -200,7 +200,7 @@ int RingPrefix::set_at_once(Admin& admin, const RingView& ring) {
         const bool may_have_lost_race =
             done.error().code == Code::refused || done.error().code == Code::stale_plan;
         const auto now = may_have_lost_race ? admin.ring() : std::unexpected(done.error());
-        if (!now || own_rule(*now, prefix_) != rule) {
+        if (!now || own_rule(*now, prefix_) != rule || rule_to_be(*now, prefix_) != rule) {
             return common_.reporter().error(done.error(), quoted());
         }
     }
@@ -288,7 +288,8 @@ Result<void> RingPrefix::commit(Admin& admin, Consistency consistency) const {
 
 std::string RingPrefix::quoted() const { return "'" + printable(prefix_) + "'"; }
 
-int RingPrefix::say(const std::string& remark, const std::vector<std::string>& effects) const {
+int RingPrefix::say(const std::string& remark, const std::vector<std::string>& effects,
+                    bool is_committed) const {
     const Reporter reporter = common_.reporter();
     for (const std::string& effect : effects) {
         reporter.remark(effect);
@@ -299,6 +300,7 @@ int RingPrefix::say(const std::string& remark, const std::vector<std::string>& e
     }
     nlohmann::ordered_json object = {{"schema", reporter.schema()}};
     put_bytes(object, "prefix", prefix_);
+    object["committed"] = is_committed;
     object["effects"] = effects;
     return print(dumped(object) + "\n");
 }

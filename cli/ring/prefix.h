@@ -45,8 +45,8 @@ class RingPrefix {
     /// Commits that change, and waits until all nodes know it.
     [[nodiscard]] Result<void> commit(Admin& admin, PrefixRule::Consistency consistency) const;
     [[nodiscard]] std::string quoted() const;
-    [[nodiscard]] int say(const std::string& remark,
-                          const std::vector<std::string>& effects = {}) const;
+    [[nodiscard]] int say(const std::string& remark, const std::vector<std::string>& effects = {},
+                          bool is_committed = true) const;
 
     const CommonOptions& common_;
     std::vector<Operand> operands_;

@@ -124,6 +124,9 @@ class RulesAtOnce(Tools):
             self.prefix(0, "done:", "--ttl", "1h")
             self.assertEqual(self.ring(), before)
             self.ok("dyn-ring", "discard")
+        self.ok("dyn-ring", "prefix", "done:", "--ttl", "9h")
+        self.assertIn("done: ttl 9h", self.prefix(6, "done:", "--ttl", "1h"))
+        self.ok("dyn-ring", "discard")
 
     def test_it_can_be_repeated_and_completes_half_a_run(self):
         for change in ("--last-write-wins", "--remove"):
@@ -163,7 +166,7 @@ class RulesAtOnce(Tools):
         self.ok("dyn-ring", "set", "n1", "--weight", "101")
         plan = json.loads(self.ok("dyn-ring", "plan", "--format", "json"))
         self.assertEqual([change["kind"] for change in plan["changes"]], ["set-rule", "set"])
-        for words in (("plan",), ("plan", "--format", "tsv"), ("commit", "--plan", plan["plan"], "--wait")):
+        for words in (("plan",), ("plan", "--format", "tsv"), ("commit", "--wait")):
             done = self.tool("dyn-ring", *words)
             self.assertRegex((done.stdout + done.stderr).decode(), "STAGED set-rule named: ttl 1s\nSTAGED set n1")
 
