@@ -142,8 +142,9 @@ WallMs NodeRuntime::passed_by_most() const {
 WallMs NodeRuntime::expired_by() const {
     if (routes.partitions() == 0 || who_lacks(wire::Stores::dropped)) return 0;
     // Members that hear more clocks would drop a value, and be sent it from here again and again.
-    const WallMs passed =
-        std::max(passed_by_most(), std::min(time(), cluster_time.passed_elsewhere(now_)));
+    // That holds also where too few clocks are left to settle a dispute.
+    const WallMs passed = std::max(
+        passed_by_most(), std::min(cluster_time.latest(now_), cluster_time.passed_elsewhere(now_)));
     return std::max<WallMs>(passed - ClusterTime::tolerance_ms, 0);
 }
 
