@@ -49,6 +49,16 @@ void check_context(World& world, const LogEntry& entry, std::size_t own, const W
     WriteSet untold = write.past;
     untold.remove(token);
     untold.remove(world.ledger.purged(key));
+    // A resend covers the first copy by its call. No clock has that dot if a power loss took it.
+    for (const std::size_t number : untold.members()) {
+        const CallId first = world.ledger.writes(key)[number].call;
+        const auto is_its_resend = [&](std::size_t told) {
+            return world.ledger.writes(key)[told].call == first.resent();
+        };
+        if (!first.is_none() && !first.is_resent() &&
+            std::ranges::any_of(token.members(), is_its_resend))
+            untold.remove(number);
+    }
     if (!untold.empty())
         world.verdict.fail(rule::exact, key,
                            about(entry) + "it superseded " + world.ledger.show(key, untold) +

@@ -213,7 +213,8 @@ void Membership::on(const wire::PeerEnvelope& from, const wire::GossipDigest& me
         return;
     }
     // Without an echo the sender cannot tell that its clock is ahead, and not our messages late.
-    if (message.steady_us != 0 && message.echo_us == 0 &&
+    // One without a ring would answer the greeting with the same message, for ever.
+    if (message.steady_us != 0 && message.echo_us == 0 && !message.root.empty() &&
         runtime_.routes.find(NodeId::from(from.from)) &&
         message.wall_ms - runtime_.time() >= ClusterTime::precision_ms)
         greet(NodeId::from(from.from));
