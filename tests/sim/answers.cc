@@ -42,23 +42,29 @@ void check_observed(World& world, const LogEntry& entry, std::size_t own, WriteS
                                world.ledger.show(key, world.ledger.maximal(key, token)));
 }
 
+/// A resend covers the first copy by its call. No clock has that dot if a power loss has taken it.
+WriteSet without_lost_first_copies(const std::vector<Write>& writes, WriteSet past,
+                                   const WriteSet& token) {
+    for (const std::size_t number : past.members()) {
+        const CallId first = writes[number].call;
+        const auto is_resend = [&](std::size_t told) {
+            return writes[told].call == first.resent();
+        };
+        if (!token.has(number) && !first.is_none() && !first.is_resent() &&
+            std::ranges::any_of(token.members(), is_resend))
+            past.remove(number);
+    }
+    return past;
+}
+
 /// What the answer's context may cover besides the write itself.
 void check_context(World& world, const LogEntry& entry, std::size_t own, const WriteSet& token) {
     const Bytes& key = entry.operation.key;
     const Write& write = world.ledger.writes(key)[own];
-    WriteSet untold = write.past;
+    const WriteSet past = without_lost_first_copies(world.ledger.writes(key), write.past, token);
+    WriteSet untold = past;
     untold.remove(token);
     untold.remove(world.ledger.purged(key));
-    // A resend covers the first copy by its call. No clock has that dot if a power loss took it.
-    for (const std::size_t number : untold.members()) {
-        const CallId first = world.ledger.writes(key)[number].call;
-        const auto is_its_resend = [&](std::size_t told) {
-            return world.ledger.writes(key)[told].call == first.resent();
-        };
-        if (!first.is_none() && !first.is_resent() &&
-            std::ranges::any_of(token.members(), is_its_resend))
-            untold.remove(number);
-    }
     if (!untold.empty())
         world.verdict.fail(rule::exact, key,
                            about(entry) + "it superseded " + world.ledger.show(key, untold) +
@@ -79,7 +85,7 @@ void check_context(World& world, const LogEntry& entry, std::size_t own, const W
                            about(entry) + "the context in its answer covers " +
                                world.ledger.show(key, more) +
                                ", which its own context did not cover");
-    WriteSet beyond = write.past;
+    WriteSet beyond = past;
     beyond.remove(allowed);
     beyond.remove(world.ledger.purged(key));
     if (!beyond.empty())
