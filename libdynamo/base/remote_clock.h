@@ -26,10 +26,17 @@ class RemoteClock {
     void add(std::uint64_t theirs_us, Instant sent, Instant received) {
         theirs_us = std::min(theirs_us, max_reading_us);
         // A slow answer says less than a quick one, unless it shows that the clock stood still.
-        if (is_known() && at(sent) <= theirs_us && theirs_us <= at(received)) return;
+        const bool fits = is_known() && at(sent) <= theirs_us;
+        if (fits && theirs_us <= at(received)) {
+            error_ = std::min(error_, received - sent);
+            return;
+        }
+        // An answer that a pause has held up may still improve the bound.
+        const bool improves = fits && theirs_us - at(received) <=
+                                          static_cast<std::uint64_t>(error(received).count());
+        error_ = improves ? std::min(error(received), received - sent) : received - sent;
         theirs_us_ = theirs_us;
         received_ = received;
-        error_ = received - sent;
     }
     [[nodiscard]] bool is_known() const { return theirs_us_ != 0; }
     /// Returns what its clock shows at least at this time; 1, which has passed, if it is unknown.

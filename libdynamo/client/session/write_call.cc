@@ -9,6 +9,9 @@ namespace {
 constexpr Duration min_window = std::chrono::milliseconds(200);
 /// Longer than a coordinator waits for a replica that is down.
 constexpr Duration min_long_window = std::chrono::milliseconds(1500);
+/// A hello that took longer was most likely held up by a pause of the daemon, not by the network. A
+/// window of that length would delay a resend until the key has forgotten the call.
+constexpr Duration max_assumed_clock_error = std::chrono::milliseconds(500);
 /// The window includes the upload, here at 4 Mbit/s.
 constexpr Duration time_per_kib = std::chrono::milliseconds(2);
 
@@ -30,8 +33,9 @@ wire::Attempt WriteCall::open(const Endpoint& endpoint, const Sending& sending) 
         std::max(is_slow_ ? std::max(min_long_window, 2 * sending.spent) : min_window,
                  2 * sending.usual) +
         time_per_kib * static_cast<Duration::rep>(sending.bytes >> 10);
-    open_until_ =
-        std::min(sending.deadline, now + greeting.clock.error(now) + std::min(window, longest));
+    Duration clock_error = greeting.clock.error(now);
+    if (!is_slow_) clock_error = std::min(clock_error, max_assumed_clock_error);
+    open_until_ = std::min(sending.deadline, now + clock_error + std::min(window, longest));
     wire::Attempt attempt{.deadline_us = greeting.clock.at(open_until_)};
     if (!may_resend()) return attempt;
     attempt.call = id_;

@@ -220,5 +220,19 @@ TEST(remote_clock, keeps_the_best_bound_unless_the_clock_has_stood_still) {
     EXPECT_EQ(clock.at(start + seconds(4)), 6'500'000U);
 }
 
+TEST(remote_clock, has_the_error_of_its_quickest_answer) {
+    const Instant start{seconds(100)};
+    RemoteClock paused_later;
+    paused_later.add(5'000'000, start, start);
+    paused_later.add(8'000'000, start, start + seconds(3));
+    EXPECT_EQ(paused_later.at(start + seconds(3)), 8'000'000U);
+    EXPECT_EQ(paused_later.error(start + seconds(3)), Duration(3000));
+
+    RemoteClock paused_first;
+    paused_first.add(8'000'000, start, start + seconds(3));
+    paused_first.add(8'000'000, start + seconds(3), start + seconds(3));
+    EXPECT_EQ(paused_first.error(start + seconds(3)), Duration(0));
+}
+
 }  // namespace
 }  // namespace dynamo

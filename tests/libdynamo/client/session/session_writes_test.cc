@@ -78,6 +78,17 @@ TEST_F(Writes, are_resent_as_the_same_call_after_the_window) {
     EXPECT_TRUE(completion(ticket_)->result);
 }
 
+TEST_F(Writes, are_resent_soon_although_a_pause_has_held_up_the_hello) {
+    open(with_seeds({"s1:7100"}));
+    const auto hello = std::exchange(greeting_, std::nullopt);
+    (void)session_->submit(wire::PutRequest{"k", "v"}, now_, milliseconds(20'000));
+    connected("s1:7100");
+    const auto asked = sent_to("s1:7100");
+    pass(milliseconds(1900));
+    reply(asked, *hello);
+    EXPECT_LE(sent_to("s1:7100").request.attempt.deadline_us, hello->steady_us + 902'000);
+}
+
 TEST_F(Writes, return_only_when_no_attempt_can_read_any_more) {
     const auto slow = begin();
     pass(milliseconds(500));
