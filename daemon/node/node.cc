@@ -103,6 +103,8 @@ void Node::on_client(ClientHandle client, wire::Request&& request, Now now) {
                 parts.answer(origin, parts.membership.create_on_request());
             else if constexpr (std::is_same_v<Request, wire::CommitRequest>)
                 parts.vote.commit({client, request.id}, body, timeout);
+            else if constexpr (std::is_same_v<Request, wire::CommitRuleRequest>)
+                parts.vote.commit({client, request.id, true}, body, timeout);
             else if constexpr (std::is_same_v<Request, wire::JobRequest>)
                 parts.answer(origin, parts.jobs.on(body), true);
             else

@@ -185,8 +185,14 @@ struct Node::Parts {
     }
 
     void answer_operators() {
-        for (Vote::Outcome& outcome : vote.take_outcomes())
-            answer(Origin{outcome.who.client, outcome.who.request, {}}, std::move(outcome.reply));
+        for (Vote::Outcome& outcome : vote.take_outcomes()) {
+            const Origin origin{outcome.who.client, outcome.who.request, {}};
+            if (outcome.reply && outcome.who.commits_rule)
+                answer(origin,
+                       Result<wire::CommitRuleReply>(wire::CommitRuleReply{*outcome.reply}));
+            else
+                answer(origin, std::move(outcome.reply));
+        }
     }
 
     /// Call it after a step in which this node may have found that its data is out of date.

@@ -228,6 +228,15 @@ Result<Hello> Admin::hello_at(const std::string& address) {
     return to_hello(std::move(*reply));
 }
 
+std::vector<Result<Hello>> Admin::hellos_at(const std::vector<std::string>& addresses) {
+    const wire::HelloRequest request{client_.parts()->options.program};
+    std::vector<Result<Hello>> hellos;
+    for (auto& reply : each_as<wire::HelloReply>(*client_.parts(), addresses, request))
+        hellos.push_back(reply ? Result<Hello>(to_hello(std::move(*reply)))
+                               : std::unexpected(reply.error()));
+    return hellos;
+}
+
 Result<RingView> Admin::ring() {
     const auto state = to_state(client_.parts()->ask_for_ring());
     if (!state) return std::unexpected(state.error());
@@ -458,6 +467,17 @@ Result<Plan> Admin::plan() {
         return std::unexpected(Error{
             Code::stale_plan, "the ring changed while it was planned on; plan again", address});
     return plan_of(*state, *epoch, reply->plan);
+}
+
+Result<Plan> Admin::plan_cancel() {
+    auto state = to_state(client_.parts()->ask_for_ring());
+    if (!state) return std::unexpected(state.error());
+    const auto kept = kept_by_cancel(*state);
+    if (!kept) return std::unexpected(kept.error());
+    dynamo::stage_discard(*state, state->head().members.front().id, *kept, {}, 0);
+    const auto planned = dynamo::plan(*state, wire::digest_of(state->head()));
+    if (!planned) return std::unexpected(planned.error());
+    return plan_of(*state, *planned, {});
 }
 
 Result<std::uint64_t> Admin::commit(const std::string& plan_id, std::uint64_t accept_loss) {

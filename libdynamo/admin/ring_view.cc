@@ -268,6 +268,15 @@ std::string RingView::name_by_id(const std::string& id) const {
     return id.substr(0, 8);
 }
 
+const RingEpoch* RingView::last_change() const {
+    const auto is_of_rule = [](const StagedChange& change) {
+        return change.kind == "set-rule" || change.kind == "remove-rule";
+    };
+    for (const RingEpoch& epoch : history | std::views::reverse)
+        if (epoch.changes.empty() || !std::ranges::all_of(epoch.changes, is_of_rule)) return &epoch;
+    return nullptr;
+}
+
 unsigned RingView::sources(unsigned partition) const {
     if (partition >= owners.size()) return 0;
     const std::size_t quorum = std::min(read_quorum, write_quorum);

@@ -25,6 +25,15 @@ Result<unsigned> Admin::stage_rule_removal(const std::string& prefix, const std:
     return client_.parts()->stage(std::move(request));
 }
 
+Result<std::uint64_t> Admin::commit_rule(std::uint64_t ring, const PrefixRule& rule, bool removes,
+                                         const std::string& note) {
+    const auto reply = reply_as<wire::CommitRuleReply>(client_.parts()->ask(
+        wire::CommitRuleRequest{ring, rule.prefix, rule.ttl_ms, rule.last_write_wins,
+                                std::to_underlying(rule.consistency), removes, note}));
+    if (!reply) return std::unexpected(reply.error());
+    return reply->ring;
+}
+
 Result<StoredKeys> Admin::stored_keys_at(const std::string& address, const std::string& prefix,
                                          bool hints, const std::string& next) {
     auto reply = Upkeep::ask<wire::StoredKeysReply>(*this, address,

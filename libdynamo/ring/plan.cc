@@ -1,7 +1,9 @@
 // Plans changes of the ring: operators stage them, they are applied to the members, and the next
 // epoch gets a new placement.
 #include <algorithm>
+#include <array>
 #include <set>
+#include <span>
 #include <tuple>
 
 #include "libdynamo/ring/partition_set.h"
@@ -11,6 +13,14 @@
 
 namespace dynamo {
 namespace {
+
+/// The id of a rule issuer ends with these bytes.
+constexpr std::array<std::uint8_t, 4> rule_issuer_mark = {0xfc, 0xfc, 0xfc, 0xfc};
+
+bool is_rule_issuer(const NodeId& issuer) {
+    return std::ranges::equal(std::span(issuer.octets).last(rule_issuer_mark.size()),
+                              rule_issuer_mark);
+}
 
 /// Returns the sort key for the order in which operations take effect. It is the same on every
 /// node.
@@ -173,11 +183,21 @@ bool same_nodes(const std::vector<Member>& left, const std::vector<Member>& righ
     return std::ranges::equal(left, right, {}, &Member::id, &Member::id);
 }
 
+/// Returns the epoch before the last one that has changed more than rules. Data must be moving.
+const Epoch& before_change(const RingState& state) {
+    const Epoch& head = state.head();
+    const auto before = std::find_if(state.epochs.rbegin(), state.epochs.rend(), [&](auto& epoch) {
+        return epoch.version != head.version || epoch.members != head.members ||
+               epoch.lost != head.lost;
+    });
+    return before == state.epochs.rend() ? state.epochs.front() : *before;
+}
+
 /// Returns whether `next` undoes the change that is under way.
 bool is_cancel(const RingState& state, const Epoch& next) {
     if (state.epochs.size() < 2 || !is_moving(state)) return false;
     const Epoch& head = state.head();
-    const Epoch& before = state.epochs[state.epochs.size() - 2];
+    const Epoch& before = before_change(state);
     const Replication replication = replication_of(state.settings, next);
     if (replication != replication_of(state.settings, before)) return false;
     // Nodes that were declared lost since then do not come back.
@@ -189,6 +209,48 @@ bool is_cancel(const RingState& state, const Epoch& next) {
     if (next.members == previous)
         return next.members != head.members || replication != replication_of(state.settings, head);
     return same_nodes(next.members, previous) && !same_nodes(next.members, head.members);
+}
+
+/// Returns whether the change under way takes back the one before it.
+bool takes_back(const RingState& state) {
+    const Epoch& before = before_change(state);
+    const Epoch& change = state.epochs[before.number + 1 - state.epochs.front().number];
+    const auto is_such = [&](const MemberOp& operation) {
+        return operation.kind == MemberOp::Kind::discard &&
+               operation.seq > last_of(before.covers, operation.issuer) &&
+               operation.seq <= last_of(change.covers, operation.issuer) &&
+               reaches_below(operation, before.covers);
+    };
+    return std::ranges::any_of(state.history, [&](const auto& issued) {
+        return std::ranges::any_of(issued.second, is_such);
+    });
+}
+
+RingState only_covered(RingState state, const std::map<NodeId, std::uint64_t>& covers) {
+    for (auto& [issuer, operations] : state.history) operations.resize(last_of(covers, issuer));
+    std::erase_if(state.history, [](const auto& issued) { return issued.second.empty(); });
+    return state;
+}
+
+/// Returns whether a staged operation has no effect once the later one is committed.
+bool is_replaced_by(const MemberOp& operation, const MemberOp& later) {
+    const auto sets_ordinary = [](const MemberOp& one) {
+        return one.kind == MemberOp::Kind::set_rule &&
+               one.rule.consistency == PrefixRule::Consistency::ordinary;
+    };
+    return is_rule_issuer(later.issuer) && issue_order(operation) < issue_order(later) &&
+           operation.kind == later.kind && operation.rule.prefix == later.rule.prefix &&
+           (operation.rule == later.rule || (sets_ordinary(operation) && sets_ordinary(later)));
+}
+
+/// Returns the operations of rule issuers that the head covers, and that are not discarded.
+std::vector<MemberOp> rules_committed_at_once(const RingState& state) {
+    std::vector<MemberOp> operations = in_effect(state);
+    std::erase_if(operations, [&](const MemberOp& operation) {
+        return !is_rule_issuer(operation.issuer) ||
+               operation.seq > last_of(state.head().covers, operation.issuer);
+    });
+    return operations;
 }
 
 }  // namespace
@@ -205,18 +267,42 @@ std::vector<MemberOp> staged(const RingState& state) {
     return operations;
 }
 
-bool takes_back(const RingState& state) {
-    if (state.epochs.size() < 2) return false;
-    const auto& before = state.epochs[state.epochs.size() - 2].covers;
-    const auto is_such = [&](const MemberOp& operation) {
-        return operation.kind == MemberOp::Kind::discard &&
-               operation.seq > last_of(before, operation.issuer) &&
-               operation.seq <= last_of(state.head().covers, operation.issuer) &&
-               reaches_below(operation, before);
-    };
-    return std::ranges::any_of(state.history, [&](const auto& issued) {
-        return std::ranges::any_of(issued.second, is_such);
-    });
+NodeId rule_issuer(const RingState& state, const NodeId& node) {
+    const std::vector<MemberOp> operations = in_effect(state);
+    NodeId issuer = node;
+    std::ranges::copy_backward(rule_issuer_mark, issuer.octets.end());
+    for (;;) {
+        const auto issued = state.history.find(issuer);
+        if (issued == state.history.end() ||
+            std::ranges::count(operations, issuer, &MemberOp::issuer) == std::ssize(issued->second))
+            return issuer;
+        // The next number, in the bytes before the mark.
+        auto byte = issuer.octets.rbegin() + rule_issuer_mark.size();
+        while (++*byte == 0 && std::next(byte) != issuer.octets.rend()) ++byte;
+    }
+}
+
+RingState without_staged(RingState state) {
+    const auto covers = state.head().covers;
+    return only_covered(std::move(state), covers);
+}
+
+Result<std::map<NodeId, std::uint64_t>> kept_by_cancel(const RingState& state) {
+    if (state.epochs.size() < 2 || !is_moving(state))
+        return fail(Code::refused,
+                    "no change is under way that could be cancelled; to drop staged changes: "
+                    "dyn-ring discard");
+    const Epoch& before = before_change(state);
+    const std::string ring = "ring " + std::to_string(before.number + 1);
+    // A client that got no reply sends its request again; it does not want the cancelled change
+    // back.
+    if (takes_back(state))
+        return fail(Code::refused,
+                    ring + " cancels a change already; wait for its end: dyn-ring wait");
+    auto kept = before.covers;
+    for (const MemberOp& rule : rules_committed_at_once(without_staged(state)))
+        kept[rule.issuer] = std::max(kept[rule.issuer], rule.seq);
+    return kept;
 }
 
 namespace {
@@ -270,6 +356,13 @@ std::vector<Member> members_to_be(const RingState& state) {
 Result<Epoch> plan(const RingState& state, const Sha256& parent) {
     const std::vector<MemberOp> changes = staged(state);
     if (changes.empty()) return fail(Code::refused, "no change is staged");
+    const bool discards = std::ranges::count(changes, MemberOp::Kind::discard, &MemberOp::kind) > 0;
+    // It was issued without knowing of that commit.
+    if (discards &&
+        rules_committed_at_once(state) != rules_committed_at_once(without_staged(state)))
+        return fail(Code::refused,
+                    "a staged discard would change a rule that was committed at the same time; run "
+                    "dyn-ring discard, and stage the changes again");
     const Epoch& head = state.head();
     Epoch next;
     const Folded folded = fold(state);
@@ -294,14 +387,18 @@ Result<Epoch> plan(const RingState& state, const Sha256& parent) {
         next.lacking.resize(set_bytes(next.partitions), '\0');
     }
     const bool cancels = is_cancel(state, next);
-    if (is_moving(state) && !cancels && next.lost == head.lost)
+    if (is_moving(state) && !cancels && next.lost == head.lost) {
+        const bool is_final = takes_back(state) || before_change(state).lost != head.lost;
         return fail(Code::refused,
-                    "a change is under way: wait for its end (dyn-ring wait), or take it back "
-                    "(dyn-ring cancel)");
+                    is_final ? "a change is under way that cannot be taken back: wait for its end "
+                               "(dyn-ring wait)"
+                             : "a change is under way: wait for its end (dyn-ring wait), or take "
+                               "it back (dyn-ring cancel)");
+    }
     const auto keeps_owners = [](MemberOp::Kind kind) {
         return is_about_rule(kind) || kind == MemberOp::Kind::replicate;
     };
-    const Epoch* const before = cancels ? &state.epochs[state.epochs.size() - 2] : nullptr;
+    const Epoch* const before = cancels ? &before_change(state) : nullptr;
     if (next.copies == head.copies && std::ranges::all_of(changes, keeps_owners, &MemberOp::kind))
         next.table = head.table;
     else if (before && before->lost == next.lost)
@@ -313,6 +410,32 @@ Result<Epoch> plan(const RingState& state, const Sha256& parent) {
     for (std::uint16_t p = 0; p < next.partitions; ++p)
         if (is_other || list_of(next, p) != list_of(head, p)) next.version[p] = next.number;
     for (const auto& [issuer, operations] : state.history) next.covers[issuer] = operations.size();
+    return next;
+}
+
+Result<Epoch> plan_rules(const RingState& state, const Sha256& parent) {
+    const std::vector<MemberOp> changes = staged(state);
+    if (std::ranges::count(changes, MemberOp::Kind::discard, &MemberOp::kind) > 0)
+        return fail(Code::refused,
+                    "a cancel is staged; run dyn-ring commit or dyn-ring discard first");
+    if (std::ranges::none_of(changes, is_rule_issuer, &MemberOp::issuer))
+        return fail(Code::refused, "no rule is to be committed");
+    Epoch next = state.head();
+    next.number = state.head().number + 1;
+    next.parent = parent;
+    next.proposer = {};
+    next.issued = {};
+    next.lacking.clear();
+    // Discarded operations are covered with their discard, which would otherwise seem a cancel.
+    for (const auto& [issuer, operations] : state.history) next.covers[issuer] = operations.size();
+    for (const MemberOp& change : changes) {
+        const auto replaces = [&](const MemberOp& later) { return is_replaced_by(change, later); };
+        if (!is_rule_issuer(change.issuer) && std::ranges::none_of(changes, replaces))
+            next.covers[change.issuer] = std::min(next.covers[change.issuer], change.seq - 1);
+    }
+    std::erase_if(next.covers, [](const auto& covered) { return covered.second == 0; });
+    next.rules = rules_to_be(only_covered(state, next.covers));
+    if (auto allowed = check_nesting(next.rules); !allowed) return std::unexpected(allowed.error());
     return next;
 }
 

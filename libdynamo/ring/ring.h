@@ -239,6 +239,24 @@ void stage_replication(RingState& state, const NodeId& issuer, const Replication
 /// same owners.
 [[nodiscard]] Result<Epoch> plan(const RingState& state, const Sha256& parent);
 
+/// Returns the issuer of the rules that a node commits at once. An epoch covers the first
+/// operations of each issuer, so these need a history apart from what the node has staged. After
+/// a discard of one of them the node takes another issuer, so that a cancel can keep the later ones
+/// alone.
+[[nodiscard]] NodeId rule_issuer(const RingState& state, const NodeId& node);
+
+/// Returns the epoch that commits the operations of rule issuers, and leaves all lists and staged
+/// changes as they are. It may follow while data moves. Returns refused if there is no such
+/// operation, a cancel is staged, or rules would exclude each other.
+[[nodiscard]] Result<Epoch> plan_rules(const RingState& state, const Sha256& parent);
+
+/// Returns the state without the operations that the head does not cover.
+[[nodiscard]] RingState without_staged(RingState state);
+
+/// Returns what the discard keeps that takes back the change under way: all before that change, and
+/// the rules that were committed at once since. Returns refused if there is none to take back.
+[[nodiscard]] Result<std::map<NodeId, std::uint64_t>> kept_by_cancel(const RingState& state);
+
 /// Returns the owners of a partition, most preferred first.
 [[nodiscard]] std::vector<NodeId> owners_in(const Epoch& epoch, std::uint16_t partition);
 

@@ -34,9 +34,6 @@ struct OwnerList {
 /// Returns the live lists of a partition, the oldest first; the last one is the head's.
 [[nodiscard]] std::vector<OwnerList> live_lists(const RingState& state, std::uint16_t partition);
 
-/// Returns whether the head takes back the changes of the ring before it.
-[[nodiscard]] bool takes_back(const RingState& state);
-
 /// Returns whether any partition has more than one live list.
 [[nodiscard]] bool is_moving(const RingState& state);
 

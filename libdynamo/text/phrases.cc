@@ -33,6 +33,34 @@ std::string moving_text(std::uint64_t partitions) {
     return concat(partitions, partitions == 1 ? " partition is moving" : " partitions are moving");
 }
 
+std::string few_copies_text(std::size_t few, std::size_t partitions, unsigned quorum) {
+    if (few == 0)
+        return "the plan leaves every partition at least W copies: it needs no --accept-loss";
+    return std::to_string(few) + " of " + std::to_string(partitions) +
+           " partitions would be left with fewer than W=" + std::to_string(quorum) +
+           " copies, and acknowledged writes may be lost; to accept this, add --accept-loss=" +
+           std::to_string(few);
+}
+
+std::string unused_placement_text(const std::string& node, const ZoneAndWeight& started,
+                                  const ZoneAndWeight& in_ring) {
+    constexpr unsigned default_weight = 100;
+    std::string options;
+    std::vector<std::string> present;
+    if (!started.zone.empty() && started.zone != in_ring.zone) {
+        options += " --zone " + started.zone;
+        present.push_back(in_ring.zone.empty() ? "no zone" : "zone " + in_ring.zone);
+    }
+    if (started.weight != default_weight && started.weight != in_ring.weight) {
+        options += concat(" --weight ", started.weight);
+        present.push_back(concat("weight ", in_ring.weight));
+    }
+    if (options.empty()) return {};
+    return concat(node, " was started with", options, ", but the ring counts, which has ",
+                  join_texts(present, " and "), "; to change it: dyn-ring set ", node, options,
+                  ", then dyn-ring commit");
+}
+
 std::string bytes_text(std::uint64_t bytes) {
     constexpr std::array units = {"B", "KiB", "MiB", "GiB", "TiB", "PiB"};
     auto amount = static_cast<double>(bytes);

@@ -36,6 +36,18 @@ template <typename... Parts>
 /// Returns "1 partition is moving" or "3 partitions are moving".
 [[nodiscard]] std::string moving_text(std::uint64_t partitions);
 
+/// Says which --accept-loss a plan needs that leaves `few` partitions with fewer copies than W.
+[[nodiscard]] std::string few_copies_text(std::size_t few, std::size_t partitions, unsigned quorum);
+
+struct ZoneAndWeight {
+    std::string zone;
+    unsigned weight = 0;
+};
+/// Says that a member's options name another zone or weight than the ring; empty if they do not.
+[[nodiscard]] std::string unused_placement_text(const std::string& node,
+                                                const ZoneAndWeight& started,
+                                                const ZoneAndWeight& in_ring);
+
 /// Returns "12.3 KiB".
 [[nodiscard]] std::string bytes_text(std::uint64_t bytes);
 /// Returns an age, such as "3s" or "2m10s".

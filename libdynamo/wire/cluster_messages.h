@@ -214,6 +214,28 @@ struct CommitReply {
     static constexpr auto fields(auto&& use) { return use(field("ring", &CommitReply::ring)); }
 };
 
+/// Commits the rule for a prefix, and nothing that is staged.
+struct CommitRuleRequest {
+    std::uint64_t ring = 0;  ///< must be the present version, otherwise stale_plan
+    Bytes prefix;            ///< this and the next three: as in PrefixRule
+    std::uint64_t ttl_ms = 0;
+    bool last_write_wins = false;
+    std::uint8_t consistency = 0;
+    bool remove = false;
+    std::string note;
+    static constexpr Traits traits{.changes = Traits::Changes::ring, .repeatable = false};
+    static constexpr std::string_view op = "commit_rule";
+    static constexpr auto fields(auto&& use) {
+        return use(
+            field("ring", &CommitRuleRequest::ring), bin("prefix", &CommitRuleRequest::prefix),
+            field("ttl_ms", &CommitRuleRequest::ttl_ms),
+            field("last_write_wins", &CommitRuleRequest::last_write_wins),
+            field("consistency", &CommitRuleRequest::consistency),
+            field("remove", &CommitRuleRequest::remove), str("note", &CommitRuleRequest::note));
+    }
+};
+struct CommitRuleReply : CommitReply {};
+
 /// Makes a waiting daemon create a cluster. One that has a ring keeps it.
 struct CreateRequest {
     static constexpr Traits traits{.for_any_node = true, .by_admins = true};

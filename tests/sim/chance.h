@@ -36,6 +36,7 @@ enum class Stream : std::uint64_t {
     callers = 20,
     sync = 21,
     stall = 22,
+    rules = 23,
 };
 
 class Chance {

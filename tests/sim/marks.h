@@ -77,6 +77,7 @@ enum class Mark : std::uint8_t {
     power_lost_during_sync,
     value_replaced_during_its_call,
     expiry_checked,
+    rule_beside_change,
     count_,
 };
 
@@ -148,6 +149,7 @@ inline constexpr std::array<std::string_view, static_cast<std::size_t>(Mark::cou
     "power was lost during a sync",
     "a value was replaced before its call returned",
     "the expiry of a key was checked",
+    "a rule was committed beside another change",
 };
 
 class Marks {

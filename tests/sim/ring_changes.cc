@@ -53,6 +53,10 @@ void RingChanges::schedule() {
         const auto within = static_cast<std::uint64_t>(world_.setup.chaos.count());
         const auto at = Duration(static_cast<Duration::rep>(random.below(within)));
         world_.timeline.after(at, [this, random] { begin(random); });
+        Random rules = world_.chance.at(Stream::rules, number);
+        if (!rules.chance(0.3)) continue;
+        const milliseconds later(rules.below(600));
+        world_.timeline.after(at + later, [this, rules] { commit_rule(rules); });
     }
 }
 
@@ -209,7 +213,23 @@ void RingChanges::commit(unsigned via) {
         cluster_.ask(operator_end, via, {++asked_, seconds(5), {}, *request});
 }
 
+void RingChanges::commit_rule(Random random) {
+    const auto via = member_up(random);
+    if (!via) return;
+    const RingState& ring = *cluster_.process(*via).node()->ring();
+    if (is_moving(ring) || !staged(ring).empty()) world_.marks.hit(Mark::rule_beside_change);
+    const wire::CommitRuleRequest request{ring.head().number, "unused/" + std::to_string(++asked_)};
+    cluster_.ask(operator_end, *via, {asked_, seconds(5), {}, request});
+}
+
 void RingChanges::conclude() {
+    const RingState& known = cluster_.known_ring();
+    // No operator removes one.
+    for (const Epoch& epoch : known.epochs)
+        for (const PrefixRule& one : epoch.rules)
+            if (one.prefix.starts_with("unused/") &&
+                std::ranges::count(known.head().rules, one) == 0)
+                world_.verdict.fail(rule::ring, {}, "a committed rule is gone: " + one.prefix);
     const std::uint64_t last = cluster_.known_ring().head().number;
     for (const auto& [issuer, operations] : cluster_.known_ring().history)
         for (const MemberOp& operation : operations)

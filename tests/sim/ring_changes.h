@@ -1,5 +1,6 @@
 // Changes of the ring while everything else goes on: an operator, or two at once, has nodes join
 // and leave, gives them other weights, changes N, R and W, and takes changes back in mid-flight.
+// Another one commits rules meanwhile.
 //
 // Requests go to whatever node is up and are not awaited: what becomes of them depends on the vote.
 //
@@ -49,6 +50,8 @@ class RingChanges {
     void cut_for(unsigned one, unsigned other, Duration wait, Duration lasts);
     void stage(unsigned via, const wire::StageRequest& request);
     void commit(unsigned via);
+    /// Commits a rule at once, for keys that no client uses.
+    void commit_rule(Random random);
     [[nodiscard]] std::optional<unsigned> member_up(Random& random) const;
     /// Nodes that run and were never members.
     [[nodiscard]] std::vector<unsigned> spares() const;

@@ -353,6 +353,9 @@ std::optional<wire::ClientRequest> Story::ring_request(const std::string& verb, 
     const Node* const node = cluster_->process(via).node();
     const RingState* const ring = node ? node->ring() : nullptr;
     if (!ring) return std::nullopt;
+    if (verb == "rule")
+        return wire::CommitRuleRequest{ring->head().number,
+                                       "unused/" + std::to_string(ring->head().number)};
     if (verb == "commit") {
         const auto planned = plan(*ring, wire::digest_of(ring->head()));
         if (!planned) return wire::CommitRequest{"p-none"};
@@ -427,6 +430,11 @@ std::string Story::expect(const LineWords& words) {
     if (words.size() == 3 && words[1] == "moving") {
         const std::size_t moving = cluster_->routes().moving().size();
         return moving == number_in(words[2]) ? std::string{} : std::to_string(moving) + " move";
+    }
+    if (words.size() == 3 && (words[1] == "staged" || words[1] == "rules")) {
+        const RingState& ring = cluster_->known_ring();
+        const auto count = words[1] == "rules" ? ring.head().rules.size() : staged(ring).size();
+        return count == number_in(words[2]) ? std::string{} : "there are " + std::to_string(count);
     }
     const auto index = words.size() > 2 ? node(words[2]) : std::nullopt;
     if (!index) return "which node?";
@@ -560,7 +568,7 @@ std::string Story::line(const LineWords& words) {
     if (words[0] == "invent") return invent(words);
     if (words[0] == "replicate") return replicate(words);
     if (words[0] == "split") return split(words);
-    for (const char* known : {"join", "leave", "lost", "discard", "cancel", "commit"}) {
+    for (const char* known : {"join", "leave", "lost", "discard", "cancel", "commit", "rule"}) {
         if (words[0] != known) continue;
         const auto arrow = std::ranges::find(words, "->");
         return ring({words.begin(), arrow},

@@ -37,6 +37,7 @@
 //     cut o1 o2 | cut o1 > o2 | isolate o1 | heal
 //     join n4 | leave n2 | lost n2 | discard | cancel | commit      what an operator does; "via n1"
 //                                             else through the first that is up; "-> refused"
+//     rule                                    commits a new rule for unused keys at once
 //     replicate 3 1 3                         stages N, R and W at n1
 //     split 2 die                             two members force the others out (split.h), which
 //                                             may also "write", "change-ring" or "force"; the end
@@ -51,6 +52,7 @@
 //     expect converged
 //     expect rest                             one ring everywhere, nothing moves or is to be moved
 //     expect moving 4                         partitions with more than one live list
+//     expect staged 1 | expect rules 2        operations that are staged; rules of the ring
 //     finish                                  every node back, everything whole, all checks
 //
 // Shape:   "#" begins a comment; a value is one word; every story ends with `finish` by itself

@@ -121,17 +121,9 @@ Result<CheckedChange> check_discard(const RingState& ring, CheckedChange change,
         change.kept = ring.head().covers;
         return change;
     }
-    if (ring.epochs.size() < 2 || !is_moving(ring))
-        return fail(Code::refused,
-                    "no change is under way that could be cancelled; to drop staged changes: "
-                    "dyn-ring discard");
-    // A client that got no reply sends its request again; it does not want the cancelled change
-    // back.
-    if (takes_back(ring))
-        return fail(Code::refused, "ring " + std::to_string(ring.head().number) +
-                                       " cancels a change already; wait for its end: dyn-ring "
-                                       "wait");
-    change.kept = ring.epochs[ring.epochs.size() - 2].covers;
+    auto kept = kept_by_cancel(ring);
+    if (!kept) return std::unexpected(kept.error());
+    change.kept = std::move(*kept);
     return change;
 }
 

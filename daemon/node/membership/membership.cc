@@ -7,6 +7,7 @@
 #include "daemon/node/membership/ring_delta.h"
 #include "libdynamo/base/check.h"
 #include "libdynamo/base/quote.h"
+#include "libdynamo/text/phrases.h"
 #include "libdynamo/wire/state_codec.h"
 
 namespace dynamo {
@@ -47,13 +48,19 @@ bool concerns(const RingState& ring, const NodeId& node) {
     });
 }
 
-std::string short_text(std::size_t few, std::size_t partitions, unsigned quorum) {
-    if (few == 0)
-        return "the plan leaves every partition at least W copies: it needs no --accept-loss";
-    return std::to_string(few) + " of " + std::to_string(partitions) +
-           " partitions would be left with fewer than W=" + std::to_string(quorum) +
-           " copies, and acknowledged writes may be lost; to accept this, add --accept-loss=" +
-           std::to_string(few);
+/// Returns whether the planned epoch has this change of a rule already.
+bool has_effect(const CheckedChange& change, const RingState& ring, const Epoch& planned) {
+    const auto rule_in = [&](const Epoch& epoch) {
+        const auto rule = std::ranges::find(epoch.rules, change.rule.prefix, &PrefixRule::prefix);
+        return rule == epoch.rules.end() ? std::nullopt : std::optional(*rule);
+    };
+    const auto is_ordinary = [&](const Epoch& epoch) {
+        return rule_in(epoch).value_or(PrefixRule{}).consistency ==
+               PrefixRule::Consistency::ordinary;
+    };
+    if (change.kind == MemberOp::Kind::set_rule) return rule_in(planned) == change.rule;
+    // A closed prefix gets its earlier rule back.
+    return !rule_in(planned) || (is_ordinary(planned) && !is_ordinary(ring.head()));
 }
 
 }  // namespace
@@ -145,6 +152,12 @@ void Membership::warn_at_start() {
         named && runtime_.options.name_given && named->name != runtime_.options.self.name;
     for (auto& [what, next] : own_warnings())
         runtime_.log(Severity::warning, what.append("; ").append(next));
+    if (!named) return;
+    const Member& self = runtime_.options.self;
+    if (auto text = unused_placement_text(named->name, {self.zone, self.weight},
+                                          {named->zone, named->weight});
+        !text.empty())
+        runtime_.log(Severity::warning, std::move(text));
 }
 
 // ------------------------------------------------------------------------------------------ gossip
@@ -459,6 +472,36 @@ Result<wire::StageReply> Membership::stage(const wire::StageRequest& request) {
     return wire::StageReply{staged(*ring_).size()};
 }
 
+Result<std::string> Membership::stage_at_once(const wire::CommitRuleRequest& request) {
+    if (auto member = check_joined(); !member) return std::unexpected(member.error());
+    if (request.ring != ring_->head().number)
+        return fail(Code::stale_plan, "the present ring is " +
+                                          std::to_string(ring_->head().number) + ", not " +
+                                          std::to_string(request.ring) + "; try again");
+    const auto kind = request.remove ? MemberOp::Kind::remove_rule : MemberOp::Kind::set_rule;
+    auto change = check_change(without_staged(*ring_), {.kind = std::to_underlying(kind),
+                                                        .note = request.note,
+                                                        .prefix = request.prefix,
+                                                        .ttl_ms = request.ttl_ms,
+                                                        .last_write_wins = request.last_write_wins,
+                                                        .consistency = request.consistency});
+    if (!change) return std::unexpected(change.error());
+    if (auto all_read = check_releases(kind); !all_read) return std::unexpected(all_read.error());
+    // An earlier attempt may have left it, here or at another node.
+    if (const auto left = plan_rules(*ring_, head_); left && has_effect(*change, *ring_, *left))
+        return wire::plan_id(*left);
+    RingState next = *ring_;
+    stage_rule(next, rule_issuer(next, runtime_.self()), kind, change->rule,
+               std::move(change->note), runtime_.now.wall_ms);
+    const auto epoch = plan_rules(next, head_);
+    if (!epoch) return std::unexpected(epoch.error());
+    if (auto fits = check_nesting(rules_to_be(next)); !fits)
+        return fail(Code::refused, "with what is staged, " + fits.error().message);
+    adopt(std::move(next));
+    tell_all();
+    return wire::plan_id(*epoch);
+}
+
 Result<void> Membership::check_releases(MemberOp::Kind kind) {
     const bool is_rule = is_about_rule(kind);
     if (!is_rule && kind != MemberOp::Kind::replicate) return {};
@@ -492,7 +535,8 @@ Result<Epoch> Membership::proposed(const wire::CommitRequest& request) const {
     if (joined() && staged(*ring_).empty())
         return fail(Code::stale_plan, "nothing is staged: plan " + quote(request.plan) +
                                           " was committed or discarded; see dyn-ring history");
-    auto epoch = planned();
+    auto epoch = joined() ? plan_rules(*ring_, head_) : planned();
+    if (!epoch || wire::plan_id(*epoch) != request.plan) epoch = planned();
     if (!epoch) return epoch;
     if (const std::string present = wire::plan_id(*epoch); present != request.plan)
         return fail(Code::stale_plan, "the present plan is " + present + ", not " +
@@ -500,8 +544,8 @@ Result<Epoch> Membership::proposed(const wire::CommitRequest& request) const {
                                           ": something was staged or committed since; look at it "
                                           "with dyn-ring plan and commit that");
     if (const std::size_t few = short_partitions(*ring_, *epoch).size(); few != request.accept_loss)
-        return fail(Code::refused,
-                    short_text(few, epoch->partitions, runtime_.routes.replication().write_quorum));
+        return fail(Code::refused, few_copies_text(few, epoch->partitions,
+                                                   runtime_.routes.replication().write_quorum));
     const Issued& parent = ring_->head().issued;
     epoch->proposer = runtime_.self();
     epoch->issued = {runtime_.now.wall_ms, 0};

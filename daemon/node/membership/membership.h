@@ -78,6 +78,8 @@ class Membership final : public BackgroundPart {
     void greet(const NodeId& node);
 
     [[nodiscard]] Result<wire::StageReply> stage(const wire::StageRequest& request);
+    /// Adds the rule to the history, and returns the id of the plan that commits it alone.
+    [[nodiscard]] Result<std::string> stage_at_once(const wire::CommitRuleRequest& request);
     [[nodiscard]] Result<wire::PlanReply> plan() const;
     /// Returns the complete ring that a commit asks for, based on the current ring.
     [[nodiscard]] Result<Epoch> proposed(const wire::CommitRequest& request) const;

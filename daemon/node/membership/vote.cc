@@ -20,6 +20,10 @@ constexpr int greeting = 4;
 /// longer than a message.
 constexpr int max_doublings = 3;
 
+std::unexpected<Error> is_committing() {
+    return fail(Code::busy, "this node is committing a change already; see dyn-ring status");
+}
+
 }  // namespace
 
 bool Vote::open() const {
@@ -39,9 +43,7 @@ void Vote::commit(const Operator& who, const wire::CommitRequest& request, Durat
     };
     // Without a majority, the attempts to complete another node's vote never end.
     if (proposal_ && (proposal_->who || !is_forced(members_.proposed(request)))) {
-        outcomes_.push_back(
-            {who,
-             fail(Code::busy, "this node is committing a change already; see dyn-ring status")});
+        outcomes_.push_back({who, is_committing()});
         return;
     }
     // A client that got no reply sends its request again.
@@ -66,6 +68,12 @@ void Vote::commit(const Operator& who, const wire::CommitRequest& request, Durat
         if (!runtime_.routes.find(member.id)) proposal_->awaited.emplace(member.id, member);
     proposal_->awaited_until = runtime_.now.instant + greeting * runtime_.options.replica_timeout;
     greet();
+}
+
+void Vote::commit(const Operator& who, const wire::CommitRuleRequest& request, Duration timeout) {
+    auto plan = proposal_ ? is_committing() : members_.stage_at_once(request);
+    if (!plan) return outcomes_.push_back({who, std::unexpected(plan.error())});
+    commit(who, wire::CommitRequest{std::move(*plan)}, timeout);
 }
 
 void Vote::propose(Bytes plan, std::optional<Operator> who, Instant deadline) {

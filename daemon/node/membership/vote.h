@@ -53,6 +53,7 @@ class Vote final : public BackgroundPart {
     struct Operator {
         ClientHandle client = 0;
         std::uint64_t request = 0;
+        bool commits_rule = false;
     };
     struct Outcome {
         Operator who;
@@ -60,6 +61,7 @@ class Vote final : public BackgroundPart {
     };
     /// Commits a plan for an operator. The result is among the outcomes, at once or later.
     void commit(const Operator& who, const wire::CommitRequest& request, Duration timeout);
+    void commit(const Operator& who, const wire::CommitRuleRequest& request, Duration timeout);
     [[nodiscard]] std::vector<Outcome> take_outcomes() { return std::exchange(outcomes_, {}); }
     void on(const wire::PeerEnvelope& from, const wire::VoteAsk& ask);
     void on(const NodeId& from, const wire::VoteReply& reply);

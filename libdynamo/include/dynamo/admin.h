@@ -102,6 +102,8 @@ struct RingView {
     [[nodiscard]] Quorums quorums() const { return {copies, read_quorum, write_quorum}; }
     /// Returns the name of a node, or 8 digits of its id if the ring no longer has it.
     [[nodiscard]] std::string name_by_id(const std::string& id) const;
+    /// Returns the last version that has changed more than rules; null without a history.
+    [[nodiscard]] const RingEpoch* last_change() const;
     /// The partition of a key, and the indexes of the nodes that are its fallbacks.
     [[nodiscard]] unsigned partition_of(std::string_view key) const;
     [[nodiscard]] std::vector<unsigned> fallbacks(unsigned partition) const;
@@ -286,6 +288,7 @@ class Admin {
     /// do not answer, the call waits for one timeout only.
     [[nodiscard]] std::vector<Result<NodeStatus>> statuses_at(
         const std::vector<std::string>& addresses);
+    [[nodiscard]] std::vector<Result<Hello>> hellos_at(const std::vector<std::string>& addresses);
     [[nodiscard]] std::vector<Result<Stats>> all_stats_at(
         const std::vector<std::string>& addresses);
 
@@ -394,6 +397,8 @@ class Admin {
     [[nodiscard]] Result<unsigned> stage_discard(bool head, const std::string& note);
     /// Returns what a commit of all staged changes would do.
     [[nodiscard]] Result<Plan> plan();
+    /// Returns what a cancel would do, and stages nothing. Its id cannot be committed.
+    [[nodiscard]] Result<Plan> plan_cancel();
     /// Commits a plan and returns the number of the new ring version. Returns stale_plan when the
     /// ring or the staged changes are not those that `plan_id` names, and refused unless
     /// `accept_loss` equals Plan::short_partitions. Returns quorum_not_met when no majority of the
@@ -410,6 +415,11 @@ class Admin {
     /// that the prefix had before.
     [[nodiscard]] Result<unsigned> stage_rule_removal(const std::string& prefix,
                                                       const std::string& note);
+    /// Commits a rule, or with `removes` its removal, and nothing that is staged; data may be
+    /// moving. Returns the new ring version, or stale_plan unless the present one is `ring`. A
+    /// daemon before release 0.16 returns unknown_op.
+    [[nodiscard]] Result<std::uint64_t> commit_rule(std::uint64_t ring, const PrefixRule& rule,
+                                                    bool removes, const std::string& note);
     /// Returns a page of the keys with a prefix that exactly this node stores: as an owner, to hand
     /// them over, or, with `hints`, only those of its hints. `next`: of the last page.
     [[nodiscard]] Result<StoredKeys> stored_keys_at(const std::string& address,
