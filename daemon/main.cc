@@ -39,17 +39,20 @@ const char* malloc_conf = "thp:always,background_thread:true,oversize_threshold:
 namespace dynamo {
 namespace {
 
-/// Compares the options with the settings of an existing cluster. The cluster's settings stay in
-/// force; another name is refused, because a data directory in the wrong place would mix up two
-/// clusters.
+/// A data directory in the wrong place would mix up two clusters.
+Result<void> check_cluster_name(const Config& config, const std::string& name) {
+    const std::string& given = config.node.founding.name;
+    if (!config.node.refuse_other_name || given == name) return {};
+    return fail(Code::refused, fmt::format("{} belongs to cluster '{}', but --cluster is '{}'; "
+                                           "give the other name, or another --data-dir",
+                                           config.data_directory.string(), name, given));
+}
+
+/// Compares the options with the settings of an existing cluster, which stay in force.
 Result<void> compare_with_ring(const Config& config, const RingState& ring, Log& log) {
     const auto& settings = ring.settings;
     const auto& founding = config.node.founding;
-    if (config.node.refuse_other_name && founding.name != settings.name)
-        return fail(Code::refused,
-                    fmt::format("{} belongs to cluster '{}', but --cluster is '{}'; give the "
-                                "other name, or another --data-dir",
-                                config.data_directory.string(), settings.name, founding.name));
+    if (auto same = check_cluster_name(config, settings.name); !same) return same;
     const auto compare = [&](std::string_view option, const auto& given, const auto& present) {
         if (std::ranges::find(config.founding_given, option) != config.founding_given.end() &&
             given != present)
@@ -278,8 +281,10 @@ int check_config(const Config& config) {
     std::fflush(stdout);
     std::optional<Access> access;
     const auto keys = keys_of(config, access);
-    const auto checked =
+    auto checked =
         keys ? DataDirectory::check(config.data_directory) : std::unexpected(keys.error());
+    if (const auto name = DataDirectory::cluster_name(config.data_directory); checked && name)
+        checked = check_cluster_name(config, *name);
     if (checked) return 0;
     fmt::print(stderr, "dynamod: {}\n", checked.error().message);
     return exit_code_of(checked.error().code);

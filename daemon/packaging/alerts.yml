@@ -15,6 +15,14 @@ groups:
         annotations:
           summary: '{{ $value }} partitions have lost data on too many nodes'
           next: 'dyn-repair lost lists them, and the way back'
+      - alert: DynamoCopiesMissing
+        # A member that is down has its own alert.
+        expr: max(dynamo_partitions_degraded) > 0 unless on () count(dynamo_up == 0) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $value }} partitions have too few copies'
+          next: 'stop no node; dyn-ring check says why, dyn-ring transfers how far the new copies are'
       - alert: DynamoStatisticsMissing
         expr: absent(dynamo_up)
         for: 10m

@@ -88,6 +88,20 @@ bool MemberReport::is_stranger() const {
     return status && !status->node.id.empty() && status->node.id != node.id;
 }
 
+bool has_heard_no_member(const NodeStatus& status, const RingView& ring) {
+    bool has_others = false;
+    for (const PeerView& peer : status.peers) {
+        if (std::ranges::count(ring.nodes, peer.id, &NodeInfo::id) == 0) {
+            continue;
+        }
+        if (peer.silent_ms >= 0) {
+            return false;
+        }
+        has_others = true;
+    }
+    return has_others;
+}
+
 bool ClusterHealth::serves_all_keys() const {
     return !is_outage && lost == 0 && std::ranges::any_of(members, [](const MemberReport& member) {
         return member.answers() && member.work.error.empty();
@@ -126,7 +140,8 @@ std::string ClusterHealth::verdict() const {
 }
 
 std::optional<ClusterHealth::Progress> ClusterHealth::progress(std::int64_t now_ms) const {
-    if (ring.moving.empty() || ring.history.empty()) {
+    const RingEpoch* const change = ring.last_change();
+    if (ring.moving.empty() || change == nullptr) {
         return std::nullopt;
     }
     unsigned left = 0;
@@ -140,9 +155,9 @@ std::optional<ClusterHealth::Progress> ClusterHealth::progress(std::int64_t now_
                        std::ranges::count(oldest.owners, ring.nodes[owner].id) == 0;
             }));
     }
-    const unsigned total = std::max(left, ring.history.back().moves);
+    const unsigned total = std::max(left, change->moves);
     Progress made{total - left, total, {}};
-    const std::int64_t elapsed_ms = now_ms - ring.history.back().wall_ms;
+    const std::int64_t elapsed_ms = now_ms - change->wall_ms;
     const bool goes_on = std::ranges::all_of(members, [](const MemberReport& member) {
         constexpr std::uint64_t paused = 1024;
         return member.answers() && !member.status->writes_refused &&

@@ -36,6 +36,12 @@ void note_growth(ClusterHealth& health, const std::vector<DiskUse>& disks);
 /// Notes a clock that is wrong by too little for a warning of its node.
 void note_skew(ClusterHealth& health, const std::string& node, std::uint64_t skew_ms);
 
+/// Notes a member that was started with another zone or weight than it has in the ring.
+void note_placement(ClusterHealth& health, const NodeInfo& started);
+
+/// Returns how many partitions lack a copy because its node was removed, and is lost or down.
+[[nodiscard]] unsigned partitions_awaiting_copies(const ClusterHealth& survey);
+
 /// Adds the notes, and one reason for each cause, however many nodes report it.
 void add_reasons(ClusterHealth& survey);
 /// Fills in the effect and is_outage. Call it after the reasons were added.

@@ -34,15 +34,6 @@ unsigned count_in(const auto& ids, const NodeIds& among) {
         std::ranges::count_if(ids, [&](const std::string& id) { return among.contains(id); }));
 }
 
-Lists lists_of(const ClusterHealth& survey, unsigned partition) {
-    if (const auto found = survey.lists.find(partition); found != survey.lists.end())
-        return found->second;
-    QuorumList only{{}, survey.ring.quorums()};
-    for (const unsigned owner : survey.ring.owners[partition])
-        only.owners.push_back(survey.ring.nodes[owner].id);
-    return {only};
-}
-
 /// Returns the owners that answer, themselves or by a fallback. Older lists get fallbacks first.
 NodeIds filled_places(const Lists& lists, const AbleNodes& able) {
     NodeIds serving;
@@ -80,6 +71,22 @@ NodeIds complete_copies(const RingView& ring, unsigned partition, const Lists& l
             if (std::ranges::count(moving.complete, ring.nodes[owner].name) > 0)
                 holders.insert(ring.nodes[owner].id);
     return holders;
+}
+
+/// Returns how many partitions have fewer complete copies on these nodes than they should.
+unsigned count_short(const ClusterHealth& survey, const NodeIds& nodes) {
+    unsigned partitions = 0;
+    for (unsigned partition = 0; partition < survey.ring.owners.size(); ++partition) {
+        const Lists lists = survey.lists_of(partition);
+        if (count_in(complete_copies(survey.ring, partition, lists), nodes) <
+            std::min(lists.front().owners.size(), lists.back().owners.size()))
+            ++partitions;
+    }
+    return partitions;
+}
+
+NodeIds up_nodes(const ClusterHealth& survey) {
+    return able_nodes(survey, [](const MemberReport&) { return true; }).all;
 }
 
 bool all_hear_each_other(const ClusterHealth& survey) {
@@ -122,16 +129,34 @@ std::vector<std::string> ordinary_failures(const std::vector<Availability>& all)
 
 }  // namespace
 
+std::vector<QuorumList> ClusterHealth::lists_of(unsigned partition) const {
+    if (const auto found = lists.find(partition); found != lists.end()) return found->second;
+    QuorumList only{{}, ring.quorums()};
+    for (const unsigned owner : ring.owners[partition]) only.owners.push_back(ring.nodes[owner].id);
+    return {only};
+}
+
+unsigned ClusterHealth::degraded_partitions() const { return count_short(*this, up_nodes(*this)); }
+
+unsigned partitions_awaiting_copies(const ClusterHealth& survey) {
+    if (survey.lists.empty()) return 0;
+    NodeIds nodes = up_nodes(survey);
+    for (const MemberReport& member : survey.members) nodes.insert(member.node.id);
+    return count_short(survey, nodes);
+}
+
 std::vector<Availability> ClusterHealth::availability() const {
     using Report = const MemberReport&;
     const AbleNodes up = able_nodes(*this, [](Report) { return true; });
-    const AbleNodes writable =
-        able_nodes(*this, [](Report node) { return !node.status || !node.status->writes_refused; });
+    const AbleNodes writable = able_nodes(*this, [this](Report node) {
+        return !node.status ||
+               (!node.status->writes_refused && !has_heard_no_member(*node.status, ring));
+    });
     const NodeIds rebuilding =
         able_nodes(*this, [](Report node) { return node.work.rebuilding > 0; }).all;
     std::vector<Availability> all(ring.owners.size());
     for (unsigned partition = 0; partition < all.size(); ++partition) {
-        const Lists owners = lists_of(*this, partition);
+        const Lists owners = lists_of(partition);
         const NodeIds holders = complete_copies(ring, partition, owners);
         Availability& one = all[partition];
         one.live_copies =

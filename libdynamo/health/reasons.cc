@@ -189,54 +189,78 @@ struct Fault {
     Cause cause = Cause::fault;
 };
 
+/// Returns whether dyn-ring cancel would take back the change under way.
+bool can_cancel(const RingView& ring) {
+    const RingEpoch* const change = ring.last_change();
+    return change != nullptr && std::ranges::none_of(change->changes, [](const StagedChange& one) {
+               return one.kind == "lost" || one.kind == "discard";
+           });
+}
+
+/// A weight cannot change while data moves, and has no effect if each node holds everything.
+std::string step_for_full(const ClusterHealth& survey, const NodeInfo& node) {
+    if (survey.moving > 0) {
+        const bool receives = std::ranges::any_of(survey.ring.moving, [&](const auto& moving) {
+            return std::ranges::count(moving.waiting, node.name) > 0 &&
+                   std::ranges::count(moving.from, node.name) == 0;
+        });
+        return receives && can_cancel(survey.ring)
+                   ? "make room there, or take back the change that gives it more: dyn-ring cancel"
+                   : "make room there; its share cannot change while data moves";
+    }
+    if (survey.members.size() <= survey.ring.copies) {
+        return "make room there; each node holds all keys, so it can hold less only after a join";
+    }
+    return concat("make room there, or have it hold less: dyn-ring set ", node.name, " --weight ",
+                  std::max(node.weight / 2, 1U), ", then dyn-ring commit");
+}
+
 std::vector<Fault> faults_in(const ClusterHealth& survey) {
     using Report = const MemberReport&;
     const std::uint64_t ring = survey.newest_ring;
-    return {
-        {[ring](Report node) { return node.status->ring != ring; },
-         [ring](Report node) {
-             return std::pair(
-                 concat(node.node.name, " knows ring ", node.status->ring, ", not ", ring),
-                 "it is told within seconds: dyn-ring wait");
-         },
-         concat("do not know ring ", ring), Cause::planned},
-        {[](Report node) { return node.status->writes_refused; },
-         [](Report node) {
-             return std::pair(node.node.name + " refuses writes: its disk is full",
-                              concat("make room there, or have it hold less: dyn-ring set ",
-                                     node.node.name, " --weight ",
-                                     std::max(node.node.weight / 2, 1U), ", then dyn-ring commit"));
-         },
-         "refuse writes: their disks are full"},
-        {[](Report node) { return node.status->drained; },
-         [](Report node) {
-             return std::pair(node.node.name + " is drained", "dyn-ring undrain " + node.node.name);
-         },
-         "are drained"},
-        {[](Report node) { return !node.work.error.empty(); },
-         [](Report node) {
-             return std::pair(concat(node.node.name, " does not tell whether data is lost: ",
-                                     printable(node.work.error)),
-                              "try again, or see its log");
-         },
-         "do not tell whether data is lost"},
-        {[](Report node) { return node.work.rebuilding > 0; },
-         [](Report node) {
-             return std::pair(
-                 concat(node.node.name, " rebuilds ", node.work.rebuilding, " partitions"),
-                 "the others send it what it lost: dyn-repair status");
-         },
-         "rebuild partitions"},
-        // Paused, that is: a rate that an operator sets is meant to last.
-        {[](Report node) {
-             return node.work.fixed_rate > 0 && node.work.fixed_rate < slow_by_hand;
-         },
-         [](Report node) {
-             return std::pair(concat(node.node.name, " is held to ",
-                                     bytes_text(node.work.fixed_rate), "/s of background work"),
-                              "dyn-ring throttle auto");
-         },
-         "are held to little background work"}};
+    return {{[ring](Report node) { return node.status->ring != ring; },
+             [ring](Report node) {
+                 return std::pair(
+                     concat(node.node.name, " knows ring ", node.status->ring, ", not ", ring),
+                     "it is told within seconds: dyn-ring wait");
+             },
+             concat("do not know ring ", ring), Cause::planned},
+            {[](Report node) { return node.status->writes_refused; },
+             [&survey](Report node) {
+                 return std::pair(node.node.name + " refuses writes: its disk is full",
+                                  step_for_full(survey, node.node));
+             },
+             "refuse writes: their disks are full"},
+            {[](Report node) { return node.status->drained; },
+             [](Report node) {
+                 return std::pair(node.node.name + " is drained",
+                                  "dyn-ring undrain " + node.node.name);
+             },
+             "are drained"},
+            {[](Report node) { return !node.work.error.empty(); },
+             [](Report node) {
+                 return std::pair(concat(node.node.name, " does not tell whether data is lost: ",
+                                         printable(node.work.error)),
+                                  "try again, or see its log");
+             },
+             "do not tell whether data is lost"},
+            {[](Report node) { return node.work.rebuilding > 0; },
+             [](Report node) {
+                 return std::pair(
+                     concat(node.node.name, " rebuilds ", node.work.rebuilding, " partitions"),
+                     "the others send it what it lost: dyn-repair status");
+             },
+             "rebuild partitions"},
+            // Paused, that is: a rate that an operator sets is meant to last.
+            {[](Report node) {
+                 return node.work.fixed_rate > 0 && node.work.fixed_rate < slow_by_hand;
+             },
+             [](Report node) {
+                 return std::pair(concat(node.node.name, " is held to ",
+                                         bytes_text(node.work.fixed_rate), "/s of background work"),
+                                  "dyn-ring throttle auto");
+             },
+             "are held to little background work"}};
 }
 
 void add_states(ClusterHealth& survey) {
@@ -449,6 +473,19 @@ void note_skew(ClusterHealth& health, const std::string& node, std::uint64_t ske
     }
 }
 
+void note_placement(ClusterHealth& health, const NodeInfo& started) {
+    const auto& nodes = health.ring.nodes;
+    const auto member = std::ranges::find(nodes, started.id, &NodeInfo::id);
+    if (member == nodes.end()) {
+        return;
+    }
+    const std::string text = unused_placement_text(member->name, {started.zone, started.weight},
+                                                   {member->zone, member->weight});
+    if (!text.empty()) {
+        health.notes.push_back(printable(text));
+    }
+}
+
 void add_reasons(ClusterHealth& survey) {
     if (survey.lost > 0) {
         add_reason(survey, lost_text(survey.lost) + ": keys may be missing", "dyn-repair lost");
@@ -462,8 +499,12 @@ void add_reasons(ClusterHealth& survey) {
         add_warnings(survey, *member->status);
     }
     add_differences(survey);
-    // One node alone is a beginning, not a ring that has lost its others.
-    if (const std::size_t nodes = survey.members.size(); nodes > 1 && nodes < survey.ring.copies) {
+    const std::size_t nodes = survey.members.size();
+    // One node alone is a beginning, and no fault.
+    if (nodes == 1 && survey.ring.copies > 1) {
+        survey.notes.push_back(
+            concat("the ring has one node, so each key has 1 of ", survey.ring.copies, " copies"));
+    } else if (nodes < survey.ring.copies) {
         add_reason(
             survey, concat(nodes, " nodes cannot hold ", survey.ring.copies, " copies of a key"),
             "start another daemon with --seeds, then dyn-ring join ADDRESS, then dyn-ring commit");
@@ -471,6 +512,12 @@ void add_reasons(ClusterHealth& survey) {
     if (survey.open_vote > 0) {
         add_reason(survey, concat("the vote on ring ", survey.open_vote, " is open"),
                    "it ends when most members answer: dyn-ring wait", Cause::planned);
+    }
+    if (const unsigned lacking = partitions_awaiting_copies(survey); lacking > 0) {
+        add_reason(survey,
+                   concat(lacking, lacking == 1 ? " partition lacks" : " partitions lack",
+                          " the copy of a removed node"),
+                   "stop or wipe no other node until the new copies are made: dyn-ring wait");
     }
     if (survey.moving > 0) {
         add_reason(survey, moving_text(survey.moving), "dyn-ring wait", Cause::planned);

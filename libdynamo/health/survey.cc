@@ -117,6 +117,9 @@ ClusterHealth survey_of(Admin& admin, RingWithLists view) {
     for (std::size_t at = 0; at < reports.size(); ++at)
         if (reports[at]) there.push_back(places.addresses[at]);
     const auto stats = admin.all_stats_at(there);
+    std::vector<std::string> told_stats;
+    for (std::size_t at = 0; at < stats.size(); ++at)
+        if (stats[at]) told_stats.push_back(there[at]);
     std::vector<NodeWork> work;
     CountedRecords counted;
     std::vector<DiskUse> disks;
@@ -142,6 +145,8 @@ ClusterHealth survey_of(Admin& admin, RingWithLists view) {
     estimate_keys(health, counted);
     note_growth(health, disks);
     for (const auto& [node, skew_ms] : skews_ms) note_skew(health, node, skew_ms);
+    for (const Result<Hello>& hello : admin.hellos_at(told_stats))
+        if (hello) note_placement(health, hello->node);
     for (std::size_t at = 0; at < health.members.size(); ++at) {
         if (health.lost > 0 && work[at].lost == health.lost && health.lost_partitions.empty())
             if (const auto losses = admin.losses_at(places.addresses[at]))

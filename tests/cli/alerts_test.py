@@ -71,6 +71,12 @@ class Alerts(unittest.TestCase):
         self.do("dyn-cluster kill n2")
         self.fires()
 
+    def test_DynamoCopiesMissing(self):
+        self.start(4)
+        self.fill()
+        self.do("dyn-ring throttle pause; dyn-cluster kill n4; until dyn-ring remove n4 --lost; do sleep 1; done; dyn-ring commit")
+        self.fires()
+
     def test_DynamoStatisticsMissing(self):
         self.start(1)
         self.cluster.environment["DYN_PROFILE"] = "the collector has lost it"

@@ -18,6 +18,15 @@ tests:
     promql_expr_test:
       - {expr: 'count(ALERTS{alertname="DynamoPartitionsLost", alertstate="firing"})', eval_time: 1m, exp_samples: []}
       - {expr: 'count(ALERTS{alertname="DynamoPartitionsLost", alertstate="firing"})', eval_time: 3m, exp_samples: [{labels: '{}', value: 1}]}
+  - name: DynamoCopiesMissing
+    interval: 1m
+    input_series:
+      - {series: 'dynamo_partitions_degraded{node="n1"}', values: '0 3+0x30'}
+      - {series: 'dynamo_up{node="n2"}', values: '1+0x20 0+0x10'}
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertname="DynamoCopiesMissing", alertstate="firing"})', eval_time: 14m, exp_samples: []}
+      - {expr: 'count(ALERTS{alertname="DynamoCopiesMissing", alertstate="firing"})', eval_time: 17m, exp_samples: [{labels: '{}', value: 1}]}
+      - {expr: 'count(ALERTS{alertname="DynamoCopiesMissing", alertstate="firing"})', eval_time: 25m, exp_samples: []}
   - name: DynamoStatisticsMissing
     interval: 1m
     input_series:

@@ -37,6 +37,24 @@ std::optional<wire::Warning> clock_warning(const NodeRuntime& runtime) {
                          "set the clock of its host, for example with NTP"};
 }
 
+/// Returns whether the nodes that this one hears have fewer complete copies than the partition
+/// should have. A copy that only moves to another node is not missing.
+bool is_degraded(const NodeView& node, std::uint16_t partition) {
+    const Routes& routes = node.runtime.routes;
+    const auto is_up = [&](const NodeId& holder) {
+        return holder == node.runtime.self() ||
+               (routes.find(holder) != nullptr && node.failure_detector.healthy(holder));
+    };
+    const auto owners = routes.owners(partition);
+    if (routes.stable(partition)) return !std::ranges::all_of(owners, is_up);
+    const std::vector<NodeId>& oldest = routes.lists(partition).front().owners;
+    const auto copies = std::ranges::count_if(routes.serving(partition), [&](const NodeId& holder) {
+        return is_up(holder) &&
+               (std::ranges::count(oldest, holder) > 0 || routes.is_synced(holder, partition));
+    });
+    return copies < std::min(std::ssize(oldest), std::ssize(owners));
+}
+
 }  // namespace
 
 Result<wire::HelloReply> answer(const NodeView& node, const wire::HelloRequest&) {
@@ -100,7 +118,17 @@ Result<wire::StatsReply> answer(const NodeView& node, const wire::StatsRequest&)
     add("partitions.owned", node.runtime.routes.owned_by(node.runtime.self()).size());
     add("partitions.rebuilding", node.stores.rebuilding());
     add("partitions.lost", node.runtime.losses.lost().size());
-    add("partitions.unhealed", node.runtime.losses.unhealed());
+    std::size_t degraded = 0;
+    std::size_t unhealed = node.runtime.losses.unhealed();
+    for (std::uint16_t partition = 0; partition < routes.partitions(); ++partition) {
+        if (!is_degraded(node, partition)) continue;
+        ++degraded;
+        // Its holder was removed, and the new owner is still copying.
+        if (!routes.stable(partition) && node.runtime.losses.unhealed_since(partition) == 0)
+            ++unhealed;
+    }
+    add("partitions.degraded", degraded);
+    add("partitions.unhealed", unhealed);
     if (const auto age = node.scrubber.age_ms())
         add("scrub.age_ms", static_cast<std::uint64_t>(*age));
     add("partitions.moving", routes.moving().size());

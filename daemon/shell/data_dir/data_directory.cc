@@ -153,6 +153,13 @@ Result<void> DataDirectory::check(const std::filesystem::path& directory) {
     return ready ? refuse_foreign(directory) : ready;
 }
 
+std::optional<std::string> DataDirectory::cluster_name(const std::filesystem::path& directory) {
+    const auto content = DataDirectory(directory).ring_.load(&compare_rings);
+    if (!content || !content->has_value()) return std::nullopt;
+    const auto ring = wire::decode_ring(**content);
+    return ring ? std::optional(ring->settings.name) : std::nullopt;
+}
+
 Result<DataDirectory> DataDirectory::open(const std::filesystem::path& directory) {
     DataDirectory data(directory);
     if (const auto made = make_parents(directory); !made) return std::unexpected(made.error());

@@ -38,6 +38,10 @@ class DataDirectory {
     [[nodiscard]] static Result<DataDirectory> open(const std::filesystem::path& directory);
     /// Returns why open() would refuse the directory, if that exists. Changes nothing.
     [[nodiscard]] static Result<void> check(const std::filesystem::path& directory);
+    /// Returns the name of the cluster in its ring; none if it has no ring that can be read.
+    /// Changes nothing, and a daemon may be running on it.
+    [[nodiscard]] static std::optional<std::string> cluster_name(
+        const std::filesystem::path& directory);
 
     [[nodiscard]] const NodeId& node() const { return node_; }
     /// Returns whether the identity was created by this start.

@@ -57,6 +57,10 @@ struct MemberReport {
     [[nodiscard]] bool lives() const { return answers() || !heard_by.empty(); }
 };
 
+/// Returns whether a node is alone since its start. It takes no writes until it hears a member,
+/// because its data may be out of date.
+[[nodiscard]] bool has_heard_no_member(const NodeStatus& status, const RingView& ring);
+
 /// What clients can do in one partition.
 struct Availability {
     unsigned live_copies = 0;       ///< complete ones, on nodes that are up
@@ -117,8 +121,13 @@ struct ClusterHealth {
     [[nodiscard]] std::string verdict() const;
     /// Whether there is no outage, and a member has told that nothing is lost.
     [[nodiscard]] bool serves_all_keys() const;
+    /// Returns the lists of owners that requests need, the oldest first; one unless it moves.
+    [[nodiscard]] std::vector<QuorumList> lists_of(unsigned partition) const;
     /// By partition.
     [[nodiscard]] std::vector<Availability> availability() const;
+    /// Returns how many partitions have too few complete copies on nodes that are up. A copy that
+    /// only moves to another node is not missing. Those of NodeWork::rebuilding are not counted.
+    [[nodiscard]] unsigned degraded_partitions() const;
     /// Whether more than half of the members live, as a change of the ring needs it.
     [[nodiscard]] bool has_majority() const;
     /// Whether the node counts for availability().
