@@ -66,10 +66,15 @@ std::string DumpRoot::text() const { return to_hex(bytes_); }
 std::string DumpWriter::head(const DumpHead& head) { return this->head(head, {}); }
 
 std::string DumpWriter::head(const DumpHead& head, const DumpOrigin& origin) {
+    return this->head(head, origin, {.is_of_limited_client = origin.is_limited});
+}
+
+std::string DumpWriter::head(const DumpHead& head, const DumpOrigin& origin,
+                             const DumpSelection& selection) {
     head_ = head;
     (void)from_hex(head.cluster_id, cluster_);
     std::string out = std::string(head.since ? linked_magic : magic) +
-                      part(DumpPart::head, 0, {}, encode_head(head, origin));
+                      part(DumpPart::head, 0, {}, encode_head(head, origin, selection));
     bytes_ = out.size();
     return out;
 }
@@ -149,6 +154,11 @@ std::string DumpWriter::tail(std::uint64_t unread_keys, std::uint64_t unread_par
 DumpOrigin dump_origin(std::string_view bytes) {
     const auto frame = cut_frame(bytes.substr(std::min(magic.size(), bytes.size())), 0);
     return frame && *frame ? decode_origin((*frame)->body) : DumpOrigin{};
+}
+
+DumpSelection dump_selection(std::string_view bytes) {
+    const auto frame = cut_frame(bytes.substr(std::min(magic.size(), bytes.size())), 0);
+    return frame && *frame ? decode_selection((*frame)->body) : DumpSelection{};
 }
 
 DumpEnd dump_end(std::string_view bytes) {

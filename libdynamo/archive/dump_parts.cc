@@ -52,6 +52,9 @@ struct HeadBody {
     Bytes writers;
     bool salvage = false;
     bool limited = false;
+    std::vector<Bytes> prefixes;
+    std::vector<std::uint32_t> only_partitions;
+    bool limited_client = false;
     static constexpr auto fields(auto&& use) {
         return use(
             wire::str("cluster", &HeadBody::cluster),
@@ -67,7 +70,9 @@ struct HeadBody {
             wire::bin("since_root", &HeadBody::since_root),
             wire::field("witnesses", &HeadBody::witnesses), wire::field("full", &HeadBody::full),
             wire::bin("writers", &HeadBody::writers), wire::field("salvage", &HeadBody::salvage),
-            wire::field("limited", &HeadBody::limited));
+            wire::field("limited", &HeadBody::limited), wire::bin("prefixes", &HeadBody::prefixes),
+            wire::field("only_partitions", &HeadBody::only_partitions),
+            wire::field("limited_client", &HeadBody::limited_client));
     }
 };
 
@@ -96,11 +101,22 @@ DumpOrigin decode_origin(BytesView body) {
     return {decode_writers(read.writers), read.salvage, read.limited};
 }
 
-Bytes encode_head(const DumpHead& head, const DumpOrigin& origin) {
+DumpSelection decode_selection(BytesView body) {
+    auto read = wire::decode_message<HeadBody>(body, wire::Style::map).value_or(HeadBody{});
+    const bool is_limited = read.prefixes.empty() ? read.limited : read.limited_client;
+    return {std::move(read.prefixes),
+            {read.only_partitions.begin(), read.only_partitions.end()},
+            is_limited};
+}
+
+Bytes encode_head(const DumpHead& head, const DumpOrigin& origin, const DumpSelection& selection) {
     HeadBody body;
+    body.prefixes = selection.prefixes;
+    body.only_partitions.assign(selection.partitions.begin(), selection.partitions.end());
+    body.limited_client = selection.is_of_limited_client;
     body.writers = encode_writers(origin.writers);
     body.salvage = origin.is_salvage;
-    body.limited = origin.is_limited;
+    body.limited = origin.is_limited || !selection.prefixes.empty();
     body.cluster = head.cluster;
     (void)from_hex(head.cluster_id, body.cluster_id);
     body.wall_ms = head.wall_ms;

@@ -28,7 +28,9 @@ inline constexpr NodeId dump_node = [] {
 [[nodiscard]] Bytes encode_writers(const std::set<std::string>& writers);
 [[nodiscard]] std::set<std::string> decode_writers(BytesView bytes);
 
-[[nodiscard]] Bytes encode_head(const DumpHead& head, const DumpOrigin& origin);
+[[nodiscard]] Bytes encode_head(const DumpHead& head, const DumpOrigin& origin,
+                                const DumpSelection& selection);
+[[nodiscard]] DumpSelection decode_selection(BytesView body);
 [[nodiscard]] DumpOrigin decode_origin(BytesView body);
 [[nodiscard]] Result<DumpHead> decode_head(BytesView body);
 /// Returns the body of a successor, whose `source` differs from its `state`.

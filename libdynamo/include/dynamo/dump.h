@@ -83,10 +83,22 @@ struct DumpOrigin {
     /// writes, as in a salvage: a load then orders it only by its clock.
     std::set<std::string> writers = {};
     bool is_salvage = false;
-    bool is_limited = false;  ///< its client could read only some prefixes
+    bool is_limited = false;  ///< its client could read only some prefixes, or see DumpSelection
 };
 /// `bytes`: those from which DumpReader has returned the head.
 [[nodiscard]] DumpOrigin dump_origin(std::string_view bytes);
+
+/// The keys of a dump of several prefixes or partitions; a part of its head since release 0.16.
+/// DumpHead has what they have in common, and DumpOrigin::is_limited is set, so that older releases
+/// know that other keys are left out.
+struct DumpSelection {
+    std::vector<std::string> prefixes = {};  ///< none: DumpHead says all
+    std::set<unsigned> partitions = {};      ///< none: all
+    bool is_of_limited_client = false;
+    bool operator==(const DumpSelection&) const = default;
+};
+/// `bytes`: those from which DumpReader has returned the head.
+[[nodiscard]] DumpSelection dump_selection(std::string_view bytes);
 
 /// The end of a dump.
 struct DumpTail {
@@ -127,6 +139,8 @@ class DumpWriter {
   public:
     [[nodiscard]] std::string head(const DumpHead& head);
     [[nodiscard]] std::string head(const DumpHead& head, const DumpOrigin& origin);
+    [[nodiscard]] std::string head(const DumpHead& head, const DumpOrigin& origin,
+                                   const DumpSelection& selection);
     [[nodiscard]] std::string record(std::string_view key, const KeyState& state);
     /// Like record(), after a head with `since`: returns the record that takes a cluster from
     /// `before` to `now`, or nothing if none is needed. `now` is empty for a key that is gone. With
