@@ -15,9 +15,11 @@
 #include "cli/common/io/interrupt.h"
 #include "cli/common/io/terminal.h"
 #include "cli/common/kv/key_list.h"
+#include "cli/common/kv/key_scope.h"
 #include "cli/common/tool/only_seed.h"
 #include "cli/common/tool/options.h"
 #include "cli/common/tool/spec.h"
+#include "libdynamo/text/phrases.h"
 
 namespace dynamo::cli {
 namespace {
@@ -35,7 +37,7 @@ class DelTool {
     int delete_keys(const std::vector<std::string>& keys);
     int say(const std::string& key, const Result<Stored>& stored) const;
     int delete_prefix();
-    int delete_pages(Client& client, const std::string& prefix);
+    int delete_pages(Client& client, const KeyScope& scope);
     bool delete_page(Client& client, const KeyPage& page);
     bool list_page(const KeyPage& page) const;
     int summarise_prefix() const;
@@ -46,7 +48,7 @@ class DelTool {
     WriteOptions write_;
     std::vector<Operand> operands_;
     bool if_present_ = false;
-    std::optional<std::string> prefix_;
+    std::vector<std::string> prefixes_;
     bool dry_run_ = false;
     bool yes_ = false;
     std::uint64_t deleted_ = 0;
@@ -98,7 +100,7 @@ void DelTool::build(App& app) {
             .help =
                 "delete every key with this prefix; each key that fails is printed as a JSON line",
             .value = "P"},
-           prefix_)
+           prefixes_)
         .excludes = {"--batch"};
     app.flag({.letter = "",
               .name = "--dry-run",
@@ -111,7 +113,7 @@ void DelTool::build(App& app) {
                           .keys = true,
                           .lists = true,
                           .writes = true});
-    app.modes().define("KEY", [this] { return !write_.is_batch() && !prefix_; });
+    app.modes().define("KEY", [this] { return !write_.is_batch() && prefixes_.empty(); });
     app.modes().only_with({"--prefix", "--batch"}, Elsewhere::refused, {"--dry-run"});
     app.modes().only_with({"--prefix"}, Elsewhere::warned, {"--yes"});
     // KEY may be a prefix without its option.
@@ -121,7 +123,7 @@ void DelTool::build(App& app) {
     app.modes().only_with({"--batch", "--dry-run"}, Elsewhere::refused, {"-0"});
     app.modes().not_with({"--dry-run"}, Elsewhere::warned,
                          {"-w", "--no-resend", "--resend-unknown"});
-    explain_only_seed(app, common_, [this] { return prefix_.has_value(); });
+    explain_only_seed(app, common_, [this] { return !prefixes_.empty(); });
     app.action([this] { return run(); });
 }
 
@@ -131,7 +133,7 @@ Result<void> DelTool::check_options() const {
                    ? Result<void>{}
                    : fail(Code::bad_request, "a batch takes its keys from the list only");
     }
-    if (prefix_) {
+    if (!prefixes_.empty()) {
         return operands_.empty() ? Result<void>{}
                                  : fail(Code::bad_request, "--prefix and KEY exclude each other");
     }
@@ -152,7 +154,7 @@ int DelTool::run() {
     if (write_.is_batch()) {
         return run_batch();
     }
-    if (prefix_) {
+    if (!prefixes_.empty()) {
         return delete_prefix();
     }
     std::vector<std::string> keys;
@@ -262,40 +264,42 @@ std::string DelTool::listed(const std::string& key) const {
 
 int DelTool::delete_prefix() {
     const Reporter reporter = common_.reporter();
-    if (prefix_->empty()) {
+    if (std::ranges::count(prefixes_, "") > 0) {
         return reporter.usage(Error{Code::bad_request,
                                     "an empty prefix matches every key; to delete all keys, write "
                                     "dyn-keys | dyn-del --batch -"});
     }
-    const auto prefix = prefix_from_text(common_, *prefix_);
-    if (!prefix) {
-        return reporter.error(prefix.error());
+    const auto scope = KeyScope::from(common_, prefixes_);
+    if (!scope) {
+        return reporter.error(scope.error());
     }
     if (!dry_run_ && !yes_) {
         return reporter.error(
             Error{Code::refused,
                   "this deletes every key with this prefix; nothing was deleted yet"},
-            *prefix_, "check with --dry-run, then add --yes");
+            join_texts(prefixes_, " "), "check with --dry-run, then add --yes");
     }
     auto client = common_.open_client(write_.in_flight());
     if (!client) {
         return reporter.error(client.error());
     }
-    return delete_pages(*client, *prefix);
+    warn_if_limited(reporter, *client, *scope);
+    return delete_pages(*client, *scope);
 }
 
-int DelTool::delete_pages(Client& client, const std::string& prefix) {
+int DelTool::delete_pages(Client& client, const KeyScope& scope) {
     const Reporter reporter = common_.reporter();
     catch_interrupt();
-    KeyPager pager({.prefix = prefix, .allow_lost = true});
+    KeyPager pager({.prefix = scope.common_prefix(), .allow_lost = true});
     while (!pager.at_end() && !interrupted()) {
-        const auto page = pager.next(client);
+        auto page = pager.next(client);
         if (!page) {
             reporter.error(
-                page.error(), *prefix_,
+                page.error(), join_texts(prefixes_, " "),
                 fmt::format("{} keys were deleted; run the command again for the rest", deleted_));
             return deleted_ + failed_ > 0 ? exits::partial : exit_code_of(page.error().code);
         }
+        scope.filter(*page);
         if (!(dry_run_ ? list_page(*page) : delete_page(client, *page))) {
             return exits::server;
         }

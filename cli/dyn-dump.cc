@@ -18,6 +18,7 @@
 #include "cli/common/io/output_file.h"
 #include "cli/common/io/progress.h"
 #include "cli/common/kv/key_list.h"
+#include "cli/common/kv/key_scope.h"
 #include "cli/common/tool/only_seed.h"
 #include "cli/common/tool/options.h"
 #include "cli/common/tool/spec.h"
@@ -54,7 +55,7 @@ class DumpTool {
                                        DumpHead& head);
     [[nodiscard]] Result<void> follow_repository(DumpHead& head);
     int dump();
-    [[nodiscard]] Result<DumpHead> head_of(const RingView& ring) const;
+    [[nodiscard]] Result<DumpHead> head_of(const RingView& ring);
     [[nodiscard]] Result<void> write(std::string_view octets);
     [[nodiscard]] Result<void> follow(DumpHead& head);
     [[nodiscard]] Result<void> dump_all(Client& client, CommonOptions::Operator& with,
@@ -74,8 +75,8 @@ class DumpTool {
     [[nodiscard]] int summarise() const;
 
     CommonOptions common_{"dyn-dump"};
-    std::string prefix_;
-    std::optional<unsigned> partition_;
+    std::vector<std::string> prefixes_;
+    std::set<unsigned> partitions_;
     unsigned r_ = 0;
     unsigned max_rate_ = 0;
     std::string output_ = "-";
@@ -86,6 +87,7 @@ class DumpTool {
     unsigned keep_ = 0;
     DumpEnd end_{.live_keys = 0};
 
+    KeyScope scope_;
     DumpOrigin origin_;
     std::optional<Repository> repository_;
     std::vector<std::string> removed_;
@@ -99,6 +101,7 @@ class DumpTool {
     std::optional<Pipeline<ReadKey>> pipeline_;
     Progress progress_{"records"};
     double share_ = 0;
+    bool is_failing_ = false;  ///< the last page could not be read
     std::chrono::steady_clock::time_point begun_ = std::chrono::steady_clock::now();
     std::uint64_t bytes_ = 0;
     Unread unread_;
@@ -155,9 +158,9 @@ void DumpTool::build(App& app) {
                 .name = "--prefix",
                 .help = "only keys with this prefix, in the given encoding",
                 .value = "P"},
-               prefix_);
+               prefixes_);
     app.option({.letter = "", .name = "--partition", .help = "only this partition", .value = "N"},
-               partition_);
+               partitions_);
     app.count({.letter = "-r",
                .name = "",
                .help = "replicas to read each key from, and owners that suffice for a listing; "
@@ -207,10 +210,9 @@ void DumpTool::build_repository(App& app) {
              end_.accepts_falls);
 }
 
-Result<DumpHead> DumpTool::head_of(const RingView& ring) const {
-    if (partition_ && *partition_ >= ring.partitions) {
-        return fail(Code::bad_request, fmt::format("there is no partition {}; the ring has {}",
-                                                   *partition_, ring.partitions));
+Result<DumpHead> DumpTool::head_of(const RingView& ring) {
+    if (const auto exist = check_partitions(partitions_, ring.partitions); !exist) {
+        return std::unexpected(exist.error());
     }
     if (r_ > ring.copies) {
         return fail(
@@ -219,16 +221,17 @@ Result<DumpHead> DumpTool::head_of(const RingView& ring) const {
                 "-r is {0}, but this cluster keeps {1} copies of a key (N); choose at most {1}", r_,
                 ring.copies));
     }
-    auto prefix = prefix_from_text(common_, prefix_);
-    if (!prefix) {
-        return std::unexpected(prefix.error());
+    auto scope = KeyScope::from(common_, prefixes_, partitions_);
+    if (!scope) {
+        return std::unexpected(scope.error());
     }
+    scope_ = std::move(*scope);
     return DumpHead{ring.cluster,
                     ring.cluster_id,
                     cluster_now_ms(),
                     ring.partitions,
-                    partition_,
-                    std::move(*prefix),
+                    scope_.only_partition(),
+                    scope_.common_prefix(),
                     DumpSettings{ring.quorums(), ring.last_write_wins, ring.rules}};
 }
 
@@ -254,8 +257,12 @@ Result<void> DumpTool::follow(DumpHead& head) {
     if (older.cluster_id != head.cluster_id) {
         return fail(Code::bad_request, since_ + " is of another cluster; make a full dump first");
     }
-    if ((!head.prefix.empty() && head.prefix != older.prefix) ||
-        (head.partition && head.partition != older.partition)) {
+    const auto last = find_dump(since_);
+    if (!last) {
+        return std::unexpected(last.error());
+    }
+    if ((!scope_.prefixes().front().empty() && scope_.prefixes() != last->scope.prefixes()) ||
+        (!partitions_.empty() && partitions_ != last->scope.partitions())) {
         return fail(
             Code::bad_request,
             since_ +
@@ -265,6 +272,7 @@ Result<void> DumpTool::follow(DumpHead& head) {
     if (!link) {
         return std::unexpected(link.error());
     }
+    scope_ = last->scope;
     head.prefix = older.prefix;
     head.partition = older.partition;
     // Links are sorted by time, also if the clock went back.
@@ -283,8 +291,8 @@ Result<void> DumpTool::follow_repository(DumpHead& head) {
         return std::unexpected(repository.error());
     }
     head.wall_ms = std::max(head.wall_ms, repository->min_wall_ms());
-    const auto next =
-        repository->next({{}, head, origin_}, full_every_.value_or(std::chrono::days(7)));
+    const auto next = repository->next({{}, head, origin_, scope_, origin_.is_limited},
+                                       full_every_.value_or(std::chrono::days(7)));
     if (!next) {
         return std::unexpected(next.error());
     }
@@ -308,7 +316,7 @@ Result<void> DumpTool::prepare(Client& client, CommonOptions::Operator& with, Du
     if (auto follows = since_.empty() ? Result<void>() : follow(head); !follows) {
         return follows;
     }
-    origin_ = origin_of(client, with, head.prefix, r_);
+    origin_ = origin_of(client, with, scope_, r_);
     if (origin_.is_limited) {
         common_.reporter().warn(
             "the dump is partial: this client may read only some prefixes; name one with --prefix, "
@@ -323,15 +331,19 @@ Result<void> DumpTool::write(std::string_view octets) {
     return file_->write(octets);
 }
 
-/// Reads the next page. After a ring change the second try uses the new ring.
+/// Reads the next page. After a ring change the second try uses the new ring. In an outage it would
+/// only delay the end, once for each partition.
 std::optional<KeyPage> DumpTool::next_page(Client& client, unsigned partition) {
     constexpr int tries = 2;
     for (int attempt = 1;; ++attempt) {
         auto page = next_at_rate(pager_, client, rate_);
         if (page) {
+            scope_.filter(*page);
+            is_failing_ = false;
             return std::move(*page);
         }
-        if (attempt == tries || interrupted()) {
+        if (attempt == tries || is_failing_ || interrupted()) {
+            is_failing_ = true;
             progress_.clear();
             unread_.partition(partition, page.error(), common_.reporter());
             return std::nullopt;
@@ -459,7 +471,12 @@ Result<void> DumpTool::take_answers(Client& client, bool all) {
 
 Result<void> DumpTool::dump_all(Client& client, CommonOptions::Operator& with,
                                 const DumpHead& head) {
-    if (auto put = write(writer_.head(head, origin_)); !put) {
+    DumpSelection selection{.is_of_limited_client = origin_.is_limited};
+    if (scope_.has_several()) {
+        selection.prefixes = scope_.prefixes();
+        selection.partitions = scope_.partitions();
+    }
+    if (auto put = write(writer_.head(head, origin_, selection)); !put) {
         return put;
     }
     const unsigned first = head.partition.value_or(0);
@@ -474,12 +491,16 @@ Result<void> DumpTool::dump_all(Client& client, CommonOptions::Operator& with,
         return full_ || may_be_lost ? ChangedRanges::all(dumped) : changed.find(dumped);
     };
     for (unsigned at = first; at <= last && !interrupted(); ++at) {
+        if (!scope_.has_partition(at)) {
+            continue;
+        }
         KeyQuery query;
         query.partition = at;
         query.prefix = head.prefix;
         query.allow_lost = true;
         query.r = r_;
-        query.states = !chain_ || full_;
+        // The values of the keys between several prefixes would be sent in vain.
+        query.states = (!chain_ || full_) && scope_.prefixes().size() == 1;
         if (auto done =
                 chain_ ? dump_changes(client, query, ranges_of(at)) : dump_range(client, query, {});
             !done) {

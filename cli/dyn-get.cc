@@ -15,6 +15,7 @@
 #include "cli/common/io/terminal.h"
 #include "cli/common/kv/key_io.h"
 #include "cli/common/kv/key_list.h"
+#include "cli/common/kv/key_scope.h"
 #include "cli/common/kv/pair_line.h"
 #include "cli/common/kv/siblings_advice.h"
 #include "cli/common/tool/only_seed.h"
@@ -68,7 +69,7 @@ class GetTool {
     bool where_ = false;
     WaitFor wait_;
     std::optional<std::string> batch_;
-    std::optional<std::string> prefix_;
+    std::vector<std::string> prefixes_;
     std::string to_directory_;
     TableColumns columns_;
     DroppedFields dropped_;
@@ -133,9 +134,9 @@ void GetTool::build(App& app) {
                           .keys = true,
                           .lists = true,
                           .bom = true});
-    app.modes().define("KEY", [this] { return !batch_ && !prefix_; });
+    app.modes().define("KEY", [this] { return !batch_ && prefixes_.empty(); });
     app.modes().define("JSON output", [this] {
-        return (!batch_ && common_.json()) || (prefix_ && !common_.in_cells());
+        return (!batch_ && common_.json()) || (!prefixes_.empty() && !common_.in_cells());
     });
     app.modes().only_with({"KEY"}, Elsewhere::refused,
                           {"--context", "--all", "--sibling-dir", "--resolve", "--stat", "--ttl",
@@ -150,7 +151,7 @@ void GetTool::build(App& app) {
                          {"--in-flight"});
     app.modes().not_with({"--stat", "--replicas", "--where", "--to-dir", "JSON output"},
                          Elsewhere::warned, {"-0"});
-    explain_only_seed(app, common_, [this] { return prefix_ || replicas_; });
+    explain_only_seed(app, common_, [this] { return !prefixes_.empty() || replicas_; });
     app.action([this] {
         const int exit = run();
         dropped_.warn(common_.reporter());
@@ -231,14 +232,15 @@ void GetTool::build_batch(App& app) {
                 .help = "read a list of keys from stdin (-) or a file, and print one JSON object "
                         "per line, in the same order; with --format tsv or csv, print key and "
                         "value of each key with one value",
-                .value = "-|@FILE"},
+                .value = "-|@FILE",
+                .single = true},
                batch_);
     declare_columns(app, ListKind::keys, columns_);
     app.option({.letter = "",
                 .name = "--prefix",
                 .help = "read every key with this prefix, and print them as --batch does",
                 .value = "P"},
-               prefix_)
+               prefixes_)
         .excludes = {"--batch"};
     app.option({.letter = "",
                 .name = "--to-dir",
@@ -260,7 +262,7 @@ int GetTool::run() {
     if (batch_) {
         return run_batch();
     }
-    if (prefix_) {
+    if (!prefixes_.empty()) {
         return run_prefix();
     }
     std::vector<std::string> keys;
@@ -286,7 +288,7 @@ Result<void> GetTool::check_options() const {
                    ? Result<void>{}
                    : fail(Code::bad_request, "a batch takes its keys from the list only");
     }
-    if (prefix_) {
+    if (!prefixes_.empty()) {
         return operands_.empty() ? Result<void>{}
                                  : fail(Code::bad_request, "--prefix takes no KEY");
     }
@@ -444,25 +446,31 @@ Result<bool> GetTool::print_page(Client& client, const KeyPage& page) {
 
 int GetTool::run_prefix() {
     const Reporter reporter = common_.reporter();
-    auto prefix = prefix_from_text(common_, *prefix_);
-    if (!prefix) {
-        return reporter.error(prefix.error());
+    const auto scope = KeyScope::from(common_, prefixes_);
+    if (!scope) {
+        return reporter.error(scope.error());
+    }
+    if (!to_directory_.empty() && prefixes_.size() > 1) {
+        return reporter.usage(
+            Error{Code::bad_request, "--to-dir takes one --prefix, which it cuts off the names"});
     }
     if (!to_directory_.empty()) {
-        return copy_to_directory(common_, {to_directory_, std::move(*prefix), r_, in_flight_});
+        return copy_to_directory(common_, {to_directory_, scope->common_prefix(), r_, in_flight_});
     }
     auto client = common_.open_client(in_flight_);
     if (!client) {
         return reporter.error(client.error());
     }
     catch_interrupt();
-    KeyPager pager({.prefix = std::move(*prefix), .allow_lost = true, .r = r_});
+    warn_if_limited(reporter, *client, *scope);
+    KeyPager pager({.prefix = scope->common_prefix(), .allow_lost = true, .r = r_});
     bool is_whole = true;
     while (!pager.at_end() && !interrupted()) {
-        const auto page = pager.next(*client);
+        auto page = pager.next(*client);
         if (!page) {
             return reporter.error(page.error());
         }
+        scope->filter(*page);
         const auto printed = print_page(*client, *page);
         if (!printed) {
             return exits::server;

@@ -126,7 +126,8 @@ void IncrTool::build(App& app) {
              "add to a list of counters from stdin (-) or a file: lines with KEY, or "
              "with KEY TAB N, or JSON lines {\"key\", \"value\", \"ttl\"}. Each item that fails "
              "is printed as a JSON line",
-         .value = "-|@FILE"},
+         .value = "-|@FILE",
+         .single = true},
         batch_);
     declare_columns(app, ListKind::amounts, columns_);
     declare_in_flight(app, in_flight_);

@@ -10,6 +10,7 @@
 #include "cli/common/io/interrupt.h"
 #include "cli/common/io/terminal.h"
 #include "cli/common/kv/key_list.h"
+#include "cli/common/kv/key_scope.h"
 #include "cli/common/lists/csv.h"
 #include "cli/common/tool/only_seed.h"
 #include "cli/common/tool/options.h"
@@ -38,8 +39,9 @@ class KeysTool {
     [[nodiscard]] int print_count(std::uint64_t count, bool is_whole) const;
 
     CommonOptions common_{"dyn-keys"};
-    std::string prefix_;
-    std::optional<unsigned> partition_;
+    std::vector<std::string> prefixes_;
+    std::set<unsigned> partitions_;
+    KeyScope scope_;
     bool conflicts_only_ = false;
     bool tombstones_ = false;
     bool count_ = false;
@@ -94,9 +96,9 @@ void KeysTool::build(App& app) {
                 .name = "--prefix",
                 .help = "only keys with this prefix, in the given encoding",
                 .value = "P"},
-               prefix_);
+               prefixes_);
     app.option({.letter = "", .name = "--partition", .help = "only this partition", .value = "N"},
-               partition_);
+               partitions_);
     app.flag({.letter = "",
               .name = "--conflicts-only",
               .help = "only keys with several differing siblings"},
@@ -274,11 +276,14 @@ int KeysTool::print_count(std::uint64_t count, bool is_whole) const {
 }
 
 Result<KeyQuery> KeysTool::query() const {
-    KeyQuery query{.partition = partition_, .cursor = cursor_, .allow_lost = true, .r = r_};
+    KeyQuery query{.prefix = scope_.common_prefix(),
+                   .partition = scope_.only_partition(),
+                   .cursor = cursor_,
+                   .allow_lost = true,
+                   .r = r_};
     query.sorted =
         sorted_ || reverse_ || after_ || !from_.empty() || !to_.empty() || !delimiter_.empty();
-    for (const auto& [text, bytes] :
-         {std::pair(&prefix_, &query.prefix), {&from_, &query.from}, {&to_, &query.to}}) {
+    for (const auto& [text, bytes] : {std::pair(&from_, &query.from), {&to_, &query.to}}) {
         auto decoded = prefix_from_text(common_, *text);
         if (!decoded) {
             return std::unexpected(decoded.error());
@@ -293,6 +298,11 @@ Result<KeyQuery> KeysTool::query() const {
 
 int KeysTool::run() {
     const Reporter reporter = common_.reporter();
+    auto scope = KeyScope::from(common_, prefixes_, partitions_);
+    if (!scope) {
+        return reporter.error(scope.error());
+    }
+    scope_ = std::move(*scope);
     auto query = this->query();
     if (!query) {
         return reporter.error(query.error());
@@ -308,24 +318,34 @@ int KeysTool::run() {
     if (!client) {
         return reporter.error(client.error());
     }
+    // The daemon checks a single one.
+    if (partitions_.size() > 1) {
+        const auto with = common_.open_with_ring();
+        const auto exist = with ? check_partitions(partitions_, with->ring.partitions)
+                                : std::unexpected(with.error());
+        if (!exist) {
+            return reporter.error(exist.error());
+        }
+    }
+    warn_if_limited(reporter, *client, scope_);
     return list(*client, std::move(*query), *delimiter);
 }
 
 int KeysTool::list(Client& client, KeyQuery query, const std::string& delimiter) const {
     const Reporter reporter = common_.reporter();
     const bool adds_up = largest_ > 0 || by_prefix_;
-    KeySizes sizes({largest_, by_prefix_, query.prefix.size(), delimiters_});
+    KeySizes sizes({largest_, by_prefix_, scope_, delimiters_});
     if (!adds_up && common_.format() == Format::csv &&
         !write_data(common_.csv_titles({"key", "siblings", "tombstone", "partition"}))) {
         return exits::server;
     }
     catch_interrupt();
-    KeyLevel level(query.prefix.size(), delimiter);
+    KeyLevel level(scope_, delimiter);
     auto after = prefix_from_text(common_, after_.value_or(""), "--after ");
     if (!after) {
         return reporter.error(after.error());
     }
-    const bool is_inside = after->starts_with(query.prefix);
+    const bool is_inside = scope_.has_key(*after);
     KeyPager pager(std::move(query), {.is_reversed = reverse_});
     RateLimit rate(rate_);
     pager.skip_past(*after, false);
@@ -346,6 +366,7 @@ int KeysTool::list(Client& client, KeyQuery query, const std::string& delimiter)
                     ? ""
                     : fmt::format("continue with --cursor {}", pager.query().cursor));
         }
+        scope_.filter(*page);
         std::string out;
         for (KeyInfo& info : page->keys) {
             if (!wanted(info) || !level.take(info.key)) {

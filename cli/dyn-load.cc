@@ -167,7 +167,9 @@ void LoadTool::build(App& app) {
 /// Checks files completely before anything is loaded; a pipe cannot be read twice.
 Result<void> LoadTool::verify_first(const ChainInput& input) {
     if (!input.is_of_files()) {
-        consistent_keys_.add_rules(input.head(), selection_.prefix());
+        for (const std::string& prefix : selection_.scope().prefixes()) {
+            consistent_keys_.add_rules(input.head(), prefix);
+        }
         return selection_.resolve_in_cluster(common_);
     }
     if (auto resolved = selection_.resolve_in_dumps(files_); !resolved) {
@@ -343,12 +345,13 @@ int LoadTool::summarise(const ChainInput& input) const {
     const auto& tail = input.tail();
     const bool whole = input.is_complete();
     // The changes of one link need not touch the prefix.
-    const bool matches_none = !selection_.prefix().empty() && merged_ + failed_ == 0 &&
-                              !input.oldest_head().is_incremental();
-    if (matches_none) {
+    const auto unmatched =
+        input.oldest_head().is_incremental() ? std::set<std::string>() : selection_.unmatched();
+    const bool matches_none = !unmatched.empty();
+    for (const std::string& prefix : unmatched) {
         common_.reporter().warn(fmt::format(
             "no key of the dump has the prefix '{}'; check its spelling, or take another dump",
-            common_.key_text(selection_.prefix())));
+            common_.key_text(prefix)));
     }
     const std::chrono::duration<double> seconds = std::chrono::steady_clock::now() - begun_;
     if (common_.json()) {
@@ -396,7 +399,7 @@ int LoadTool::summarise(const ChainInput& input) const {
         has_more ? static_cast<void>(common_.reporter().partial(text))
                  : common_.reporter().remark(text);
     }
-    if (args_.verify && input.origin().is_limited) {
+    if (args_.verify && input.is_of_limited_client()) {
         common_.reporter().warn("the dump has only the keys of a limited client");
     }
     if (failed_ > 0 || !whole || !missing.empty() || matches_none || is_orphaned_) {
@@ -422,7 +425,12 @@ int LoadTool::run_directory() const {
         return common_.reporter().usage(
             Error{Code::bad_request, "--from-dir and a dump exclude each other"});
     }
-    const auto prefix = prefix_from_text(common_, args_.selected.prefix.value_or(""));
+    const std::vector<std::string>& prefixes = args_.selected.prefixes;
+    if (prefixes.size() > 1) {
+        return common_.reporter().usage(Error{
+            Code::bad_request, "--from-dir takes one --prefix, which it puts before the names"});
+    }
+    const auto prefix = prefix_from_text(common_, prefixes.empty() ? "" : prefixes.front());
     if (!prefix) {
         return common_.reporter().error(prefix.error());
     }
@@ -439,6 +447,12 @@ Result<void> LoadTool::prepare_rules(CommonOptions::Operator& with, const ChainI
         is_plain || args_.rules == RuleChoice::apply ? args_.rules : RuleChoice::skip;
     DumpHead selected = input.head();
     selected.prefix = std::max(selected.prefix, selection_.prefix());
+    if (selected.settings) {
+        std::erase_if(selected.settings->rules, [&](const PrefixRule& rule) {
+            return !selection_.scope().overlaps(rule.prefix) ||
+                   !input.scope().overlaps(rule.prefix);
+        });
+    }
     if (args_.selected.to_prefix) {
         selected = moved_head(std::move(selected), selection_);
     }
@@ -514,7 +528,7 @@ Result<void> LoadTool::prepare(Client& client, CommonOptions::Operator& with,
     if (auto ruled = prepare_rules(with, input); !ruled) {
         return ruled;
     }
-    if (input.origin().is_limited) {
+    if (input.is_of_limited_client()) {
         common_.reporter().warn("the dump is partial: a limited client has made it");
     }
     loader_.emplace(client, with.ring, input.head(), std::move(settings));
@@ -563,7 +577,7 @@ int LoadTool::run_dump(ChainInput& input, ResumeNote& note) {
         return reporter.error(Error{Code::bad_request, "the progress file " + args_.resume +
                                                            " belongs to another, longer dump"});
     }
-    if (earlier_ && !args_.dry_run && args_.selected.keys_from.empty()) {
+    if (earlier_ && !args_.dry_run && selection_.has_whole_prefix()) {
         if (const auto noted = earlier_->finish(failed_ == 0 && input.is_complete()); !noted) {
             return reporter.error_after_write(noted.error(), {},
                                               "all records are loaded, but the cluster has not "

@@ -108,7 +108,8 @@ void MergeTool::build(App& app) {
                 .name = "--batch",
                 .help = "merge the keys of a list from stdin (-) or a file, one per line. Each key "
                         "that fails is printed as a JSON line",
-                .value = "-|@FILE"},
+                .value = "-|@FILE",
+                .single = true},
                batch_);
     declare_columns(app, ListKind::keys, columns_);
     common_.declare(app, {.formats = {"human", "json", "ndjson", "tsv", "csv"},

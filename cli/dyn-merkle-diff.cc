@@ -13,7 +13,7 @@
 #include "cli/common/bulk/losses.h"
 #include "cli/common/cluster/pairs.h"
 #include "cli/common/io/interrupt.h"
-#include "cli/common/kv/key_list.h"
+#include "cli/common/kv/key_scope.h"
 #include "cli/common/tool/only_seed.h"
 #include "cli/common/tool/options.h"
 #include "cli/common/tool/spec.h"
@@ -44,7 +44,6 @@ class MerkleDiff {
     int run();
     [[nodiscard]] int conclude(int exit) const;
     [[nodiscard]] FileSides file_sides();
-    [[nodiscard]] Result<std::string> prefix() const;
     [[nodiscard]] Result<std::vector<Pair>> pairs(const RingView& ring) const;
     [[nodiscard]] Result<void> gather(Admin& admin, const std::vector<Pair>& pairs);
     [[nodiscard]] Result<void> settle_and_print();
@@ -54,8 +53,9 @@ class MerkleDiff {
     CommonOptions common_{"dyn-merkle-diff"};
     std::vector<Operand> nodes_;
     bool all_replicas_ = false;
-    std::optional<unsigned> partition_;
-    std::string prefix_;
+    std::set<unsigned> partitions_;
+    std::vector<std::string> prefixes_;
+    KeyScope scope_;
     std::chrono::milliseconds settle_{500};
     bool verify_tree_ = false;
     std::string save_;
@@ -124,12 +124,12 @@ void MerkleDiff::build(App& app) {
               .help = "compare the node with every other owner of its partitions"},
              all_replicas_);
     app.option({.letter = "", .name = "--partition", .help = "only this partition", .value = "N"},
-               partition_);
+               partitions_);
     app.option({.letter = "",
                 .name = "--prefix",
                 .help = "only keys with this prefix, in the given encoding",
                 .value = "P"},
-               prefix_);
+               prefixes_);
     app.option({.letter = "",
                 .name = "--settle",
                 .help = "read each difference again after this time, and ignore keys that were "
@@ -149,7 +149,8 @@ void MerkleDiff::build(App& app) {
     app.option({.letter = "",
                 .name = "--with-cluster",
                 .help = "instead of sides: compare all keys with the cluster of these seeds",
-                .value = "HOST:PORT,..."},
+                .value = "HOST:PORT,...",
+                .single = true},
                other_cluster_)
         .excludes = {"--all-replicas", "--settle", "--verify-tree", "--save"};
     build_output(app);
@@ -197,25 +198,19 @@ Result<std::vector<Pair>> MerkleDiff::pairs(const RingView& ring) const {
         return std::unexpected(first.error());
     }
     if (all_replicas_) {
-        return pairs_of(ring, *first, partition_);
+        return pairs_of(ring, *first, partitions_);
     }
     const auto second = member_named(ring, nodes_[1].text);
     if (!second) {
         return std::unexpected(second.error());
     }
-    return pairs_of(ring, *first, *second, partition_);
+    return pairs_of(ring, *first, *second, partitions_);
 }
-
-Result<std::string> MerkleDiff::prefix() const { return prefix_from_text(common_, prefix_); }
 
 Result<void> MerkleDiff::gather(Admin& admin, const std::vector<Pair>& pairs) {
     CompareOptions options;
     options.anew = verify_tree_;
-    auto keys_begin = prefix();
-    if (!keys_begin) {
-        return std::unexpected(keys_begin.error());
-    }
-    options.prefix = std::move(*keys_begin);
+    options.prefix = scope_.common_prefix();
     for (const Pair& pair : pairs) {
         compared_ += pair.partitions.size();
         Found found{pair, {admin, pair.first.client_address, pair.second.client_address}, {}};
@@ -231,6 +226,8 @@ Result<void> MerkleDiff::gather(Admin& admin, const std::vector<Pair>& pairs) {
             if (!suspects) {
                 return std::unexpected(suspects.error());
             }
+            std::erase_if(*suspects,
+                          [this](const Suspect& one) { return !scope_.has_key(one.key); });
             std::ranges::move(*suspects, std::back_inserter(found.suspects));
         }
         const auto cost = found.comparison.cost();
@@ -306,15 +303,11 @@ FileSides MerkleDiff::file_sides() {
     std::ranges::transform(nodes_, std::back_inserter(sides), &Operand::text);
     return {common_,
             report_,
-            {.sides = std::move(sides),
-             .partition = partition_,
-             .prefix = prefix_,
-             .anew = verify_tree_,
-             .style = style_}};
+            {.sides = std::move(sides), .keys = scope_, .anew = verify_tree_, .style = style_}};
 }
 
 int MerkleDiff::conclude(int exit) const {
-    return exit == exits::done || exit == exits::no ? check_losses(common_, exit, partition_)
+    return exit == exits::done || exit == exits::no ? check_losses(common_, exit, partitions_)
                                                     : exit;
 }
 
@@ -328,6 +321,11 @@ int MerkleDiff::run() {
                                                            ? "SIDE is missing"
                                                            : "--with-cluster takes no SIDE"});
     }
+    auto scope = KeyScope::from(common_, prefixes_, partitions_);
+    if (!scope) {
+        return reporter.error(scope.error());
+    }
+    scope_ = std::move(*scope);
     if (!other_cluster_.empty()) {
         return file_sides().compare_with_cluster(other_cluster_);
     }

@@ -27,34 +27,15 @@
 #include "cli/repair/lost.h"
 #include "cli/repair/restraint.h"
 #include "cli/repair/salvage.h"
+#include "cli/repair/scopes.h"
 #include "cli/repair/scrub.h"
 #include "cli/repair/upkeep.h"
+#include "libdynamo/text/phrases.h"
 
 namespace dynamo::cli {
 namespace {
 
 constexpr std::size_t keys_at_once = 1024;
-
-/// Returns the partitions from `first` to `last`, both included.
-Result<std::vector<unsigned>> range_of_partitions(const RingView& ring, const std::string& first,
-                                                  const std::string& last) {
-    std::vector<unsigned> ends;
-    for (const std::string& text : {first, last}) {
-        const auto number = number_from_text(text, ring.partitions - 1);
-        if (!number) {
-            return std::unexpected(Error{
-                Code::bad_request,
-                fmt::format("there is no partition '{}'; the ring has {}", text, ring.partitions)});
-        }
-        ends.push_back(static_cast<unsigned>(*number));
-    }
-    if (ends[0] > ends[1]) {
-        return std::unexpected(Error{Code::bad_request, "the smaller partition comes first"});
-    }
-    std::vector<unsigned> partitions(ends[1] - ends[0] + 1);
-    std::iota(partitions.begin(), partitions.end(), ends[0]);
-    return partitions;
-}
 
 class RepairTool {
   public:
@@ -64,10 +45,10 @@ class RepairTool {
     void build(App& app);
     int run();
     [[nodiscard]] int conclude(int exit) const;
-    [[nodiscard]] Result<std::vector<unsigned>> partitions_in_scope(const RingView& ring);
-    [[nodiscard]] Result<void> repair_scope(KeyRun& keys, const RingView& ring,
-                                            const std::vector<unsigned>& partitions);
-    [[nodiscard]] Result<void> repair_list(KeyRun& run, const RingView& ring);
+    [[nodiscard]] Result<void> repair_scopes(KeyRun& keys, const RingView& ring,
+                                             const RepairScopes& scopes);
+    [[nodiscard]] Result<void> repair_list(KeyRun& run, const RingView& ring,
+                                           const std::string& source);
     [[nodiscard]] Result<void> repair_keys(KeyRun& keys, const RingView& ring,
                                            std::vector<std::string> some);
     [[nodiscard]] KeyJob key_job() const;
@@ -78,8 +59,8 @@ class RepairTool {
     [[nodiscard]] int finish(const KeyRun& keys);
 
     CommonOptions common_{"dyn-repair"};
-    std::string scope_ = "all";
-    std::string keys_from_;
+    std::vector<std::string> scopes_;
+    std::vector<std::string> keys_from_;
     bool dry_run_ = false;
     Restraint restraint_;
     Upkeep upkeep_{common_};
@@ -90,8 +71,6 @@ class RepairTool {
     Gc gc_{common_};
     Jobs jobs_{common_};
 
-    std::string prefix_;
-    std::string only_key_;
     Progress progress_{"keys"};
     std::uint64_t failed_ = 0;
 };
@@ -150,7 +129,7 @@ void RepairTool::build(App& app) {
                      .help = "what to repair: all (the default), node=NAME, partition=N, "
                              "range=N..M of partitions, prefix=P or key=K",
                      .value = "SCOPE"},
-                    scope_);
+                    scopes_);
     run_verb
         .option({.letter = "",
                  .name = "--keys-from",
@@ -166,7 +145,9 @@ void RepairTool::build(App& app) {
     restraint_.declare(run_verb, "most keys to repair");
     common_.declare(run_verb, {.formats = {}, .keys = true, .lists = true, .network = false});
     run_verb.modes().define("a --scope of keys", [this] {
-        return scope_.starts_with("key=") || scope_.starts_with("prefix=");
+        return std::ranges::any_of(scopes_, [](const std::string& scope) {
+            return scope.starts_with("key=") || scope.starts_with("prefix=");
+        });
     });
     run_verb.modes().not_with({"--dry-run", "--keys-from"}, Elsewhere::refused, {"--detach"});
     run_verb.modes().only_with({"--keys-from", "--dry-run"}, Elsewhere::warned, {"-0"});
@@ -257,8 +238,8 @@ Result<void> RepairTool::repair_keys(KeyRun& keys, const RingView& ring,
     return {};
 }
 
-Result<void> RepairTool::repair_list(KeyRun& run, const RingView& ring) {
-    auto reader = LineReader::open(keys_from_, common_.separator(), max_key_line, ListKind::keys);
+Result<void> RepairTool::repair_list(KeyRun& run, const RingView& ring, const std::string& source) {
+    auto reader = LineReader::open(source, common_.separator(), max_key_line, ListKind::keys);
     if (!reader) {
         return std::unexpected(reader.error());
     }
@@ -299,74 +280,27 @@ Result<void> RepairTool::repair_list(KeyRun& run, const RingView& ring) {
     return repair_keys(run, ring, std::move(keys));
 }
 
-Result<std::vector<unsigned>> RepairTool::partitions_in_scope(const RingView& ring) {
-    const auto equals = scope_.find('=');
-    const std::string kind = scope_.substr(0, equals);
-    const std::string what = equals == std::string::npos ? "" : scope_.substr(equals + 1);
-    std::vector<unsigned> partitions;
-    if (kind == "partition") {
-        return range_of_partitions(ring, what, what);
+Result<void> RepairTool::repair_scopes(KeyRun& keys, const RingView& ring,
+                                       const RepairScopes& scopes) {
+    std::vector<KeyJob> jobs;
+    if (!scopes.partitions.empty()) {
+        jobs.push_back(key_job());
+        jobs.back().partitions.assign(scopes.partitions.begin(), scopes.partitions.end());
     }
-    if (kind == "range") {
-        const auto dots = what.find("..");
-        if (dots == std::string::npos) {
-            return std::unexpected(Error{
-                Code::bad_request,
-                fmt::format("'{}' is not a range of partitions; write for example 0..63", what)});
+    for (const std::string& prefix : scopes.prefixes) {
+        KeyJob& job = jobs.emplace_back(key_job());
+        job.prefix = prefix;
+        job.partitions.resize(ring.partitions);
+        std::iota(job.partitions.begin(), job.partitions.end(), 0U);
+    }
+    for (const KeyJob& job : jobs) {
+        const auto absent = keys.run(job, progress_);
+        if (!absent) {
+            return std::unexpected(absent.error());
         }
-        return range_of_partitions(ring, what.substr(0, dots), what.substr(dots + 2));
+        tell_absent(ring, *absent, {});
     }
-    if (kind == "key" || kind == "prefix") {
-        auto octets = kind == "key" ? common_.key_from_text(what)
-                                    : prefix_from_text(common_, what, "prefix=");
-        if (!octets) {
-            return std::unexpected(octets.error());
-        }
-        if (octets->empty()) {
-            return std::unexpected(Error{Code::bad_request, "--scope " + kind + "= names nothing"});
-        }
-        (kind == "key" ? only_key_ : prefix_) = std::move(*octets);
-        if (kind == "key") {
-            return partitions;
-        }
-    } else if (kind != "node" && scope_ != "all") {
-        return std::unexpected(
-            Error{Code::bad_request, fmt::format("there is no scope '{}'; write all, node=NAME, "
-                                                 "partition=N, range=N..M, prefix=P or key=K",
-                                                 scope_)});
-    }
-    std::string id;
-    if (kind == "node") {
-        const auto node = member_named(ring, what);
-        if (!node) {
-            return std::unexpected(node.error());
-        }
-        id = node->id;
-    }
-    for (unsigned at = 0; at < ring.partitions; ++at) {
-        if (id.empty() || std::ranges::any_of(ring.owners[at], [&](unsigned owner) {
-                return ring.nodes[owner].id == id;
-            })) {
-            partitions.push_back(at);
-        }
-    }
-    return partitions;
-}
-
-Result<void> RepairTool::repair_scope(KeyRun& keys, const RingView& ring,
-                                      const std::vector<unsigned>& partitions) {
-    if (!only_key_.empty()) {
-        return repair_keys(keys, ring, {only_key_});
-    }
-    KeyJob job = key_job();
-    job.partitions = partitions;
-    job.prefix = prefix_;
-    const auto absent = keys.run(job, progress_);
-    if (!absent) {
-        return std::unexpected(absent.error());
-    }
-    tell_absent(ring, *absent, {});
-    return {};
+    return repair_keys(keys, ring, scopes.keys);
 }
 
 int RepairTool::finish(const KeyRun& keys) {
@@ -408,14 +342,18 @@ int RepairTool::run() {
     }
     catch_interrupt();
     const RingView& ring = with->ring;
-    const auto partitions =
-        keys_from_.empty() ? partitions_in_scope(ring) : std::vector<unsigned>{};
-    if (!partitions) {
-        return reporter.error(partitions.error());
+    if (scopes_.empty() && keys_from_.empty()) {
+        scopes_ = {"all"};
     }
-    const bool by_key = !keys_from_.empty() || !only_key_.empty() || !prefix_.empty();
+    const auto scopes = read_scopes(common_, ring, scopes_);
+    if (!scopes) {
+        return reporter.error(scopes.error());
+    }
+    const bool by_key = !keys_from_.empty() || !scopes->keys.empty() || !scopes->prefixes.empty();
     if (!by_key && !dry_run_) {
-        return jobs_.run(with->admin, ring, *partitions, scope_, restraint_);
+        constexpr std::size_t max_scope_bytes = 256;
+        return jobs_.run(with->admin, ring, {scopes->partitions.begin(), scopes->partitions.end()},
+                         join_texts(scopes_, " ").substr(0, max_scope_bytes), restraint_);
     }
     if (jobs_.detached()) {
         return reporter.usage(Error{Code::bad_request,
@@ -431,8 +369,10 @@ int RepairTool::run() {
         [this](const std::string& key, const Error& error) {
             tell_failed(common_.key_text(key), error);
         });
-    const auto done =
-        keys_from_.empty() ? repair_scope(keys, ring, *partitions) : repair_list(keys, ring);
+    auto done = repair_scopes(keys, ring, *scopes);
+    for (const std::string& source : keys_from_) {
+        done = done ? repair_list(keys, ring, source) : done;
+    }
     if (!done) {
         progress_.clear();
         return reporter.error(done.error());

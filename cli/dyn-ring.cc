@@ -15,6 +15,7 @@
 #include "cli/ring/apply.h"
 #include "cli/ring/commit.h"
 #include "cli/ring/drain.h"
+#include "cli/ring/ok_to_stop.h"
 #include "cli/ring/prefix.h"
 #include "cli/ring/probe.h"
 #include "cli/ring/staging.h"
@@ -46,6 +47,7 @@ class RingTool {
     RingCommit commit_{common_};
     RingApply apply_{common_};
     RingProbe probe_{common_};
+    RingOkToStop ok_to_stop_{common_};
     RingDrain drain_{common_};
     RingPrefix prefix_{common_};
     Throttle throttle_{common_};
@@ -63,6 +65,8 @@ Spec RingTool::spec() {
         .build = [this](App& app) { build(app); },
         .examples = {{"dyn-ring status", "Show the whole cluster on one screen."},
                      {"dyn-ring check || dyn-ring status", "Check the cluster in a script."},
+                     {"dyn-ring ok-to-stop n2 --wipe || dyn-ring status",
+                      "Ask whether the data of a node may be deleted."},
                      {"dyn-ring join 127.0.0.1:7110 127.0.0.1:7120 && dyn-ring plan",
                       "Stage two new daemons and see what a commit would do."},
                      {"dyn-ring commit --wait",
@@ -96,7 +100,8 @@ Spec RingTool::spec() {
         .exits = with_failures(
             {{exits::done, "done; check: healthy"},
              {exits::no,
-              "check: not healthy; probe: alive, but not ready; cleanup: copies are left; rtt: a "
+              "check: not healthy; probe: alive, but not ready; ok-to-stop: not now; cleanup: "
+              "copies are left; rtt: a "
               "node did not answer; plan and "
               "commit: nothing is staged; rebalance: nothing would move; diff: the rings differ"},
              {exits::conflict,
@@ -119,6 +124,7 @@ void RingTool::build(App& app) {
     app.verb("check", "exit 0 if the cluster is healthy, else print the reasons and exit 1")
         .action(connected(common_, this, &RingTool::check, ask_health));
     probe_.build(app);
+    ok_to_stop_.build(app);
     app.verb("cleanup",
              "exit 0 if no node holds copies that other nodes own now, else list those nodes and "
              "exit 1. The nodes deliver and drop such copies on their own")
@@ -138,7 +144,7 @@ void RingTool::build(App& app) {
     common_.declare(app, {.formats = {"human", "json", "tsv"}, .keys = true});
     app.modes().only_with({"where", "prefix"}, Elsewhere::warned, {"--key-encoding"});
     app.modes().not_with({"check", "join", "leave", "remove", "replace", "set", "rebalance",
-                          "discard", "save", "wait", "drain", "undrain", "report"},
+                          "discard", "save", "wait", "drain", "undrain", "report", "ok-to-stop"},
                          Elsewhere::warned, {"--format tsv"});
     app.modes().not_with({"apply"}, Elsewhere::warned, {"--seed"});
     explain_only_seed(app, common_);

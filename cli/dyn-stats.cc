@@ -40,7 +40,7 @@ class StatsTool {
 
     CommonOptions common_{"dyn-stats"};
     std::vector<Operand> operands_;
-    std::optional<std::string> node_;
+    std::vector<std::string> nodes_;
     bool all_ = false;
     bool watch_ = false;
     bool delta_ = false;
@@ -80,7 +80,7 @@ void StatsTool::build(App& app) {
                 .help = "the node to ask: name or HOST:PORT",
                 .value = "NODE",
                 .complete = CommonOptions::live_nodes},
-               node_);
+               nodes_);
     app.flag({.letter = "", .name = "--all", .help = "ask every node of the ring"}, all_)
         .excludes = {"--node"};
     const auto is_duration = [](const std::string& word) {
@@ -129,7 +129,7 @@ Result<std::vector<NodeStats>> StatsTool::ask(Admin& admin) const {
         return NodeStats{name, std::move(stats), std::chrono::steady_clock::now()};
     };
     std::vector<NodeStats> nodes;
-    if (!all_ && !node_) {
+    if (!all_ && nodes_.empty()) {
         const auto hello = admin.hello();
         if (!hello) {
             return std::unexpected(hello.error());
@@ -140,21 +140,23 @@ Result<std::vector<NodeStats>> StatsTool::ask(Admin& admin) const {
                                  seeds.size() == 1 ? seeds.front() : hello->node.client_address));
         return nodes;
     }
-    if (node_ && node_->find(':') != std::string::npos) {
-        nodes.push_back(stats_of(*node_, *node_));
-        return nodes;
-    }
-    const auto ring = admin.ring();
+    const auto is_address = [](const std::string& node) { return node.contains(':'); };
+    const bool needs_ring = all_ || !std::ranges::all_of(nodes_, is_address);
+    const auto ring = needs_ring ? admin.ring() : Result<RingView>();
     if (!ring) {
         return std::unexpected(ring.error());
     }
-    for (const NodeInfo& node : ring->nodes) {
-        if (all_ || node.name == *node_) {
+    if (all_) {
+        for (const NodeInfo& node : ring->nodes) {
             nodes.push_back(stats_of(node.name, node.client_address));
         }
     }
-    if (nodes.empty()) {
-        return fail(Code::bad_request, fmt::format("the ring has no node '{}'", *node_));
+    for (const std::string& name : nodes_) {
+        const auto node = std::ranges::find(ring->nodes, name, &NodeInfo::name);
+        if (!is_address(name) && node == ring->nodes.end()) {
+            return fail(Code::bad_request, fmt::format("the ring has no node '{}'", name));
+        }
+        nodes.push_back(stats_of(name, is_address(name) ? name : node->client_address));
     }
     return nodes;
 }
@@ -260,7 +262,7 @@ int StatsTool::run() {
         if (is_scraped && sample.error().code != Code::bad_request) {
             // Without a ring, only the addresses are known.
             Sample silent;
-            for (const std::string& seed : node_ ? std::vector{*node_} : common_.seeds()) {
+            for (const std::string& seed : nodes_.empty() ? common_.seeds() : nodes_) {
                 silent.nodes.push_back({seed, std::unexpected(sample.error()), {}});
             }
             static_cast<void>(show(silent, nullptr));

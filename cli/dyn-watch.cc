@@ -14,6 +14,7 @@
 #include "cli/common/io/terminal.h"
 #include "cli/common/kv/key_io.h"
 #include "cli/common/kv/key_list.h"
+#include "cli/common/kv/key_scope.h"
 #include "cli/common/kv/pair_line.h"
 #include "cli/common/kv/siblings_advice.h"
 #include "cli/common/tool/only_seed.h"
@@ -42,6 +43,7 @@ class WatchTool {
     void build_ends(App& app);
     int run();
     [[nodiscard]] bool has_command() const;
+    [[nodiscard]] bool is_shown(const std::string& key) const;
     [[nodiscard]] Result<WatchQuery> query();
     int follow(Watch& watch, steady_clock::time_point end);
     [[nodiscard]] Result<void> take(const Change& change, const std::string& token);
@@ -52,7 +54,8 @@ class WatchTool {
     CommonOptions common_{"dyn-watch"};
     std::vector<Operand> operands_;
     WatchCommand command_;
-    std::optional<std::string> prefix_;
+    std::vector<std::string> prefixes_;
+    KeyScope scope_;
     std::optional<std::string> since_;
     std::string resume_;
     PlaceFile file_;
@@ -111,7 +114,7 @@ void WatchTool::build(App& app) {
                 .name = "--prefix",
                 .help = "watch all keys with this prefix, in the given encoding",
                 .value = "P"},
-               prefix_);
+               prefixes_);
     app.option({.letter = "",
                 .name = "--since",
                 .help = "continue where an earlier watch has ended; it printed this token",
@@ -171,16 +174,21 @@ void WatchTool::build_ends(App& app) {
                      "--once",  "--count",  "--wait-for"};
 }
 
+bool WatchTool::is_shown(const std::string& key) const {
+    const std::string* const prefix = scope_.prefix_of(key);
+    return prefixes_.empty() || (prefix != nullptr && !is_hidden(key, *prefix));
+}
+
 bool WatchTool::has_command() const {
     return !operands_.empty() && operands_.back().literal &&
-           (prefix_ || !operands_.front().literal ||
+           (!prefixes_.empty() || !operands_.front().literal ||
             std::ranges::count(operands_, "--", &Operand::text) > 0);
 }
 
 Result<WatchQuery> WatchTool::query() {
     WatchQuery query;
     // If no key stands before --, the keys follow it, up to a second one.
-    bool has_keys = prefix_ || (!operands_.empty() && !operands_.front().literal);
+    bool has_keys = !prefixes_.empty() || (!operands_.empty() && !operands_.front().literal);
     for (const Operand& operand : operands_) {
         if (!has_keys && operand.text == "--" && !query.keys.empty()) {
             has_keys = true;
@@ -196,10 +204,10 @@ Result<WatchQuery> WatchTool::query() {
         }
         query.keys.push_back(std::move(*key));
     }
-    if (prefix_ && !query.keys.empty()) {
+    if (!prefixes_.empty() && !query.keys.empty()) {
         return fail(Code::bad_request, "--prefix takes no KEY");
     }
-    if (!prefix_ && query.keys.empty() && !print_token_) {
+    if (prefixes_.empty() && query.keys.empty() && !print_token_) {
         return fail(Code::bad_request, "KEY is missing; write --prefix '' to watch all keys");
     }
     const auto& resolve = command_.resolve;
@@ -208,13 +216,12 @@ Result<WatchQuery> WatchTool::query() {
         return fail(Code::bad_request,
                     "--resolve: write newest or cmd:CMD, and -- CMD after the keys");
     }
-    if (prefix_) {
-        auto prefix = prefix_from_text(common_, *prefix_);
-        if (!prefix) {
-            return std::unexpected(prefix.error());
-        }
-        query.prefix = std::move(*prefix);
+    auto scope = KeyScope::from(common_, prefixes_);
+    if (!scope) {
+        return std::unexpected(scope.error());
     }
+    scope_ = std::move(*scope);
+    query.prefix = scope_.common_prefix();
     auto file = PlaceFile::open(resume_);
     if (!file) {
         return std::unexpected(file.error());
@@ -287,7 +294,7 @@ int WatchTool::follow(Watch& watch, steady_clock::time_point end) {
             return common_.reporter().error(change.error(), {}, advice());
         }
         const std::string token = watch.catches_up() ? "" : watch.token();
-        if (*change && !is_hidden((*change)->key, prefix_.value_or((*change)->key))) {
+        if (*change && is_shown((*change)->key)) {
             if (const auto taken = take(**change, token); !taken) {
                 return interrupted()
                            ? finish(exits::done)

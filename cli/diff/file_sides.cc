@@ -11,7 +11,6 @@
 #include "cli/common/dumps/chain_files.h"
 #include "cli/common/dumps/folder.h"
 #include "cli/common/io/interrupt.h"
-#include "cli/common/kv/key_list.h"
 
 namespace dynamo::cli {
 namespace {
@@ -51,13 +50,8 @@ Result<std::optional<NodeInfo>> FileSides::other_node(const RingView& ring) cons
 }
 
 Result<SideScope> FileSides::scope_in(const RingView& ring) const {
-    auto keys_begin = prefix_from_text(common_, wanted_.prefix);
-    if (!keys_begin) {
-        return std::unexpected(keys_begin.error());
-    }
-    if (wanted_.partition && *wanted_.partition >= ring.partitions) {
-        return fail(Code::bad_request, fmt::format("there is no partition {}; the ring has {}",
-                                                   *wanted_.partition, ring.partitions));
+    if (const auto exist = check_partitions(wanted_.keys.partitions(), ring.partitions); !exist) {
+        return std::unexpected(exist.error());
     }
     if (wanted_.anew) {
         return fail(Code::bad_request, "--verify-tree goes with nodes; a dump has no tree");
@@ -66,11 +60,7 @@ Result<SideScope> FileSides::scope_in(const RingView& ring) const {
     if (!node) {
         return std::unexpected(node.error());
     }
-    return SideScope{ring,
-                     std::move(*node),
-                     wanted_.partition,
-                     std::move(*keys_begin),
-                     wanted_.style.values,
+    return SideScope{ring, std::move(*node), wanted_.keys, wanted_.style.values,
                      wanted_.style.values};
 }
 
@@ -89,7 +79,7 @@ Result<ChainInput> FileSides::open_dump(const std::string& side, Source source) 
 }
 
 int FileSides::conclude(const ChainInput& input, int exit) const {
-    if (input.origin().is_limited) {
+    if (input.is_of_limited_client()) {
         common_.reporter().warn("the dump has only the keys of a limited client");
     }
     if (input.tail() && !input.tail()->complete()) {
@@ -104,7 +94,7 @@ void FileSides::compare_rules(const std::array<std::string, 2>& names,
                               const std::optional<DumpSettings>& first,
                               const std::optional<DumpSettings>& second, const SideScope& scope) {
     if (wanted_.style.values && first && second) {
-        report_.tell_rules(names, {*first, *second}, scope.prefix);
+        report_.tell_rules(names, {*first, *second}, scope.keys);
     } else if (wanted_.style.values) {
         common_.reporter().advise(names[first ? 1 : 0] + " has no rules to compare");
     }
@@ -118,10 +108,11 @@ int FileSides::run_dump(CommonOptions::Operator& with, Source source) {
         return reporter.error(scope ? client.error() : scope.error());
     }
     auto input = open_dump(file(), std::move(source));
-    if (const auto fits = input ? scope->narrow(input->head()) : std::unexpected(input.error());
+    if (const auto fits = input ? scope->narrow(*input, reporter) : std::unexpected(input.error());
         !fits) {
         return interrupted() ? exits::partial : reporter.error(fits.error());
     }
+    warn_if_limited(reporter, *client, scope->keys);
     DumpSide dump(*input, *scope);
     ClusterSide cluster(*client, with, *scope);
     const std::string other = scope->node ? scope->node->name : "the cluster";
@@ -159,7 +150,8 @@ int FileSides::run_two_dumps() {
     ring.rules = head.settings ? head.settings->rules : ring.rules;
     auto scope = scope_in(ring);
     for (const ChainInput& input : inputs) {
-        if (const auto fits = scope ? scope->narrow(input.head()) : std::unexpected(scope.error());
+        if (const auto fits =
+                scope ? scope->narrow(input, reporter) : std::unexpected(scope.error());
             !fits) {
             return reporter.error(fits.error());
         }
@@ -203,6 +195,9 @@ int FileSides::compare_with_cluster(const std::string& seeds) {
     scope->values_only = true;
     compare_rules({"this cluster", seeds}, settings_of(here->ring), settings_of(there->ring),
                   *scope);
+    if (is_limited(*own_client, scope->keys) || is_limited(*other_client, scope->keys)) {
+        reporter.warn("this client may read only some prefixes, and other keys are not compared");
+    }
     ClusterSide first(*own_client, *here, *scope);
     ClusterSide second(*other_client, *there, *scope);
     const int exit = run_sides(first, second, *scope, {"this cluster", seeds});
@@ -266,7 +261,7 @@ void FileSides::remark_tree(const TreeSide& side) const {
 
 int FileSides::run_tree(CommonOptions::Operator& with, Source source) {
     const Reporter reporter = common_.reporter();
-    if (wanted_.style.values || !wanted_.prefix.empty()) {
+    if (wanted_.style.values || !wanted_.keys.prefixes().front().empty()) {
         return reporter.usage(
             Error{Code::bad_request,
                   "a saved tree has no keys, so --values and --prefix cannot be used with it"});
@@ -275,7 +270,7 @@ int FileSides::run_tree(CommonOptions::Operator& with, Source source) {
     if (!node) {
         return reporter.error(node.error());
     }
-    TreeSide side(with.admin, with.ring, {*node, wanted_.partition, wanted_.anew});
+    TreeSide side(with.admin, with.ring, {*node, wanted_.keys.partitions(), wanted_.anew});
     auto done = side.open(source);
     if (done && !interrupted()) {
         const bool tree_first = is_file(wanted_.sides[0]);
@@ -342,7 +337,8 @@ int FileSides::save(const std::string& path) {
         return reporter.error(node.error());
     }
     catch_interrupt();
-    TreeSide side(with->admin, with->ring, {std::move(*node), wanted_.partition, wanted_.anew});
+    TreeSide side(with->admin, with->ring,
+                  {std::move(*node), wanted_.keys.partitions(), wanted_.anew});
     if (const auto saved = side.save(path); !saved) {
         return reporter.error(saved.error());
     }

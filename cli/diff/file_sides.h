@@ -27,8 +27,7 @@ class FileSides {
     /// The arguments of the command line.
     struct Wanted {
         std::vector<std::string> sides;  ///< one or two, in order
-        std::optional<unsigned> partition;
-        std::string prefix;
+        KeyScope keys;
         bool anew = false;  ///< rebuild the node's trees first
         DiffReport::Style style;
     };

@@ -55,12 +55,11 @@ std::vector<PrefixRule> effective_rules(const DumpSettings& settings) {
 }  // namespace
 
 void DiffReport::tell_rules(const std::array<std::string, 2>& names,
-                            const std::array<DumpSettings, 2>& sides, const std::string& prefix) {
+                            const std::array<DumpSettings, 2>& sides, const KeyScope& keys) {
     for (const std::size_t side : {0U, 1U}) {
         const auto others = effective_rules(sides[1 - side]);
         for (const PrefixRule& rule : effective_rules(sides[side])) {
-            if (std::ranges::count(others, rule) > 0 ||
-                !(rule.prefix.starts_with(prefix) || prefix.starts_with(rule.prefix))) {
+            if (std::ranges::count(others, rule) > 0 || !keys.overlaps(rule.prefix)) {
                 continue;
             }
             ++rules_;

@@ -10,6 +10,7 @@
 #include <set>
 #include <string>
 
+#include "cli/common/kv/key_scope.h"
 #include "cli/common/tool/options.h"
 #include "dynamo/diff.h"
 #include "dynamo/dump.h"
@@ -30,9 +31,9 @@ class DiffReport {
     /// Prints one difference between the sides with these names.
     [[nodiscard]] Result<void> tell(const std::string& first, const std::string& second,
                                     const KeyDifference& difference);
-    /// Prints the rules for keys with the prefix in which the sides differ.
+    /// Prints the rules for these keys in which the sides differ.
     void tell_rules(const std::array<std::string, 2>& names,
-                    const std::array<DumpSettings, 2>& sides, const std::string& prefix);
+                    const std::array<DumpSettings, 2>& sides, const KeyScope& keys);
     [[nodiscard]] std::size_t rules() const { return rules_; }
     /// Prints the number of differences per partition, if requested.
     void print_summary() const;

@@ -64,8 +64,8 @@ struct SideCursor {
                 return std::unexpected(next.error());
             }
             at = std::move(*next);
-        } while (at && !(at->key.starts_with(scope.prefix) &&
-                         scope.covers(scope.ring.partition_of(at->key))));
+        } while (at &&
+                 !(scope.keys.has_key(at->key) && scope.covers(scope.ring.partition_of(at->key))));
         place = at ? listing_place(at->key) : "~";  // after all hexadecimal digits
         return {};
     }
@@ -73,26 +73,31 @@ struct SideCursor {
 
 }  // namespace
 
-Result<void> SideScope::narrow(const DumpHead& head) {
-    if (head.partition && head.partitions != ring.partitions) {
+Result<void> SideScope::narrow(const ChainInput& dump, const Reporter& reporter) {
+    const KeyScope dumped = dump.scope();
+    if (!dumped.partitions().empty() && dump.head().partitions != ring.partitions) {
         return fail(Code::bad_request,
-                    fmt::format("the dump is of one partition out of {}, but this ring has {}",
-                                head.partitions, ring.partitions));
+                    fmt::format("the dump is of {} partition out of {}, but this ring has {}",
+                                dumped.only_partition() ? "one" : "more than one",
+                                dump.head().partitions, ring.partitions));
     }
-    if (head.partition && partition && *head.partition != *partition) {
-        return fail(Code::bad_request,
-                    fmt::format("the dump is of partition {} only", *head.partition));
+    if (!KeyScope({}, keys.partitions()).within(dumped)) {
+        return fail(Code::bad_request, fmt::format("the dump is of partition {} only",
+                                                   fmt::join(dumped.partitions(), " ")));
     }
-    if (!prefix.starts_with(head.prefix) && !head.prefix.starts_with(prefix)) {
+    auto both = keys.within(dumped);
+    if (!both) {
         return fail(Code::bad_request, "no key of the dump begins with the prefix");
     }
-    partition = head.partition ? head.partition : partition;
-    prefix = std::max(prefix, head.prefix);
+    if (*both != keys) {
+        reporter.warn("the dump has only " + dumped.text() + "; other keys are not compared");
+    }
+    keys = std::move(*both);
     return {};
 }
 
 bool SideScope::covers(unsigned number) const {
-    return partition.value_or(number) == number &&
+    return keys.has_partition(number) &&
            (!node || std::ranges::any_of(ring.owners[number], [&](unsigned owner) {
                return ring.nodes[owner].id == node->id;
            }));
@@ -130,7 +135,7 @@ Result<std::optional<KeyInfo>> ClusterSide::next() {
             if (with_.ring.partitions == scope_.ring.partitions && !scope_.covers(partition)) {
                 continue;
             }
-            pager_.restart({.prefix = scope_.prefix,
+            pager_.restart({.prefix = scope_.keys.common_prefix(),
                             .partition = partition,
                             .node = scope_.node ? scope_.node->client_address : "",
                             .allow_lost = true});

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "cli/common/dumps/chain_input.h"
+#include "cli/common/kv/key_scope.h"
 #include "cli/common/tool/options.h"
 #include "dynamo/admin.h"
 #include "dynamo/diff.h"
@@ -25,16 +26,15 @@ namespace dynamo::cli {
 struct SideScope {
     const RingView& ring;          ///< numbers the partitions, and has the rules
     std::optional<NodeInfo> node;  ///< only the partitions that it owns
-    std::optional<unsigned> partition;
-    std::string prefix;
+    KeyScope keys;
     bool values_only = false;  ///< clocks and deletes do not count
     bool skips_locks = false;
     std::optional<bool> is_first_later = {};  ///< if both sides are states of one cluster
     /// If no side is a cluster, which would tell its time: values count until then.
     std::optional<std::int64_t> as_of_ms = {};
 
-    /// Leaves out what the dump does not contain.
-    [[nodiscard]] Result<void> narrow(const DumpHead& head);
+    /// Leaves out what the dump does not contain, and says so.
+    [[nodiscard]] Result<void> narrow(const ChainInput& dump, const Reporter& reporter);
     [[nodiscard]] bool covers(unsigned number) const;
 };
 

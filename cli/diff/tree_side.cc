@@ -34,9 +34,11 @@ bool TreeSide::owns(unsigned partition) const {
 }
 
 Result<void> TreeSide::save(const std::string& path) {
-    if (scope_.partition && (*scope_.partition >= ring_.partitions || !owns(*scope_.partition))) {
-        return fail(Code::bad_request, fmt::format("{} does not own partition {}",
-                                                   scope_.node->name, *scope_.partition));
+    for (const unsigned partition : scope_.partitions) {
+        if (partition >= ring_.partitions || !owns(partition)) {
+            return fail(Code::bad_request,
+                        fmt::format("{} does not own partition {}", scope_.node->name, partition));
+        }
     }
     auto file = OutputFile::open(path);
     if (!file) {
@@ -48,7 +50,7 @@ Result<void> TreeSide::save(const std::string& path) {
                                  scope_.node->name, scope_.node->id, cluster_now_ms()}));
     TreeReader reader(admin_, scope_.node->client_address, ring_.partitions);
     for (unsigned partition = 0; written && partition < ring_.partitions; ++partition) {
-        if (!owns(partition) || (scope_.partition && *scope_.partition != partition)) {
+        if (!owns(partition) || !KeyScope::is_selected(scope_.partitions, partition)) {
             continue;
         }
         if (interrupted()) {
@@ -107,9 +109,8 @@ Result<void> TreeSide::open(Source& source) {
                     fmt::format("the tree was saved when the ring had {} partitions; it has {} now",
                                 head_.partitions, ring_.partitions));
     }
-    if (scope_.partition && *scope_.partition >= ring_.partitions) {
-        return fail(Code::bad_request, fmt::format("there is no partition {}; the ring has {}",
-                                                   *scope_.partition, ring_.partitions));
+    if (auto exist = check_partitions(scope_.partitions, ring_.partitions); !exist) {
+        return exist;
     }
     if (!scope_.node) {
         const auto its = std::ranges::find(ring_.nodes, head_.node_id, &NodeInfo::id);
@@ -155,7 +156,7 @@ Result<void> TreeSide::compare(Source& source, const Told& told) {
             break;
         }
         const auto* saved = std::get_if<PartitionTree>(&*part);
-        if (saved == nullptr || (scope_.partition && *scope_.partition != saved->partition)) {
+        if (saved == nullptr || !KeyScope::is_selected(scope_.partitions, saved->partition)) {
             continue;
         }
         if (!owns(saved->partition)) {

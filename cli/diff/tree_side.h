@@ -13,6 +13,7 @@
 #include <string>
 
 #include "cli/common/io/progress.h"
+#include "cli/common/kv/key_scope.h"
 #include "cli/common/lists/source.h"
 #include "cli/common/tool/options.h"
 #include "dynamo/saved_tree.h"
@@ -25,9 +26,9 @@ namespace dynamo::cli {
 class TreeSide {
   public:
     struct Scope {
-        std::optional<NodeInfo> node;  ///< none: the node whose trees were saved
-        std::optional<unsigned> partition;
-        bool anew = false;  ///< rebuild the node's trees first
+        std::optional<NodeInfo> node;   ///< none: the node whose trees were saved
+        std::set<unsigned> partitions;  ///< none: all
+        bool anew = false;              ///< rebuild the node's trees first
     };
     struct Cost {
         std::uint64_t trees = 0;

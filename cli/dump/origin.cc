@@ -2,12 +2,10 @@
 
 namespace dynamo::cli {
 
-DumpOrigin origin_of(Client& client, CommonOptions::Operator& with, const std::string& prefix,
+DumpOrigin origin_of(Client& client, CommonOptions::Operator& with, const KeyScope& scope,
                      unsigned r) {
     DumpOrigin origin;
-    // A listing hides keys without a word. Only a client that may read all of them gets the first.
-    const auto first = client.state(prefix.empty() ? std::string(1, '\0') : prefix, 1);
-    origin.is_limited = !first && first.error().code == Code::not_permitted;
+    origin.is_limited = is_limited(client, scope);
     const auto losses = with.admin.losses();
     if ((r != 0 && r < with.ring.read_quorum) || !losses || !losses->empty()) {
         return origin;

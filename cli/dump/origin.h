@@ -3,6 +3,7 @@
 
 #include <string>
 
+#include "cli/common/kv/key_scope.h"
 #include "cli/common/tool/options.h"
 #include "dynamo/dump.h"
 
@@ -10,6 +11,6 @@ namespace dynamo::cli {
 
 /// `r`: of the option; 0: the cluster's.
 [[nodiscard]] DumpOrigin origin_of(Client& client, CommonOptions::Operator& with,
-                                   const std::string& prefix, unsigned r);
+                                   const KeyScope& scope, unsigned r);
 
 }  // namespace dynamo::cli

@@ -10,6 +10,7 @@
 #include "cli/common/bulk/key_pages.h"
 #include "cli/common/io/interrupt.h"
 #include "cli/common/io/progress.h"
+#include "cli/common/kv/key_scope.h"
 #include "cli/common/kv/siblings_advice.h"
 #include "cli/get/directory_writer.h"
 #include "cli/get/dropped_fields.h"
@@ -120,6 +121,7 @@ int Copy::run() {
         return reporter.error(opened.error());
     }
     catch_interrupt();
+    warn_if_limited(reporter, *client, KeyScope({wanted_.prefix}));
     KeyPager pager({.prefix = wanted_.prefix, .allow_lost = true, .r = wanted_.r});
     while (!pager.at_end() && !interrupted() && !is_full_) {
         const auto page = pager.next(*client);

@@ -6,18 +6,20 @@
 #include <string>
 #include <utility>
 
+#include "cli/common/kv/key_scope.h"
+
 namespace dynamo::cli {
 
 class KeyLevel {
   public:
     /// A beginning ends with the first `delimiter` after the prefix; empty: all keys stay whole.
-    KeyLevel(std::size_t prefix_bytes, std::string delimiter)
-        : prefix_bytes_(prefix_bytes), delimiter_(std::move(delimiter)) {}
+    KeyLevel(KeyScope scope, std::string delimiter)
+        : scope_(std::move(scope)), delimiter_(std::move(delimiter)) {}
 
-    /// Cuts the key to its beginning. Returns false if that was taken before.
+    /// Cuts a key of the scope to its beginning. Returns false if that was taken before.
     [[nodiscard]] bool take(std::string& key) {
-        const auto at =
-            delimiter_.empty() ? std::string::npos : key.find(delimiter_, prefix_bytes_);
+        const auto at = delimiter_.empty() ? std::string::npos
+                                           : key.find(delimiter_, scope_.prefix_of(key)->size());
         if (at == std::string::npos) {
             return true;
         }
@@ -32,7 +34,7 @@ class KeyLevel {
     [[nodiscard]] const std::string& last_group() const { return last_; }
 
   private:
-    std::size_t prefix_bytes_;
+    KeyScope scope_;
     std::string delimiter_;
     std::string last_;
 };

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <iterator>
 #include <nlohmann/json.hpp>
 #include <ranges>
@@ -19,8 +20,9 @@ void KeySizes::add(const KeyInfo& info) {
         }
         return;
     }
-    const auto end = info.key.find_first_of(wanted_.delimiters, wanted_.skipped);
-    Row& row = prefixes_[info.key.substr(0, end == std::string::npos ? wanted_.skipped : end + 1)];
+    const std::size_t skipped = wanted_.scope.prefix_of(info.key)->size();
+    const auto end = info.key.find_first_of(wanted_.delimiters, skipped);
+    Row& row = prefixes_[info.key.substr(0, end == std::string::npos ? skipped : end + 1)];
     row.bytes += info.bytes;
     ++row.keys;
 }
@@ -54,7 +56,9 @@ std::string KeySizes::text(const CommonOptions& common) const {
                                name.empty() ? "" : key_cell(common, row.name), common.separator());
         } else if (counts) {
             table.add({bytes_text(row.bytes), keys,
-                       printable(name) + (row.name.size() == wanted_.skipped ? "(others)" : "")});
+                       printable(name) + (std::ranges::count(wanted_.scope.prefixes(), row.name) > 0
+                                              ? "(others)"
+                                              : "")});
         } else {
             table.add({bytes_text(row.bytes), printable(name)});
         }

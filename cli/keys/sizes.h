@@ -9,6 +9,7 @@
 #include <string>
 #include <utility>
 
+#include "cli/common/kv/key_scope.h"
 #include "cli/common/tool/options.h"
 
 namespace dynamo::cli {
@@ -18,7 +19,7 @@ class KeySizes {
     struct Wanted {
         std::size_t largest = 0;  ///< rows to print; 0: all
         bool by_prefix = false;
-        std::size_t skipped = 0;  ///< bytes at the beginning of each key that end no prefix
+        KeyScope scope;  ///< has all keys; no delimiter inside of its prefixes counts
         std::string delimiters;
     };
     explicit KeySizes(Wanted wanted) : wanted_(std::move(wanted)) {}

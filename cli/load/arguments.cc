@@ -49,7 +49,8 @@ void LoadArguments::declare(App& app) {
                 .name = "--from-dir",
                 .help = "store the files below this directory instead of a dump: each under the "
                         "key PREFIX and its path in DIR. dyn-get --to-dir is the way back",
-                .value = "DIR"},
+                .value = "DIR",
+                .single = true},
                from_directory)
         .excludes = {"--verify", "--resume"};
     app.option({.letter = "",
@@ -89,13 +90,12 @@ void LoadArguments::declare_selection(App& app) {
                    return {};
                })
         .excludes = {"--verify", "--from-dir"};
-    app.option(
-           {.letter = "",
-            .name = "--prefix",
-            .help =
-                "only keys with this prefix; with --from-dir: beginning of the keys, such as site/",
-            .value = "PREFIX"},
-           selected.prefix)
+    app.option({.letter = "",
+                .name = "--prefix",
+                .help = "with --from-dir the beginning of the keys, such as site/; else only keys "
+                        "with this prefix",
+                .value = "PREFIX"},
+               selected.prefixes)
         .excludes = {"--verify", "--resume"};
     app.option({.letter = "",
                 .name = "--keys-from",
@@ -141,7 +141,7 @@ Result<void> LoadArguments::check() const {
     if (reads_stdin && ::isatty(STDIN_FILENO) == 1) {
         return fail(Code::bad_request, "name a dump, or pipe one to standard input");
     }
-    if (reads_stdin && (names.size() > 1 || selected.keys_from == "-")) {
+    if (reads_stdin && (names.size() > 1 || std::ranges::count(selected.keys_from, "-") > 0)) {
         return fail(Code::bad_request,
                     "standard input can only be read alone; name the dump's file");
     }

@@ -15,17 +15,28 @@
 namespace dynamo::cli {
 
 Result<Selection> Selection::from(const CommonOptions& common, const Texts& texts) {
-    const auto prefix = prefix_from_text(common, texts.prefix.value_or(""));
-    const auto to_prefix =
-        texts.to_prefix ? prefix_from_text(common, *texts.to_prefix, "--to-prefix ") : prefix;
-    if (!prefix || !to_prefix) {
-        return std::unexpected(prefix ? to_prefix.error() : prefix.error());
+    if (texts.to_prefix && texts.prefixes.size() > 1) {
+        return fail(Code::bad_request,
+                    "--to-prefix takes the place of one --prefix, not of several");
+    }
+    const auto scope = KeyScope::from(common, texts.prefixes);
+    if (!scope) {
+        return std::unexpected(scope.error());
+    }
+    const auto to_prefix = texts.to_prefix
+                               ? prefix_from_text(common, *texts.to_prefix, "--to-prefix ")
+                               : scope->common_prefix();
+    if (!to_prefix) {
+        return std::unexpected(to_prefix.error());
     }
     Selection selection;
-    selection.prefix_ = *prefix;
+    selection.scope_ = *scope;
+    selection.unmatched_.insert(scope->prefixes().begin(), scope->prefixes().end());
+    selection.unmatched_.erase("");
+    selection.prefix_ = scope->common_prefix();
     selection.to_prefix_ = *to_prefix;
-    if (!texts.keys_from.empty()) {
-        if (const auto read = selection.read_keys(common, texts.keys_from); !read) {
+    for (const std::string& source : texts.keys_from) {
+        if (const auto read = selection.read_keys(common, source); !read) {
             return std::unexpected(read.error());
         }
     }
@@ -37,7 +48,9 @@ Result<void> Selection::read_keys(const CommonOptions& common, const std::string
     if (!reader) {
         return std::unexpected(reader.error());
     }
-    keys_.emplace();
+    if (!keys_) {
+        keys_.emplace();
+    }
     ListAudit audit(common.nul());
     while (!reader->at_end() && !interrupted()) {
         const auto line = reader->next();
@@ -55,7 +68,7 @@ Result<void> Selection::read_keys(const CommonOptions& common, const std::string
         }
         if (auto ambiguous = AmbiguousLine::from(common, *line)) {
             ambiguous_.push_back(std::move(*ambiguous));
-        } else if (key->starts_with(prefix_)) {
+        } else if (scope_.has_key(*key)) {
             keys_->insert(std::move(*key));
         }
     }
@@ -68,7 +81,7 @@ Result<void> Selection::add_resolved(Result<std::string> key) {
         key.error().message += "; for the first cells, pass the list through cut -f1";
         return std::unexpected(key.error());
     }
-    if (key->starts_with(prefix_)) {
+    if (scope_.has_key(*key)) {
         keys_->insert(std::move(*key));
     }
     return {};
@@ -128,6 +141,7 @@ std::optional<std::string> Selection::take(const std::string& key) {
     if (!has(key) || (keys_ && keys_->erase(key) == 0)) {
         return std::nullopt;
     }
+    unmatched_.erase(*scope_.prefix_of(key));
     return target_of(key);
 }
 

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "cli/common/kv/ambiguous_line.h"
+#include "cli/common/kv/key_scope.h"
 #include "cli/common/tool/options.h"
 #include "libdynamo/text/reserved_keys.h"
 
@@ -19,9 +20,9 @@ class Selection {
   public:
     /// The options, as they were typed.
     struct Texts {
-        std::optional<std::string> prefix;
+        std::vector<std::string> prefixes;
         std::optional<std::string> to_prefix;
-        std::string keys_from;
+        std::vector<std::string> keys_from;
     };
     [[nodiscard]] static Result<Selection> from(const CommonOptions& common, const Texts& texts);
     /// Decides the ambiguous lines of the list by the keys in these dumps. Call it first.
@@ -30,8 +31,7 @@ class Selection {
     [[nodiscard]] Result<void> resolve_in_cluster(const CommonOptions& common);
 
     [[nodiscard]] bool has(const std::string& key) const {
-        return key.starts_with(prefix_) && (!keys_ || keys_->contains(key)) &&
-               !is_reserved_key(key);
+        return scope_.has_key(key) && (!keys_ || keys_->contains(key)) && !is_reserved_key(key);
     }
     /// Returns the key that a record goes to; none if it is left out. Call it once for each.
     [[nodiscard]] std::optional<std::string> take(const std::string& key);
@@ -39,7 +39,13 @@ class Selection {
     [[nodiscard]] std::string target_of(const std::string& key) const {
         return key.starts_with(prefix_) ? to_prefix_ + key.substr(prefix_.size()) : key;
     }
+    [[nodiscard]] const KeyScope& scope() const { return scope_; }
+    /// Returns what all selected keys begin with.
     [[nodiscard]] const std::string& prefix() const { return prefix_; }
+    /// Returns whether all keys with that prefix are selected.
+    [[nodiscard]] bool has_whole_prefix() const { return !keys_ && !scope_.has_several(); }
+    /// Returns the prefixes under which no key was taken.
+    [[nodiscard]] const std::set<std::string>& unmatched() const { return unmatched_; }
     /// Returns the listed keys that were not taken.
     [[nodiscard]] std::set<std::string> missing() const {
         return keys_.value_or(std::set<std::string>());
@@ -49,6 +55,8 @@ class Selection {
     [[nodiscard]] Result<void> read_keys(const CommonOptions& common, const std::string& source);
     [[nodiscard]] Result<void> add_resolved(Result<std::string> key);
 
+    KeyScope scope_;
+    std::set<std::string> unmatched_;
     std::string prefix_;
     std::string to_prefix_;
     std::optional<std::set<std::string>> keys_;

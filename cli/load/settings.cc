@@ -37,35 +37,23 @@ bool has_own_rule(const RingView& ring, const std::vector<PrefixRule>& rules) {
     });
 }
 
-IsOwnChange is_one_of(const std::vector<PrefixRule>& rules) {
-    return [&rules](const StagedChange& change) {
-        PrefixRule rule = change.rule;
-        if (rule.consistency == Consistency::closed) {
-            rule.consistency = Consistency::open;
-        }
-        return change.kind == "set-rule" && std::ranges::count(rules, rule) > 0;
-    };
-}
-
 /// A consistent prefix is closed first, and opened when it is known to have no keys.
 Result<void> commit_rules(CommonOptions::Operator& with, const std::vector<PrefixRule>& rules,
                           Consistency step, std::chrono::milliseconds timeout) {
-    bool is_staged = false;
-    for (PrefixRule rule : rules) {
-        const bool is_consistent = rule.consistency == Consistency::open;
-        rule.consistency = is_consistent ? step : rule.consistency;
+    for (const PrefixRule& wanted : rules) {
+        PrefixRule rule = wanted;
+        rule.consistency = wanted.consistency == Consistency::open ? step : wanted.consistency;
         if (std::ranges::count(with.ring.rules, rule) > 0) {
             continue;
         }
-        if (const auto staged = with.admin.stage_rule(rule, "from a dump"); !staged) {
-            return std::unexpected(staged.error());
+        const auto is_own = [&](const StagedChange& change) {
+            return change.kind == "set-rule" && (change.rule == rule || change.rule == wanted);
+        };
+        if (auto committed =
+                commit_rule(with.admin, {rule.prefix, rule, "from a dump", is_own}, timeout);
+            !committed) {
+            return committed;
         }
-        is_staged = true;
-    }
-    if (auto committed =
-            is_staged ? commit_alone(with.admin, is_one_of(rules), timeout) : Result<void>();
-        !committed) {
-        return committed;
     }
     auto ring = with.admin.ring();
     if (!ring) {
@@ -77,9 +65,6 @@ Result<void> commit_rules(CommonOptions::Operator& with, const std::vector<Prefi
 
 Result<void> set_rules(CommonOptions::Operator& with, const std::vector<PrefixRule>& rules,
                        std::chrono::milliseconds timeout) {
-    if (auto alone = check_alone(with.ring, is_one_of(rules)); !alone) {
-        return alone;
-    }
     for (const Consistency step : {Consistency::closed, Consistency::open}) {
         for (const PrefixRule& rule : rules) {
             if (rule.consistency != Consistency::open) {
@@ -236,14 +221,15 @@ std::string head_text(const ChainInput& input) {
         text += " " + quorums_text(head.settings->quorums) +
                 (head.settings->last_write_wins ? "  last write wins" : "");
     }
-    text += head.prefix.empty() ? "" : "  prefix " + printable(head.prefix);
-    text += head.partition ? fmt::format("  partition {}\n", *head.partition) : "\n";
+    const std::string scope = input.scope().text();
+    text += scope.empty() ? "\n" : "  " + scope + "\n";
     if (head.since) {
         text += fmt::format("SINCE {}  root {}  {}\n", time_text(head.since->wall_ms),
                             head.since->root.substr(0, 16),
                             head.since->is_full ? "full" : "incremental");
     }
-    text += input.origin().is_limited ? "PARTIAL a limited client has dumped only its keys\n" : "";
+    text +=
+        input.is_of_limited_client() ? "PARTIAL a limited client has dumped only its keys\n" : "";
     text += input.origin().is_salvage ? "SALVAGE of one node\n" : "";
     if (!head.settings) {
         text += input.origin().is_salvage ? "RULES unknown: the node's ring was lost\n"
@@ -267,7 +253,7 @@ void put_head(nlohmann::ordered_json& object, const ChainInput& input) {
     object["cluster_id"] = head.cluster_id;
     object["incremental"] = head.is_incremental();
     object["salvage"] = input.origin().is_salvage;
-    object["limited"] = input.origin().is_limited;
+    object["limited"] = input.is_of_limited_client();
     if (head.since) {
         object["since"] = {{"wall_ms", head.since->wall_ms}, {"root", head.since->root}};
     }

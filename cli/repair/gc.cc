@@ -93,7 +93,7 @@ nlohmann::ordered_json json_of(const RingView& ring, const std::string& node,
 
 void Gc::build(App& app) {
     App& verb = app.verb("gc", "remove the tombstones that all nodes have seen");
-    declare_node(verb, node_, "only records at this node");
+    declare_node(verb, nodes_, "only records at this node");
     verb.flag({.letter = "",
                .name = "--dry-run",
                .help = "print what is kept and why, and change nothing"},
@@ -108,13 +108,14 @@ void Gc::build(App& app) {
 }
 
 bool Gc::is_chosen(const NodeInfo& node) const {
-    return !node_ || node.name == *node_ || node.client_address == *node_;
+    return nodes_.empty() || std::ranges::count(nodes_, node.name) > 0 ||
+           std::ranges::count(nodes_, node.client_address) > 0;
 }
 
 /// Chooses the nodes to ask. All owners reduce a record together, and any of them can start it, so
 /// all nodes are asked even if the result of one is wanted.
 Result<std::vector<NodeInfo>> Gc::nodes_asked(const RingView& ring) const {
-    auto chosen = nodes_chosen(ring, node_);
+    auto chosen = nodes_chosen(ring, nodes_);
     return chosen && !dry_run_ ? ring.nodes : chosen;
 }
 

@@ -44,7 +44,7 @@ class Gc {
     [[nodiscard]] int finish(const std::vector<Kept>& kept, std::uint64_t left) const;
 
     const CommonOptions& common_;
-    std::optional<std::string> node_;
+    std::vector<std::string> nodes_;
     bool dry_run_ = false;
     std::chrono::milliseconds patience_{60000};
 };

@@ -8,6 +8,7 @@
 
 #include "cli/common/io/terminal.h"
 #include "cli/common/kv/key_list.h"
+#include "cli/common/kv/key_scope.h"
 #include "libdynamo/text/phrases.h"
 
 namespace dynamo::cli {
@@ -23,7 +24,7 @@ void Lost::build(App& app) {
         operands_);
     command.option(
         {.letter = "", .name = "--partition", .help = "only this partition", .value = "N"},
-        partition_);
+        partitions_);
     command.flag({.letter = "",
                   .name = "--keys",
                   .help = "print only the lost keys that are still known by name"},
@@ -51,10 +52,8 @@ int Lost::run() {
     if (!with) {
         return reporter.error(with.error());
     }
-    if (partition_ && *partition_ >= with->ring.partitions) {
-        return reporter.usage(
-            {Code::bad_request, fmt::format("there is no partition {}; the ring has {}",
-                                            *partition_, with->ring.partitions)});
+    if (const auto exist = check_partitions(partitions_, with->ring.partitions); !exist) {
+        return reporter.usage(exist.error());
     }
     gather(with->admin, with->ring);
     return accepts ? accept(with->admin) : list(with->ring);
@@ -73,7 +72,7 @@ void Lost::gather(Admin& admin, const RingView& ring) {
         }
         answered_.push_back(node);
         for (const PartitionLoss& loss : report->partitions) {
-            if (partition_.value_or(loss.partition) == loss.partition) {
+            if (KeyScope::is_selected(partitions_, loss.partition)) {
                 std::int64_t& since_ms = lost_[loss.partition].since_ms;
                 since_ms = std::max(since_ms, loss.since_ms);
             }
@@ -146,7 +145,9 @@ int Lost::list(const RingView& ring) const {
     if (failed_ > 0) {
         return reporter.partial("the members that answer know of no loss");
     }
-    reporter.remark(partition_ ? "the partition is not lost" : "no partition is lost");
+    reporter.remark(partitions_.empty()       ? "no partition is lost"
+                    : partitions_.size() == 1 ? "the partition is not lost"
+                                              : "none of these partitions is lost");
     return exits::done;
 }
 
@@ -198,7 +199,8 @@ int Lost::accept(Admin& admin) {
     if (!left.empty()) {
         reporter.remark(lost_text(left.size()) + " still; see dyn-repair lost");
     }
-    if (partition_ ? left.contains(*partition_) : !left.empty()) {
+    if (std::ranges::any_of(
+            left, [this](unsigned one) { return KeyScope::is_selected(partitions_, one); })) {
         return exits::no;
     }
     return failed_ == 0

@@ -36,7 +36,7 @@ class Lost {
 
     CommonOptions& common_;
     std::vector<Operand> operands_;
-    std::optional<unsigned> partition_;
+    std::set<unsigned> partitions_;
     bool only_keys_ = false;
     bool yes_ = false;
 

@@ -8,6 +8,7 @@
 
 #include "cli/common/bulk/losses.h"
 #include "cli/common/io/interrupt.h"
+#include "cli/common/kv/key_scope.h"
 #include "cli/repair/upkeep.h"
 
 namespace dynamo::cli {
@@ -35,20 +36,20 @@ std::uint64_t damaged_files_in(Admin::Stats stats) {
 
 void Scrub::build(App& app) {
     App& scrub_verb = app.verb("scrub", "read and verify everything that the nodes have stored");
-    declare_node(scrub_verb, node_, "only this node");
+    declare_node(scrub_verb, nodes_, "only this node");
     scrub_verb.option({.letter = "",
                        .name = "--partition",
                        .help = "only this partition, without files and hints",
                        .value = "N"},
-                      partition_);
+                      partitions_);
     restraint_.declare(scrub_verb, "most records to read");
     scrub_verb.action([this] { return scrub(); });
 
     App& trees_verb = app.verb("rebuild-tree", "rebuild the Merkle trees from the records");
-    declare_node(trees_verb, node_, "only the trees of this node");
+    declare_node(trees_verb, nodes_, "only the trees of this node");
     trees_verb.option(
         {.letter = "", .name = "--partition", .help = "only this partition", .value = "N"},
-        partition_);
+        partitions_);
     trees_verb.flag({.letter = "",
                      .name = "--check",
                      .help = "compare the trees with new ones built from the records, and print "
@@ -59,14 +60,18 @@ void Scrub::build(App& app) {
 }
 
 Result<std::vector<NodeInfo>> Scrub::chosen_nodes(const RingView& ring) const {
-    auto nodes = nodes_chosen(ring, node_);
-    if (nodes && partition_ && *partition_ >= ring.partitions) {
-        return fail(Code::bad_request, fmt::format("there is no partition {}; the ring has {}",
-                                                   *partition_, ring.partitions));
+    auto nodes = nodes_chosen(ring, nodes_);
+    if (const auto exist = check_partitions(partitions_, ring.partitions); nodes && !exist) {
+        return std::unexpected(exist.error());
     }
-    if (nodes && partition_ && nodes->size() == 1 && partitions_of(ring, nodes->front()).empty()) {
-        return fail(Code::bad_request,
-                    fmt::format("{} does not own partition {}", nodes->front().name, *partition_));
+    if (nodes && nodes->size() == 1) {
+        const auto owned = partitions_of(ring, nodes->front());
+        for (const unsigned partition : partitions_) {
+            if (std::ranges::count(owned, partition) == 0) {
+                return fail(Code::bad_request, fmt::format("{} does not own partition {}",
+                                                           nodes->front().name, partition));
+            }
+        }
     }
     return nodes;
 }
@@ -74,7 +79,7 @@ Result<std::vector<NodeInfo>> Scrub::chosen_nodes(const RingView& ring) const {
 std::vector<unsigned> Scrub::partitions_of(const RingView& ring, const NodeInfo& node) const {
     std::vector<unsigned> partitions;
     for (unsigned at = 0; at < ring.partitions; ++at) {
-        if (partition_ && *partition_ != at) {
+        if (!KeyScope::is_selected(partitions_, at)) {
             continue;
         }
         if (std::ranges::any_of(ring.owners[at],
@@ -149,7 +154,7 @@ std::vector<Scrub::Stretch> Scrub::stretches(Admin& admin, const RingView& ring,
     for (const unsigned partition : partitions_of(ring, node)) {
         found.push_back({node, {partition, {}, {}}, 0});
     }
-    if (partition_) {
+    if (!partitions_.empty()) {
         return found;
     }
     const auto status =
@@ -276,7 +281,7 @@ int Scrub::scrub() {
     std::vector<Stretch> all;
     for (const NodeInfo& node : *nodes) {
         progress_.show(0, damaged_files_, std::nullopt);
-        if (interrupted() || (!partition_ && !scrub_files(with->admin, with->ring, node))) {
+        if (interrupted() || (partitions_.empty() && !scrub_files(with->admin, with->ring, node))) {
             continue;
         }
         const auto found = stretches(with->admin, with->ring, node);
@@ -305,7 +310,7 @@ int Scrub::scrub() {
         return report(left, 0);
     }
     std::erase_if(*losses, [&](const PartitionLoss& loss) {
-        return partition_ && *partition_ != loss.partition;
+        return !KeyScope::is_selected(partitions_, loss.partition);
     });
     return report(left, losses->size());
 }

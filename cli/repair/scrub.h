@@ -57,8 +57,8 @@ class Scrub {
     const CommonOptions& common_;
     Restraint restraint_;
     Progress progress_{"records"};
-    std::optional<std::string> node_;
-    std::optional<unsigned> partition_;
+    std::vector<std::string> nodes_;
+    std::set<unsigned> partitions_;
     bool check_ = false;
     std::uint64_t records_ = 0;
     std::uint64_t bytes_ = 0;

@@ -42,24 +42,27 @@ bool is_scrub_late(Admin& admin, const NodeInfo& node, const UpkeepStatus& statu
 }  // namespace
 
 Result<std::vector<NodeInfo>> nodes_chosen(const RingView& ring,
-                                           const std::optional<std::string>& node) {
-    if (!node) {
-        return ring.nodes;
+                                           const std::vector<std::string>& names) {
+    std::vector<NodeInfo> nodes;
+    for (const std::string& name : names) {
+        const auto named = member_named(ring, name);
+        if (!named) {
+            return std::unexpected(named.error());
+        }
+        if (std::ranges::count(nodes, *named) == 0) {
+            nodes.push_back(*named);
+        }
     }
-    const auto named = member_named(ring, *node);
-    if (!named) {
-        return std::unexpected(named.error());
-    }
-    return std::vector<NodeInfo>{*named};
+    return names.empty() ? ring.nodes : nodes;
 }
 
-void declare_node(App& app, std::optional<std::string>& node, const std::string& help) {
+void declare_node(App& app, std::vector<std::string>& names, const std::string& help) {
     app.option({.letter = "",
                 .name = "--node",
                 .help = help,
                 .value = "NODE",
                 .complete = CommonOptions::live_nodes},
-               node);
+               names);
 }
 
 std::string name_of(const RingView& ring, const std::string& id) {
@@ -69,7 +72,7 @@ std::string name_of(const RingView& ring, const std::string& id) {
 
 void Upkeep::build(App& app) {
     App& status = app.verb("status", "print how up to date the background repair of each node is");
-    declare_node(status, node_, "only this node");
+    declare_node(status, nodes_, "only this node");
     status.flag(
         {.letter = "",
          .name = "--partitions",
@@ -91,7 +94,7 @@ void Upkeep::build(App& app) {
                                    {"flush", "deliver the hints now"}};
              }},
         what_);
-    declare_node(hints_verb, node_, "only hints at this node");
+    declare_node(hints_verb, nodes_, "only hints at this node");
     hints_verb.option({.letter = "",
                        .name = "--wait",
                        .help = "time limit of flush; default: 60s",
@@ -117,7 +120,7 @@ int Upkeep::hints() {
 
 Result<bool> Upkeep::gather(Admin& admin, const RingView& ring, bool pairs,
                             std::vector<NodeReport>& reports) const {
-    const auto nodes = nodes_chosen(ring, node_);
+    const auto nodes = nodes_chosen(ring, nodes_);
     if (!nodes) {
         return std::unexpected(nodes.error());
     }
@@ -331,8 +334,10 @@ int Upkeep::list_hints() {
                     (sum.oldest_ms == 0 || slice->oldest_ms < sum.oldest_ms)) {
                     sum.oldest_ms = slice->oldest_ms;
                 }
-                static_cast<void>(sleep_until(std::chrono::steady_clock::now() +
-                                              std::chrono::milliseconds(slice->rest_ms)));
+                // A person waits for this, also while background work is paused.
+                constexpr std::chrono::milliseconds max_rest{20};
+                const auto rest = std::min(std::chrono::milliseconds(slice->rest_ms), max_rest);
+                static_cast<void>(sleep_until(std::chrono::steady_clock::now() + rest));
             }
             const std::string owner = name_of(with->ring, held.node_id);
             table.add({report.node.name, owner, fmt::format("{}", held.hints),
@@ -372,7 +377,7 @@ int Upkeep::flush_hints() {
     if (!with) {
         return common_.reporter().error(with.error());
     }
-    const auto nodes = nodes_chosen(with->ring, node_);
+    const auto nodes = nodes_chosen(with->ring, nodes_);
     if (!nodes) {
         return common_.reporter().error(nodes.error());
     }

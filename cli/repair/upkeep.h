@@ -13,11 +13,11 @@
 
 namespace dynamo::cli {
 
-/// Returns the nodes of the ring, or the one that was named.
+/// Returns the nodes of the ring, or those that were named.
 [[nodiscard]] Result<std::vector<NodeInfo>> nodes_chosen(const RingView& ring,
-                                                         const std::optional<std::string>& node);
+                                                         const std::vector<std::string>& names);
 /// Declares --node.
-void declare_node(App& app, std::optional<std::string>& node, const std::string& help);
+void declare_node(App& app, std::vector<std::string>& names, const std::string& help);
 /// Returns the name of the member with this id, or the first digits of the id.
 [[nodiscard]] std::string name_of(const RingView& ring, const std::string& id);
 
@@ -54,7 +54,7 @@ class Upkeep {
                                       std::vector<NodeReport>& reports) const;
 
     const CommonOptions& common_;
-    std::optional<std::string> node_;
+    std::vector<std::string> nodes_;
     bool partitions_ = false;
     std::vector<Operand> what_;
     std::chrono::milliseconds patience_{60000};

@@ -10,6 +10,7 @@
 #include "cli/common/io/interrupt.h"
 #include "cli/ring/estimate.h"
 #include "cli/ring/plan_notes.h"
+#include "libdynamo/text/phrases.h"
 #include "libdynamo/text/words.h"
 
 namespace dynamo::cli {
@@ -124,6 +125,19 @@ Result<void> check_plan(Admin& admin, const Plan& plan) {
     return {};
 }
 
+/// It changes neither: that would move data, and undo what an operator has set.
+void warn_of_placement(const Reporter& reporter, const RingView& ring,
+                       const std::vector<ListedNode>& listed) {
+    for (const ListedNode& one : listed) {
+        const NodeInfo& started = one.hello.node;
+        const auto member = std::ranges::find(ring.nodes, started.id, &NodeInfo::id);
+        if (member == ring.nodes.end()) continue;
+        const std::string text = unused_placement_text(member->name, {started.zone, started.weight},
+                                                       {member->zone, member->weight});
+        if (!text.empty()) reporter.advise(printable(text));
+    }
+}
+
 void advise_of_unlisted(const Reporter& reporter, const WantedChanges& wanted) {
     if (!wanted.unlisted.empty())
         reporter.advise("not listed, but still in the ring: " + names_text(wanted.unlisted) +
@@ -211,6 +225,8 @@ Result<std::optional<int>> RingApply::step(Admin& all) {
     if (!cluster) return std::unexpected(cluster.error());
     const auto wanted = wanted_changes(*cluster, *listed, allowed_);
     if (!wanted) return std::unexpected(wanted.error());
+    if (dry_run_ || wanted->changes.empty())
+        warn_of_placement(common_.reporter(), cluster->ring, *listed);
     if (dry_run_) {
         const auto alone = wanted->changes.empty()
                                ? Result<void>()

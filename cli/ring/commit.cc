@@ -91,6 +91,16 @@ Result<std::string> plan_id_from(const std::string& text) {
     return *id;
 }
 
+/// Discards a staged cancel that cannot be committed, as when another one has come first.
+void drop_needless_cancel(Admin& admin) {
+    const auto ring = admin.ring();
+    const auto is_cancel = [](const StagedChange& change) { return change.kind == "discard"; };
+    if (ring && !ring->staged.empty() && std::ranges::all_of(ring->staged, is_cancel) &&
+        !admin.plan_cancel()) {
+        static_cast<void>(admin.stage_discard(false, {}));
+    }
+}
+
 /// Size limit of a saved ring; the largest has some thousand nodes and changes.
 constexpr std::size_t most_saved_bytes = std::size_t{256} << 20;
 
@@ -346,16 +356,31 @@ int RingCommit::commit(Admin& admin) {
 }
 
 int RingCommit::cancel(Admin& admin) {
+    const Reporter reporter = common_.reporter();
+    // A cancel discards what is staged, so its refusals come first.
+    const auto trial = admin.plan_cancel();
+    if (!trial) {
+        return reporter.error(trial.error());
+    }
+    if (const std::size_t few = trial->short_partitions.size(); few != accept_loss_) {
+        return reporter.error(Error{Code::refused, few_copies_text(few, trial->after.partitions,
+                                                                   trial->after.write_quorum)});
+    }
     if (const auto staged = admin.stage_discard(true, {}); !staged) {
-        return common_.reporter().error(staged.error());
+        return reporter.error(staged.error());
     }
-    const auto plan = admin.plan();
-    if (!plan) {
-        return common_.reporter().error(plan.error());
+    int exit = exits::done;
+    if (const auto plan = admin.plan()) {
+        const Estimate costs = estimate(admin, *plan, 0);
+        warn(costs);
+        exit = make(admin, plan->id, &costs.down);
+    } else {
+        exit = reporter.error(plan.error());
     }
-    const Estimate costs = estimate(admin, *plan, 0);
-    warn(costs);
-    return make(admin, plan->id, &costs.down);
+    if (exit == exits::refused || exit == exits::conflict) {
+        drop_needless_cancel(admin);
+    }
+    return exit;
 }
 
 void RingCommit::warn(const Estimate& costs) const {
@@ -381,7 +406,10 @@ int RingCommit::make(Admin& admin, const std::string& id, const DownReceivers* d
         if (!at_rest) {
             return told(at_rest.error());
         }
-        if (*at_rest != *number) {
+        // A rule that was committed meanwhile has replaced nothing.
+        const auto ring = *at_rest == *number ? Result<RingView>() : admin.ring();
+        const RingEpoch* const last = ring ? ring->last_change() : nullptr;
+        if (!ring || (last != nullptr && last->number > *number)) {
             return reporter.error(Error{Code::stale_plan,
                                         fmt::format("ring {} was committed, but ring {} replaced "
                                                     "it during the wait; see dyn-ring history",

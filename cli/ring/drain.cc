@@ -7,31 +7,18 @@
 #include <expected>
 #include <nlohmann/json.hpp>
 #include <optional>
+#include <set>
 #include <thread>
 
 #include "cli/common/cluster/pairs.h"
 #include "cli/common/tool/connected.h"
+#include "cli/ring/absence.h"
 
 namespace dynamo::cli {
 namespace {
 
 /// A client that still uses the node sends requests more often than this.
 constexpr std::uint64_t idle_enough_ms = 500;
-
-/// Returns why a member's copies cannot be used; empty if they can.
-std::string fault_of(const MemberReport& member) {
-    const std::string& name = member.node.name;
-    if (!member.answers() || !member.work.error.empty()) {
-        return name + " does not answer";
-    }
-    if (member.status->drained) {
-        return name + " is drained as well";
-    }
-    if (member.status->writes_refused) {
-        return name + " refuses writes";
-    }
-    return member.work.rebuilding > 0 ? name + " rebuilds lost copies" : "";
-}
 
 bool is_done(const DrainStatus& status) {
     return status.hints == 0 && status.requests == 0 && status.idle_ms >= idle_enough_ms;
@@ -178,6 +165,54 @@ std::optional<Unfinished> unfinished(const Group& group, const std::vector<Drain
             : "all stay drained; drain them again to continue waiting, or undrain them"};
 }
 
+/// Returns the names of the members outside of the group that were drained after `before`.
+std::vector<std::string> rivals_of(const Group& group, const Group& before) {
+    std::vector<std::string> names;
+    for (unsigned at = 0; at < group.survey.members.size(); ++at) {
+        const MemberReport& member = group.survey.members[at];
+        const auto earlier =
+            std::ranges::find(before.survey.members, member.node, &MemberReport::node);
+        if (!group.places.contains(at) && member.state == "drained" &&
+            (earlier == before.survey.members.end() || earlier->state != "drained")) {
+            names.push_back(member.node.name);
+        }
+    }
+    return names;
+}
+
+/// Of two drains that are in each other's way, that with the first name waits for the other to give
+/// up. Returns the group as it is then.
+Group outlast_rivals(Admin& admin, const std::vector<Operand>& names, Group group,
+                     const Group& before) {
+    constexpr std::chrono::seconds max_rival_time{10};
+    const auto end = std::chrono::steady_clock::now() + max_rival_time;
+    for (;;) {
+        const auto rivals = rivals_of(group, before);
+        if (rivals.empty() || std::ranges::min(rivals) < std::ranges::min(group.names()) ||
+            absence_of(group.survey, group.places).felt.empty() ||
+            std::chrono::steady_clock::now() >= end) {
+            return group;
+        }
+        std::this_thread::sleep_for(std::chrono::milliseconds(100));
+        auto now = look_for(admin, names);
+        if (!now) {
+            return group;
+        }
+        group = std::move(*now);
+    }
+}
+
+/// Ends the drain of the members that had none before. Returns false if one did not answer.
+bool take_back(Admin& admin, const Group& before) {
+    bool all = true;
+    for (const MemberReport* member : before.members()) {
+        if (!member->status->drained) {
+            all = admin.set_drained_at(member->node.client_address, false).has_value() && all;
+        }
+    }
+    return all;
+}
+
 std::string way_out(const Group& group) {
     // Waiting does not end a loss, and a loss does not keep a node from stopping.
     const bool is_sound = group.survey.reasons.size() == (group.survey.lost > 0 ? 1U : 0U);
@@ -187,52 +222,6 @@ std::string way_out(const Group& group) {
 }
 
 }  // namespace
-
-Absence absence_of(const ClusterHealth& survey, const std::set<unsigned>& members) {
-    const RingView& ring = survey.ring;
-    Absence absence{0, ring.copies, {}};
-    unsigned few = 0;
-    std::set<std::string> faults;
-    for (const auto& owners : ring.owners) {
-        std::size_t left = owners.size();
-        std::set<std::string> away;
-        bool loses = false;
-        for (const unsigned owner : owners) {
-            std::string fault = fault_of(survey.members[owner]);
-            if (members.contains(owner)) {
-                loses = true;
-                --left;
-            } else if (!fault.empty()) {
-                away.insert(std::move(fault));
-                --left;
-            }
-        }
-        if (!loses) {
-            continue;
-        }
-        ++absence.partitions;
-        absence.copies = std::min(absence.copies, static_cast<unsigned>(left));
-        if (left <
-            std::min<std::size_t>(std::max(ring.read_quorum, ring.write_quorum), owners.size())) {
-            ++few;
-            faults.merge(away);
-        }
-    }
-    std::vector<std::string> names;
-    for (const unsigned member : members) {
-        names.push_back(survey.members[member].node.name);
-    }
-    if (few > 0) {
-        absence.felt =
-            fmt::format("without {}, {} partitions have too few reachable copies for R={} W={}{}{}",
-                        listed(names), few, ring.read_quorum, ring.write_quorum,
-                        faults.empty() ? "" : ": ", fmt::join(faults, ", "));
-    } else if (survey.moving > 0) {
-        absence.felt =
-            fmt::format("a change of the ring is under way and may need {}", listed(names));
-    }
-    return absence;
-}
 
 std::string left_at(const ClusterHealth& survey, const MemberReport& member,
                     const DrainStatus& status) {
@@ -294,23 +283,27 @@ int RingDrain::drain(Admin& admin) {
     if (!statuses) {
         return reporter.error(statuses.error().error, statuses.error().node);
     }
+    const Group before = std::move(*group);
     group = look_for(admin, operands_);
     if (!group) {
         return reporter.error(group.error().error, group.error().node);
     }
-    if (const auto left = unfinished(*group, *statuses)) {
-        return reporter.error(left->error, {}, left->next);
+    if (!accept_outage_) {
+        group = outlast_rivals(admin, operands_, std::move(*group), before);
     }
     const bool one = group->places.size() == 1;
     const std::string names = listed(group->names());
     const Absence absence = absence_of(group->survey, group->places);
     if (!absence.felt.empty() && !accept_outage_) {
-        return reporter.error(
-            Error{Code::refused,
-                  fmt::format("{}; {} {} drained", absence.felt, names, one ? "is" : "are"),
-                  {},
-                  Applied::yes},
-            {}, way_out(*group));
+        const bool is_undone = take_back(admin, before);
+        return reporter.error(Error{Code::refused,
+                                    absence.felt + (is_undone ? "" : "; see dyn-ring undrain"),
+                                    {},
+                                    is_undone ? Applied::no : Applied::yes},
+                              {}, way_out(*group));
+    }
+    if (const auto left = unfinished(*group, *statuses)) {
+        return reporter.error(left->error, {}, left->next);
     }
     reporter.remark(
         fmt::format("{} may be stopped; until {} back, {} partitions have {}{} of {} copies", names,

@@ -6,7 +6,6 @@
 #pragma once
 
 #include <nlohmann/json_fwd.hpp>
-#include <set>
 #include <string>
 #include <vector>
 
@@ -16,15 +15,6 @@
 
 namespace dynamo::cli {
 
-/// The effect of stopping members, if the others stay as they are.
-struct Absence {
-    unsigned partitions = 0;  ///< partitions that lose copies
-    unsigned copies = 0;      ///< fewest copies that such a partition keeps
-    /// Why requests would fail or a ring change would stop; empty if there is no effect.
-    std::string felt;
-};
-/// `members`: indexes into ClusterHealth::members.
-[[nodiscard]] Absence absence_of(const ClusterHealth& survey, const std::set<unsigned>& members);
 /// Returns what a drained member still has to do, such as "3 requests in progress, 12 hints for
 /// n4"; empty if it is done.
 [[nodiscard]] std::string left_at(const ClusterHealth& survey, const MemberReport& member,

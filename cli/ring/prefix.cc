@@ -7,6 +7,7 @@
 
 #include "cli/common/cluster/prefix_search.h"
 #include "cli/common/cluster/print.h"
+#include "cli/common/cluster/rule_commit.h"
 #include "cli/common/kv/key_list.h"
 #include "cli/ring/rule_effects.h"
 
@@ -16,11 +17,6 @@ namespace {
 using Consistency = PrefixRule::Consistency;
 
 constexpr std::chrono::hours longest_ttl{24 * 366 * 100};
-
-std::optional<PrefixRule> own_rule(const RingView& ring, const std::string& prefix) {
-    const auto own = std::ranges::find(ring.rules, prefix, &PrefixRule::prefix);
-    return own == ring.rules.end() ? std::nullopt : std::optional(*own);
-}
 
 /// Returns the rule of exactly this prefix, as the staged changes leave it.
 std::optional<PrefixRule> rule_to_be(const RingView& ring, const std::string& prefix) {
@@ -157,12 +153,6 @@ std::optional<PrefixRule> RingPrefix::with_options(PrefixRule rule) const {
     return remove_ ? std::nullopt : std::optional(rule);
 }
 
-Result<void> RingPrefix::stage_change(Admin& admin, const std::optional<PrefixRule>& rule) const {
-    const auto staged =
-        rule ? admin.stage_rule(*rule, note_) : admin.stage_rule_removal(prefix_, note_);
-    return staged ? Result<void>() : std::unexpected(staged.error());
-}
-
 int RingPrefix::stage(Admin& admin, const RingView& ring) {
     const Reporter reporter = common_.reporter();
     const auto before = rule_to_be(ring, prefix_);
@@ -171,7 +161,9 @@ int RingPrefix::stage(Admin& admin, const RingView& ring) {
         return reporter.usage(Error{Code::bad_request, "that is the rule already, or it is staged"},
                               "see dyn-ring prefix and dyn-ring status");
     }
-    if (const auto staged = stage_change(admin, rule); !staged) {
+    const auto staged =
+        rule ? admin.stage_rule(*rule, note_) : admin.stage_rule_removal(prefix_, note_);
+    if (!staged) {
         return reporter.error(staged.error(), quoted());
     }
     return say(fmt::format("the {} is staged; next: dyn-ring commit", rule ? "rule" : "removal"),
@@ -183,42 +175,29 @@ int RingPrefix::set_at_once(Admin& admin, const RingView& ring) {
     PrefixRule inherited = rule_in_force(ring.rules, prefix_);
     inherited.consistency = present_consistency(ring, prefix_);
     const auto rule = with_options(inherited);
-    if (rule == own && rule == rule_to_be(ring, prefix_)) {
+    if (rule == own) {
+        if (rule != rule_to_be(ring, prefix_)) {
+            common_.reporter().warn("another rule is staged for this prefix; see dyn-ring plan");
+        }
         return say(rule ? "that is the rule already" : "the prefix has no rule of its own");
     }
     // An earlier run may have staged it, with or without --commit.
     const auto as_staged = with_options(own.value_or(PrefixRule{.prefix = prefix_}));
-    const IsOwnChange is_own = [&](const StagedChange& change) {
+    const auto is_own = [&](const StagedChange& change) {
         return rule ? change.kind == "set-rule" && (change.rule == rule || change.rule == as_staged)
-                    : change.kind == "remove-rule" && change.rule.prefix == prefix_;
+                    : change.kind == "remove-rule";
     };
-    Result<void> done = check_alone(ring, is_own);
-    done = done ? stage_change(admin, rule) : done;
-    done = done ? commit_alone(admin, is_own, common_.timeout()) : done;
-    if (!done) {
-        // The same command may have been quicker on another host.
-        const bool may_have_lost_race =
-            done.error().code == Code::refused || done.error().code == Code::stale_plan;
-        const auto now = may_have_lost_race ? admin.ring() : std::unexpected(done.error());
-        if (!now || own_rule(*now, prefix_) != rule || rule_to_be(*now, prefix_) != rule) {
-            return common_.reporter().error(done.error(), quoted());
-        }
+    if (const auto done = commit_rule(admin, {prefix_, rule, note_, is_own}, common_.timeout());
+        !done) {
+        return common_.reporter().error(done.error(), quoted());
     }
     return say(rule ? "the rule is committed: " + rule_text(*rule) : "the rule is removed",
                rule_effects(ring, prefix_, rule));
 }
 
-IsOwnChange RingPrefix::is_consistency_step() const {
-    return [this](const StagedChange& change) {
-        return change.rule.prefix == prefix_ &&
-               (change.kind == "remove-rule" ||
-                (change.kind == "set-rule" && change.rule.consistency != Consistency::ordinary));
-    };
-}
-
 int RingPrefix::make_ordinary(Admin& admin, const RingView& ring) {
-    Result<void> done = check_alone(ring, is_consistency_step());
-    if (done && present_consistency(ring, prefix_) == Consistency::open) {
+    Result<void> done;
+    if (present_consistency(ring, prefix_) == Consistency::open) {
         done = close_empty(admin);
     }
     if (done) {
@@ -251,8 +230,8 @@ int RingPrefix::make_consistent(Admin& admin, const RingView& ring) {
     if (present == Consistency::open) {
         return say("the prefix is consistent already");
     }
-    Result<void> done = check_alone(ring, is_consistency_step());
-    if (done && present == Consistency::ordinary) {
+    Result<void> done;
+    if (present == Consistency::ordinary) {
         // Keys that exist already cause no interruption of writes.
         done = check_no_keys(admin, prefix_);
         if (done) {
@@ -281,9 +260,12 @@ int RingPrefix::make_consistent(Admin& admin, const RingView& ring) {
 
 Result<void> RingPrefix::commit(Admin& admin, Consistency consistency) const {
     const PrefixRule rule{.prefix = prefix_, .consistency = consistency};
-    const auto staged = stage_change(
-        admin, consistency == Consistency::ordinary ? std::nullopt : std::optional(rule));
-    return staged ? commit_alone(admin, is_consistency_step(), common_.timeout()) : staged;
+    const auto is_step = [](const StagedChange& change) {
+        return change.kind == "remove-rule" ||
+               (change.kind == "set-rule" && change.rule.consistency != Consistency::ordinary);
+    };
+    const auto wanted = consistency == Consistency::ordinary ? std::nullopt : std::optional(rule);
+    return commit_rule(admin, {prefix_, wanted, note_, is_step}, common_.timeout());
 }
 
 std::string RingPrefix::quoted() const { return "'" + printable(prefix_) + "'"; }

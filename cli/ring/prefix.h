@@ -16,7 +16,6 @@
 #include <string>
 #include <vector>
 
-#include "cli/common/cluster/rule_commit.h"
 #include "cli/common/tool/options.h"
 #include "dynamo/admin.h"
 
@@ -37,10 +36,6 @@ class RingPrefix {
 
     /// Returns the rule with the settings of the command line; none with --remove.
     [[nodiscard]] std::optional<PrefixRule> with_options(PrefixRule rule) const;
-    /// `rule`: none for its removal.
-    [[nodiscard]] Result<void> stage_change(Admin& admin,
-                                            const std::optional<PrefixRule>& rule) const;
-    [[nodiscard]] IsOwnChange is_consistency_step() const;
     [[nodiscard]] Result<void> close_empty(Admin& admin) const;
     /// Commits that change, and waits until all nodes know it.
     [[nodiscard]] Result<void> commit(Admin& admin, PrefixRule::Consistency consistency) const;

@@ -4,6 +4,8 @@
 
 #include <nlohmann/json.hpp>
 
+#include "dynamo/health.h"
+
 namespace dynamo::cli {
 namespace {
 
@@ -11,9 +13,12 @@ namespace {
 std::string why_not_ready(Admin& admin, const std::string& address, const Hello& hello) {
     if (hello.state == "removed") return "it was removed from its cluster";
     // A node that refuses clients refuses the ring too, and says why.
-    if (const auto ring = admin.ring_at(address); !ring) return ring.error().message;
+    const auto ring = admin.ring_at(address);
+    if (!ring) return ring.error().message;
     const auto status = admin.status_at(address);
     if (!status) return status.error().message;
+    if (has_heard_no_member(*status, *ring))
+        return "it has heard no other member since its start, so it takes no writes";
     return status->drained ? "it is drained; see dyn-ring undrain" : "";
 }
 

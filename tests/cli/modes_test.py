@@ -22,7 +22,7 @@ STOPPED = Programs(BIN, "/", DYN_KEY="/dev/null/stop", DYN_DAEMON_KEYS="none", D
 SAMPLES = {"--theta": "0.5", "--at": "2026-01-01", "--slo": "p99<1s", "--pause-if": "p99>1s", "--window": "01:00-02:00",
            "--dir": "/dev/null/stop", "--rate": "10000", "--key-encoding": "hex"}
 # A second value would be refused.
-SELECTING = ("--prefix", "--partition", "--scope", "--keys-from", "--batch", "--node", "--from-dir", "--with-cluster")
+SINGLE = ("--batch", "--from-dir", "--with-cluster")
 EVERYWHERE = ("--help", "--version", "--quiet", "--profile")
 
 
@@ -76,7 +76,7 @@ class Modes(unittest.TestCase):
         text, counted = "", set()
         for line in MODES:
             self.assertEqual(self.outcome(line, []), "counts", line)
-            outcomes = {name: self.outcome(line, [] if name in SELECTING and name in line.split() else words)
+            outcomes = {name: self.outcome(line, [] if name in SINGLE and name in line.split() else words)
                         for name, words in options_of(command_of(line)).items()}
             counted |= {(line.split()[0], name) for name in outcomes if outcomes[name] == "counts"}
             text += f"$ {line}\n" + "".join(

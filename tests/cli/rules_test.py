@@ -6,6 +6,7 @@
 import contextlib
 import json
 import re
+import subprocess
 import unittest
 
 from harness import Tools
@@ -114,19 +115,17 @@ class RulesAtOnce(Tools):
         status = json.loads(self.ok("dyn-ring", "status", "--format", "json"))
         return status["ring"], [change["kind"] for change in status["staged"]]
 
-    def test_it_commits_nothing_else_and_leaves_nothing_behind(self):
-        self.prefix(0, "done:", "--ttl", "1h")
-        for other in (("leave", "n4"), ("prefix", "alone:", "--ttl", "1s")):
-            self.ok("dyn-ring", *other)
-            before = self.ring()
-            for rule in ("--last-write-wins", "--consistent"):
-                self.assertIn(other[1], self.prefix(6, "alone:", rule))
-            self.prefix(0, "done:", "--ttl", "1h")
-            self.assertEqual(self.ring(), before)
-            self.ok("dyn-ring", "discard")
-        self.ok("dyn-ring", "prefix", "done:", "--ttl", "9h")
-        self.assertIn("done: ttl 9h", self.prefix(6, "done:", "--ttl", "1h"))
-        self.ok("dyn-ring", "discard")
+    def test_it_commits_nothing_else(self):
+        self.addCleanup(self.tool, "dyn-ring", "discard")
+        self.ok("bash", "-ec", "dyn-ring leave n4; dyn-ring prefix other: --ttl 1s")
+        self.prefix(0, "alone:", "--last-write-wins")
+        self.prefix(0, "alone-one:", "--consistent")
+        self.assertEqual(self.ring()[1], ["leave", "set-rule"])
+        self.assertEqual(re.findall(rb"^(?:alone|other)\S*", self.ok("dyn-ring", "prefix"), re.M), [b"alone-one:", b"alone:"])
+        before = self.ring()
+        for rule in ("--last-write-wins", "--consistent"):
+            self.assertIn("other: ttl 1s", self.prefix(6, "other:", rule))
+        self.assertEqual(self.ring(), before)
 
     def test_it_can_be_repeated_and_completes_half_a_run(self):
         for change in ("--last-write-wins", "--remove"):
@@ -169,6 +168,30 @@ class RulesAtOnce(Tools):
         for words in (("plan",), ("plan", "--format", "tsv"), ("commit", "--wait")):
             done = self.tool("dyn-ring", *words)
             self.assertRegex((done.stdout + done.stderr).decode(), "STAGED set-rule named: ttl 1s\nSTAGED set n1")
+
+
+class RulesWhileDataMoves(Tools):
+    daemon_options = ("--partitions", "4", "--durability", "os")
+
+    def test_they_outlive_a_cancel_and_end_no_wait(self):
+        address = self.ok("dyn-cluster", "add").decode().strip()
+        self.ok("bash", "-ec", f"""
+            printf 'k%d\\tv\\n' {{1..3000}} | dyn-put --batch - --format tsv
+            dyn-ring join {address}; dyn-ring throttle pause; dyn-ring commit
+            dyn-ring prefix last: --last-write-wins --commit; dyn-ring prefix one: --consistent; dyn-put one:1 v""")
+        self.assertIn(b"keys are stored", self.tool("dyn-ring", "prefix", "k", "--consistent").stderr)
+        status = json.loads(self.ok("dyn-ring", "status", "--format", "json"))
+        self.assertEqual(status["progress"]["total"], 3)
+        waiting = self.enterContext(subprocess.Popen(["dyn-ring", "cancel", "--wait"], env=self.environment,
+                                                     stderr=subprocess.PIPE, stdout=subprocess.DEVNULL))
+        self.addCleanup(waiting.kill)
+        self.assertIn(b"is committed", waiting.stderr.readline())
+        self.ok("bash", "-ec", "dyn-ring prefix late: --ttl 1h --commit; dyn-ring throttle auto")
+        self.assertEqual(waiting.wait(120), 0, waiting.stderr.read())
+        status = json.loads(self.ok("dyn-ring", "status", "--format", "json"))
+        self.assertEqual(([rule["prefix"] for rule in status["rules"]], len(status["nodes"]), status["staged"]),
+                         (["last:", "late:", "one:"], 3, []))
+        self.assertEqual(self.ok("dyn-get", "one:1"), b"v")
 
 
 if __name__ == "__main__":

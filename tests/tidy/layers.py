@@ -78,7 +78,7 @@ LAYERS = {
     "cli/common/cluster": ["cli/common/bulk"],
     "cli/common/report": ["cli/common/cluster"],
     "cli/common/serve": ["cli/common/args"],
-    "cli/common/dumps": ["cli/common/lists"],
+    "cli/common/dumps": ["cli/common/kv"],
 }
 # A tool that grew too long for one file has a folder, which knows no other tool's.
 TOOLS = [f"cli/{name}" for name in

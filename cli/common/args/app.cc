@@ -75,6 +75,30 @@ Option& App::option(OptionText text, std::chrono::milliseconds& target) {
     });
 }
 
+Option& App::option(OptionText text, std::vector<std::string>& target) {
+    text.repeated = true;
+    text.help += "; may be repeated";
+    return add(std::move(text), [&target](const std::string& value) -> Result<void> {
+        if (std::ranges::count(target, value) == 0) {
+            target.push_back(value);
+        }
+        return {};
+    });
+}
+
+Option& App::option(OptionText text, std::set<unsigned>& target) {
+    text.repeated = true;
+    text.help += "; may be repeated";
+    return add(std::move(text), [&target](const std::string& value) -> Result<void> {
+        const auto number = number_from_text(value, std::numeric_limits<unsigned>::max());
+        if (!number) {
+            return std::unexpected(number.error());
+        }
+        target.insert(static_cast<unsigned>(*number));
+        return {};
+    });
+}
+
 Option& App::count(OptionText text, unsigned& target, unsigned most) {
     return add(std::move(text), [&target, most](const std::string& value) -> Result<void> {
         const auto number = number_from_text(value, most);

@@ -16,6 +16,7 @@
 #include <limits>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -50,6 +51,9 @@ struct OptionText {
     std::string environment = {};  ///< variable with the default, or empty
     bool shared = false;           ///< an option of all commands; listed last
     bool repeated = false;         ///< may be repeated; all values are used
+    /// A second value is refused. Of other options the last one counts, which here would leave out
+    /// input in silence.
+    bool single = false;
     /// Default for an option whose value may be left out. The next word is its value only if it
     /// `fits`.
     std::string implied = {};
@@ -60,7 +64,8 @@ struct Option {
     OptionText text;
     /// Parses and stores the value; returns an error with the text for the user.
     std::function<Result<void>(const std::string&)> set;
-    std::vector<std::string> excludes;  ///< display names of the options that it excludes
+    std::vector<std::string> excludes;    ///< display names of the options that it excludes
+    std::function<void()> on_typed = {};  ///< called if it is on the command line
     /// Returns "--seed", or "-r" if there is no long name.
     [[nodiscard]] const std::string& display() const;
 };
@@ -91,6 +96,9 @@ class App {
     Option& option(OptionText text, unsigned& target);
     Option& option(OptionText text, std::optional<unsigned>& target);
     Option& option(OptionText text, std::chrono::milliseconds& target);
+    // Options that select, and so take all their values.
+    Option& option(OptionText text, std::vector<std::string>& target);
+    Option& option(OptionText text, std::set<unsigned>& target);
     /// A count, for example of replicas: 0 is refused. `most` is the largest value.
     Option& count(OptionText text, unsigned& target,
                   unsigned most = std::numeric_limits<unsigned>::max());

@@ -266,18 +266,9 @@ std::vector<const Option*> options_in_order(const App& command) {
     return options;
 }
 
-/// Of other options the last value counts. Here that would leave out keys or nodes in silence.
-Result<void> check_selected_once(const App& command, const Option& option,
-                                 const std::vector<std::string>& values) {
-    constexpr std::array<std::string_view, 9> selecting = {
-        "--prefix", "--partition", "--partitions", "--scope",       "--keys-from",
-        "--batch",  "--node",      "--from-dir",   "--with-cluster"};
+Result<void> check_single(const Option& option, const std::vector<std::string>& values) {
     const auto other = std::ranges::adjacent_find(values, std::not_equal_to<>());
-    // The prefix of these tools says where new keys go.
-    const bool selects =
-        !command.path().starts_with("dyn-redis") && !command.path().starts_with("dyn-bench");
-    if (!selects || option.text.repeated || other == values.end() ||
-        std::ranges::count(selecting, option.display()) == 0) {
+    if (!option.text.single || other == values.end()) {
         return {};
     }
     return fail(Code::bad_request,
@@ -288,8 +279,11 @@ Result<void> check_selected_once(const App& command, const Option& option,
 Result<void> set_options(const App& command, const Given& given) {
     for (const Option* option : options_in_order(command)) {
         const auto& values = given.values_of(*option);
-        Result<void> set = values.empty() ? set_from_environment(*option)
-                                          : check_selected_once(command, *option, values);
+        Result<void> set =
+            values.empty() ? set_from_environment(*option) : check_single(*option, values);
+        if (!values.empty() && option->on_typed) {
+            option->on_typed();
+        }
         for (const std::string& value : values) {
             if (set && (option->text.repeated || &value == &values.back())) {
                 set = set_option(*option, value, option->display());

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "cli/common/kv/key_scope.h"
+
 namespace dynamo::cli {
 
 Error lost_keys_error() {
@@ -26,14 +28,14 @@ int report_unknown_losses(const Reporter& reporter, Error error) {
     return exits::partial;
 }
 
-int check_losses(const CommonOptions& common, int exit, std::optional<unsigned> partition) {
+int check_losses(const CommonOptions& common, int exit, const std::set<unsigned>& partitions) {
     auto admin = common.open_admin();
     const auto losses = admin ? admin->losses() : std::unexpected(admin.error());
     if (!losses) {
         return report_unknown_losses(common.reporter(), losses.error());
     }
     const bool is_lost = std::ranges::any_of(*losses, [&](const PartitionLoss& loss) {
-        return partition.value_or(loss.partition) == loss.partition;
+        return KeyScope::is_selected(partitions, loss.partition);
     });
     return is_lost ? report_lost_keys(common.reporter(), exit) : exit;
 }

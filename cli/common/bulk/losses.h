@@ -3,7 +3,7 @@
 // Threads: any
 #pragma once
 
-#include <optional>
+#include <set>
 
 #include "cli/common/io/exit.h"
 #include "cli/common/tool/options.h"
@@ -18,9 +18,9 @@ namespace dynamo::cli {
 [[nodiscard]] int report_lost_keys(const Reporter& reporter, int exit);
 /// Reports that the query for losses has failed. Returns 7.
 [[nodiscard]] int report_unknown_losses(const Reporter& reporter, Error error);
-/// Returns `exit`, or 7 and a message if the partition may be lost; without one, any partition.
+/// Returns `exit`, or 7 and a message if one of the partitions may be lost; none stands for all.
 /// Equal copies of a lost partition can lack the same keys.
 [[nodiscard]] int check_losses(const CommonOptions& common, int exit,
-                               std::optional<unsigned> partition = {});
+                               const std::set<unsigned>& partitions = {});
 
 }  // namespace dynamo::cli

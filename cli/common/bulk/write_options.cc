@@ -32,7 +32,8 @@ void WriteOptions::declare(App& app) {
 }
 
 void WriteOptions::declare_batch(App& app, const std::string& help, ListKind list) {
-    app.option({.letter = "", .name = "--batch", .help = help, .value = "-|@FILE"}, batch_);
+    app.option({.letter = "", .name = "--batch", .help = help, .value = "-|@FILE", .single = true},
+               batch_);
     declare_columns(app, list, columns_);
     app.modes().only_with({"KEY"}, Elsewhere::refused, {"--context", "--print-context", "--trace"});
     declare_in_flight(app, in_flight_);

@@ -7,17 +7,10 @@
 #include <map>
 #include <utility>
 
+#include "cli/common/kv/key_scope.h"
+
 namespace dynamo::cli {
 namespace {
-
-Result<void> check_partition(const RingView& ring, std::optional<unsigned> partition) {
-    if (partition && *partition >= ring.partitions) {
-        return std::unexpected(Error{
-            Code::bad_request,
-            fmt::format("there is no partition {}; the ring has {}", *partition, ring.partitions)});
-    }
-    return {};
-}
 
 /// Groups partitions by the two nodes that own them.
 class Gathering {
@@ -42,11 +35,11 @@ class Gathering {
 
 /// Returns the pairs of `node` with the wanted other owners.
 std::vector<Pair> pairs_with(const RingView& ring, const NodeInfo& node,
-                             std::optional<unsigned> partition,
+                             const std::set<unsigned>& partitions,
                              const std::function<bool(const NodeInfo&)>& wanted) {
     Gathering gathering(ring);
     for (unsigned at = 0; at < ring.partitions; ++at) {
-        if (partition && *partition != at) {
+        if (!KeyScope::is_selected(partitions, at)) {
             continue;
         }
         const auto& owners = ring.owners[at];
@@ -59,6 +52,15 @@ std::vector<Pair> pairs_with(const RingView& ring, const NodeInfo& node,
         }
     }
     return gathering.pairs();
+}
+
+std::optional<unsigned> first_left_out(const std::vector<Pair>& pairs, std::set<unsigned> wanted) {
+    for (const Pair& pair : pairs) {
+        for (const unsigned partition : pair.partitions) {
+            wanted.erase(partition);
+        }
+    }
+    return wanted.empty() ? std::nullopt : std::optional(*wanted.begin());
 }
 
 }  // namespace
@@ -92,32 +94,34 @@ Result<NodeInfo> member_named(const RingView& ring, const std::string& name) {
 }
 
 Result<std::vector<Pair>> pairs_of(const RingView& ring, const NodeInfo& first,
-                                   const NodeInfo& second, std::optional<unsigned> partition) {
-    if (const auto checked = check_partition(ring, partition); !checked) {
+                                   const NodeInfo& second, const std::set<unsigned>& partitions) {
+    if (const auto checked = check_partitions(partitions, ring.partitions); !checked) {
         return std::unexpected(checked.error());
     }
     if (first.id == second.id) {
         return std::unexpected(
             Error{Code::bad_request, fmt::format("{} cannot differ from itself", first.name)});
     }
-    auto pairs = pairs_with(ring, first, partition,
+    auto pairs = pairs_with(ring, first, partitions,
                             [&](const NodeInfo& other) { return other.id == second.id; });
+    if (const auto left_out = first_left_out(pairs, partitions)) {
+        return fail(Code::bad_request, fmt::format("{} and {} do not both own partition {}",
+                                                   first.name, second.name, *left_out));
+    }
     if (pairs.empty()) {
-        const std::string what = partition ? fmt::format("do not both own partition {}", *partition)
-                                           : std::string("own no partition in common");
-        return std::unexpected(
-            Error{Code::bad_request, fmt::format("{} and {} {}", first.name, second.name, what)});
+        return fail(Code::bad_request,
+                    fmt::format("{} and {} own no partition in common", first.name, second.name));
     }
     return pairs;
 }
 
 Result<std::vector<Pair>> pairs_of(const RingView& ring, const NodeInfo& node,
-                                   std::optional<unsigned> partition) {
-    if (const auto checked = check_partition(ring, partition); !checked) {
+                                   const std::set<unsigned>& partitions) {
+    if (const auto checked = check_partitions(partitions, ring.partitions); !checked) {
         return std::unexpected(checked.error());
     }
-    auto pairs = pairs_with(ring, node, partition, [](const NodeInfo&) { return true; });
-    if (pairs.empty()) {
+    auto pairs = pairs_with(ring, node, partitions, [](const NodeInfo&) { return true; });
+    if (pairs.empty() || first_left_out(pairs, partitions)) {
         return std::unexpected(
             Error{Code::bad_request,
                   fmt::format("{} shares no such partition with another node", node.name)});

@@ -3,7 +3,7 @@
 // Threads: plain values
 #pragma once
 
-#include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -24,12 +24,12 @@ struct Pair {
 /// Finds the member with this name or client address.
 [[nodiscard]] Result<NodeInfo> member_named(const RingView& ring, const std::string& name);
 
-/// Returns the partitions that both nodes own, or only the given one; an error if there is none.
+/// Returns the partitions that both nodes own, or only the given ones; an error if there is none.
 [[nodiscard]] Result<std::vector<Pair>> pairs_of(const RingView& ring, const NodeInfo& first,
                                                  const NodeInfo& second,
-                                                 std::optional<unsigned> partition);
-/// Returns the node's partitions, or only the given one, with each of their other owners.
+                                                 const std::set<unsigned>& partitions);
+/// Returns the node's partitions, or only the given ones, with each of their other owners.
 [[nodiscard]] Result<std::vector<Pair>> pairs_of(const RingView& ring, const NodeInfo& node,
-                                                 std::optional<unsigned> partition);
+                                                 const std::set<unsigned>& partitions);
 
 }  // namespace dynamo::cli

@@ -8,6 +8,21 @@
 #include "libdynamo/text/reserved_keys.h"
 
 namespace dynamo::cli {
+namespace {
+
+Result<void> check_same_owners(Admin& admin, const RingView& searched) {
+    const auto ring = admin.ring();
+    if (!ring) {
+        return std::unexpected(ring.error());
+    }
+    const RingEpoch* const change = ring->last_change();
+    if (change != nullptr && change->number > searched.number) {
+        return fail(Code::stale_plan, "the ring has changed during the search for keys; try again");
+    }
+    return {};
+}
+
+}  // namespace
 
 Result<std::set<std::string>> stored_with_prefix(Admin& admin, const RingView& ring,
                                                  const std::string& prefix) {
@@ -39,15 +54,16 @@ Result<void> check_no_keys(Admin& admin, const std::string& prefix) {
     if (!ring) {
         return std::unexpected(ring.error());
     }
-    if (!ring->moving.empty()) {
-        return fail(Code::refused, "data is moving, so keys could be missed; see dyn-ring wait");
+    auto found = stored_with_prefix(admin, *ring, prefix);
+    // A key may have moved to a node that was searched already. It moves only once.
+    if (found && found->empty() && (!ring->moving.empty() || !ring->leaving.empty())) {
+        found = stored_with_prefix(admin, *ring, prefix);
     }
-    const auto found = stored_with_prefix(admin, *ring, prefix);
     if (!found) {
         return std::unexpected(found.error());
     }
     if (found->empty()) {
-        return {};
+        return check_same_owners(admin, *ring);
     }
     return fail(
         Code::refused,

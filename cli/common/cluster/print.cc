@@ -231,6 +231,7 @@ void put_verdict(nlohmann::ordered_json& object, const ClusterHealth& survey) {
     object["effect"] = survey.effect;
     object["outage"] = survey.is_outage;
     object["notes"] = survey.notes;
+    object["degraded_partitions"] = survey.degraded_partitions();
     if (const auto made = survey.progress(cluster_now_ms())) {
         object["progress"] = {{"done", made->done}, {"total", made->total}, {"left_ms", nullptr}};
         if (made->left_ms) {

@@ -1,24 +1,33 @@
-// Commits rules for prefixes without the changes that others have staged.
+// Commits the rule for a prefix without the changes that others have staged.
 //
 // Threads: one owner
-// Errors:  refused while other changes are staged, or data moves; those of a commit
+// Errors:  those of a commit; refused if another rule is staged for the prefix, or no majority is
+// up
 #pragma once
 
 #include <chrono>
 #include <functional>
+#include <optional>
+#include <string>
 
 #include "dynamo/admin.h"
 
 namespace dynamo::cli {
 
-/// Returns whether a staged change is one that this command makes.
-using IsOwnChange = std::function<bool(const StagedChange&)>;
+/// Returns the rule of exactly this prefix.
+[[nodiscard]] std::optional<PrefixRule> own_rule(const RingView& ring, const std::string& prefix);
 
-/// Call it before staging, so that a refusal leaves nothing behind.
-[[nodiscard]] Result<void> check_alone(const RingView& ring, const IsOwnChange& is_own);
+struct RuleCommit {
+    std::string prefix;
+    std::optional<PrefixRule> rule;  ///< none: it is removed
+    std::string note;
+    /// Returns whether an earlier run of the command may have staged this.
+    std::function<bool(const StagedChange&)> is_own;
+};
 
-/// Commits what is staged, and waits until all nodes know it. `timeout`: of one request.
-[[nodiscard]] Result<void> commit_alone(Admin& admin, const IsOwnChange& is_own,
-                                        std::chrono::milliseconds timeout);
+/// Commits it unless the ring has it, and waits until all nodes that are up know it. `timeout`: of
+/// one request.
+[[nodiscard]] Result<void> commit_rule(Admin& admin, const RuleCommit& wanted,
+                                       std::chrono::milliseconds timeout);
 
 }  // namespace dynamo::cli

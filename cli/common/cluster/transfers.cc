@@ -145,8 +145,9 @@ std::vector<TransferRow> transfers_of(const ClusterHealth& survey) {
 
 std::vector<TransferRow> transfers_of(Admin& admin, const ClusterHealth& survey) {
     std::vector<TransferRow> rows = transfers_of(survey);
-    if (!survey.ring.moving.empty()) {
-        if (const auto before = admin.ring_version(survey.ring.number - 1)) {
+    if (const RingEpoch* const change = survey.ring.last_change();
+        change != nullptr && !survey.ring.moving.empty()) {
+        if (const auto before = admin.ring_version(change->number - 1)) {
             count_done(survey.ring, *before, rows);
         }
     }

@@ -112,6 +112,24 @@ std::vector<std::string> obstacles_of(const ClusterHealth& survey, std::vector<T
     return sentences;
 }
 
+Result<void> wait_until_known(Admin& admin, std::uint64_t ring,
+                              std::chrono::milliseconds patience) {
+    const auto lags = [ring](const MemberReport& node) { return is_behind(node, ring); };
+    for (const auto end = Clock::now() + patience; Clock::now() < end;
+         std::this_thread::sleep_for(std::chrono::milliseconds(50))) {
+        const auto seen = admin.health();
+        if (seen && seen->ring.number >= ring && std::ranges::none_of(seen->members, lags) &&
+            std::ranges::none_of(seen->leaving, lags)) {
+            return {};
+        }
+    }
+    return std::unexpected(Error{
+        Code::timed_out,
+        fmt::format("ring {} is committed, but not every node knows it; see dyn-ring check", ring),
+        {},
+        Applied::yes});
+}
+
 Result<std::uint64_t> wait_until_at_rest(Admin& admin, std::uint64_t ring,
                                          std::chrono::milliseconds patience) {
     auto end = Clock::now() + patience;

@@ -41,6 +41,10 @@ class Headway {
                                                     std::vector<TransferRow> rows,
                                                     std::uint64_t ring);
 
+/// Waits until all nodes that answer know this ring version; data may be moving.
+[[nodiscard]] Result<void> wait_until_known(Admin& admin, std::uint64_t ring,
+                                            std::chrono::milliseconds patience);
+
 /// Waits until the change has ended, or nothing has moved for `patience`. Shows the progress.
 /// Returns the ring version at that time, which may be a later one.
 [[nodiscard]] Result<std::uint64_t> wait_until_at_rest(Admin& admin, std::uint64_t ring,

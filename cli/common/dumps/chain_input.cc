@@ -170,6 +170,15 @@ Result<ChainInput> ChainInput::verified(const std::vector<std::string>& names,
     return input;
 }
 
+KeyScope ChainInput::scope() const {
+    const DumpSelection& selection = links_.back().input.selection();
+    if (!selection.prefixes.empty()) {
+        return KeyScope(selection.prefixes, selection.partitions);
+    }
+    const std::optional<unsigned>& partition = head().partition;
+    return KeyScope({head().prefix}, partition ? std::set{*partition} : std::set<unsigned>());
+}
+
 bool ChainInput::follows(std::int64_t wall_ms) const {
     return std::ranges::any_of(links_, [&](const Link& link) {
         const DumpHead& head = *link.input.head();

@@ -13,6 +13,7 @@
 
 #include "cli/common/dumps/input.h"
 #include "cli/common/io/progress.h"
+#include "cli/common/kv/key_scope.h"
 
 namespace dynamo::cli {
 
@@ -38,6 +39,11 @@ class ChainInput {
     [[nodiscard]] const std::optional<DumpTail>& tail() const { return links_.back().input.tail(); }
     [[nodiscard]] const DumpEnd& end() const { return links_.back().input.end(); }
     [[nodiscard]] const DumpOrigin& origin() const { return links_.back().input.origin(); }
+    /// Returns the keys that it was made of.
+    [[nodiscard]] KeyScope scope() const;
+    [[nodiscard]] bool is_of_limited_client() const {
+        return links_.back().input.selection().is_of_limited_client;
+    }
     [[nodiscard]] bool is_complete() const { return tail() && tail()->complete(); }
     /// Returns whether it has the dump of that time, or was made with --since that dump.
     [[nodiscard]] bool follows(std::int64_t wall_ms) const;

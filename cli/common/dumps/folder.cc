@@ -61,7 +61,11 @@ Result<FoundDump> find_dump(const std::string& path) {
                     (message.contains(" " + path + ":") ? "" : path + ": ") + message);
     }
     std::error_code ignored;
-    return FoundDump{path, input->head(), input->origin(),
+    return FoundDump{path,
+                     input->head(),
+                     input->origin(),
+                     input->scope(),
+                     input->is_of_limited_client(),
                      std::filesystem::file_size(path, ignored)};
 }
 
@@ -83,8 +87,7 @@ bool continues(const FoundDump& link, const FoundDump& older) {
 
 bool has_same_keys(const FoundDump& one, const FoundDump& other) {
     const auto keys = [](const FoundDump& dump) {
-        return std::tie(dump.head.cluster_id, dump.head.prefix, dump.head.partition,
-                        dump.origin.is_limited);
+        return std::tie(dump.head.cluster_id, dump.scope, dump.is_of_limited_client);
     };
     return keys(one) == keys(other);
 }

@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "cli/common/kv/key_scope.h"
 #include "dynamo/dump.h"
 
 namespace dynamo::cli {
@@ -18,6 +19,8 @@ struct FoundDump {
     std::string path;
     DumpHead head;
     DumpOrigin origin;
+    KeyScope scope;
+    bool is_of_limited_client = false;
     std::uint64_t bytes = 0;
     /// Returns false for what is only a part of the cluster's state: a salvage, or NAME.incomplete.
     [[nodiscard]] bool is_backup() const;

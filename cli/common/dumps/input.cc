@@ -47,6 +47,7 @@ Result<std::optional<DumpRecord>> DumpInput::next(std::chrono::milliseconds wait
         if (auto* head = std::get_if<DumpHead>(&*part)) {
             head_ = std::move(*head);
             origin_ = dump_origin(std::string_view(here_).substr(taken_));
+            selection_ = dump_selection(std::string_view(here_).substr(taken_));
         } else if (auto* tail = std::get_if<DumpTail>(&*part)) {
             tail_ = std::move(*tail);
             end_ = dump_end(std::string_view(here_).substr(taken_));

@@ -30,6 +30,7 @@ class DumpInput {
     /// Set after the first record, or at the end.
     [[nodiscard]] const std::optional<DumpHead>& head() const { return head_; }
     [[nodiscard]] const DumpOrigin& origin() const { return origin_; }
+    [[nodiscard]] const DumpSelection& selection() const { return selection_; }
     /// Set at the end.
     [[nodiscard]] const std::optional<DumpTail>& tail() const { return tail_; }
     [[nodiscard]] const DumpEnd& end() const { return end_; }
@@ -49,6 +50,7 @@ class DumpInput {
     DumpReader reader_;
     std::optional<DumpHead> head_;
     DumpOrigin origin_;
+    DumpSelection selection_;
     std::optional<DumpTail> tail_;
     DumpEnd end_;
 };

@@ -51,13 +51,15 @@ void CommonOptions::declare_network(App& app) {
          .shared = true},
         cluster_);
     app.option(
-        {.letter = "",
-         .name = "--timeout",
-         .help = "time limit for one request, such as 500ms or 1m; default: $DYN_TIMEOUT, else 2s",
-         .value = "TIME",
-         .environment = "DYN_TIMEOUT",
-         .shared = true},
-        timeout_);
+           {.letter = "",
+            .name = "--timeout",
+            .help =
+                "time limit for one request, such as 500ms or 1m; default: $DYN_TIMEOUT, else 2s",
+            .value = "TIME",
+            .environment = "DYN_TIMEOUT",
+            .shared = true},
+           timeout_)
+        .on_typed = [this] { is_timeout_typed_ = true; };
 }
 
 void CommonOptions::declare_resend(App& app) {
@@ -159,7 +161,9 @@ std::string CommonOptions::key_text(std::string_view key) const {
 
 Result<Admin> CommonOptions::open_prompt_admin() const {
     ClientOptions options = client_options();
-    options.timeout = std::min(options.timeout, std::chrono::milliseconds(1000));
+    if (!is_timeout_typed_) {
+        options.timeout = std::min(options.timeout, std::chrono::milliseconds(1000));
+    }
     return Admin::open(options);
 }
 

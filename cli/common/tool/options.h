@@ -78,7 +78,7 @@ class CommonOptions {
     [[nodiscard]] Result<Client> open_client(unsigned in_flight) const;
     [[nodiscard]] Result<Admin> open_admin() const { return Admin::open(client_options()); }
     /// For commands that ask many nodes: a short timeout, so that one unresponsive node does not
-    /// delay the others for long.
+    /// delay the others for long. A --timeout on the command line counts as it is.
     [[nodiscard]] Result<Admin> open_prompt_admin() const;
     /// An Admin, and the ring that the first seed returned.
     struct Operator {
@@ -107,6 +107,7 @@ class CommonOptions {
     std::string seeds_;
     std::string cluster_;
     std::chrono::milliseconds timeout_{2000};
+    bool is_timeout_typed_ = false;
     Format format_ = Format::human;
     bool format_given_ = false;
     KeyEncoding encoding_ = KeyEncoding::raw;

@@ -20,6 +20,7 @@
 #include "cli/ring/view/round_trip.h"
 #include "cli/ring/view/show.h"
 #include "dynamo/health.h"
+#include "libdynamo/text/phrases.h"
 
 namespace dynamo::cli {
 namespace {
@@ -44,14 +45,14 @@ void RingLook::build(App& app) {
                  .name = "--partition",
                  .help = "only this partition: its positions, owners and fallbacks",
                  .value = "P"},
-                partition_)
+                partitions_)
         .excludes = {"--node"};
     show.option({.letter = "",
                  .name = "--node",
                  .help = "only the partitions of this node, by rank",
                  .value = "NODE",
                  .complete = CommonOptions::live_nodes},
-                node_);
+                nodes_);
     show.option({.letter = "",
                  .name = "--svg",
                  .help = "write a picture of the copies by zone, and of what is at risk or moves, "
@@ -115,21 +116,30 @@ int RingLook::show(Admin& admin) {
 
 int RingLook::show_ring(const RingView& ring) {
     const Reporter reporter = common_.reporter();
-
-    if (partition_) {
-        if (*partition_ >= ring.partitions) {
+    std::vector<std::string> json;
+    std::string tsv;
+    std::vector<std::string> texts;
+    for (const unsigned partition : partitions_) {
+        if (partition >= ring.partitions) {
             return reporter.error(Error{
                 Code::bad_request, fmt::format("the ring's partitions are 0 to {}, there is no {}",
-                                               ring.partitions - 1, *partition_)});
+                                               ring.partitions - 1, partition)});
         }
-        return print_as(dumped(partition_json(ring, *partition_)), partition_tsv(ring, *partition_),
-                        partition_text(ring, *partition_));
+        json.push_back(dumped(partition_json(ring, partition)));
+        tsv += partition_tsv(ring, partition);
+        texts.push_back(partition_text(ring, partition));
     }
-    if (node_) {
-        const auto node = node_by_name(ring, *node_);
-        return node ? print_as(dumped(node_map_json(ring, *node)), node_tsv(ring, *node),
-                               node_text(ring, *node))
-                    : reporter.error(node.error());
+    for (const std::string& name : nodes_) {
+        const auto node = node_by_name(ring, name);
+        if (!node) {
+            return reporter.error(node.error());
+        }
+        json.push_back(dumped(node_map_json(ring, *node)));
+        tsv += node_tsv(ring, *node);
+        texts.push_back(node_text(ring, *node));
+    }
+    if (!texts.empty()) {
+        return print_as(join_texts(json, "\n"), tsv, join_texts(texts, "\n"));
     }
     return print_as(dumped(map_json(ring)), map_tsv(ring),
                     map_text(ring, columns_wanted(), colour_wanted()));

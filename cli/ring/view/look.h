@@ -4,6 +4,7 @@
 #pragma once
 
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -29,8 +30,8 @@ class RingLook {
                                const std::string& text) const;
 
     const CommonOptions& common_;
-    std::optional<unsigned> partition_;
-    std::optional<std::string> node_;
+    std::set<unsigned> partitions_;
+    std::vector<std::string> nodes_;
     std::optional<std::string> svg_;
     std::optional<std::string> html_;
     unsigned count_ = 5;

@@ -12,6 +12,8 @@ struct Tool {
     App app{"dyn-try", "try things"};
     std::vector<Operand> keys;
     std::string node;
+    std::string list;
+    std::vector<std::string> prefixes;
     unsigned r = 0;
     bool all = false;
     bool stat = false;
@@ -22,6 +24,10 @@ struct Tool {
     Tool() {
         app.operands({.name = "KEY...", .help = "keys", .least = 1, .most = 3}, keys);
         app.option({.letter = "-n", .name = "--node", .help = "a node", .value = "NODE"}, node);
+        app.option(
+            {.letter = "", .name = "--list", .help = "a list", .value = "FILE", .single = true},
+            list);
+        app.option({.letter = "", .name = "--prefix", .help = "some keys", .value = "P"}, prefixes);
         app.option({.letter = "-r", .name = "", .help = "a number", .value = "N"}, r);
         app.flag({.letter = "-a", .name = "--all", .help = "everything"}, all);
         app.flag({.letter = "", .name = "--stat", .help = "numbers"}, stat).excludes = {"--all"};
@@ -114,9 +120,12 @@ TEST(parse, takes_the_last_of_a_repeated_option) {
 }
 
 TEST(parse, drops_no_selection) {
-    EXPECT_EQ(Tool().error_of({"k", "--node", "n1", "-n", "n2"}),
-              "--node takes one value, not 'n1' and 'n2'; run the command once for each");
-    EXPECT_EQ(Tool().error_of({"k", "--node", "n1", "--node", "n1"}), "");
+    Tool tool;
+    EXPECT_EQ(tool.error_of({"k", "--prefix", "b", "--prefix", "a", "--prefix", "b"}), "");
+    EXPECT_EQ(tool.prefixes, (Words{"b", "a"}));
+    EXPECT_EQ(Tool().error_of({"k", "--list", "a", "--list", "b"}),
+              "--list takes one value, not 'a' and 'b'; run the command once for each");
+    EXPECT_EQ(Tool().error_of({"k", "--list", "a", "--list", "a"}), "");
 }
 
 TEST(parse, takes_a_value_that_looks_like_an_option) {

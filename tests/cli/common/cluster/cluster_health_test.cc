@@ -6,6 +6,7 @@
 #include "cli/common/cluster/print.h"
 #include "cli/common/cluster/transfers.h"
 #include "cli/common/cluster/wait.h"
+#include "cli/ring/absence.h"
 #include "cli/ring/drain.h"
 #include "cli/ring/view/difference.h"
 #include "tests/cli/ring/ring_of_three.h"

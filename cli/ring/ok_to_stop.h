@@ -1,0 +1,27 @@
+// dyn-ring ok-to-stop: says whether nodes may be stopped or wiped now, and changes nothing.
+//
+// Threads: one owner
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "cli/common/tool/options.h"
+
+namespace dynamo::cli {
+
+class RingOkToStop {
+  public:
+    explicit RingOkToStop(const CommonOptions& common) : common_(common) {}
+    void build(App& app);
+
+  private:
+    int run(Admin& admin);
+    [[nodiscard]] Result<std::vector<std::string>> obstacles(Admin& admin) const;
+
+    const CommonOptions& common_;
+    std::vector<Operand> names_;
+    bool wipes_ = false;
+};
+
+}  // namespace dynamo::cli
