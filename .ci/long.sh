@@ -3,7 +3,7 @@
 # shellcheck disable=SC2154  # ./check and packages.sh set the other variables
 
 long_parts=(tests timeouts last_upgrade upgrades gate tidy packages debian13 asan_unit asan asan_tools
-            tsan fuzz hostile soak damage tools backups seeds1 seeds2 seeds3)
+            tsan fuzz hostile soak damage tools backups troubles seeds1 seeds2 seeds3)
 last_release=4d7ecbe4
 
 # build_preset NAME [TARGET...]
@@ -123,6 +123,11 @@ long_tools() {
 long_backups() {
     build_release
     DYN_MODEL_MINUTES=30 /usr/bin/python3 -B tests/cli/backup_model_test.py build/bin
+}
+
+long_troubles() {
+    build_preset asan dynamod dyn dyn-bench dyn-http dyn-redis
+    DYN_MODEL_MINUTES=30 /usr/bin/python3 -B tests/cli/troubles_test.py build-asan/bin
 }
 
 run_seeds() {
