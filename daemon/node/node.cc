@@ -36,7 +36,8 @@ bool Node::Parts::admits(const Origin& origin, const wire::Request& request) {
     const Identity& identity = membership.identity();
     const auto* const ring_request = std::get_if<wire::RingRequest>(&request.body);
     const bool asks_ring = ring_request != nullptr && !ring_request->current;
-    const bool asks_changes = std::holds_alternative<wire::WatchRequest>(request.body);
+    const bool asks_own_data = std::holds_alternative<wire::WatchRequest>(request.body) ||
+                               std::holds_alternative<wire::StoredKeysRequest>(request.body);
     const bool for_any_node = wire::traits_of(request.body).for_any_node;
     // Not even the ring: with it a client of a copy would go on to the original cluster.
     if (identity.refusal() && !for_any_node) {
@@ -52,8 +53,8 @@ bool Node::Parts::admits(const Origin& origin, const wire::Request& request) {
         return false;
     }
     // A node that was removed can still name the members, and an operator may be waiting on it. It
-    // may also be the only one that can tell of the last changes it stored.
-    if (membership.joined() || ((asks_ring || asks_changes) && membership.ring()) || for_any_node)
+    // may also be the only one that can tell of the last changes and keys it stored.
+    if (membership.joined() || ((asks_ring || asks_own_data) && membership.ring()) || for_any_node)
         return true;
     if (membership.ring()) {
         services.answer(origin, Error{Code::not_joined, membership.removal_text()});
