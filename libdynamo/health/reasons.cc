@@ -7,6 +7,7 @@
 
 #include "libdynamo/health/assess.h"
 #include "libdynamo/text/phrases.h"
+#include "libdynamo/text/rule_commands.h"
 #include "libdynamo/text/utf8.h"
 
 namespace dynamo {
@@ -342,6 +343,19 @@ void add_differences(ClusterHealth& survey) {
     }
 }
 
+/// An interrupted command leaves them.
+void add_closed_prefixes(ClusterHealth& survey) {
+    for (const PrefixRule& rule : survey.ring.rules) {
+        if (rule.consistency == PrefixRule::Consistency::closed) {
+            add_reason(survey,
+                       concat("keys with the prefix '", printable(rule.prefix),
+                              "' refuse writes, because its change to or from consistent has not "
+                              "ended"),
+                       concat("end it: ", consistent_command(rule.prefix), "; or with --remove"));
+        }
+    }
+}
+
 // ------------------------------------------------------------------------------- between nodes
 
 /// For each node, the others that it has trouble with.
@@ -525,6 +539,7 @@ void add_reasons(ClusterHealth& survey) {
     for (const MemberReport& former : survey.leaving) {
         add_former(survey, former);
     }
+    add_closed_prefixes(survey);
     add_hints(survey);
     // The newer ring could not be fetched, so its new members were not asked.
     if (survey.healthy() && survey.ring.number < survey.newest_ring) {

@@ -114,6 +114,13 @@ TEST(survey, shows_a_planned_change_as_no_outage) {
               "changing: 1 partition is moving; all keys can be read and written");
 }
 
+TEST(survey, takes_a_closed_prefix_for_a_fault) {
+    RingView ring = three_nodes();
+    ring.rules = {{.prefix = "seat:", .consistency = PrefixRule::Consistency::closed}};
+    EXPECT_THAT(next_steps_of(assess_health(ring, all_well())),
+                ElementsAre(HasSubstr("dyn-ring prefix seat: --consistent")));
+}
+
 TEST(survey, lists_names_as_people_count) {
     EXPECT_EQ(names_text({"n10", "n2", "n1"}), "n1, n2, n10");
     EXPECT_EQ(names_text({"a", "b", "c", "d", "e", "f", "g", "h"}), "a, b, c, d, e, f and 2 more");
