@@ -25,6 +25,7 @@
 #include "cli/dump/changed_ranges.h"
 #include "cli/dump/origin.h"
 #include "cli/dump/repository.h"
+#include "cli/dump/silent_owners.h"
 #include "dynamo/dump.h"
 #include "libdynamo/bulk/pipeline.h"
 #include "libdynamo/os/cluster_clock.h"
@@ -101,7 +102,7 @@ class DumpTool {
     std::optional<Pipeline<ReadKey>> pipeline_;
     Progress progress_{"records"};
     double share_ = 0;
-    bool is_failing_ = false;  ///< the last page could not be read
+    std::optional<Error> last_failure_;  ///< if the last page could not be read
     std::chrono::steady_clock::time_point begun_ = std::chrono::steady_clock::now();
     std::uint64_t bytes_ = 0;
     Unread unread_;
@@ -146,7 +147,8 @@ void DumpTool::build(App& app) {
                 .name = "--since",
                 .help = "write only what has changed since this dump, deletes included. If it is "
                         "incremental itself, the dumps before it must be in its directory",
-                .value = "FILE"},
+                .value = "FILE",
+                .single = true},
                since_);
     app.flag({.letter = "",
               .name = "--full",
@@ -339,11 +341,11 @@ std::optional<KeyPage> DumpTool::next_page(Client& client, unsigned partition) {
         auto page = next_at_rate(pager_, client, rate_);
         if (page) {
             scope_.filter(*page);
-            is_failing_ = false;
+            last_failure_.reset();
             return std::move(*page);
         }
-        if (attempt == tries || is_failing_ || interrupted()) {
-            is_failing_ = true;
+        if (attempt == tries || last_failure_ || interrupted()) {
+            last_failure_ = page.error();
             progress_.clear();
             unread_.partition(partition, page.error(), common_.reporter());
             return std::nullopt;
@@ -482,6 +484,7 @@ Result<void> DumpTool::dump_all(Client& client, CommonOptions::Operator& with,
     const unsigned first = head.partition.value_or(0);
     const unsigned last = head.partition.value_or(head.partitions - 1);
     ChangedRanges changed(with.admin, with.ring);
+    SilentOwners silent(with.admin, with.ring);
     const auto losses = chain_ ? with.admin.losses() : std::vector<PartitionLoss>();
     const auto ranges_of = [&](unsigned partition) {
         const PartitionTree dumped = chain_->tree(partition);
@@ -492,6 +495,10 @@ Result<void> DumpTool::dump_all(Client& client, CommonOptions::Operator& with,
     };
     for (unsigned at = first; at <= last && !interrupted(); ++at) {
         if (!scope_.has_partition(at)) {
+            continue;
+        }
+        if (last_failure_ && silent.lacks_owners(at, r_)) {
+            unread_.partition(at, *last_failure_, common_.reporter());
             continue;
         }
         KeyQuery query;

@@ -35,6 +35,7 @@ class KeysTool {
     [[nodiscard]] bool wanted(const KeyInfo& info) const;
     [[nodiscard]] std::string line_of(const KeyInfo& info) const;
     [[nodiscard]] std::string line_of_group(const std::string& beginning) const;
+    [[nodiscard]] std::string cursor_suffix() const;
     [[nodiscard]] int finish(const KeyPager& pager) const;
     [[nodiscard]] int print_count(std::uint64_t count, bool is_whole) const;
 
@@ -249,6 +250,12 @@ std::string KeysTool::line_of_group(const std::string& beginning) const {
                : key_line(common_, beginning);
 }
 
+/// A cursor of the library knows only what several prefixes or partitions have in common.
+std::string KeysTool::cursor_suffix() const {
+    constexpr std::size_t digits = 8;
+    return scope_.has_several() ? "." + RingView::position_of(scope_.text()).substr(0, digits) : "";
+}
+
 int KeysTool::finish(const KeyPager& pager) const {
     if (pager.at_end()) {
         return exits::done;
@@ -258,10 +265,11 @@ int KeysTool::finish(const KeyPager& pager) const {
     }
     if (common_.json()) {
         const nlohmann::ordered_json object = {{"schema", common_.reporter().schema()},
-                                               {"cursor", pager.query().cursor}};
+                                               {"cursor", pager.query().cursor + cursor_suffix()}};
         static_cast<void>(write_out(dumped(object) + "\n"));
     } else {
-        common_.reporter().partial(fmt::format("there is more: --cursor {}", pager.query().cursor));
+        common_.reporter().partial(
+            fmt::format("there is more: --cursor {}{}", pager.query().cursor, cursor_suffix()));
     }
     return interrupted() ? exits::partial : exits::done;
 }
@@ -281,6 +289,13 @@ Result<KeyQuery> KeysTool::query() const {
                    .cursor = cursor_,
                    .allow_lost = true,
                    .r = r_};
+    if (const std::string suffix = cursor_suffix(); !cursor_.empty()) {
+        if (!cursor_.ends_with(suffix)) {
+            return fail(Code::bad_request,
+                        "the cursor is of another listing; give the same --prefix and --partition");
+        }
+        query.cursor.resize(cursor_.size() - suffix.size());
+    }
     query.sorted =
         sorted_ || reverse_ || after_ || !from_.empty() || !to_.empty() || !delimiter_.empty();
     for (const auto& [text, bytes] : {std::pair(&from_, &query.from), {&to_, &query.to}}) {
@@ -359,12 +374,12 @@ int KeysTool::list(Client& client, KeyQuery query, const std::string& delimiter)
         auto page = next_at_rate(pager, client, rate, left);
         if (!page) {
             const bool takes_cursor = !adds_up && !count_ && delimiter.empty();
-            return reporter.error(
-                page.error(), {},
-                pager.query().cursor.empty() || !takes_cursor ||
-                        page.error().code == Code::bad_request
-                    ? ""
-                    : fmt::format("continue with --cursor {}", pager.query().cursor));
+            return reporter.error(page.error(), {},
+                                  pager.query().cursor.empty() || !takes_cursor ||
+                                          page.error().code == Code::bad_request
+                                      ? ""
+                                      : fmt::format("continue with --cursor {}{}",
+                                                    pager.query().cursor, cursor_suffix()));
         }
         scope_.filter(*page);
         std::string out;

@@ -320,7 +320,7 @@ int RepairTool::finish(const KeyRun& keys) {
             text += fmt::format(", {} at {} per second",
                                 age_text(static_cast<std::int64_t>(different * 1000 / rate)), rate);
         }
-        common_.reporter().remark(text);
+        common_.reporter().remark(interrupted() ? "interrupted; so far " + text : text);
     } else {
         common_.reporter().remark(fmt::format("{} repaired, {} failed", different, failed_));
     }

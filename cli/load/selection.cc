@@ -52,6 +52,7 @@ Result<void> Selection::read_keys(const CommonOptions& common, const std::string
         keys_.emplace();
     }
     ListAudit audit(common.nul());
+    std::size_t outside = 0;
     while (!reader->at_end() && !interrupted()) {
         const auto line = reader->next();
         if (!line) {
@@ -70,9 +71,14 @@ Result<void> Selection::read_keys(const CommonOptions& common, const std::string
             ambiguous_.push_back(std::move(*ambiguous));
         } else if (scope_.has_key(*key)) {
             keys_->insert(std::move(*key));
+        } else {
+            ++outside;
         }
     }
     audit.conclude(common.reporter());
+    if (outside > 0) {
+        common.reporter().warn("--prefix leaves out " + count_text(outside, "listed key"));
+    }
     return {};
 }
 
@@ -138,10 +144,13 @@ Result<void> Selection::resolve_in_cluster(const CommonOptions& common) {
 }
 
 std::optional<std::string> Selection::take(const std::string& key) {
+    if (const std::string* const prefix = scope_.prefix_of(key);
+        prefix != nullptr && !is_reserved_key(key)) {
+        unmatched_.erase(*prefix);
+    }
     if (!has(key) || (keys_ && keys_->erase(key) == 0)) {
         return std::nullopt;
     }
-    unmatched_.erase(*scope_.prefix_of(key));
     return target_of(key);
 }
 

@@ -44,7 +44,7 @@ class Selection {
     [[nodiscard]] const std::string& prefix() const { return prefix_; }
     /// Returns whether all keys with that prefix are selected.
     [[nodiscard]] bool has_whole_prefix() const { return !keys_ && !scope_.has_several(); }
-    /// Returns the prefixes under which no key was taken.
+    /// Returns the prefixes under which take() has seen no key.
     [[nodiscard]] const std::set<std::string>& unmatched() const { return unmatched_; }
     /// Returns the listed keys that were not taken.
     [[nodiscard]] std::set<std::string> missing() const {

@@ -17,9 +17,13 @@ namespace {
 /// Returns the last committed removal of a node with this name; null if there was none.
 const StagedChange* removal_of(const RingView& ring, const std::string& name) {
     const StagedChange* last = nullptr;
+    std::set<std::string> ids;  // old removals have no name
     for (const RingEpoch& epoch : ring.history) {
         for (const StagedChange& change : epoch.changes) {
-            if (change.node.name == name && (change.kind == "leave" || change.kind == "lost")) {
+            if (change.node.name == name) {
+                ids.insert(change.node.id);
+            }
+            if (ids.contains(change.node.id) && (change.kind == "leave" || change.kind == "lost")) {
                 last = &change;
             }
         }

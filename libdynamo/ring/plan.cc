@@ -388,7 +388,12 @@ Result<Epoch> plan(const RingState& state, const Sha256& parent) {
     }
     const bool cancels = is_cancel(state, next);
     if (is_moving(state) && !cancels && next.lost == head.lost) {
-        const bool is_final = takes_back(state) || before_change(state).lost != head.lost;
+        const Epoch& before = before_change(state);
+        const bool has_only_lost =
+            before.lost != head.lost && std::ranges::all_of(head.members, [&](const Member& one) {
+                return is_member(before, one.id);
+            });
+        const bool is_final = discards || has_only_lost || takes_back(state);
         return fail(Code::refused,
                     is_final ? "a change is under way that cannot be taken back: wait for its end "
                                "(dyn-ring wait)"

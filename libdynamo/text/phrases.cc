@@ -56,7 +56,7 @@ std::string unused_placement_text(const std::string& node, const ZoneAndWeight& 
         present.push_back(concat("weight ", in_ring.weight));
     }
     if (options.empty()) return {};
-    return concat(node, " was started with", options, ", but the ring counts, which has ",
+    return concat(node, " was started with", options, ", which has no effect: in the ring it has ",
                   join_texts(present, " and "), "; to change it: dyn-ring set ", node, options,
                   ", then dyn-ring commit");
 }

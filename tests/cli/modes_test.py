@@ -22,7 +22,7 @@ STOPPED = Programs(BIN, "/", DYN_KEY="/dev/null/stop", DYN_DAEMON_KEYS="none", D
 SAMPLES = {"--theta": "0.5", "--at": "2026-01-01", "--slo": "p99<1s", "--pause-if": "p99>1s", "--window": "01:00-02:00",
            "--dir": "/dev/null/stop", "--rate": "10000", "--key-encoding": "hex"}
 # A second value would be refused.
-SINGLE = ("--batch", "--from-dir", "--with-cluster")
+SINGLE = ("--batch", "--since", "--from-dir", "--with-cluster")
 EVERYWHERE = ("--help", "--version", "--quiet", "--profile")
 
 

@@ -58,6 +58,7 @@ class Wipes(Tools):
         self.ok("bash", "-ec", "dyn-ring leave n4; dyn-ring throttle pause; dyn-ring commit")
         self.assertIn(b"not handed over", self.exits(1, "dyn-ring", "ok-to-stop", "n4"))
         self.ok("bash", "-ec", "dyn-ring throttle auto; dyn-ring wait; dyn-ring ok-to-stop n4 --wipe")
+        self.ok("bash", "-ec", "for n in {1..9}; do dyn-ring prefix $n --ttl 1h --commit; done; dyn-ring ok-to-stop n4")
 
 
 class OtherOptions(unittest.TestCase):

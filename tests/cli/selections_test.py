@@ -32,6 +32,11 @@ class Selections(Tools):
         self.assertEqual(self.words("dyn-keys --partition 3 --partition 1"),
                          self.words("dyn-keys --partition 1; dyn-keys --partition 3"))
         self.words("dyn-keys --partition 1 --partition 4", 2)
+        *page, end = map(json.loads, self.words(f"dyn-keys {A_AND_C} --limit 5 --format ndjson"))
+        rest = self.words(f"dyn-keys {A_AND_C} --cursor {end['cursor']}")
+        self.assertEqual(sorted(rest + [item["key"] for item in page]), SELECTED)
+        for others in ("--prefix a: --prefix b:", ""):
+            self.words(f"dyn-keys {others} --cursor {end['cursor']}", 2)
         self.assertEqual(sorted(self.words(f"dyn-get {A_AND_C} --format tsv | cut -f1")), SELECTED)
         self.assertEqual(sorted(self.words(f"dyn-watch {A_AND_C} --current --count 40 --format tsv | cut -f2")), SELECTED)
 

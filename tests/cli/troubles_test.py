@@ -187,11 +187,12 @@ class Round:
             self.run(f"dyn-ring drain {victim} --accept-outage --timeout 2s")
         elif self.event == "rule":
             self.do("dyn-ring prefix new/ --ttl 1h --commit")
-            self.run("dyn-ring prefix two/ --consistent")
+            done = self.run("dyn-ring prefix two/ --consistent")
+            self.expect(done.returncode == 0 or self.change == "remove stopped", f"{done}")
         else:
             with concurrent.futures.ThreadPoolExecutor() as pool:
                 cancels = list(pool.map(self.run, ["dyn-ring cancel"] * 2))
-            is_final = "lost" in self.change or "cancelled" in self.change
+            is_final = self.change in ("remove lost", "cancelled join")
             self.expect(any(done.returncode == 0 for done in cancels) != is_final, f"{cancels}")
             self.expect(all(b"dyn-ring cancel" not in done.stderr for done in cancels), f"{cancels}")
             self.expect(not self.json("dyn-ring status")["staged"], f"a cancel stays staged: {cancels}")
