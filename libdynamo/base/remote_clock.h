@@ -32,8 +32,8 @@ class RemoteClock {
             return;
         }
         // An answer that a pause has held up may still improve the bound.
-        const bool improves = fits && theirs_us - at(received) <=
-                                          static_cast<std::uint64_t>(error(received).count());
+        const bool improves =
+            fits && theirs_us - at(received) <= static_cast<std::uint64_t>(error(received).count());
         error_ = improves ? std::min(error(received), received - sent) : received - sent;
         theirs_us_ = theirs_us;
         received_ = received;
