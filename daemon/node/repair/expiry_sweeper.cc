@@ -26,6 +26,11 @@ void ExpirySweeper::tick() {
     const WallMs by = runtime_.expired_by();
     // To drop a value takes room in the log first.
     if (by == 0 || runtime_.load.refuse_deletes || !store_.hints_counted()) return;
+    // A retry that was set under a wrong time would come late by as much.
+    if (by + sweep_retry_ms < postponed_by_) {
+        postponed_by_ = 0;
+        store_.timers().forget_all();
+    }
     if (due_.empty()) std::ranges::copy(store_.timers().take_due(by), std::back_inserter(due_));
     if (due_.empty()) scan_some(by);
     if (!due_.empty()) sweep_some(by);
@@ -46,6 +51,7 @@ void ExpirySweeper::sweep_some(WallMs by) {
         const auto read = sweep(position, by);
         bytes += read.value_or(0);
         if (read) continue;
+        postponed_by_ = std::max(postponed_by_, by);
         store_.timers().add(position, by + sweep_retry_ms);
         runtime_.log_rarely("sweep", Severity::error,
                             "an expired value cannot be dropped: " + read.error().message);
@@ -87,6 +93,7 @@ Result<std::size_t> ExpirySweeper::sweep(std::uint64_t position, WallMs by) {
         const auto swept = store_.drop_expired(slot, by);
         if (!swept) return std::unexpected(swept.error());
         bytes += swept->bytes_read;
+        if (swept->next_end == by + 1) postponed_by_ = std::max(postponed_by_, by);
         if (swept->next_end != 0) store_.timers().add(position, swept->next_end);
         if (swept->has_dropped && runtime_.is_consistent(slot.key()))
             registers_.emplace_back(slot.key());

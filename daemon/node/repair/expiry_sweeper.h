@@ -59,6 +59,7 @@ class ExpirySweeper final : public BackgroundPart {
     std::optional<Scan> scan_;
     std::vector<Bytes> registers_;
     Instant next_step_;
+    WallMs postponed_by_ = 0;  ///< the latest time from which a retry was counted
     bool has_work_ = false;
 };
 
