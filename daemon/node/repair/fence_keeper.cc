@@ -119,7 +119,9 @@ void FenceKeeper::on(const NodeId& from, const wire::FenceAsk& ask, std::uint64_
         runtime_.send_losses(from);
     // Two nodes that return together must not confirm each other's old number.
     const bool is_noted = runtime_.fence.is_noted() && !(has_left_ && runtime_.fence.unsure());
-    runtime_.send(from, wire::FenceReply{ask.id, runtime_.fence.number(), settled(), is_noted});
+    // A node that has left takes no note of numbers, so its own must not outvote a member's.
+    const bool is_settled = settled() && runtime_.routes.find(runtime_.self());
+    runtime_.send(from, wire::FenceReply{ask.id, runtime_.fence.number(), is_settled, is_noted});
     if (fence + 1 < runtime_.fence.number() && runtime_.routes.find(from)) probe(from);
 }
 
