@@ -309,6 +309,16 @@ class Dumps(Tools):
         self.eventually(lambda: self.tool("dyn-put", "ready", "yes").returncode == 0, "ready")
         self.assertFalse(self.load(7, "unread.dump.incomplete")["dump_complete"])
 
+    def test_wait_for_no_timeout_in_each_partition_of_paused_owners(self):
+        """That would take a quarter of an hour."""
+        self.start_elsewhere(nodes=3, partitions=1024)
+        with self.elsewhere():
+            for name in ("n2", "n3"):
+                self.ok("dyn-cluster", "pause", name)
+            done = self.tool("dyn-dump", "-o", "paused.dump", "--timeout", "2s", "--format", "json")
+        self.assertEqual(done.returncode, 7, done.stderr)
+        self.assertEqual(json.loads(done.stdout)["unread_partitions"], 1024)
+
     def diff(self, code, *words, stdin=b""):
         return [line.split() for line in
                 self.exits(code, "dyn-merkle-diff", *words, stdin=stdin).decode().splitlines()]
