@@ -7,6 +7,7 @@
 #include "cli/http/routes.h"
 #include "libdynamo/os/cluster_clock.h"
 #include "libdynamo/recipes/key_kinds.h"
+#include "libdynamo/ring/rules.h"
 #include "libdynamo/text/rule_commands.h"
 
 namespace dynamo::cli::http {
@@ -22,11 +23,9 @@ Response absent_response() {
                                {"message", "no such key"}});
 }
 
-Response response_to(const std::string& key, const std::string& resolve, const Result<Got>& got) {
-    if (!got) {
-        return error_response(got.error());
-    }
-    Values values = got->values();
+Response response_to(const std::string& key, const std::string& resolve, const Got& got,
+                     const PrefixRule* rule) {
+    Values values = got.values();
     if (values.size() > 1 && resolve == "newest") {
         values.assign(1, &newest(values));
     }
@@ -42,12 +41,12 @@ Response response_to(const std::string& key, const std::string& resolve, const R
     } else {
         const std::string advice =
             fmt::format("{} siblings; merge them, or read with ?resolve=newest{}", values.size(),
-                        siblings_advice(key, nullptr));
+                        siblings_advice(key, rule));
         response = resolve == "fail" ? error_response({Code::conflict, advice})
-                                     : json_response(300, key_fields(key, *got)["values"]);
+                                     : json_response(300, key_fields(key, got)["values"]);
         response.headers.emplace_back("Dynamo-Advice", advice);
     }
-    response.headers.emplace_back(context_header, to_text(got->context));
+    response.headers.emplace_back(context_header, to_text(got.context));
     if (const auto left = time_left(values); left.count() > 0) {
         response.headers.emplace_back(
             "Dynamo-TTL", fmt::format("{:.3f}", std::chrono::duration<double>(left).count()));
@@ -112,6 +111,28 @@ DelOptions for_delete(const PutOptions& put) {
 }
 
 /// Whether the key is consistent may take a request to find out.
+async::Task<Response> read_key(const Call& call, async::Io& io) {
+    const GetOptions options{.r = call.given.r, .timeout = call.given.timeout};
+    const auto got = co_await io.get(call.key, options);
+    if (!got) {
+        co_return error_response(got.error());
+    }
+    // The advice on siblings names the prefix that decides.
+    Result<async::Ring> ring = nullptr;
+    if (got->values().size() > 1 && call.given.resolve != "newest") {
+        ring = co_await io.ring(false);
+    }
+    const PrefixRule* const rule = ring && *ring ? rule_for((*ring)->rules, call.key) : nullptr;
+    Response response = response_to(call.key, call.given.resolve, *got, rule);
+    // No validator can match an If-Range, which then asks for the whole value.
+    const bool is_whole = call.request.method == "HEAD" || call.request.header("If-Range");
+    const auto range = is_whole ? std::nullopt : call.request.header("Range");
+    if (range && response.status == 200) {
+        co_return part_of(response, *range);
+    }
+    co_return response;
+}
+
 async::Task<Response> write_if(const PutOptions& put, const Call& call, async::Io& io) {
     const auto allowed = co_await recipes::require_consistent(io, call.key);
     if (!allowed) {
@@ -139,18 +160,7 @@ nlohmann::ordered_json key_fields(const std::string& key, const Got& got) {
     return object;
 }
 
-void get_key(Call& call) {
-    // No validator can match an If-Range, which then asks for the whole value.
-    const bool is_whole = call.request.method == "HEAD" || call.request.header("If-Range");
-    auto range = is_whole ? std::nullopt : call.request.header("Range");
-    call.client.get_async(call.key, {.r = call.given.r, .timeout = call.given.timeout},
-                          [key = call.key, resolve = call.given.resolve, range,
-                           reply = call.reply](const Result<Got>& got) {
-                              Response response = response_to(key, resolve, got);
-                              reply.send(range && response.status == 200 ? part_of(response, *range)
-                                                                         : std::move(response));
-                          });
-}
+void get_key(Call& call) { answer_in_steps(call, read_key); }
 
 void write_key(Call& call) {
     const auto options = options_of(call);

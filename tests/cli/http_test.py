@@ -120,6 +120,15 @@ class Http(Gateway):
         self.assertEqual(self.ask(200, "GET", "/keys/node?resolve=newest").body, b"jam")
         self.ask(204, "PUT", "/keys/node?overwrite", b"x")
 
+    def test_advice_on_siblings_names_the_prefix_that_decides(self):
+        self.ok("dyn-ring", "prefix", "web:tab:", "--ttl", "8h", "--commit")
+        self.serve()
+        for value in (b"dark", b"light"):
+            self.ask(204, "PUT", "/keys/web:tab:1?blind", value)
+        self.assertIn("dyn-ring prefix web:tab: --last-write-wins",
+                      self.ask(300, "GET", "/keys/web:tab:1").headers["Dynamo-Advice"])
+        self.ask(204, "PUT", "/keys/web:tab:1?overwrite", b"dark")
+
     def test_conditions_hold_on_consistent_keys_only(self):
         self.serve()
         self.ask(422, "PUT", "/keys/seat:1", b"anna", If_None_Match="*")

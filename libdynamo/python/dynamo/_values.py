@@ -37,7 +37,8 @@ class Got:
             return self.values[0] if self.values else None
         if resolve is None:
             raise Conflict(f"{self.key!r} has {len(self.values)} siblings; give a resolver; "
-                           "if the newest value may win for all keys with its prefix, and none is a counter: "
+                           "if the newest value may win for all keys with its prefix, none is a counter, "
+                           "and no longer prefix has a rule: "
                            + rule_command(self.key, "--last-write-wins --commit"),
                            "conflict")
         return encoded(resolve(self.values))
