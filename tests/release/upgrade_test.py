@@ -80,6 +80,14 @@ class Tools:
                            (".lock/consistent", "winner")):
             self.expect([0], ["dyn-get", key], value)
 
+    def commit_rule(self):
+        """Returns the prefix. Older members know only staged rules."""
+        prefix = f"rule-{self.session.chance.getrandbits(40):x}:"
+        self.expect([0], ["dyn-ring", "wait"])
+        self.expect([0], ["dyn-ring", "prefix", prefix, "--ttl", "10h", "--commit"])
+        self.expect([0], ["dyn-ring", "wait"])
+        return prefix
+
     def refuse_ttl(self):
         """An older node could not store the value, nor go on with a data directory that has one."""
         self.expect([2, 6], ["dyn-put", "--ttl", "1m", "session", "value"], "an older release")
@@ -125,8 +133,10 @@ class Upgrade:
             Tools(session, programs).work()
         earlier, today = cls.releases
         if Tools(session, earlier).has_all_kinds():
+            prefix = Tools(session, today).commit_rule()
             for programs in cls.releases:
                 Tools(session, programs).read_all_kinds()
+                Tools(session, programs).expect([0], ["dyn-ring", "prefix"], prefix)
         elif any(node.daemon == str(earlier / "dynamod") for node in session.nodes):
             Tools(session, today).refuse_ttl()
 
