@@ -170,9 +170,12 @@ std::size_t marks_hit(const Marks& marks) {
 }
 
 void print_progress(const Summary& summary) {
-    std::fprintf(stderr, "%llu runs, %.0f per second, %zu of %zu marks hit, %zu violations\n",
+    std::string failed;
+    for (const Failure& failure : summary.failures) failed += " " + std::to_string(failure.seed);
+    std::fprintf(stderr, "%llu runs, %.0f per second, %zu of %zu marks hit, %zu violations%s%s\n",
                  long_of(summary.runs), static_cast<double>(summary.runs) / summary.seconds,
-                 marks_hit(summary.marks), mark_names.size(), summary.failures.size());
+                 marks_hit(summary.marks), mark_names.size(), summary.failures.size(),
+                 failed.empty() ? "" : ":", failed.c_str());
 }
 
 int run_many(const Arguments& arguments, Range seeds, Bug bug) {
