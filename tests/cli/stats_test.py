@@ -118,7 +118,7 @@ class Statistics(Tools):
         for name, family in families.items():
             self.assertTrue(name.startswith("dynamo_"), name)
             self.assertEqual(name.endswith("_total"), family["type"] in ("counter", "untyped"), name)
-            self.assertNotRegex(name, r"microseconds|_us\b|_ms\b")
+            self.assertNotRegex(name, r"microseconds|_[um]s(_|$)")
         self.assertEqual(families["dynamo_hints_held"]["type"], "gauge")
         self.assertEqual(sum(families["dynamo_put_total"]["samples"].values()), puts())
         latency = families["dynamo_put_latency_seconds"]
