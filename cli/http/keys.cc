@@ -110,7 +110,6 @@ DelOptions for_delete(const PutOptions& put) {
             .timeout = put.timeout};
 }
 
-/// Whether the key is consistent may take a request to find out.
 async::Task<Response> read_key(const Call& call, async::Io& io) {
     const GetOptions options{.r = call.given.r, .timeout = call.given.timeout};
     const auto got = co_await io.get(call.key, options);
@@ -133,6 +132,7 @@ async::Task<Response> read_key(const Call& call, async::Io& io) {
     co_return response;
 }
 
+/// Whether the key is consistent may take a request to find out.
 async::Task<Response> write_if(const PutOptions& put, const Call& call, async::Io& io) {
     const auto allowed = co_await recipes::require_consistent(io, call.key);
     if (!allowed) {

@@ -101,7 +101,7 @@ DOORS |= {f"cli/load/{name}": ["libdynamo/archive/load_*.h"]
           for name in ("earlier_loads.h", "record_loader.h", "settings.cc")}
 DOORS |= {name: ["libdynamo/ring/rules.h"]
           for name in ("libdynamo/recipes/update.cc", "libdynamo/recipes/client_base.cc",
-                       "cli/common/kv/siblings_advice.cc", "cli/ring/rule_effects.cc")}
+                       "cli/common/kv/siblings_advice.cc", "cli/http/keys.cc", "cli/ring/rule_effects.cc")}
 
 # Outside libraries, and the files that may know them.
 LIBRARIES = {
