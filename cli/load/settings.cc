@@ -49,9 +49,9 @@ Result<void> commit_rules(CommonOptions::Operator& with, const std::vector<Prefi
         const auto is_own = [&](const StagedChange& change) {
             return change.kind == "set-rule" && (change.rule == rule || change.rule == wanted);
         };
-        if (auto committed =
-                commit_rule(with.admin, {rule.prefix, rule, "from a dump", is_own}, timeout);
-            !committed) {
+        const RuleCommit commit{rule.prefix, own_rule(with.ring, rule.prefix), rule, "from a dump",
+                                is_own};
+        if (auto committed = commit_rule(with.admin, commit, timeout); !committed) {
             return committed;
         }
     }

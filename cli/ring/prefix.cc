@@ -187,7 +187,8 @@ int RingPrefix::set_at_once(Admin& admin, const RingView& ring) {
         return rule ? change.kind == "set-rule" && (change.rule == rule || change.rule == as_staged)
                     : change.kind == "remove-rule";
     };
-    if (const auto done = commit_rule(admin, {prefix_, rule, note_, is_own}, common_.timeout());
+    if (const auto done =
+            commit_rule(admin, {prefix_, own, rule, note_, is_own}, common_.timeout());
         !done) {
         return common_.reporter().error(done.error(), quoted());
     }
@@ -201,7 +202,7 @@ int RingPrefix::make_ordinary(Admin& admin, const RingView& ring) {
         done = close_empty(admin);
     }
     if (done) {
-        done = commit(admin, Consistency::ordinary);
+        done = commit(admin, rule_of(Consistency::closed), Consistency::ordinary);
     }
     return done ? say("the keys are ordinary again", rule_effects(ring, prefix_, std::nullopt))
                 : common_.reporter().error(done.error(), quoted());
@@ -212,12 +213,12 @@ Result<void> RingPrefix::close_empty(Admin& admin) const {
     if (auto empty = check_no_keys(admin, prefix_); !empty) {
         return empty;
     }
-    if (auto closed = commit(admin, Consistency::closed); !closed) {
+    if (auto closed = commit(admin, rule_of(Consistency::open), Consistency::closed); !closed) {
         return closed;
     }
     auto empty = check_no_keys(admin, prefix_);
     if (!empty) {
-        if (auto open = commit(admin, Consistency::open); !open) {
+        if (auto open = commit(admin, rule_of(Consistency::closed), Consistency::open); !open) {
             return open;
         }
     }
@@ -235,21 +236,30 @@ int RingPrefix::make_consistent(Admin& admin, const RingView& ring) {
         // Keys that exist already cause no interruption of writes.
         done = check_no_keys(admin, prefix_);
         if (done) {
-            done = commit(admin, Consistency::closed);
+            done = commit(admin, own_rule(ring, prefix_), Consistency::closed);
         }
     }
+    // The same command on another host may be ahead, and its program may have written keys.
+    const auto is_open_now = [&] {
+        const auto now = admin.health();
+        return now && present_consistency(now->ring, prefix_) == Consistency::open;
+    };
     if (!done) {
-        return reporter.error(done.error(), quoted());
+        return is_open_now() ? say("the prefix is consistent already")
+                             : reporter.error(done.error(), quoted());
     }
     done = check_no_keys(admin, prefix_);
     if (done) {
-        done = commit(admin, Consistency::open);
-        const PrefixRule rule{.prefix = prefix_, .consistency = Consistency::open};
+        done = commit(admin, rule_of(Consistency::closed), Consistency::open);
+        const PrefixRule rule = rule_of(Consistency::open);
         return done ? say("the prefix is consistent", rule_effects(ring, prefix_, rule))
                     : reporter.error(done.error(), quoted(),
                                      "its keys refuse writes; run this command again");
     }
-    const auto back = commit(admin, Consistency::ordinary);
+    const auto back = commit(admin, rule_of(Consistency::closed), Consistency::ordinary);
+    if (!back && is_open_now()) {
+        return say("the prefix is consistent already");
+    }
     return reporter.error(
         done.error(), quoted(),
         back
@@ -258,14 +268,19 @@ int RingPrefix::make_consistent(Admin& admin, const RingView& ring) {
                           printable(prefix_), back.error().message));
 }
 
-Result<void> RingPrefix::commit(Admin& admin, Consistency consistency) const {
-    const PrefixRule rule{.prefix = prefix_, .consistency = consistency};
+PrefixRule RingPrefix::rule_of(Consistency consistency) const {
+    return {.prefix = prefix_, .consistency = consistency};
+}
+
+Result<void> RingPrefix::commit(Admin& admin, const std::optional<PrefixRule>& before,
+                                Consistency consistency) const {
+    const PrefixRule rule = rule_of(consistency);
     const auto is_step = [](const StagedChange& change) {
         return change.kind == "remove-rule" ||
                (change.kind == "set-rule" && change.rule.consistency != Consistency::ordinary);
     };
     const auto wanted = consistency == Consistency::ordinary ? std::nullopt : std::optional(rule);
-    return commit_rule(admin, {prefix_, wanted, note_, is_step}, common_.timeout());
+    return commit_rule(admin, {prefix_, before, wanted, note_, is_step}, common_.timeout());
 }
 
 std::string RingPrefix::quoted() const { return "'" + printable(prefix_) + "'"; }

@@ -37,8 +37,10 @@ class RingPrefix {
     /// Returns the rule with the settings of the command line; none with --remove.
     [[nodiscard]] std::optional<PrefixRule> with_options(PrefixRule rule) const;
     [[nodiscard]] Result<void> close_empty(Admin& admin) const;
-    /// Commits that change, and waits until all nodes know it.
-    [[nodiscard]] Result<void> commit(Admin& admin, PrefixRule::Consistency consistency) const;
+    [[nodiscard]] PrefixRule rule_of(PrefixRule::Consistency consistency) const;
+    /// Commits that change if the rule is still `before`, and waits until all nodes know it.
+    [[nodiscard]] Result<void> commit(Admin& admin, const std::optional<PrefixRule>& before,
+                                      PrefixRule::Consistency consistency) const;
     [[nodiscard]] std::string quoted() const;
     [[nodiscard]] int say(const std::string& remark, const std::vector<std::string>& effects = {},
                           bool is_committed = true) const;

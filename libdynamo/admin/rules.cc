@@ -26,10 +26,17 @@ Result<unsigned> Admin::stage_rule_removal(const std::string& prefix, const std:
 }
 
 Result<std::uint64_t> Admin::commit_rule(std::uint64_t ring, const PrefixRule& rule, bool removes,
-                                         const std::string& note) {
-    const auto reply = reply_as<wire::CommitRuleReply>(client_.parts()->ask(
-        wire::CommitRuleRequest{ring, rule.prefix, rule.ttl_ms, rule.last_write_wins,
-                                std::to_underlying(rule.consistency), removes, note}));
+                                         const std::string& note, const std::string& address) {
+    const wire::CommitRuleRequest request{ring,
+                                          rule.prefix,
+                                          rule.ttl_ms,
+                                          rule.last_write_wins,
+                                          std::to_underlying(rule.consistency),
+                                          removes,
+                                          note};
+    const auto reply = address.empty()
+                           ? reply_as<wire::CommitRuleReply>(client_.parts()->ask(request))
+                           : Upkeep::ask<wire::CommitRuleReply>(*this, address, request);
     if (!reply) return std::unexpected(reply.error());
     return reply->ring;
 }

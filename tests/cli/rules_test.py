@@ -3,6 +3,7 @@
 
     usage: rules_test.py BIN [TEST...]
 """
+import concurrent.futures
 import contextlib
 import json
 import re
@@ -139,6 +140,30 @@ class RulesAtOnce(Tools):
         for number in range(5):
             done = self.shell(f"seq 3 | xargs -P3 -I. dyn-ring prefix race{number}: --ttl 1h --commit")
             self.assertEqual((done.returncode, self.ring()[1]), (0, []), done)
+
+    def race(self, *scripts):
+        """Runs each with another member as its seed, and returns the exit statuses."""
+        nodes = json.loads(self.ok("dyn-ring", "members", "--format", "json"))["nodes"]
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            runs = list(pool.map(self.shell, (f"export DYN_SEEDS={node['client_address']}; {script}"
+                                              for node, script in zip(nodes, scripts))))
+        self.assertEqual(self.ring()[1], [], runs)
+        self.assertLessEqual({done.returncode for done in runs}, {0, 3}, runs)
+        return [done.returncode for done in runs]
+
+    def test_a_race_for_one_prefix_leaves_the_settings_of_those_that_succeed(self):
+        for number in range(10):
+            prefix = f"rival{number}:"
+            codes = self.race(*(f"dyn-ring prefix {prefix} {rule} --commit" for rule in ("--ttl 1h", "--last-write-wins")))
+            rules = json.loads(self.ok("dyn-ring", "prefix", "--format", "json"))["rules"]
+            [rule] = [rule for rule in rules if rule["prefix"] == prefix]
+            self.assertEqual([bool(rule["ttl_ms"]), rule["last_write_wins"]], [code == 0 for code in codes])
+
+    def test_several_hosts_can_make_a_prefix_consistent_and_write_at_once(self):
+        for number in range(3):
+            script = f"dyn-ring prefix all{number}: --consistent && dyn-incr all{number}:hosts"
+            self.assertEqual(self.race(*[script] * 4), [0] * 4)
+            self.assertEqual(self.ok("dyn-get", f"all{number}:hosts"), b"4")
 
     def test_it_says_what_it_does_to_the_keys(self):
         self.assertIn("expire after 8h", self.prefix(0, "say:", "--ttl", "8h"))

@@ -2,7 +2,7 @@
 //
 // Threads: one owner
 // Errors:  those of a commit; refused if another rule is staged for the prefix, or no majority is
-// up
+//          up; stale_plan if another command has changed the rule
 #pragma once
 
 #include <chrono>
@@ -19,7 +19,8 @@ namespace dynamo::cli {
 
 struct RuleCommit {
     std::string prefix;
-    std::optional<PrefixRule> rule;  ///< none: it is removed
+    std::optional<PrefixRule> before;  ///< its own rule when the command decided on the new one
+    std::optional<PrefixRule> rule;    ///< none: it is removed
     std::string note;
     /// Returns whether an earlier run of the command may have staged this.
     std::function<bool(const StagedChange&)> is_own;

@@ -417,9 +417,11 @@ class Admin {
                                                       const std::string& note);
     /// Commits a rule, or with `removes` its removal, and nothing that is staged; data may be
     /// moving. Returns the new ring version, or stale_plan unless the present one is `ring`. A
-    /// daemon before release 0.16 returns unknown_op.
+    /// daemon before release 0.16 returns unknown_op. Asks exactly `address`, or any node if that
+    /// is empty. Callers that may race ask the same member: a rule that loses a vote stays staged.
     [[nodiscard]] Result<std::uint64_t> commit_rule(std::uint64_t ring, const PrefixRule& rule,
-                                                    bool removes, const std::string& note);
+                                                    bool removes, const std::string& note,
+                                                    const std::string& address = {});
     /// Returns a page of the keys with a prefix that exactly this node stores: as an owner, to hand
     /// them over, or, with `hints`, only those of its hints. `next`: of the last page.
     [[nodiscard]] Result<StoredKeys> stored_keys_at(const std::string& address,
