@@ -152,6 +152,10 @@ std::vector<Availability> ClusterHealth::availability() const {
         return !node.status ||
                (!node.status->writes_refused && !has_heard_no_member(*node.status, ring));
     });
+    // A node with a full disk accepts no value, and a read may have to write one.
+    const NodeIds voters = able_nodes(*this, [](Report node) {
+                               return !node.status || !node.status->writes_refused;
+                           }).all;
     const NodeIds rebuilding =
         able_nodes(*this, [](Report node) { return node.work.rebuilding > 0; }).all;
     std::vector<Availability> all(ring.owners.size());
@@ -165,7 +169,7 @@ std::vector<Availability> ClusterHealth::availability() const {
         one.max_r = max_quorum(owners, readers, &Quorums::read_quorum);
         one.max_w = max_quorum(owners, filled_places(owners, writable), &Quorums::write_quorum);
         one.has_majority = std::ranges::all_of(owners, [&](const QuorumList& list) {
-            return count_in(list.owners, up.all) > list.owners.size() / 2;
+            return count_in(list.owners, voters) > list.owners.size() / 2;
         });
         // No fallback stands in for an owner that rebuilds.
         std::erase_if(readers, [&](const std::string& id) { return rebuilding.contains(id); });

@@ -144,6 +144,16 @@ TEST(survey, names_a_node_with_an_older_ring_or_a_full_disk) {
     EXPECT_EQ(survey.members[2].state, "full");
 }
 
+TEST(survey, counts_no_full_node_for_the_majority_of_a_consistent_key) {
+    RingView ring = three_nodes();
+    ring.read_quorum = ring.write_quorum = 1;
+    auto reports = all_well();
+    reports[1]->writes_refused = true;
+    EXPECT_FALSE(assess_health(ring, reports).is_outage);
+    reports[2] = fail(Code::unreachable, "refused");
+    EXPECT_THAT(assess_health(ring, reports).effect, HasSubstr("locks and consistent keys fail"));
+}
+
 TEST(survey, knows_a_stranger_at_the_address_of_a_member) {
     auto reports = all_well();
     reports[1]->node.id = std::string(32, 'f');
