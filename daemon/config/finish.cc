@@ -196,6 +196,7 @@ void share_between_layers(Config& config) {
     node.max_index_bytes = config.cache_bytes / 4;
     node.reports_losses = storage.engine != "memory";
     node.durability = name_of(loop.durability);
+    node.engine = storage.engine;
     node.kept_free = loop.min_free_bytes;
     loop.limits = node.limits;
     loop.request_timeout = node.request_timeout;

@@ -108,6 +108,8 @@ void Node::on_client(ClientHandle client, wire::Request&& request, Now now) {
                 parts.vote.commit({client, request.id, true}, body, timeout);
             else if constexpr (std::is_same_v<Request, wire::JobRequest>)
                 parts.answer(origin, parts.jobs.on(body), true);
+            else if constexpr (std::is_same_v<Request, wire::LimitMovesRequest>)
+                parts.answer(origin, answer(parts.view(), body), true);
             else
                 parts.answer(origin, answer(parts.view(), body));
         },

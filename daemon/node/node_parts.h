@@ -11,13 +11,15 @@
 #include <vector>
 
 #include "daemon/node/answers/view.h"
+#include "daemon/node/comparison/jobs.h"
+#include "daemon/node/comparison/stored_progress.h"
 #include "daemon/node/membership/announcer.h"
 #include "daemon/node/membership/membership.h"
 #include "daemon/node/membership/vote.h"
 #include "daemon/node/node.h"
 #include "daemon/node/repair/anti_entropy.h"
-#include "daemon/node/repair/jobs.h"
 #include "daemon/node/repair/loss_keeper.h"
+#include "daemon/node/repair/move_limit.h"
 #include "daemon/node/repair/salvages.h"
 #include "daemon/node/repair/scrubber.h"
 #include "daemon/node/repair/tombstone_collector.h"
@@ -50,6 +52,7 @@ struct Node::Parts {
           started(now.instant),
           membership(runtime, std::move(ring)),
           progress(runtime),
+          stored_progress(runtime, progress),
           jobs(runtime, failure_detector, progress),
           transfer(runtime, stores, failure_detector, progress),
           anti_entropy(runtime, stores, failure_detector, progress, jobs, transfer),
@@ -67,10 +70,12 @@ struct Node::Parts {
         runtime.report(fence_keeper.start());
         for (const auto& shard : shards) runtime.report(shard->store.count_hints());
         runtime.report(jobs.start());
+        runtime.report(restore_move_limit(runtime));
         // A ring that still has to be persisted was created just now, so nothing can have been
         // lost.
         runtime.report(anti_entropy.on_ring(runtime.outbox.ring ? RingAdoption::just_now
                                                                 : RingAdoption::at_start));
+        stored_progress.restore();
         loss_keeper.on_new_ring();
         salvages.tick();
         for (const auto& shard : shards) shard->register_copies.on_ring();
@@ -97,6 +102,7 @@ struct Node::Parts {
         }
         add(transfer);
         add(anti_entropy);
+        add(stored_progress);
         for (const auto& shard : shards) add(*shard, shard->record_repair);
         add(loss_keeper);
         add(scrubber);
@@ -248,6 +254,7 @@ struct Node::Parts {
     Instant started;
     Membership membership;
     Progress progress;
+    StoredProgress stored_progress;
     Jobs jobs;
     Transfer transfer;
     AntiEntropy anti_entropy;

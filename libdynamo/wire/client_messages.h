@@ -509,13 +509,13 @@ using ClientRequest =
           FlushRequest, ScrubRequest, CheckRequest, GcRequest, JobRequest, JobsRequest,
           DrainRequest, KeyJobRequest, TimedPutRequest, AddRequest, WatchRequest, StoredKeysRequest,
           LostRequest, AcceptLossRequest, SetCounterRequest, RangeRequest, TouchRequest,
-          ReverseRangeRequest, CreateRequest, CommitRuleRequest>;
+          ReverseRangeRequest, CreateRequest, CommitRuleRequest, LimitMovesRequest>;
 using ClientReply =
     OneOf<ErrorReply, HelloReply, GetReply, PutReply, DelReply, RingReply, StatsReply, StatusReply,
           StageReply, PlanReply, CommitReply, PeekReply, KeysReply, TreeNodesReply, RootsReply,
           StateReply, MergeReply, RepairReply, ThrottleReply, FlushReply, ScrubReply, CheckReply,
           GcReply, JobReply, JobsReply, DrainReply, KeyJobReply, TimedPutReply, AddReply,
           WatchReply, StoredKeysReply, LostReply, AcceptLossReply, SetCounterReply, RangeReply,
-          TouchReply, ReverseRangeReply, CreateReply, CommitRuleReply>;
+          TouchReply, ReverseRangeReply, CreateReply, CommitRuleReply, LimitMovesReply>;
 
 }  // namespace dynamo::wire

@@ -118,21 +118,22 @@ struct StatusReply {
     bool announcing = false;      ///< a member has yet to confirm a change that was staged here
     std::string release;
     std::string access;  ///< digest of what its access file grants to clients; empty: it has none
+    std::string engine = {};
     static constexpr Traits traits{.leaves_early = true};
     static constexpr auto fields(auto&& use) {
-        return use(bin("node_id", &StatusReply::node_id), field("ring", &StatusReply::ring),
-                   field("stored_bytes", &StatusReply::stored_bytes),
-                   field("free_bytes", &StatusReply::free_bytes),
-                   field("hints_held", &StatusReply::hints_held),
-                   field("uptime_ms", &StatusReply::uptime_ms),
-                   str("durability", &StatusReply::durability),
-                   field("writes_refused", &StatusReply::writes_refused),
-                   field("peers", &StatusReply::peers), field("drained", &StatusReply::drained),
-                   field("vote_open", &StatusReply::vote_open),
-                   field("warnings", &StatusReply::warnings),
-                   field("kept_free", &StatusReply::kept_free),
-                   field("announcing", &StatusReply::announcing),
-                   str("release", &StatusReply::release), str("access", &StatusReply::access));
+        return use(
+            bin("node_id", &StatusReply::node_id), field("ring", &StatusReply::ring),
+            field("stored_bytes", &StatusReply::stored_bytes),
+            field("free_bytes", &StatusReply::free_bytes),
+            field("hints_held", &StatusReply::hints_held),
+            field("uptime_ms", &StatusReply::uptime_ms),
+            str("durability", &StatusReply::durability),
+            field("writes_refused", &StatusReply::writes_refused),
+            field("peers", &StatusReply::peers), field("drained", &StatusReply::drained),
+            field("vote_open", &StatusReply::vote_open), field("warnings", &StatusReply::warnings),
+            field("kept_free", &StatusReply::kept_free),
+            field("announcing", &StatusReply::announcing), str("release", &StatusReply::release),
+            str("access", &StatusReply::access), str("engine", &StatusReply::engine));
     }
 };
 

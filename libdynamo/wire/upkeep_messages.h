@@ -109,6 +109,20 @@ struct ThrottleReply {
     static constexpr auto fields(auto&& use) { return use(field("pace", &ThrottleReply::pace)); }
 };
 
+/// Sets the rate limit of this one node's moves. It is stored.
+struct LimitMovesRequest {
+    std::uint64_t rate = 0;  ///< bytes of states per second; 0: none
+    static constexpr Traits traits{.for_any_node = true, .by_admins = true};
+    static constexpr std::string_view op = "limit_moves";
+    static constexpr auto fields(auto&& use) {
+        return use(field("rate", &LimitMovesRequest::rate));
+    }
+};
+struct LimitMovesReply {
+    std::uint64_t rate = 0;
+    static constexpr auto fields(auto&& use) { return use(field("rate", &LimitMovesReply::rate)); }
+};
+
 /// Looks for owners of hints at once, even for those that refused hints a moment ago.
 struct FlushRequest {
     static constexpr Traits traits{.by_admins = true};

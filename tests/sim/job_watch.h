@@ -1,5 +1,5 @@
-// Jobs that an operator has nodes do while faults strike (daemon/node/repair/jobs.h), and what a
-// share must be worth that says it is done: the node has all that the other owners held when the
+// Jobs that an operator has nodes do while faults strike (daemon/node/comparison/jobs.h), and what
+// a share must be worth that says it is done: the node has all that the other owners held when the
 // job began.
 //
 // Held to it are owners that have not stopped since, for what a disk loses nobody can give; and no

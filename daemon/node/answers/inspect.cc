@@ -173,7 +173,7 @@ Result<wire::TreeNodesReply> answer(const NodeView& node, const wire::TreeReques
     Trees& trees = node.stores.of(request.partition).trees();
     if (request.anew) trees.distrust(request.partition);
     wire::TreeNodesReply reply;
-    const Tree* tree = trees.want(request.partition);
+    const Tree* tree = trees.want_now(request.partition);
     if (!tree) return reply;
     reply.complete = true;
     reply.depth = static_cast<std::uint8_t>(tree->depth());
@@ -191,8 +191,9 @@ Result<wire::RootsReply> answer(const NodeView& node, const wire::RootsRequest& 
         return fail(Code::bad_request, "too many partitions at once");
     wire::RootsReply reply;
     for (const std::uint16_t partition : request.partitions) {
-        const Tree* tree =
-            holds(node, partition) ? node.stores.of(partition).trees().want(partition) : nullptr;
+        const Tree* tree = holds(node, partition)
+                               ? node.stores.of(partition).trees().want_now(partition)
+                               : nullptr;
         if (tree)
             append_sum(reply.sums, tree->node(0, 0));
         else

@@ -53,6 +53,8 @@ Result<wire::RangeReply> list_range(const NodeView& node, const wire::RangeReque
     wire::RangeReply reply;
     bool is_indexed = true;
     for (LocalStore* const store : node.stores.all()) {
+        // The other listings can do without it.
+        if (order != Order::rows) store->index().hurry();
         is_indexed = store->index().want() && is_indexed;
         reply.building = reply.building || store->index().is_building();
     }

@@ -4,12 +4,12 @@
 #include <cstdlib>
 #include <optional>
 
+#include "daemon/node/comparison/jobs.h"
 #include "daemon/node/local/local_stores.h"
 #include "daemon/node/membership/announcer.h"
 #include "daemon/node/membership/membership.h"
 #include "daemon/node/membership/vote.h"
 #include "daemon/node/repair/anti_entropy.h"
-#include "daemon/node/repair/jobs.h"
 #include "daemon/node/repair/scrubber.h"
 #include "daemon/node/repair/tombstone_count.h"
 #include "daemon/node/repair/transfer.h"
@@ -53,6 +53,23 @@ bool is_degraded(const NodeView& node, std::uint16_t partition) {
                (std::ranges::count(oldest, holder) > 0 || routes.is_synced(holder, partition));
     });
     return copies < std::min(std::ssize(oldest), std::ssize(owners));
+}
+
+struct Compared {
+    std::uint64_t pending_pairs = 0;
+    WallMs age_ms = 0;  ///< of the oldest of the others
+};
+
+Compared compared_so_far(const NodeView& node) {
+    Compared compared;
+    const WallMs now = node.runtime.time();
+    for (const auto& [pair, entry] : node.progress.entries()) {
+        if (entry.as_of_ms == 0 || node.runtime.rebuilding.contains(pair.first))
+            ++compared.pending_pairs;
+        else
+            compared.age_ms = std::max(compared.age_ms, now - entry.as_of_ms);
+    }
+    return compared;
 }
 
 }  // namespace
@@ -100,6 +117,9 @@ Result<wire::StatsReply> answer(const NodeView& node, const wire::StatsRequest&)
     add("hints.held", node.stores.hints_held());
     add("requests.in_progress", node.shards.in_progress());
     add("exchange.passes", node.anti_entropy.passes());
+    const Compared compared = compared_so_far(node);
+    add("exchange.pending", compared.pending_pairs);
+    add("exchange.age_ms", static_cast<std::uint64_t>(compared.age_ms));
     std::size_t trees = 0;
     std::size_t records = 0;
     // Other trees do not show how many records a partition has.
@@ -146,6 +166,8 @@ Result<wire::StatsReply> answer(const NodeView& node, const wire::StatsRequest&)
     const wire::Pace pace = node.runtime.throttle.pace(node.runtime.now.instant);
     add("background.rate", pace.rate);
     add("background.fixed", pace.fixed ? pace.rate : 0);
+    add("moves.limit", node.runtime.throttle.move_limit());
+    add("moves.rate", node.runtime.throttle.move_rate(node.runtime.now.instant));
     add("requests.recent_p99", pace.p99_us);
     for (const auto& [name, value] : node.runtime.load.gauges) stats.push_back({name, value});
     std::ranges::sort(stats, {}, &wire::Stat::name);
@@ -186,6 +208,7 @@ Result<wire::StatusReply> answer(const NodeView& node, const wire::StatusRequest
                                       "if hints for it stay, upgrade it"});
     reply.kept_free = node.runtime.options.kept_free;
     reply.release = node.runtime.options.version;
+    reply.engine = node.runtime.options.engine;
     return reply;
 }
 

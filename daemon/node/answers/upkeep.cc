@@ -2,9 +2,10 @@
 
 #include <algorithm>
 
+#include "daemon/node/comparison/progress.h"
 #include "daemon/node/local/local_stores.h"
 #include "daemon/node/repair/anti_entropy.h"
-#include "daemon/node/repair/progress.h"
+#include "daemon/node/repair/move_limit.h"
 #include "daemon/node/repair/scrubber.h"
 #include "daemon/node/shards/all_shards.h"
 #include "libdynamo/wire/state_codec.h"
@@ -16,8 +17,15 @@ constexpr std::size_t most_pairs = 1024;  ///< per page; those of one partition 
 constexpr std::size_t slice_rows = 512;
 constexpr std::size_t slice_bytes = 1u << 20;
 /// A lower rate would practically stop the work; operators who want that can stop the daemon.
-constexpr std::uint64_t least_rate_by_hand = 1024;
+constexpr std::uint64_t least_rate_by_hand = BackgroundThrottle::pause_rate;
 constexpr std::uint64_t most_rate_by_hand = std::uint64_t{1} << 40;
+
+Result<void> check_rate(std::uint64_t rate) {
+    if (rate == 0 || (rate >= least_rate_by_hand && rate <= most_rate_by_hand)) return {};
+    return fail(Code::bad_request, "the rate must be between " +
+                                       std::to_string(least_rate_by_hand) + " and " +
+                                       std::to_string(most_rate_by_hand) + " bytes per second");
+}
 
 Result<void> owns(const NodeRuntime& runtime, std::uint16_t partition) {
     if (partition < runtime.routes.partitions() &&
@@ -123,11 +131,7 @@ Result<wire::RepairReply> answer(const NodeView& node, const wire::RepairRequest
 }
 
 Result<wire::ThrottleReply> answer(const NodeView& node, const wire::ThrottleRequest& request) {
-    if (request.rate != 0 &&
-        (request.rate < least_rate_by_hand || request.rate > most_rate_by_hand))
-        return fail(Code::bad_request, "the rate must be between " +
-                                           std::to_string(least_rate_by_hand) + " and " +
-                                           std::to_string(most_rate_by_hand) + " bytes per second");
+    if (auto valid = check_rate(request.rate); !valid) return std::unexpected(valid.error());
     node.runtime.throttle.fix(request.rate, node.runtime.now.instant);
     node.runtime.log(Severity::info,
                      request.rate == 0
@@ -135,6 +139,13 @@ Result<wire::ThrottleReply> answer(const NodeView& node, const wire::ThrottleReq
                          : "the rate of background work was set to " +
                                std::to_string(request.rate) + " bytes per second");
     return wire::ThrottleReply{node.runtime.throttle.pace(node.runtime.now.instant)};
+}
+
+Result<wire::LimitMovesReply> answer(const NodeView& node, const wire::LimitMovesRequest& request) {
+    auto done = check_rate(request.rate);
+    if (done) done = set_move_limit(node.runtime, request.rate);
+    if (!done) return std::unexpected(done.error());
+    return wire::LimitMovesReply{request.rate};
 }
 
 Result<wire::ScrubReply> answer(const NodeView& node, const wire::ScrubRequest& request) {

@@ -13,6 +13,8 @@ namespace dynamo {
                                                const wire::RepairRequest& request);
 [[nodiscard]] Result<wire::ThrottleReply> answer(const NodeView& node,
                                                  const wire::ThrottleRequest& request);
+[[nodiscard]] Result<wire::LimitMovesReply> answer(const NodeView& node,
+                                                   const wire::LimitMovesRequest& request);
 [[nodiscard]] Result<wire::ScrubReply> answer(const NodeView& node,
                                               const wire::ScrubRequest& request);
 [[nodiscard]] Result<wire::CheckReply> answer(const NodeView& node,

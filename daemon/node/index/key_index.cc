@@ -12,6 +12,10 @@ namespace {
 // A slice takes a millisecond or two.
 constexpr std::size_t index_slice_rows = 512;
 constexpr std::size_t index_slice_bytes = 1U << 20;
+/// Clients ask again much sooner while they wait.
+constexpr Duration index_awaited_for = std::chrono::seconds(2);
+/// Without the rate limit, this leaves requests most of the time.
+constexpr Duration between_awaited_slices = std::chrono::milliseconds(5);
 constexpr Duration after_failed_slice = std::chrono::milliseconds(250);
 
 constexpr BytesView index_keys = "\xff\xffk";
@@ -90,12 +94,15 @@ std::optional<std::vector<Bytes>> KeyIndex::rows_with(BytesView prefix, std::siz
     return rows;
 }
 
+void KeyIndex::hurry() { awaited_until_ = runtime_.now.instant + index_awaited_for; }
+
 void KeyIndex::tick() {
     const Instant now = runtime_.now.instant;
     if (now < next_slice_ || !exists().value_or(false) || !is_building()) return;
-    next_slice_ = runtime_.load.refuse_writes
-                      ? now + after_failed_slice
-                      : runtime_.throttle.ready(BackgroundThrottle::Kind::trees, now);
+    if (runtime_.load.refuse_writes)
+        next_slice_ = now + after_failed_slice;
+    else if (now >= awaited_until_)
+        next_slice_ = runtime_.throttle.ready(BackgroundThrottle::Kind::trees, now);
     if (now >= next_slice_) build_slice();
 }
 
@@ -103,7 +110,13 @@ void KeyIndex::build_slice() {
     Result<void> done;
     if (!run_.is_read) done = read_slice();
     if (done && run_.is_read) done = write_slice();
-    next_slice_ = runtime_.now.instant + (done ? Duration(1) : after_failed_slice);
+    const Instant now = runtime_.now.instant;
+    if (!done)
+        next_slice_ = now + after_failed_slice;
+    else if (now < awaited_until_ && !runtime_.throttle.is_free(BackgroundThrottle::Kind::trees))
+        next_slice_ = now + between_awaited_slices;
+    else
+        next_slice_ = now + Duration(1);
 }
 
 Result<void> KeyIndex::read_slice() {
@@ -128,7 +141,8 @@ Result<void> KeyIndex::read_slice() {
         ++run_.partition;
         run_.row.clear();
     }
-    runtime_.throttle.spend(BackgroundThrottle::Kind::trees, rows, bytes, runtime_.now.instant);
+    if (runtime_.now.instant >= awaited_until_)
+        runtime_.throttle.spend(BackgroundThrottle::Kind::trees, rows, bytes, runtime_.now.instant);
     run_.is_read =
         !is_full || run_.keys.bytes() > runtime_.share_of(runtime_.options.max_index_bytes);
     return {};

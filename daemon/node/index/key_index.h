@@ -44,6 +44,8 @@ class KeyIndex final : public BackgroundPart {
 
     /// Returns whether the index is complete; otherwise it begins to build it.
     [[nodiscard]] bool want();
+    /// A client waits for it: while that keeps asking, the rate limit does not apply.
+    void hurry();
     [[nodiscard]] bool is_building() const { return state_ == State::building; }
     /// Visits the keys from `first` up to `end`, or to the last if that is empty, until `visit`
     /// returns false. Requires that want() has returned true.
@@ -81,6 +83,7 @@ class KeyIndex final : public BackgroundPart {
     State state_ = State::unknown;
     Run run_;
     Instant next_slice_;
+    Instant awaited_until_;
 };
 
 }  // namespace dynamo

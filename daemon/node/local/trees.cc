@@ -22,6 +22,8 @@ constexpr std::size_t slice_cost = 1024;
 constexpr std::size_t scan_cost = 16;
 /// Pause between two slices, in which the node only serves requests.
 constexpr Duration pause_between_slices = std::chrono::milliseconds(5);
+/// Tools ask again much sooner while they wait.
+constexpr Duration awaited_for = std::chrono::seconds(2);
 constexpr Duration fresh_for = std::chrono::seconds(10);
 /// Parts that one slice stores.
 constexpr std::size_t kept_a_slice = 64;
@@ -60,9 +62,35 @@ unsigned Trees::usual_depth() const {
     return other == trees_.end() ? first_depth : other->second.tree.depth();
 }
 
+const Tree* Trees::want_now(std::uint16_t partition) {
+    const Tree* const tree = want(partition);
+    if (tree == nullptr) hurry();
+    return tree;
+}
+
+void Trees::hurry() {
+    awaited_until_ = runtime_.now.instant + awaited_for;
+    next_slice_ = std::min(next_slice_, runtime_.now.instant + pause_between_slices);
+}
+
+/// Returns true if it has made one. It looks only once, because every write asks.
+bool Trees::begin_if_empty(std::uint16_t partition) {
+    if (partition >= is_looked_at_.size()) is_looked_at_.resize(std::size_t{partition} + 1);
+    if (is_looked_at_[partition]) return false;
+    is_looked_at_[partition] = true;
+    if (trees_.contains(partition)) return false;
+    bool is_empty = true;
+    const auto scanned = runtime_.storage.scan(
+        Table::objects(partition), {}, [&](BytesView, BytesView) { return is_empty = false; });
+    if (!scanned || !is_empty) return false;
+    trees_.emplace(partition, growing_of(usual_depth())).first->second.complete = true;
+    return true;
+}
+
 const Tree* Trees::want(std::uint16_t partition) {
     const auto at = trees_.find(partition);
     if (at != trees_.end()) return at->second.complete ? &at->second.tree : nullptr;
+    if (begin_if_empty(partition)) return &trees_.at(partition).tree;
     const auto kept = kept_.depth(partition);
     const unsigned depth = kept && *kept ? **kept : usual_depth();
     trees_.emplace(partition, growing_of(std::min(depth, most_depth())));
@@ -78,6 +106,7 @@ std::optional<TreeSum> Trees::worth(BytesView row, BytesView record) const {
 }
 
 Result<void> Trees::changes(std::uint16_t partition, BytesView row) {
+    (void)begin_if_empty(partition);
     return kept_.changes(partition, partition_bits(), row);
 }
 
@@ -97,9 +126,42 @@ void Trees::changed(std::uint16_t partition, BytesView row, BytesView before, By
     if (const auto made = checks_.find(partition);
         made != checks_.end() && row < made->second.cursor)
         apply(made->second, row, change);
-    const std::size_t leaves = std::size_t{1} << growing.tree.depth();
-    if (growing.records > most_records_a_leaf * leaves && growing.tree.depth() < most_depth())
+    if (const auto made = deeper_.find(partition); made == deeper_.end())
+        deepen_if_full(partition, growing);
+    else if (row < made->second.cursor)
+        apply(made->second, row, change);
+}
+
+void Trees::deepen_if_full(std::uint16_t partition, const Growing& growing) {
+    const unsigned depth = growing.tree.depth();
+    if (!growing.complete || growing.records <= most_records_a_leaf << depth ||
+        depth >= most_depth())
+        return;
+    deeper_.emplace(partition, growing_of(depth_for(growing.records)));
+    next_slice_ = std::max(next_slice_, runtime_.now.instant);
+}
+
+unsigned Trees::depth_for(std::size_t records) const {
+    unsigned depth = first_depth;
+    while (records > records_a_leaf << depth) depth += deeper_by;
+    return std::min(depth, most_depth());
+}
+
+std::size_t Trees::go_on_deepening(std::uint16_t partition, Growing& made, std::size_t left) {
+    Growing& present = trees_.at(partition);
+    // It may have waited while the partition grew further.
+    if (const unsigned depth = depth_for(present.records);
+        made.cursor.empty() && depth > made.tree.depth())
+        made = growing_of(depth);
+    std::size_t cost = 0;
+    if (!read_into(partition, made, {}, left, cost)) {
         forget(partition);
+    } else if (made.complete) {
+        present = std::move(made);
+        deeper_.erase(partition);
+        deepen_if_full(partition, present);
+    }
+    return cost;
 }
 
 void Trees::apply(Growing& growing, BytesView row, const Change& change) const {
@@ -113,6 +175,7 @@ void Trees::apply(Growing& growing, BytesView row, const Change& change) const {
 void Trees::forget(std::uint16_t partition) {
     trees_.erase(partition);
     unfinished_.erase(partition);
+    deeper_.erase(partition);
     checks_.erase(partition);
     checked_.erase(partition);
 }
@@ -131,6 +194,8 @@ void Trees::rolled_back() {
     kept_.rolled_back();
     trees_.clear();
     unfinished_.clear();
+    deeper_.clear();
+    is_looked_at_.clear();
     checks_.clear();
     checked_.clear();
 }
@@ -142,6 +207,7 @@ Result<void> Trees::drop_all() {
 
 Result<void> Trees::drop(std::uint16_t partition) {
     forget(partition);
+    if (partition < is_looked_at_.size()) is_looked_at_[partition] = false;
     return kept_.drop(partition);
 }
 
@@ -155,24 +221,40 @@ std::optional<Trees::Checked> Trees::check(std::uint16_t partition) {
     const Tree* kept = want(partition);
     if (kept && checks_.try_emplace(partition, growing_of(kept->depth())).second)
         next_slice_ = std::max(next_slice_, runtime_.now.instant);
+    hurry();
     return std::nullopt;
 }
 
+bool Trees::is_awaited() const {
+    return runtime_.now.instant < awaited_until_ && !(unfinished_.empty() && checks_.empty());
+}
+
+void Trees::pay(std::size_t rows, std::size_t bytes) {
+    if (!is_awaited())
+        runtime_.throttle.spend(BackgroundThrottle::Kind::trees, rows, bytes, runtime_.now.instant);
+}
+
 void Trees::tick() {
-    if (runtime_.now.instant < next_slice_) return;
-    next_slice_ = runtime_.throttle.ready(BackgroundThrottle::Kind::trees, runtime_.now.instant);
-    if (runtime_.now.instant < next_slice_) return;
+    const Instant now = runtime_.now.instant;
+    if (now < next_slice_) return;
+    next_slice_ = runtime_.throttle.ready(BackgroundThrottle::Kind::trees, now);
+    if (now < next_slice_ && !is_awaited()) return;
+    const bool pauses =
+        !is_awaited() || !runtime_.throttle.is_free(BackgroundThrottle::Kind::trees);
     std::size_t left = slice_cost;
     while (left > 0) {
-        if (unfinished_.empty() && checks_.empty()) return keep();
-        next_slice_ = runtime_.now.instant + pause_between_slices;
-        if (unfinished_.empty()) {
-            const auto made = checks_.begin();
-            left -= std::min(left, scan_cost + go_on_checking(made->first, made->second, left));
-            continue;
-        }
-        const std::uint16_t partition = *unfinished_.begin();
-        left -= std::min(left, scan_cost + build(partition, trees_.at(partition), left));
+        std::size_t cost = scan_cost;
+        // A check comes before the deeper tree, which would replace the one that it is about.
+        if (!unfinished_.empty())
+            cost += build(*unfinished_.begin(), trees_.at(*unfinished_.begin()), left);
+        else if (!checks_.empty())
+            cost += go_on_checking(checks_.begin()->first, checks_.begin()->second, left);
+        else if (!deeper_.empty())
+            cost += go_on_deepening(deeper_.begin()->first, deeper_.begin()->second, left);
+        else
+            return keep();
+        left -= std::min(left, cost);
+        next_slice_ = now + (pauses ? pause_between_slices : Duration(1));
     }
 }
 
@@ -197,7 +279,7 @@ bool Trees::read_into(std::uint16_t partition, Growing& growing, BytesView limit
     };
     const auto scanned =
         runtime_.storage.scan(Table::objects(partition), Bytes(growing.cursor), visit);
-    runtime_.throttle.spend(BackgroundThrottle::Kind::trees, rows, octets, runtime_.now.instant);
+    pay(rows, octets);
     cost += rows + octets / 1024;
     growing.records += rows;
     // There are no rows between the last one and the one where the scan stopped.
@@ -233,8 +315,7 @@ Result<Bytes> Trees::take_kept(std::uint16_t partition, Growing& growing, std::s
         });
     if (!scanned) return std::unexpected(scanned.error());
     cost += taken;
-    runtime_.throttle.spend(BackgroundThrottle::Kind::trees, 0, taken * kept_bytes,
-                            runtime_.now.instant);
+    pay(0, taken * kept_bytes);
     runtime_.counters.add("trees.parts_kept", taken);
     if (taken > 0) growing.cursor = first_row(partition, growing, next);
     growing.complete = taken > 0 && next == growing.counts.size();
@@ -281,7 +362,7 @@ std::size_t Trees::go_on_checking(std::uint16_t partition, Growing& made, std::s
 
 Instant Trees::wake_at() const {
     if (trees_.empty()) return Instant::max();
-    const bool built = unfinished_.empty() && checks_.empty();
+    const bool built = unfinished_.empty() && checks_.empty() && deeper_.empty();
     return built ? std::max(next_slice_, next_keeping_) : next_slice_;
 }
 

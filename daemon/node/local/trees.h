@@ -1,16 +1,18 @@
 // Holds the Merkle trees of the partitions that this node owns or hands over.
 //
-// A tree is built when it is first needed, in slices, so that no request waits for it. After that
-// it is kept up to date: every change of a record updates the tree with the old and the new hash. A
-// tree that may be wrong, after a rollback or because of a damaged record, is rebuilt.
+// A partition that is empty has its tree from the first write. Any other tree is built when it is
+// first needed, in slices, so that no request waits for it. After that it is kept up to date: every
+// change of a record updates the tree with the old and the new hash. A tree that may be wrong,
+// after a rollback or because of a damaged record, is rebuilt. One with too many records stays in
+// use until a deeper one is complete.
 //
 //     rows before the cursor: in the tree, changes are applied │ rows after it: not read yet
 //
 // Parts that have not changed for a while are stored on disk, and a tree is built from those first
 // (daemon/node/local/stored_trees.h); only the records under the other parts are read.
 //
-// Shape:   2 to 8 records per leaf when it is built, which is at most 8 bytes per record; it may
-//          grow to 16 records per leaf
+// Shape:   2 to 8 records per leaf when it is built, which is at most 8 bytes per record; beyond 16
+//          records per leaf a deeper one is built
 // Threads: event loop only
 #pragma once
 
@@ -33,6 +35,8 @@ class Trees final : public BackgroundPart {
 
     /// Returns the tree if it is complete; otherwise starts to build it.
     [[nodiscard]] const Tree* want(std::uint16_t partition);
+    /// The same for a client that waits: while it keeps asking, the rate limit does not apply.
+    [[nodiscard]] const Tree* want_now(std::uint16_t partition);
     /// Call it before a record is changed in the present transaction. If it fails, the record must
     /// not be written.
     [[nodiscard]] Result<void> changes(std::uint16_t partition, BytesView row);
@@ -88,6 +92,14 @@ class Trees final : public BackgroundPart {
     /// Returns the first row of a part; empty for the one after the last.
     [[nodiscard]] Bytes first_row(std::uint16_t partition, const Growing& growing,
                                   std::uint32_t part) const;
+    [[nodiscard]] unsigned depth_for(std::size_t records) const;
+    [[nodiscard]] bool begin_if_empty(std::uint16_t partition);
+    void deepen_if_full(std::uint16_t partition, const Growing& growing);
+    [[nodiscard]] std::size_t go_on_deepening(std::uint16_t partition, Growing& made,
+                                              std::size_t left);
+    void hurry();
+    [[nodiscard]] bool is_awaited() const;
+    void pay(std::size_t rows, std::size_t bytes);
     void forget(std::uint16_t partition);
     /// A record that came, went or was replaced.
     struct Change {
@@ -122,6 +134,9 @@ class Trees final : public BackgroundPart {
     std::set<std::uint16_t> unfinished_;       ///< partitions whose trees are not complete
     std::map<std::uint16_t, Growing> checks_;  ///< second trees, built for check()
     std::map<std::uint16_t, Checked> checked_;
+    std::map<std::uint16_t, Growing> deeper_;  ///< second trees, which replace the first
+    std::vector<bool> is_looked_at_;           ///< by partition, by begin_if_empty()
+    Instant awaited_until_;
     Instant next_slice_;
     Instant next_keeping_;
     /// Where storing continues.

@@ -12,6 +12,9 @@ namespace {
 constexpr std::size_t max_bytes_in_flight = 4u << 20;
 /// Most hints that one look reads, so that a large table does not hold up the node.
 constexpr std::size_t max_hints_per_look = 256;
+/// Beyond this round trip the owner would mostly wait, so more hints are in flight.
+constexpr Duration far_round_trip = std::chrono::milliseconds(10);
+constexpr std::size_t far_factor = 8;
 /// How many intervals an owner is left alone that is full or whose storage failed.
 constexpr int intervals_of_rest = 4;
 
@@ -40,6 +43,9 @@ bool HintedHandoff::on(const NodeId& from, const wire::WriteReply& reply) {
         look_again(owner, runtime_.options.handback_interval * (moved ? 1 : intervals_of_rest));
         return true;
     }
+    auto& round_trip = looks_[owner].round_trip;
+    round_trip = std::min<Duration>(round_trip.value_or(Duration::max()),
+                                    runtime_.now.instant - at->second.sent);
     at->second.waiting.erase(from);
     if (!at->second.waiting.empty()) return true;
     erase(at->second);
@@ -145,13 +151,14 @@ Result<std::vector<HintedHandoff::Found>> HintedHandoff::find(const NodeId& owne
     std::vector<Found> found;
     std::size_t looked_at = 0;
     std::size_t octets = 0;
+    const std::size_t max_hints = max_in_flight();
     std::size_t hints = deliveries_.size();
     std::size_t bytes = bytes_in_flight_;
     const Bytes first = std::exchange(present.next_row, {});
     const auto visit = [&](BytesView row, BytesView record) {
         // One hint always has room, however large.
-        const bool full = hints >= runtime_.share_of(runtime_.options.hints_in_flight) ||
-                          (hints > 0 && bytes + record.size() > max_bytes_in_flight);
+        const bool full =
+            hints >= max_hints || (hints > 0 && bytes + record.size() > max_bytes_in_flight);
         if (full || looked_at == max_hints_per_look || octets > max_bytes_in_flight) {
             present.waits_for_room = full;
             present.next_row = row;
@@ -175,6 +182,13 @@ Result<std::vector<HintedHandoff::Found>> HintedHandoff::find(const NodeId& owne
     const bool ended = present.next_row.empty();
     present.due = runtime_.now.instant + (ended ? runtime_.options.handback_interval : Duration{0});
     return found;
+}
+
+/// The same for all owners, or the hints for a far one would leave the others no room.
+std::size_t HintedHandoff::max_in_flight() const {
+    const bool is_far = std::ranges::any_of(
+        looks_, [](const auto& entry) { return entry.second.round_trip >= far_round_trip; });
+    return runtime_.share_of(runtime_.options.hints_in_flight * (is_far ? far_factor : 1));
 }
 
 bool HintedHandoff::all_healthy(const std::vector<NodeId>& nodes) const {
@@ -277,8 +291,7 @@ void HintedHandoff::land(std::map<std::uint64_t, Delivery>::iterator at) {
 
 /// Looks continue when half of the room is free, not after every single hint.
 void HintedHandoff::open_looks() {
-    if (deliveries_.size() > runtime_.share_of(runtime_.options.hints_in_flight) / 2 ||
-        bytes_in_flight_ > max_bytes_in_flight / 2)
+    if (deliveries_.size() > max_in_flight() / 2 || bytes_in_flight_ > max_bytes_in_flight / 2)
         return;
     for (auto& [owner, present] : looks_) present.waits_for_room = false;
 }

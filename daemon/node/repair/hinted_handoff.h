@@ -15,6 +15,7 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <set>
 #include <vector>
 
@@ -54,7 +55,8 @@ class HintedHandoff final : public BackgroundPart {
     struct Look {
         Bytes next_row;
         Instant due;
-        bool waits_for_room = false;  ///< stopped because too much was in flight
+        bool waits_for_room = false;         ///< stopped because too much was in flight
+        std::optional<Duration> round_trip;  ///< the shortest of a delivery
     };
     struct Found {
         RecordLocation slot;
@@ -64,6 +66,7 @@ class HintedHandoff final : public BackgroundPart {
     /// Returns whether the hints for `owner` may include one that can be sent now.
     [[nodiscard]] bool worth_a_look(const NodeId& owner) const;
     [[nodiscard]] bool all_healthy(const std::vector<NodeId>& nodes) const;
+    [[nodiscard]] std::size_t max_in_flight() const;
     void count_again();
     void look(const NodeId& owner, Look& present);
     [[nodiscard]] Result<std::vector<Found>> find(const NodeId& owner, Look& present);

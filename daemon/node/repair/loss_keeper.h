@@ -18,8 +18,8 @@
 
 #include <functional>
 
+#include "daemon/node/comparison/progress.h"
 #include "daemon/node/local/local_stores.h"
-#include "daemon/node/repair/progress.h"
 #include "daemon/node/repair/tombstone_collector.h"
 #include "daemon/node/runtime/background_part.h"
 #include "daemon/node/runtime/failure_detector.h"

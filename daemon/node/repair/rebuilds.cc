@@ -239,7 +239,10 @@ Result<void> Rebuilds::begin(const std::set<std::uint16_t>& partitions, OwnCopy 
 
 void Rebuilds::compared(std::uint16_t partition) {
     const auto at = rebuilds_.find(partition);
-    if (at == rebuilds_.end() || notes_unread_ || !is_rebuilt(partition, at->second)) return;
+    if (at == rebuilds_.end() || notes_unread_) return;
+    // Its next source comes before other partitions, so that it answers reads soon.
+    next_ = std::min(next_, partition);
+    if (!is_rebuilt(partition, at->second)) return;
     tell_if_lost(partition, at->second);
     rebuilds_.erase(at);
     runtime_.rebuilding.erase(partition);
@@ -282,6 +285,7 @@ std::optional<Turn> Rebuilds::next() {
     for (std::size_t looked = 0; looked < rebuilds_.size(); ++looked, ++at) {
         if (at == rebuilds_.end()) at = rebuilds_.begin();
         auto& [partition, rebuild] = *at;
+        if (progress_.is_busy(partition)) continue;
         const auto owners = runtime_.routes.serving(partition);
         const std::size_t from = rebuild.attempts++;
         for (std::size_t i = 0; i < owners.size(); ++i) {
@@ -290,7 +294,7 @@ std::optional<Turn> Rebuilds::next() {
                 progress_.has_compared(partition, owner, rebuild.mark))
                 continue;
             next_ = partition;
-            return Turn{partition, owner};
+            return Turn{partition, owner, Purpose::rebuild};
         }
     }
     return std::nullopt;

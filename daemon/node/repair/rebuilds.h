@@ -15,9 +15,9 @@
 #include <optional>
 #include <set>
 
+#include "daemon/node/comparison/progress.h"
 #include "daemon/node/local/local_stores.h"
 #include "daemon/node/repair/learn.h"
-#include "daemon/node/repair/progress.h"
 #include "daemon/node/repair/transfer.h"
 #include "daemon/node/runtime/failure_detector.h"
 #include "daemon/node/runtime/runtime.h"

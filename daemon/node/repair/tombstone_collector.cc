@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "daemon/node/repair/compare.h"
+#include "daemon/node/comparison/compare.h"
 #include "libdynamo/base/check.h"
 
 namespace dynamo {

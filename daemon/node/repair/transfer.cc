@@ -212,7 +212,8 @@ std::optional<Turn> Transfer::next() {
     if (!runtime_.load.refuse_writes)
         if (auto turn = next_gain()) return turn;
     auto turn = next_leave();
-    hands_over_ = turn.has_value();
+    hands_over_ =
+        turn || std::ranges::count(progress_.running(), Purpose::leave, &Turn::purpose) > 0;
     return turn;
 }
 
@@ -221,7 +222,9 @@ std::optional<Turn> Transfer::next_gain() {
     for (std::size_t looked = 0; looked < gains_.size(); ++looked, ++at) {
         if (at == gains_.end()) at = gains_.begin();
         auto& [partition, gain] = *at;
-        if (gain.rests_until > runtime_.now.instant || gain.stage != Stage::copying) continue;
+        if (gain.rests_until > runtime_.now.instant || gain.stage != Stage::copying ||
+            progress_.is_busy(partition))
+            continue;
         std::vector<NodeId> nodes = sources(partition, gain);
         // An owner may be up and still not answer this request, so the one that failed last comes
         // last.
@@ -246,7 +249,7 @@ std::optional<Turn> Transfer::next_leave() {
     Instant latest;
     Instant failed;
     for (auto& [partition, leave] : leaves_) {
-        if (leave.rests_until > runtime_.now.instant) continue;
+        if (leave.rests_until > runtime_.now.instant || progress_.is_busy(partition)) continue;
         if (turn && (leave.since < latest || (leave.since == latest && leave.failed >= failed)))
             continue;
         const auto nodes = takers(partition, leave);
@@ -267,8 +270,11 @@ Instant Transfer::ready_at() const {
     Instant first = Instant::max();
     if (!runtime_.load.refuse_writes)
         for (const auto& [partition, gain] : gains_)
-            if (gain.stage == Stage::copying) first = std::min(first, gain.rests_until);
-    for (const auto& [partition, leave] : leaves_) first = std::min(first, leave.rests_until);
+            if (gain.stage == Stage::copying && gain.rests_until < first &&
+                !progress_.is_busy(partition))
+                first = gain.rests_until;
+    for (const auto& [partition, leave] : leaves_)
+        if (leave.rests_until < first && !progress_.is_busy(partition)) first = leave.rests_until;
     return first;
 }
 
@@ -277,7 +283,8 @@ void Transfer::compared(std::uint16_t partition) {
     const auto at = gains_.find(partition);
     if (at == gains_.end() || at->second.stage != Stage::copying) return;
     look_if_copied(partition, at->second);
-    if (at->second.stage != Stage::copying) gain_at_ = static_cast<std::uint16_t>(partition + 1);
+    // Its next source comes before other partitions, or all would become complete only at the end.
+    if (at->second.stage == Stage::copying) gain_at_ = std::min(gain_at_, partition);
 }
 
 void Transfer::failed(const Turn& turn) {

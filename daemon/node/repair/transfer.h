@@ -13,7 +13,7 @@
 // other node acknowledged under older rings. When the partition's lists change, counting starts
 // over; data that was copied stays.
 //
-// Shape:   one partition and one partner at a time; a failed comparison pauses for a while
+// Shape:   one partner at a time for each partition; a failed comparison pauses for a while
 // Threads: event loop only
 // Errors:  storage; the read or write is tried again later
 #pragma once
@@ -24,8 +24,8 @@
 #include <utility>
 #include <vector>
 
+#include "daemon/node/comparison/progress.h"
 #include "daemon/node/local/local_stores.h"
-#include "daemon/node/repair/progress.h"
 #include "daemon/node/runtime/background_part.h"
 #include "daemon/node/runtime/failure_detector.h"
 #include "daemon/node/runtime/runtime.h"

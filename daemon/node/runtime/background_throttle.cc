@@ -8,6 +8,10 @@ namespace {
 constexpr std::size_t bytes_a_record = 1024;
 /// With fewer requests than this in the window there is no load, and their p99 means nothing.
 constexpr std::uint64_t least_requests = 50;
+/// Fewer than this take a few hundredths of a core. They count as quick up to the limit that the
+/// paper gives as an example.
+constexpr std::uint64_t max_trickle_requests = 1000;
+constexpr Duration max_trickle_p99 = std::chrono::milliseconds(50);
 /// Lower targets would only measure noise.
 constexpr Duration least_target = std::chrono::milliseconds(1);
 /// Work that is paid for within this time does not wait: a wake-up would cost more.
@@ -34,19 +38,54 @@ void BackgroundThrottle::answered(Instant now, const Histogram& took) {
 void BackgroundThrottle::spend(Kind kind, std::size_t records, std::size_t bytes, Instant now) {
     advance(now);
     const auto cost = static_cast<double>(bytes + records * bytes_a_record);
+    window_[present_].spent += cost;
+    if (has_own_limit(kind) && by_hand_ == 0) return;
     Account& account = accounts_[static_cast<std::size_t>(kind)];
     settle(account, now);
     account.debt += cost;
     account.last_spent = now;
     account.used = true;
-    window_[present_].spent += cost;
+}
+
+void BackgroundThrottle::moved(Kind kind, std::size_t bytes, Instant now) {
+    advance(now);
+    if (kind == Kind::moves) window_[present_].moved_bytes += bytes;
+    if (has_own_limit(kind)) move_account(kind, now).debt += static_cast<double>(bytes);
+}
+
+/// The debt may fall below zero, so that the time of a round trip is not lost.
+BackgroundThrottle::Account& BackgroundThrottle::move_account(Kind kind, Instant now) {
+    Account& account = move_accounts_[kind == Kind::moves ? 0 : 1];
+    const auto passed = static_cast<double>((now - account.as_of).count());
+    account.debt =
+        std::max(-static_cast<double>(burst_bytes(kind)),
+                 account.debt - passed * static_cast<double>(move_limit_) / microseconds);
+    account.as_of = now;
+    return account;
+}
+
+void BackgroundThrottle::limit_moves(std::uint64_t rate, Instant now) {
+    move_limit_ = rate;
+    move_accounts_.fill({.as_of = now});
+}
+
+std::uint64_t BackgroundThrottle::move_rate(Instant now) {
+    advance(now);
+    std::uint64_t bytes = 0;
+    for (const Slice& one : window_) bytes += one.moved_bytes;
+    // The present second is not over.
+    return (bytes - window_[present_].moved_bytes) / (slices - 1);
 }
 
 Duration BackgroundThrottle::owed(Kind kind, Instant now) {
     advance(now);
     Account& account = accounts_[static_cast<std::size_t>(kind)];
     settle(account, now);
-    const Duration wait(static_cast<Duration::rep>(account.debt * microseconds / share(now)));
+    double seconds = account.debt / share(now);
+    if (has_own_limit(kind))
+        seconds =
+            std::max(seconds, move_account(kind, now).debt / static_cast<double>(move_limit_));
+    const Duration wait(static_cast<Duration::rep>(seconds * microseconds));
     return wait <= not_worth_waiting ? Duration{0} : wait;
 }
 
@@ -80,7 +119,7 @@ void BackgroundThrottle::fix(std::uint64_t rate, Instant now) {
 
 std::uint64_t BackgroundThrottle::rate() const {
     if (by_hand_ > 0) return by_hand_;
-    return idle_ ? most_rate : controlled_;
+    return has_few_requests_ ? most_rate : controlled_;
 }
 
 Duration BackgroundThrottle::target() const {
@@ -90,10 +129,13 @@ Duration BackgroundThrottle::target() const {
 }
 
 void BackgroundThrottle::advance(Instant now) {
+    if (now < slice_ends_) return;
+    // A kind whose work has ended would keep its debt, and with it a share of the rate.
+    for (Account& account : accounts_) settle(account, now);
     // After a long pause the whole window is empty.
     if (now >= slice_ends_ + slice * static_cast<Duration::rep>(slices)) {
         window_.fill({});
-        idle_ = true;
+        idle_ = has_few_requests_ = true;
         p99_ = Duration{0};
         slice_ends_ = now + slice;
         return;
@@ -120,7 +162,9 @@ void BackgroundThrottle::decide() {
         undisturbed_ =
             undisturbed_ == Duration{0} ? seen : undisturbed_ + (seen - undisturbed_) / 4;
     }
-    if (idle_) return;
+    has_few_requests_ = idle_ || (fixed_target_ == Duration{0} &&
+                                  all.count() < max_trickle_requests && p99_ <= max_trickle_p99);
+    if (has_few_requests_) return;
     const Duration limit = target();
     if (limit == Duration{0} || p99_ > limit)
         controlled_ = std::max(controlled_ / 2, floor());
@@ -131,7 +175,7 @@ void BackgroundThrottle::decide() {
 
 wire::Pace BackgroundThrottle::pace(Instant now) {
     advance(now);
-    return {rate(), by_hand_ > 0, idle_, static_cast<std::uint64_t>(p99_.count()),
+    return {rate(), by_hand_ > 0, has_few_requests_, static_cast<std::uint64_t>(p99_.count()),
             static_cast<std::uint64_t>(target().count())};
 }
 

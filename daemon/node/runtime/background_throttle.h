@@ -11,8 +11,12 @@
 //
 // The rate never falls below a minimum, which takes a few hundredths of a core, so background work
 // always comes to an end. The minimum is higher while a ring change moves data here: until the
-// change ends every request needs more nodes, so ending it soon helps latency most. With hardly any
-// requests there is nothing to disturb, and the rate is practically unlimited.
+// change ends every request needs more nodes, so ending it soon helps latency most. A trickle of
+// requests leaves the node idle most of the time, so the rate is then practically unlimited while
+// they stay quick. The steps are short unless there are hardly any requests.
+//
+// Moves can have a limit of their own, in the bytes of states, once for each of their two kinds.
+// For them it replaces the controller, but not a rate that was set by hand.
 //
 // The target is what an operator set. Otherwise it is one and a half times the p99 that is measured
 // while almost no background work is done; this is measured again whenever that is the case.
@@ -33,9 +37,12 @@ namespace dynamo {
 
 class BackgroundThrottle {
   public:
-    /// The kinds of background work.
-    enum class Kind : std::uint8_t { handback, exchange, trees, scrub };
+    /// The kinds of background work. A node `moves` what it gains or hands over, and `serves_moves`
+    /// of other nodes.
+    enum class Kind : std::uint8_t { handback, exchange, trees, scrub, moves, serves_moves };
 
+    /// The lowest that can be set by hand, which the tools call a pause.
+    static constexpr std::uint64_t pause_rate = 1024;
     static constexpr std::uint64_t least_rate = 8u << 20;
     static constexpr std::uint64_t least_while_moving = 64u << 20;
     static constexpr std::uint64_t most_rate = 1u << 30;
@@ -66,17 +73,37 @@ class BackgroundThrottle {
     [[nodiscard]] std::uint64_t rate() const;
     /// Returns whether background work may take steps that would delay requests.
     [[nodiscard]] bool is_unlimited() const { return idle_ && rate() >= most_rate; }
+    /// Returns whether no rate holds this kind back.
+    [[nodiscard]] bool is_free(Kind kind) const {
+        return has_few_requests_ && rate() >= most_rate && !has_own_limit(kind);
+    }
+    [[nodiscard]] bool is_limited_by_hand() const { return by_hand_ > 0 && by_hand_ < most_rate; }
+    [[nodiscard]] bool is_paused() const { return by_hand_ == pause_rate; }
+
+    /// Sets the limit of moves; 0: none.
+    void limit_moves(std::uint64_t rate, Instant now);
+    [[nodiscard]] std::uint64_t move_limit() const { return move_limit_; }
+    /// A move has sent or received states.
+    void moved(Kind kind, std::size_t bytes, Instant now);
+    /// Returns the bytes per second that Kind::moves has moved, in the last seconds.
+    [[nodiscard]] std::uint64_t move_rate(Instant now);
+    /// Returns how many bytes the kind may move before they are paid for.
+    [[nodiscard]] std::uint64_t burst_bytes(Kind kind) const {
+        return has_own_limit(kind) ? move_limit_ / 4 : UINT64_MAX;
+    }
+
     /// Returns the whole state, for `repair` and `stats`.
     [[nodiscard]] wire::Pace pace(Instant now);
 
   private:
     static constexpr Duration slice = std::chrono::seconds(1);
     static constexpr std::size_t slices = 5;
-    static constexpr std::size_t kinds = 4;
+    static constexpr std::size_t kinds = 6;
 
     struct Slice {
         Histogram latencies;
         double spent = 0;
+        std::uint64_t moved_bytes = 0;
     };
     struct Account {
         double debt = 0;  ///< bytes to be paid before the kind may continue
@@ -88,6 +115,11 @@ class BackgroundThrottle {
     /// Decides on the rate at the end of a second.
     void decide();
     void settle(Account& account, Instant now) const;
+    /// Returns the account at the limit of moves, as of now.
+    [[nodiscard]] Account& move_account(Kind kind, Instant now);
+    [[nodiscard]] bool has_own_limit(Kind kind) const {
+        return (kind == Kind::moves || kind == Kind::serves_moves) && move_limit_ != 0;
+    }
     /// Returns the bytes per second for one kind: an equal part for each kind that has worked
     /// lately.
     [[nodiscard]] double share(Instant now) const;
@@ -101,7 +133,10 @@ class BackgroundThrottle {
     std::array<Account, kinds> accounts_;
     std::uint64_t by_hand_ = 0;
     std::uint64_t controlled_ = least_rate;
+    std::uint64_t move_limit_ = 0;
+    std::array<Account, 2> move_accounts_;  ///< at that limit, of both kinds
     bool idle_ = true;
+    bool has_few_requests_ = true;  ///< it is idle, or they are a trickle and quick
     bool moving_ = false;
     Duration p99_{0};
     Duration undisturbed_{0};  ///< p99 while almost no background work is done; 0: unknown

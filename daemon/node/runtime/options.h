@@ -57,7 +57,7 @@ struct NodeOptions {
     bool keeps_calls = true;
     std::size_t exchange_rows = 256;  ///< most rows in one offer of a comparison
     std::size_t scrub_every = 8;  ///< one of this many comparisons with an owner reads all records
-    std::size_t hints_in_flight = 64;  ///< being delivered
+    std::size_t hints_in_flight = 64;  ///< being delivered; more if an owner is far
     std::size_t max_requests = 65536;  ///< in progress; further ones are answered `busy`
     std::size_t max_siblings = 64;     ///< per object
     std::size_t max_object_bytes = 8u << 20;
@@ -70,6 +70,7 @@ struct NodeOptions {
     bool strict_contexts = false;       ///< refuse contexts without a valid tag
     std::string version = "0";          ///< for `hello`
     std::string durability = "sync";    ///< for `status`; the loop does the committing
+    std::string engine = {};            ///< for `status`
     std::uint64_t kept_free = 0;        ///< for `status`; the loop refuses writes below it
 
     /// Upkeep asks owners that have not answered for this long again.

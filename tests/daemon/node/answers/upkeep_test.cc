@@ -189,13 +189,13 @@ TEST(upkeep, tells_hints_and_their_age_and_flushes_them) {
 TEST(upkeep, checks_a_tree_while_it_is_written_to) {
     TestCluster rig({.nodes = 3, .cluster = {.partitions = 1}});
     for (int i = 0; i < 3000; ++i) (void)rig.put(0, "key:" + std::to_string(i), "v");
-    // Slowly, so that writes fall into it.
+    // With a limit the slices have pauses between them, into which writes fall.
     (void)rig.call(0, ThrottleRequest{1u << 20});
     CheckReply reply;
     int writes = 0;
     for (; !reply.done && writes < 2000; ++writes) {
         (void)rig.put(0, "key:" + std::to_string(writes * 37 % 4000), "w");
-        rig.pass(20ms);
+        rig.pass(400us);
         reply = std::get<CheckReply>(rig.call(0, CheckRequest{0}));
     }
     EXPECT_TRUE(reply.done);

@@ -61,6 +61,7 @@ TEST(exchange, keeps_a_delete_against_the_value_that_it_superseded) {
 
 TEST(exchange, repairs_a_damaged_record_whichever_end_has_it) {
     Group group(2, {.partitions = 1});
+    group.scrub_always();
     for (const Bytes& each : {key(1), key(2), key(3), key(4)}) {
         group.at(0).keep(each, object("milk"));
         group.at(1).keep(each, object("milk"));
@@ -82,6 +83,7 @@ TEST(exchange, repairs_a_damaged_record_whichever_end_has_it) {
 
 TEST(exchange, compares_two_thousand_rows_in_bounded_stretches) {
     Group group(2, {.partitions = 1});
+    group.scrub_always();
     for (unsigned i = 0; i < 2000; ++i) {
         if (i % 3 != 0) group.at(0).keep(key(i), object(key(i)));
         if (i % 3 != 1) group.at(1).keep(key(i), object(key(i)));
@@ -161,6 +163,7 @@ TEST(exchange, wants_every_offered_row_before_the_one_where_it_stops) {
 
 TEST(exchange, waits_for_its_turn_and_wakes_exactly_then) {
     Group group(2, {.partitions = 1});
+    group.scrub_always();
     Replica& replica = group.at(0);
     const Duration interval = replica.runtime.options.exchange_interval;
     EXPECT_EQ(replica.exchange.wake_at(), replica.runtime.now.instant + interval);
@@ -186,6 +189,7 @@ TEST(exchange, never_wakes_where_nobody_else_owns_anything) {
 
 TEST(exchange, visits_every_other_owner_of_every_partition_in_turn) {
     Group group(3, {.partitions = 4});
+    group.scrub_always();
     std::set<std::pair<std::uint16_t, NodeId>> visited;
     Replica& replica = group.at(0);
     for (int turn = 0; turn < 8; ++turn) {
@@ -203,6 +207,7 @@ TEST(exchange, visits_every_other_owner_of_every_partition_in_turn) {
 
 TEST(exchange, leaves_the_suspected_alone) {
     Group group(3, {.partitions = 4});
+    group.scrub_always();
     Replica& replica = group.at(0);
     replica.failure_detector.unreachable(node_id(1));
     for (int turn = 0; turn < 10; ++turn) {
@@ -219,6 +224,7 @@ TEST(exchange, leaves_the_suspected_alone) {
 
 TEST(exchange, asks_twice_then_abandons_and_suspects) {
     Group group(2, {.partitions = 1});
+    group.scrub_always();
     Replica& replica = group.at(0);
     replica.pass(1s);
     replica.exchange.tick();
@@ -263,6 +269,7 @@ TEST(exchange, converges_over_a_network_that_loses_a_tenth) {
 
 TEST(exchange, takes_nothing_from_an_answer_that_does_not_belong_to_its_offer) {
     Group group(3, {.partitions = 2});
+    group.scrub_always();
     Replica& replica = group.at(0);
     for (unsigned i = 0; i < 10; ++i) replica.keep(key(i), object("milk"));
     replica.pass(1s);

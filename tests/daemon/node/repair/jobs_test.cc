@@ -1,4 +1,4 @@
-#include "daemon/node/repair/jobs.h"
+#include "daemon/node/comparison/jobs.h"
 
 #include <gtest/gtest.h>
 
@@ -181,6 +181,19 @@ TEST(jobs, repair_no_faster_than_their_rate_and_hold_nothing_else_up) {
     EXPECT_EQ(share(rig, 2, "one").state, JobState::running);
     rig.pass(20s);
     EXPECT_EQ(share(rig, 2, "one").state, JobState::done);
+}
+
+TEST(jobs, leave_times_of_comparisons_that_survive_a_restart_but_not_a_wipe) {
+    TestCluster rig({.exchange_pass = 24h, .exchange_interval = 1h});
+    EXPECT_GT(rig.stat(0, "exchange.pending"), 0);
+    (void)rig.call(0, begin("one"));
+    rig.pass(10s);
+    rig.isolate(0);
+    rig.restart(0);
+    EXPECT_EQ(rig.stat(0, "exchange.pending"), 0);
+    EXPECT_NEAR(rig.stat(0, "exchange.age_ms"), 10'000, 100);
+    rig.wipe(0);
+    EXPECT_EQ(rig.stat(0, "exchange.pending"), 16);
 }
 
 TEST(jobs, are_begun_once) {

@@ -74,6 +74,11 @@ struct Group {
     }
     Replica& at(std::size_t index) { return *replicas[index]; }
 
+    /// Each regular comparison reads all records, whatever the trees say.
+    void scrub_always() {
+        for (auto& replica : replicas) replica->runtime.options.scrub_every = 1;
+    }
+
     /// The storage of a replica is lost, and its process starts again.
     void lose(unsigned index) {
         replicas[index] = std::make_unique<Replica>(index, ring, RingAdoption::at_start);

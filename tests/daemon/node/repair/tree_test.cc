@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "daemon/node/repair/compare.h"
+#include "daemon/node/comparison/compare.h"
 #include "libdynamo/base/hash.h"
 #include "tests/daemon/node/repair/replicas.h"
 
@@ -126,6 +126,7 @@ TEST(trees, follow_every_way_in_which_a_record_changes) {
 TEST(trees, take_what_changes_while_they_are_built) {
     Owner owner;
     for (unsigned i = 0; i < 5000; ++i) owner.keep("key:" + std::to_string(i), object("milk"));
+    owner.objects.trees().distrust(0);
     unsigned slices = 0;
     for (unsigned i = 0; owner.objects.trees().want(0) == nullptr; ++i) {
         owner.pass(10ms);
@@ -164,18 +165,23 @@ TEST(trees, begin_as_deep_as_those_of_other_partitions) {
         const Bytes key = "key:" + std::to_string(i);
         if (owner.slot(key).partition == 0) owner.keep(key, object("milk"));
     }
+    owner.objects.trees().distrust(0);
     const unsigned depth = built(0);
     EXPECT_GT(depth, 4u);
     EXPECT_EQ(built(1), depth) << "about as many records are coming";
 }
 
-TEST(trees, are_built_deeper_when_they_have_grown) {
+TEST(trees, are_there_from_the_first_write_and_stay_while_deeper_ones_are_built) {
     Owner owner;
-    owner.build();
-    for (unsigned i = 0; i < 3000; ++i) {
+    Trees& trees = owner.objects.trees();
+    for (unsigned i = 0; i < 5000; ++i) {
         owner.keep("key:" + std::to_string(i), object("milk"));
-        owner.build();
-        ASSERT_LE(i + 1, 16u << owner.objects.trees().want(0)->depth());
+        ASSERT_EQ(trees.records(0), i + 1);
+        owner.keep("key:" + std::to_string(i / 2), object("bread", i + 2));
+        owner.pass(10ms);
+        trees.tick();
+        // Each slice reads a thousand records.
+        ASSERT_LE(i + 1, (16u << trees.want(0)->depth()) + i / 1000);
     }
     EXPECT_TRUE(owner.is_right());
 }

@@ -50,6 +50,17 @@ TEST(throttle, begins_at_the_floor_under_load_and_grows_while_nobody_suffers) {
     EXPECT_EQ(node.throttle.pace(node.now).target_us, 7500u) << "one and a half times undisturbed";
 }
 
+TEST(throttle, takes_short_steps_without_a_limit_beside_few_quick_requests) {
+    Node node;
+    EXPECT_GT(node.pass(10, 100, milliseconds(5)), BackgroundThrottle::most_rate / 2);
+    EXPECT_FALSE(node.throttle.is_unlimited());
+    node.pass(3, 100, milliseconds(80));
+    EXPECT_LT(node.throttle.rate(), 2 * BackgroundThrottle::least_rate);
+    Node with_target(milliseconds(1));
+    with_target.pass(10, 100, milliseconds(5));
+    EXPECT_EQ(with_target.throttle.rate(), BackgroundThrottle::least_rate);
+}
+
 TEST(throttle, gives_way_less_while_the_ring_changes) {
     Node node(milliseconds(20));
     node.throttle.moving(true);
@@ -135,6 +146,13 @@ TEST(throttle, holds_a_very_low_rate_though_it_is_asked_all_the_time) {
     while (!node.throttle.may_go_on(Kind::scrub, node.now))
         node.now += std::chrono::microseconds(50);
     EXPECT_NEAR(static_cast<double>((node.now - due).count()), 0, 20'000);
+}
+
+TEST(throttle, keeps_no_share_for_a_kind_whose_work_has_ended) {
+    Node node;
+    node.throttle.fix(8u << 20, node.now);
+    node.throttle.spend(Kind::serves_moves, 0, 1u << 20, node.now);
+    EXPECT_NEAR(static_cast<double>(node.pass(20, 0, {})), 8 << 20, 1e6);
 }
 
 TEST(throttle, forgets_an_old_load) {

@@ -1,4 +1,4 @@
-#include "daemon/node/repair/progress.h"
+#include "daemon/node/comparison/progress.h"
 
 #include <algorithm>
 
@@ -29,14 +29,34 @@ void Progress::rolled_back() {
 }
 
 void Progress::given_up() {
+    unstored_ = Unstored::urgent;
     before_.clear();
     for (auto& [pair, entry] : entries_) entry = {.since = runtime_.now.instant};
 }
 
+void Progress::started(const Turn& turn) {
+    DYN_CHECK(turn.is_of_keys || !is_busy(turn.partition));
+    if (!turn.is_of_keys) busy_.insert(turn.partition);
+    running_.push_back(turn);
+}
+
+void Progress::ended(const Turn& turn) {
+    if (!turn.is_of_keys) busy_.erase(turn.partition);
+    const auto erased = std::erase(running_, turn);
+    DYN_CHECK(erased == 1);
+}
+
+bool Progress::has_wanted() const {
+    return std::ranges::any_of(wanted_, [this](const Pair& pair) { return !is_busy(pair.first); });
+}
+
 std::optional<Turn> Progress::take_wanted() {
-    while (!wanted_.empty())
-        if (const Pair pair = wanted_.extract(wanted_.begin()).value(); entries_.contains(pair))
-            return Turn{pair.first, pair.second, Purpose::heal};
+    for (auto next = wanted_.begin(); next != wanted_.end();) {
+        const Pair pair = *next++;
+        if (is_busy(pair.first)) continue;
+        wanted_.erase(pair);
+        if (entries_.contains(pair)) return Turn{pair.first, pair.second, Purpose::heal};
+    }
     return std::nullopt;
 }
 
@@ -52,6 +72,13 @@ void Progress::compared(std::uint16_t partition, const NodeId& peer, Mark began,
     entry->since = runtime_.now.instant;
     entry->differences = differences;
     entry->resumes = 0;
+}
+
+void Progress::note_time(const Turn& turn, WallMs began_ms) {
+    if (Entry* entry = find(turn.partition, turn.partner)) entry->as_of_ms = began_ms;
+    // An operator may repair all, and then restart the nodes.
+    unstored_ =
+        std::max(unstored_, turn.purpose == Purpose::job ? Unstored::urgent : Unstored::routine);
 }
 
 void Progress::handed_over(std::uint16_t partition, const NodeId& peer, Mark began) {

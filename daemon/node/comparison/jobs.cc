@@ -1,4 +1,4 @@
-#include "daemon/node/repair/jobs.h"
+#include "daemon/node/comparison/jobs.h"
 
 #include <algorithm>
 #include <set>
@@ -283,7 +283,7 @@ Result<wire::KeyJobReply> Jobs::on(const wire::KeyJobRequest& request) {
     Job& job = known->second;
     if (!job.keys) return fail(Code::bad_request, "job " + request.id + " is not about keys");
     job.asked = runtime_.now.instant;
-    if (job.keys->is_full()) job.rests_until = job.asked;
+    if (job.keys->is_full()) job.rests_until = job.next_look = job.asked;
     // A larger number would reach the tool as another one.
     const std::uint64_t page = runtime_.next_id() % wire::max_client_number;
     wire::KeyJobReply reply = job.keys->page_after(request.page, page);
@@ -355,7 +355,8 @@ Instant Jobs::ready_at() const {
     Instant first = Instant::max();
     if (unread_) return first;
     for (const auto& [id, job] : jobs_)
-        if (job.share.state == JobState::running) first = std::min(first, job.rests_until);
+        if (job.share.state == JobState::running)
+            first = std::min(first, std::max(job.rests_until, job.next_look));
     return first;
 }
 
@@ -363,28 +364,46 @@ void Jobs::rest_until(Instant then) {
     for (auto& [id, job] : jobs_) job.rests_until = std::max(job.rests_until, then);
 }
 
-std::optional<Turn> Jobs::next() {
+void Jobs::look_again(const std::string& its_job) {
+    // Not all at once: one that waits for an owner looks through all of its partitions.
+    for (auto& [id, job] : jobs_)
+        job.next_look = std::min(
+            job.next_look, runtime_.now.instant + (id == its_job ? Duration{0} : after_failure));
+}
+
+std::optional<Turn> Jobs::next(std::size_t width) {
     if (unread_) return std::nullopt;
     const Instant now = runtime_.now.instant;
     for (auto& [id, job] : jobs_) {
-        if (job.share.state != JobState::running || job.rests_until > now) continue;
-        if (may_go_on(id))
+        if (job.share.state != JobState::running || std::max(job.rests_until, job.next_look) > now)
+            continue;
+        const auto running = std::ranges::count(progress_.running(), id, &Turn::job);
+        // A rate is kept by a pause after each reply.
+        if (std::cmp_less(running, job.share.rate == 0 ? width : 1) && may_go_on(id))
             if (auto turn = next_of(job)) return turn;
-        job.rests_until = now + between_looks;
+        job.next_look = now + between_looks;
     }
     return std::nullopt;
+}
+
+bool Jobs::is_busy(const Job& job, std::uint16_t partition) const {
+    if (!job.keys) return progress_.is_busy(partition);
+    return std::ranges::any_of(progress_.running(), [&](const Turn& turn) {
+        return turn.partition == partition && turn.job == job.share.id;
+    });
 }
 
 std::optional<Turn> Jobs::next_of(Job& job) const {
     auto at = job.left.lower_bound(job.at);
     for (std::size_t looked = 0; looked < job.left.size(); ++looked, ++at) {
         if (at == job.left.end()) at = job.left.begin();
+        if (is_busy(job, at->first)) continue;
         const auto owners = runtime_.routes.owners(at->first);
         for (std::size_t i = 0; i < owners.size(); ++i) {
             const NodeId& owner = owners[(job.failures + i) % owners.size()];
             if (!lacks(job, at->first, owner) || !failure_detector_.healthy(owner)) continue;
             job.at = at->first;
-            return Turn{at->first, owner, Purpose::job, job.share.id};
+            return Turn{at->first, owner, Purpose::job, job.share.id, job.keys.has_value()};
         }
     }
     return std::nullopt;
@@ -397,7 +416,11 @@ void Jobs::compared(std::uint16_t partition) {
         if (!is_open(job.share) || at == job.left.end()) continue;
         const std::size_t open = open_of(job, partition);
         job.share.compared += std::exchange(at->second, open) - open;
-        if (open > 0) continue;
+        if (open > 0) {
+            // Only partitions that are done survive a restart.
+            job.at = std::min(job.at, partition);
+            continue;
+        }
         job.left.erase(at);
         if (job.left.empty()) job.share.state = JobState::done;
         note_or_log(job);

@@ -27,8 +27,8 @@
 #include <optional>
 #include <string>
 
-#include "daemon/node/repair/key_scope.h"
-#include "daemon/node/repair/progress.h"
+#include "daemon/node/comparison/key_scope.h"
+#include "daemon/node/comparison/progress.h"
 #include "daemon/node/runtime/background_part.h"
 #include "daemon/node/runtime/failure_detector.h"
 #include "daemon/node/runtime/runtime.h"
@@ -54,8 +54,11 @@ class Jobs final : public BackgroundPart {
     void tick() override;
     [[nodiscard]] Instant wake_at() const override;
 
-    /// Returns what to compare next; none while no job may continue.
-    [[nodiscard]] std::optional<Turn> next();
+    /// Returns what to compare next; none while no job may continue. `width`: how many comparisons
+    /// of one job may run.
+    [[nodiscard]] std::optional<Turn> next(std::size_t width);
+    /// A comparison has ended, which a job may have waited for.
+    void look_again(const std::string& its_job);
     /// Returns the earliest time at which next() may return something.
     [[nodiscard]] Instant ready_at() const;
     /// Pauses all jobs until then.
@@ -80,6 +83,7 @@ class Jobs final : public BackgroundPart {
             left;                 ///< partitions, and with how many owners each is to be compared
         Progress::Mark mark = 0;  ///< only comparisons that began after it count
         Instant rests_until;
+        Instant next_look{};       ///< it had no turn to begin; those that run go on
         std::uint16_t at = 0;      ///< the partition that is tried first
         std::size_t failures = 0;  ///< rotates the owners, so that each comes first at some time
         bool noted = false;        ///< storage has the present state, or need not have it
@@ -102,6 +106,7 @@ class Jobs final : public BackgroundPart {
     [[nodiscard]] std::size_t open_of(const Job& job, std::uint16_t partition) const;
     /// Returns why the job may not continue at present.
     [[nodiscard]] wire::JobWaits held_by(const Job& job) const;
+    [[nodiscard]] bool is_busy(const Job& job, std::uint16_t partition) const;
     [[nodiscard]] std::optional<Turn> next_of(Job& job) const;
     [[nodiscard]] wire::JobShare told(const Job& job) const;
     void forget_oldest();

@@ -18,6 +18,7 @@
 #include <optional>
 #include <set>
 #include <utility>
+#include <vector>
 
 #include "daemon/node/runtime/runtime.h"
 
@@ -26,17 +27,24 @@ namespace dynamo {
 /// Why copies are compared.
 enum class Purpose : std::uint8_t {
     regular,
-    gain,   ///< this node copies a partition after a ring change
-    leave,  ///< this node hands a partition over
-    job,    ///< an operator asked for it
-    heal,   ///< the partition has lost a copy or hints (loss_keeper.h)
+    gain,     ///< this node copies a partition after a ring change
+    leave,    ///< this node hands a partition over
+    job,      ///< an operator asked for it
+    heal,     ///< the partition has lost a copy or hints (loss_keeper.h)
+    rebuild,  ///< this node's copy is incomplete
 };
 /// A comparison that is to be made.
 struct Turn {
     std::uint16_t partition = 0;
     NodeId partner;
     Purpose purpose = Purpose::regular;
-    std::string job{};  ///< id of the job
+    std::string job{};        ///< id of the job
+    bool is_of_keys = false;  ///< it shows nothing about the whole partition (key_scope.h)
+
+    [[nodiscard]] bool is_move() const {
+        return purpose == Purpose::gain || purpose == Purpose::leave;
+    }
+    bool operator==(const Turn&) const = default;
 };
 
 class Progress {
@@ -52,6 +60,7 @@ class Progress {
         std::optional<std::size_t> turns{};  ///< regular comparisons; they start at a random number
         Bytes resume{};                      ///< rows before this one are compared and merged
         Mark resumes = 0;                    ///< start of the comparison that got there
+        WallMs as_of_ms = 0;  ///< cluster time of `copied`, also from an earlier run; 0: none
     };
     using Pair = std::pair<std::uint16_t, NodeId>;
     using Entries = std::map<Pair, Entry>;
@@ -73,6 +82,12 @@ class Progress {
     /// `whole`: the other node's copy was complete.
     void compared(std::uint16_t partition, const NodeId& peer, Mark began, bool whole,
                   std::uint64_t differences);
+    /// Call it after compared(), if the other copy was complete.
+    void note_time(const Turn& turn, WallMs began_ms);
+    /// How soon the times should be stored (stored_progress.h).
+    enum class Unstored : std::uint8_t { nothing, routine, urgent };
+    [[nodiscard]] Unstored unstored() const { return unstored_; }
+    void note_stored() { unstored_ = Unstored::nothing; }
     /// The other node has confirmed everything that this node held.
     void handed_over(std::uint16_t partition, const NodeId& peer, Mark began);
     /// A comparison was abandoned; rows before `row` are compared.
@@ -91,15 +106,25 @@ class Progress {
     [[nodiscard]] Entry* find(std::uint16_t partition, const NodeId& peer);
     [[nodiscard]] const Entries& entries() const { return entries_; }
 
+    void started(const Turn& turn);
+    /// The comparison is not running any more, whatever its outcome.
+    void ended(const Turn& turn);
+    [[nodiscard]] const std::vector<Turn>& running() const { return running_; }
+    /// Returns whether the whole partition is being compared, so that no other such turn may begin.
+    [[nodiscard]] bool is_busy(std::uint16_t partition) const { return busy_.contains(partition); }
+
     /// Asks for a comparison before its regular turn.
     void want(std::uint16_t partition, const NodeId& peer) { wanted_.emplace(partition, peer); }
-    [[nodiscard]] bool has_wanted() const { return !wanted_.empty(); }
+    [[nodiscard]] bool has_wanted() const;
     [[nodiscard]] std::optional<Turn> take_wanted();
 
   private:
     NodeRuntime& runtime_;
     Mark last_ = 0;
     Entries entries_;
+    Unstored unstored_ = Unstored::nothing;
+    std::vector<Turn> running_;
+    std::set<std::uint16_t> busy_;
     std::set<Pair> wanted_;
     std::map<Pair, Mark> handed_over_;  ///< of partitions that this node does not serve any more
     Entries before_;                    ///< entries that commit `undoes_` changes, as they were

@@ -1,4 +1,4 @@
-#include "daemon/node/repair/key_scope.h"
+#include "daemon/node/comparison/key_scope.h"
 
 #include <algorithm>
 #include <iterator>

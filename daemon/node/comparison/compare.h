@@ -3,7 +3,7 @@
 //
 // Shape:   the reply is bounded in states and bytes; `resume` says where the bound was reached
 // Threads: event loop only
-// Errors:  storage: the reply is then unusable
+// Errors:  those of storage are logged, and are the status of the reply
 #pragma once
 
 #include <optional>
@@ -30,12 +30,22 @@ namespace dynamo {
 
 /// Returns whether an offer of tree nodes is valid.
 [[nodiscard]] bool is_sound(const wire::TreeOffer& offer);
-/// Returns the nodes that differ in `tree`. The offer must be valid and no deeper than `tree`.
-[[nodiscard]] std::vector<std::uint32_t> different_nodes(const Tree& tree,
-                                                         const wire::TreeOffer& offer);
 
-/// Fills in the reply to a valid offer for a partition that this node owns.
-[[nodiscard]] Result<void> compare(NodeRuntime& runtime, LocalStore& objects,
-                                   const wire::ExchangeOffer& offer, wire::ExchangeReply& reply);
+/// Returns the bytes that count for the limit of moves.
+[[nodiscard]] std::size_t wire_bytes(const std::vector<wire::ExchangeState>& states);
+/// Returns whether one of the two nodes gains the partition, or the partner hands it over. Then
+/// a comparison moves its records, whatever it was begun for.
+[[nodiscard]] bool moves_records(const NodeRuntime& runtime, std::uint16_t partition,
+                                 const NodeId& partner);
+
+struct Offerer {
+    NodeId node;
+    std::uint64_t ring = 0;  ///< its version
+};
+/// Send the reply, unless the offer is invalid. `knows_copies`: which of them are complete here.
+void answer_offer(NodeRuntime& runtime, LocalStore& store, const Offerer& from,
+                  const wire::ExchangeOffer& offer, bool knows_copies);
+void answer_offer(NodeRuntime& runtime, LocalStore& store, const Offerer& from,
+                  const wire::TreeOffer& offer);
 
 }  // namespace dynamo
