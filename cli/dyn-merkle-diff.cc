@@ -3,14 +3,17 @@
 
 #include <algorithm>
 #include <iterator>
+#include <map>
 #include <nlohmann/json.hpp>
 #include <optional>
+#include <ranges>
 #include <span>
 #include <string>
 #include <thread>
 #include <vector>
 
 #include "cli/common/bulk/losses.h"
+#include "cli/common/cluster/pace.h"
 #include "cli/common/cluster/pairs.h"
 #include "cli/common/io/interrupt.h"
 #include "cli/common/kv/key_scope.h"
@@ -45,6 +48,12 @@ class MerkleDiff {
     [[nodiscard]] int conclude(int exit) const;
     [[nodiscard]] FileSides file_sides();
     [[nodiscard]] Result<std::vector<Pair>> pairs(const RingView& ring) const;
+    [[nodiscard]] int compare_nodes();
+    void warn_of_incomplete(Admin& admin, const RingView& ring,
+                            const std::vector<Pair>& pairs) const;
+    void find_silent(Admin& admin, const RingView& ring);
+    /// Takes out the pairs with a node that does not answer. Fails if none is left.
+    [[nodiscard]] Result<void> leave_out_silent(std::vector<Pair>& pairs);
     [[nodiscard]] Result<void> gather(Admin& admin, const std::vector<Pair>& pairs);
     [[nodiscard]] Result<void> settle_and_print();
     [[nodiscard]] Result<void> look_at(Found& found);
@@ -64,7 +73,9 @@ class MerkleDiff {
     DiffReport::Style style_;
     DiffReport report_{common_};
     std::vector<Found> found_;
-    std::uint64_t compared_ = 0;  // pairs of copies
+    std::map<std::string, Error> silent_;                 ///< by name
+    std::map<std::string, std::set<unsigned>> left_out_;  ///< their partitions
+    std::uint64_t compared_ = 0;                          // pairs of copies
     std::uint64_t leaves_ = 0;
     std::uint64_t leaves_different_ = 0;
     std::uint64_t bytes_ = 0;
@@ -88,6 +99,7 @@ Spec MerkleDiff::spec() {
                      {"dyn-merkle-diff n1 --all-replicas --keys -0 | "
                       "dyn-repair run --keys-from - -0",
                       "Repair all differences between a node and the other owners."},
+                     {"dyn-merkle-diff --all-replicas", "Compare all replicas of the cluster."},
                      {"dyn-merkle-diff n1 n3 --partition 57 --values",
                       "Show the differing values of one partition."},
                      {"dyn-merkle-diff @monday.dump", "Print what has changed since a backup."},
@@ -105,7 +117,8 @@ Spec MerkleDiff::spec() {
         .exits = with_failures({{exits::done, "no differences"},
                                 {exits::no, "there are differences"},
                                 {exits::partial,
-                                 "interrupted, a dump is incomplete, or a partition is lost, so "
+                                 "interrupted, an owner was left out, a dump is incomplete, or a "
+                                 "partition is lost, so "
                                  "that keys may be missing on both sides"}}),
     };
 }
@@ -121,7 +134,8 @@ void MerkleDiff::build(App& app) {
                  nodes_);
     app.flag({.letter = "",
               .name = "--all-replicas",
-              .help = "compare the node with every other owner of its partitions"},
+              .help = "compare the node with every other owner of its partitions; without a node, "
+                      "all replicas of the cluster"},
              all_replicas_);
     app.option({.letter = "", .name = "--partition", .help = "only this partition", .value = "N"},
                partitions_);
@@ -193,6 +207,10 @@ void MerkleDiff::build_output(App& app) {
 }
 
 Result<std::vector<Pair>> MerkleDiff::pairs(const RingView& ring) const {
+    if (nodes_.empty()) {
+        const auto names = std::views::keys(silent_);
+        return all_pairs(ring, partitions_, {names.begin(), names.end()});
+    }
     const auto first = member_named(ring, nodes_[0].text);
     if (!first) {
         return std::unexpected(first.error());
@@ -205,6 +223,56 @@ Result<std::vector<Pair>> MerkleDiff::pairs(const RingView& ring) const {
         return std::unexpected(second.error());
     }
     return pairs_of(ring, *first, *second, partitions_);
+}
+
+void MerkleDiff::find_silent(Admin& admin, const RingView& ring) {
+    const auto hellos = admin.hellos_at(addresses_of(ring));
+    for (std::size_t at = 0; at < hellos.size(); ++at) {
+        if (!hellos[at]) {
+            silent_.emplace(ring.nodes[at].name, hellos[at].error());
+        }
+    }
+}
+
+Result<void> MerkleDiff::leave_out_silent(std::vector<Pair>& pairs) {
+    for (const Pair& pair : pairs) {
+        for (const std::string& name : {pair.first.name, pair.second.name}) {
+            if (silent_.contains(name)) {
+                left_out_[name].insert(pair.partitions.begin(), pair.partitions.end());
+            }
+        }
+    }
+    std::erase_if(pairs, [this](const Pair& pair) {
+        return silent_.contains(pair.first.name) || silent_.contains(pair.second.name);
+    });
+    if (pairs.empty()) {
+        return std::unexpected(silent_.at(left_out_.begin()->first));
+    }
+    return {};
+}
+
+void MerkleDiff::warn_of_incomplete(Admin& admin, const RingView& ring,
+                                    const std::vector<Pair>& pairs) const {
+    const Reporter reporter = common_.reporter();
+    if (!ring.moving.empty()) {
+        reporter.remark("data is moving, so new owners still lack keys; see dyn-ring transfers");
+    }
+    std::map<std::string, std::string> addresses;
+    for (const Pair& pair : pairs) {
+        addresses.emplace(pair.first.name, pair.first.client_address);
+        addresses.emplace(pair.second.name, pair.second.client_address);
+    }
+    for (const auto& [name, address] : addresses) {
+        const auto upkeep = admin.upkeep_at(address, false);
+        if (!upkeep) {
+            return;  // the comparison says why
+        }
+        if (upkeep->rebuilding > 0) {
+            reporter.remark(fmt::format(
+                "waiting for {}, which rebuilds {} (pace: {}); see dyn-repair status", name,
+                count_text(upkeep->rebuilding, "partition"), pace_text(upkeep->pace)));
+        }
+    }
 }
 
 Result<void> MerkleDiff::gather(Admin& admin, const std::vector<Pair>& pairs) {
@@ -282,13 +350,16 @@ Result<void> MerkleDiff::look_at(Found& found) {
 
 void MerkleDiff::remark_cost() const {
     if (common_.json()) {
-        const nlohmann::ordered_json object = {{"schema", common_.reporter().schema()},
-                                               {"keys", report_.keys()},
-                                               {"copies", compared_},
-                                               {"leaves_different", leaves_different_},
-                                               {"leaves", leaves_},
-                                               {"octets_exchanged", bytes_},
-                                               {"in_flight_ignored", in_flight_}};
+        nlohmann::ordered_json object = {{"schema", common_.reporter().schema()},
+                                         {"keys", report_.keys()},
+                                         {"copies", compared_},
+                                         {"leaves_different", leaves_different_},
+                                         {"leaves", leaves_},
+                                         {"octets_exchanged", bytes_},
+                                         {"in_flight_ignored", in_flight_}};
+        for (const auto& [name, partitions] : left_out_) {
+            object["left_out"].push_back({{"node", name}, {"partitions", partitions.size()}});
+        }
         static_cast<void>(write_out(dumped(object) + "\n"));
         return;
     }
@@ -316,7 +387,7 @@ int MerkleDiff::run() {
     if (style_.values && common_.format() == Format::tsv) {
         reporter.advise("--format tsv has no columns for --values; use human, json or ndjson");
     }
-    if (nodes_.empty() == other_cluster_.empty()) {
+    if (nodes_.empty() == other_cluster_.empty() && !all_replicas_) {
         return reporter.usage(Error{Code::bad_request, nodes_.empty()
                                                            ? "SIDE is missing"
                                                            : "--with-cluster takes no SIDE"});
@@ -336,20 +407,33 @@ int MerkleDiff::run() {
         const int exit = file_sides().compare();
         return std::ranges::count_if(nodes_, is_file, &Operand::text) == 2 ? exit : conclude(exit);
     }
-    if (all_replicas_ != (nodes_.size() == 1)) {
+    if (all_replicas_ != (nodes_.size() <= 1)) {
         return reporter.usage(
             Error{Code::bad_request, all_replicas_ ? "--all-replicas takes one node"
                                                    : "name a second node, or --all-replicas"});
     }
+    return compare_nodes();
+}
+
+int MerkleDiff::compare_nodes() {
+    const Reporter reporter = common_.reporter();
     auto with = common_.open_with_ring();
     if (!with) {
         return reporter.error(with.error());
     }
-    const auto wanted = pairs(with->ring);
+    if (all_replicas_) {
+        find_silent(with->admin, with->ring);
+    }
+    auto wanted = pairs(with->ring);
     if (!wanted) {
         return reporter.error(wanted.error());
     }
+    if (const auto left = leave_out_silent(*wanted); !left) {
+        return reporter.error(left.error());
+    }
+    warn_of_incomplete(with->admin, with->ring, *wanted);
     style_.name_second = all_replicas_;
+    style_.name_first = nodes_.empty();
     report_.set_style(style_);
     catch_interrupt();
     if (const auto gathered = gather(with->admin, *wanted); !gathered) {
@@ -369,7 +453,13 @@ int MerkleDiff::run() {
     if (!style_.keys || !common_.json()) {
         remark_cost();
     }
-    return conclude(report_.keys() == 0 ? exits::done : exits::no);
+    int exit = conclude(report_.keys() == 0 ? exits::done : exits::no);
+    for (const auto& [name, partitions] : left_out_) {
+        exit = reporter.partial(fmt::format(
+            "{} does not answer, so its copies of {} were not compared; see dyn-ring check", name,
+            count_text(partitions.size(), "partition")));
+    }
+    return exit;
 }
 
 }  // namespace

@@ -54,7 +54,7 @@ class RepairTool {
     [[nodiscard]] KeyJob key_job() const;
     void tell(const std::string& key);
     void tell_failed(const std::string& about, const Error& error);
-    void tell_absent(const RingView& ring, const std::set<std::string>& absent,
+    void tell_absent(const KeyRun& run, const RingView& ring, const std::set<std::string>& absent,
                      const std::vector<std::string>& keys);
     [[nodiscard]] int finish(const KeyRun& keys);
 
@@ -189,16 +189,12 @@ void RepairTool::tell_failed(const std::string& about, const Error& error) {
 }
 
 /// Reports owners that were not compared: for each key of a list, or once.
-void RepairTool::tell_absent(const RingView& ring, const std::set<std::string>& absent,
+void RepairTool::tell_absent(const KeyRun& run, const RingView& ring,
+                             const std::set<std::string>& absent,
                              const std::vector<std::string>& keys) {
-    const auto error = [&](const std::string& id, const std::string& about) {
-        tell_failed(about,
-                    Error{Code::unreachable, "it does not answer; its copies were not compared",
-                          name_of(ring, id)});
-    };
     if (keys.empty()) {
         for (const std::string& id : absent) {
-            error(id, {});
+            tell_failed({}, run.why_absent(id));
         }
     }
     for (const std::string& key : keys) {
@@ -206,7 +202,7 @@ void RepairTool::tell_absent(const RingView& ring, const std::set<std::string>& 
         const auto owner = std::ranges::find_if(
             owners, [&](unsigned at) { return absent.contains(ring.nodes[at].id); });
         if (owner != owners.end()) {
-            error(ring.nodes[*owner].id, common_.key_text(key));
+            tell_failed(common_.key_text(key), run.why_absent(ring.nodes[*owner].id));
         }
     }
 }
@@ -234,7 +230,7 @@ Result<void> RepairTool::repair_keys(KeyRun& keys, const RingView& ring,
     if (!absent) {
         return std::unexpected(absent.error());
     }
-    tell_absent(ring, *absent, job.keys);
+    tell_absent(keys, ring, *absent, job.keys);
     return {};
 }
 
@@ -298,7 +294,7 @@ Result<void> RepairTool::repair_scopes(KeyRun& keys, const RingView& ring,
         if (!absent) {
             return std::unexpected(absent.error());
         }
-        tell_absent(ring, *absent, {});
+        tell_absent(keys, ring, *absent, {});
     }
     return repair_keys(keys, ring, scopes.keys);
 }
@@ -334,6 +330,20 @@ int RepairTool::conclude(int exit) const {
     return exit == exits::done && !jobs_.detached() ? check_losses(common_, exit) : exit;
 }
 
+void warn_of_full_disks(const CommonOptions& common, const RingView& ring) {
+    auto admin = common.open_prompt_admin();
+    if (!admin) {
+        return;
+    }
+    const auto statuses = admin->statuses_at(addresses_of(ring));
+    for (std::size_t at = 0; at < statuses.size(); ++at) {
+        if (statuses[at] && statuses[at]->writes_refused) {
+            common.reporter().warn("the disk of " + ring.nodes[at].name +
+                                   " is full, so its share of the job waits; make room there");
+        }
+    }
+}
+
 int RepairTool::run() {
     const Reporter reporter = common_.reporter();
     auto with = common_.open_with_ring();
@@ -349,8 +359,12 @@ int RepairTool::run() {
     if (!scopes) {
         return reporter.error(scopes.error());
     }
+    if (!scopes->partitions.empty() || !scopes->prefixes.empty()) {
+        warn_of_pause(common_, ring);
+    }
     const bool by_key = !keys_from_.empty() || !scopes->keys.empty() || !scopes->prefixes.empty();
     if (!by_key && !dry_run_) {
+        warn_of_full_disks(common_, ring);
         constexpr std::size_t max_scope_bytes = 256;
         return jobs_.run(with->admin, ring, {scopes->partitions.begin(), scopes->partitions.end()},
                          join_texts(scopes_, " ").substr(0, max_scope_bytes), restraint_);

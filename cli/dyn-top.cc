@@ -125,9 +125,16 @@ std::string work_text(const MemberReport& member, const NodeChanges& changes) {
     if (member.work.rebuilding > 0) {
         parts.push_back(fmt::format("rebuilds {} partitions", member.work.rebuilding));
     }
-    const auto repaired = changes.changes.find("exchange.states_taken");
-    if (repaired != changes.changes.end() && repaired->second.per_second >= 1) {
-        parts.push_back(fmt::format("repairs {:.0f} records/s", repaired->second.per_second));
+    if (member.work.move_rate > 0) {
+        parts.push_back(fmt::format("moves {}/s", bytes_text(member.work.move_rate)));
+    }
+    const auto per_second = [&](const std::string& name) {
+        const auto found = changes.changes.find(name);
+        return found == changes.changes.end() ? 0 : found->second.per_second;
+    };
+    if (const double repaired = per_second("exchange.states_taken") - per_second("moves.records");
+        repaired >= 1) {
+        parts.push_back(fmt::format("repairs {:.0f} records/s", repaired));
     }
     return fmt::format("{}", fmt::join(parts, ", "));
 }

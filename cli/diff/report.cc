@@ -113,6 +113,9 @@ std::string DiffReport::text_of(const Sides& sides, Kind kind) const {
             text = "under a leaf that differs";
             break;
     }
+    if (style_.name_first) {
+        return fmt::format("{}, {} against {}", text, first, second);
+    }
     return style_.name_second ? fmt::format("{}, against {}", text, second) : text;
 }
 

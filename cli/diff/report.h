@@ -24,6 +24,7 @@ class DiffReport {
         bool keys = false;         ///< only keys, each once
         bool values = false;       ///< also the values of both sides
         bool name_second = false;  ///< print the second side, because there are several
+        bool name_first = false;   ///< that varies too
     };
     explicit DiffReport(const CommonOptions& common) : common_(common) {}
     void set_style(const Style& style) { style_ = style; }

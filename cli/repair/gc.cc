@@ -6,6 +6,7 @@
 #include <array>
 #include <utility>
 
+#include "cli/common/cluster/pace.h"
 #include "cli/common/io/interrupt.h"
 #include "cli/repair/upkeep.h"
 
@@ -230,6 +231,9 @@ int Gc::run() {
     const auto nodes = nodes_asked(with->ring);
     if (!nodes) {
         return common_.reporter().error(nodes.error());
+    }
+    if (!dry_run_) {
+        warn_of_pause(common_, with->ring);
     }
     catch_interrupt();
     auto kept = ask(with->admin, *nodes, false, 0);

@@ -82,6 +82,25 @@ Result<std::set<std::string>> KeyRun::run_from_here(const KeyJob& job, const Nod
     return absent;
 }
 
+/// Such a node compares nothing until it has room.
+void KeyRun::leave_out_if_full(const KeyJob& job, Part& part, std::set<std::string>& absent) {
+    if (const auto status = admin_.status_at(part.node->client_address);
+        status && status->writes_refused) {
+        static_cast<void>(admin_.steer_job_at(part.node->client_address, job.id, JobStep::cancel));
+        full_.insert(part.node->id);
+        absent.insert(part.node->id);
+        part.done = true;
+    }
+}
+
+Error KeyRun::why_absent(const std::string& id) const {
+    return full_.contains(id)
+               ? Error{Code::storage_full, "its disk is full; its copies were not compared",
+                       ring_.name_by_id(id)}
+               : Error{Code::unreachable, "it does not answer; its copies were not compared",
+                       ring_.name_by_id(id)};
+}
+
 void KeyRun::take(const std::string& key) {
     if (seen_.insert(key).second) {
         told_(key);
@@ -138,6 +157,9 @@ Result<std::set<std::string>> KeyRun::run(KeyJob job, Progress& progress) {
                 if (const auto asked = ask(job, part, absent); !asked) {
                     return std::unexpected(asked.error());
                 }
+            }
+            if (!part.done && pause == longest_wait) {
+                leave_out_if_full(job, part, absent);
             }
             pairs += part.last.share.pairs;
             compared += part.last.share.compared;

@@ -37,6 +37,8 @@ class KeyRun {
     /// be compared with the others.
     [[nodiscard]] Result<std::set<std::string>> run(KeyJob job, Progress& progress);
 
+    /// Returns why an owner could not be compared.
+    [[nodiscard]] Error why_absent(const std::string& id) const;
     [[nodiscard]] std::uint64_t different() const { return seen_.size(); }
     /// Bytes of the records that were sent or received, or would be.
     [[nodiscard]] std::uint64_t octets() const { return bytes_; }
@@ -54,6 +56,7 @@ class KeyRun {
     [[nodiscard]] Result<std::set<std::string>> run_from_here(const KeyJob& job,
                                                               const NodeInfo& too_old,
                                                               std::set<std::string> absent);
+    void leave_out_if_full(const KeyJob& job, Part& part, std::set<std::string>& absent);
     void take(const std::string& key);
     [[nodiscard]] Result<void> ask(const KeyJob& job, Part& part, std::set<std::string>& absent);
 
@@ -62,6 +65,7 @@ class KeyRun {
     const RingView& ring_;
     Told told_;
     Failed failed_;
+    std::set<std::string> full_;  ///< ids
     std::set<std::string> able_;  ///< ids of the nodes that know jobs about keys
     std::set<std::string> seen_;  ///< several pairs of owners differ in the same key
     std::uint64_t bytes_ = 0;

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "cli/common/bulk/losses.h"
+#include "cli/common/cluster/pace.h"
 #include "cli/common/io/interrupt.h"
 #include "cli/common/kv/key_scope.h"
 #include "cli/repair/upkeep.h"
@@ -277,6 +278,7 @@ int Scrub::scrub() {
     if (!nodes) {
         return common_.reporter().usage(nodes.error());
     }
+    warn_of_pause(common_, with->ring);
     catch_interrupt();
     std::vector<Stretch> all;
     for (const NodeInfo& node : *nodes) {

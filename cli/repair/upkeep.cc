@@ -9,6 +9,8 @@
 #include "cli/common/cluster/pace.h"
 #include "cli/common/cluster/pairs.h"
 #include "cli/common/io/interrupt.h"
+#include "dynamo/health.h"
+#include "libdynamo/os/cluster_clock.h"
 #include "libdynamo/text/phrases.h"
 
 namespace dynamo::cli {
@@ -37,6 +39,15 @@ bool is_scrub_late(Admin& admin, const NodeInfo& node, const UpkeepStatus& statu
             ? status.scrub_age_ms
             : admin.status_at(node.client_address).value_or(NodeStatus()).uptime_ms;
     return std::cmp_greater(age_ms, 2 * status.scrub_interval_ms);
+}
+
+/// Returns the time before which every write has been compared among all owners.
+std::optional<std::int64_t> compared_as_of(const CommonOptions& common) {
+    const std::int64_t asked_ms = cluster_now_ms();
+    auto admin = common.open_prompt_admin();
+    const auto health = admin ? admin->health() : std::unexpected(admin.error());
+    const auto age_ms = health ? health->compared_age_ms() : std::nullopt;
+    return age_ms ? std::optional(asked_ms - static_cast<std::int64_t>(*age_ms)) : std::nullopt;
 }
 
 }  // namespace
@@ -152,7 +163,7 @@ int Upkeep::show_status() {
     for (NodeReport& report : reports) {
         report.is_scrub_late = is_scrub_late(with->admin, report.node, report.status);
     }
-    return print_status(with->ring, reports, *all);
+    return print_status(with->ring, reports, *all, *all ? compared_as_of(common_) : std::nullopt);
 }
 
 namespace {
@@ -251,7 +262,7 @@ Upkeep::Listing Upkeep::pairs_of_all(const RingView& ring,
 }
 
 int Upkeep::print_status(const RingView& ring, const std::vector<NodeReport>& reports,
-                         bool all_answered) const {
+                         bool all_answered, std::optional<std::int64_t> compared_ms) const {
     std::uint64_t late = 0;
     std::uint64_t rebuilding = 0;
     std::uint64_t bound_ms = 0;
@@ -274,7 +285,11 @@ int Upkeep::print_status(const RingView& ring, const std::vector<NodeReport>& re
     if (common_.json()) {
         nlohmann::ordered_json object = {{"schema", common_.reporter().schema()},
                                          {"healthy", healthy && all_answered},
-                                         {"nodes", nodes.json}};
+                                         {"nodes", nodes.json},
+                                         {"compared_ms", nullptr}};
+        if (compared_ms) {
+            object["compared_ms"] = *compared_ms;
+        }
         if (partitions_) {
             object["pairs"] = pairs.json;
         }
@@ -282,6 +297,11 @@ int Upkeep::print_status(const RingView& ring, const std::vector<NodeReport>& re
     } else {
         const Table& shown = partitions_ ? pairs.table : nodes.table;
         static_cast<void>(write_out(common_.format() == Format::tsv ? shown.tsv() : shown.text()));
+    }
+    if (all_answered && !common_.json() && common_.format() != Format::tsv) {
+        common_.reporter().remark(
+            compared_ms ? "everything was compared as of " + time_text(*compared_ms)
+                        : "not everything is known to be compared; dyn-repair run does that now");
     }
     if (late > 0) {
         static_cast<void>(common_.reporter().no(
@@ -381,6 +401,7 @@ int Upkeep::flush_hints() {
     if (!nodes) {
         return common_.reporter().error(nodes.error());
     }
+    warn_of_pause(common_, with->ring);
     catch_interrupt();
     const auto end = steady_clock::now() + patience_;
     auto held = flush(with->admin, *nodes);

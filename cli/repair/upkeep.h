@@ -41,7 +41,8 @@ class Upkeep {
     [[nodiscard]] Listing pairs_of_all(const RingView& ring,
                                        const std::vector<NodeReport>& reports) const;
     [[nodiscard]] int print_status(const RingView& ring, const std::vector<NodeReport>& reports,
-                                   bool all_answered) const;
+                                   bool all_answered,
+                                   std::optional<std::int64_t> compared_ms) const;
     int hints();
     int list_hints();
     int flush_hints();

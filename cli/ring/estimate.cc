@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cmath>
 #include <nlohmann/json.hpp>
 #include <set>
 
@@ -17,6 +18,10 @@ namespace {
 constexpr double full_share = 0.95;
 /// Bytes per second and node; see dyn-ring(1), plan.
 constexpr std::uint64_t usual_rate = 16u << 20;
+/// What the limit of all background work adds for each record; see dyn-repair(1), throttle.
+constexpr double throttle_record_bytes = 1024;
+/// Headers of records, and pages that are not full.
+constexpr double page_overhead = 1.5;
 
 bool is_too_full(const Estimate::Node& node) {
     return node.lacks_room || (node.peak && *node.peak > full_share);
@@ -73,23 +78,58 @@ std::string notes_text(const Plan& plan, const Estimate& estimate) {
     return text + (estimate.returned.empty() ? "" : returned_text(estimate) + "\n");
 }
 
-/// Returns the lowest limit of background work among the nodes that send or receive, and its cause.
-std::pair<std::uint64_t, std::string> present_rate(
-    Admin& admin, const Plan& plan, const std::vector<Result<NodeStatus>>& statuses) {
-    std::pair<std::uint64_t, std::string> lowest = {usual_rate, ""};
+/// Returns the bytes that a partition takes on the disks of the nodes that answer, or of those with
+/// this engine; none if there are no such nodes.
+std::optional<double> stored_size(const Plan& plan, const std::vector<Result<NodeStatus>>& statuses,
+                                  const std::optional<std::string>& engine = {}) {
+    double stored = 0;
+    unsigned owned = 0;
     for (std::size_t at = 0; at < plan.rows.size(); ++at) {
-        const Plan::Row& row = plan.rows[at];
-        if (!statuses[at] || row.owns_before == 0 || (row.gains == 0 && row.gives == 0)) {
-            continue;
-        }
-        const auto upkeep = admin.upkeep_at(row.node.client_address, false);
-        if (upkeep && (upkeep->pace.fixed || !upkeep->pace.idle) && upkeep->pace.rate > 0 &&
-            upkeep->pace.rate < lowest.first) {
-            lowest = {upkeep->pace.rate,
-                      upkeep->pace.fixed ? "dyn-ring throttle" : "the load on " + row.node.name};
+        if (statuses[at] && plan.rows[at].owns_before > 0 &&
+            (!engine || statuses[at]->engine == engine)) {
+            stored += static_cast<double>(statuses[at]->stored_bytes);
+            owned += plan.rows[at].owns_before;
         }
     }
-    return lowest;
+    return owned == 0 ? std::nullopt : std::optional(stored / owned);
+}
+
+/// Sets the time of the node that takes longest by a limit that an operator has set.
+void apply_limits(Admin& admin, const Plan& plan, const std::vector<Result<NodeStatus>>& statuses,
+                  const PartitionSize& size, Estimate& costs) {
+    std::vector<std::size_t> rows;
+    std::vector<std::string> addresses;
+    for (std::size_t at = 0; at < plan.rows.size(); ++at) {
+        if (statuses[at] && (plan.rows[at].gains > 0 || plan.rows[at].gives > 0)) {
+            rows.push_back(at);
+            addresses.push_back(plan.rows[at].node.client_address);
+        }
+    }
+    const auto answers = admin.all_stats_at(addresses);
+    double longest = -1;
+    const auto limit = [&](double bytes, double rate, const char* cause) {
+        // A limit may be above what the nodes can do.
+        const bool is_slower =
+            rate < usual_rate || bytes / rate > static_cast<double>(costs.seconds.value_or(0));
+        if (rate > 0 && is_slower && bytes / rate > longest) {
+            longest = bytes / rate;
+            costs.rate = static_cast<std::uint64_t>(rate);
+            costs.rate_limit = cause;
+        }
+    };
+    for (std::size_t i = 0; i < rows.size(); ++i) {
+        Admin::Stats stats = answers[i].value_or(Admin::Stats());
+        const double gains = plan.rows[rows[i]].gains;
+        const double gives = costs.nodes[rows[i]].partitions_sent;
+        limit(std::max(gains, gives) * size.bytes, stats["moves.limit"],
+              "dyn-ring throttle --moves");
+        limit((gains + gives) * (size.bytes + size.records * throttle_record_bytes),
+              stats["background.fixed"], "dyn-ring throttle");
+    }
+    if (longest >= 0) {
+        costs.seconds =
+            std::max(costs.seconds.value_or(0), static_cast<std::uint64_t>(std::ceil(longest)));
+    }
 }
 
 std::string size_text(const Estimate& estimate, std::uint64_t octets, bool plain_numbers) {
@@ -121,17 +161,9 @@ Table plan_table(const Plan& plan, const Estimate& estimate, bool plain_numbers)
 }  // namespace
 
 Estimate estimate(const Plan& plan, const std::vector<Result<NodeStatus>>& statuses,
-                  std::uint64_t rate) {
-    // Average size of a partition, from the nodes that answer.
-    double stored = 0;
-    unsigned owned = 0;
-    for (std::size_t at = 0; at < plan.rows.size(); ++at) {
-        if (statuses[at] && plan.rows[at].owns_before > 0) {
-            stored += static_cast<double>(statuses[at]->stored_bytes);
-            owned += plan.rows[at].owns_before;
-        }
-    }
-    const double size = owned == 0 ? 0 : stored / owned;
+                  std::uint64_t rate, const std::optional<PartitionSize>& content) {
+    const auto stored = stored_size(plan, statuses);
+    const double size = stored.value_or(0);
     // Nodes that are down send nothing, so the others send more.
     double gives = 0;
     double given = 0;
@@ -140,7 +172,8 @@ Estimate estimate(const Plan& plan, const std::vector<Result<NodeStatus>>& statu
         given += statuses[at] ? plan.rows[at].gives : 0;
     }
     Estimate costs;
-    costs.known = owned > 0;
+    costs.known = stored.has_value();
+    costs.record_bytes = content ? static_cast<std::uint64_t>(content->bytes * plan.moves) : 0;
     costs.rate = rate == 0 ? usual_rate : rate;
     std::uint64_t most = 0;
     for (std::size_t at = 0; at < plan.rows.size(); ++at) {
@@ -148,8 +181,13 @@ Estimate estimate(const Plan& plan, const std::vector<Result<NodeStatus>>& statu
         Estimate::Node node;
         node.receives = static_cast<std::uint64_t>(size * row.gains);
         if (statuses[at]) {
-            node.sends =
-                static_cast<std::uint64_t>(size * row.gives * gives / std::max(given, 1e-9));
+            // Another engine may not compress what these do.
+            const double own_size =
+                stored_size(plan, statuses, statuses[at]->engine)
+                    .value_or(std::max(size, content ? content->bytes * page_overhead : 0));
+            node.receives = static_cast<std::uint64_t>(own_size * row.gains);
+            node.partitions_sent = row.gives * gives / std::max(given, 1e-9);
+            node.sends = static_cast<std::uint64_t>(size * node.partitions_sent);
             const auto bytes = static_cast<double>(statuses[at]->stored_bytes);
             const double disk = bytes + static_cast<double>(statuses[at]->free_bytes);
             if (disk > 0) {
@@ -162,7 +200,10 @@ Estimate estimate(const Plan& plan, const std::vector<Result<NodeStatus>>& statu
             }
         }
         costs.bytes += node.receives;
-        most = std::max({most, node.receives, node.sends});
+        // Records travel without compression.
+        const double moved =
+            (content ? content->bytes : size) * std::max<double>(row.gains, node.partitions_sent);
+        most = std::max(most, static_cast<std::uint64_t>(moved));
         costs.nodes.push_back(node);
     }
     if (costs.known) {
@@ -299,10 +340,19 @@ Estimate estimate(Admin& admin, const Plan& plan, std::uint64_t rate) {
             statuses.back() = fail(Code::unreachable, "another daemon answers there");
         }
     }
-    const auto [limited, cause] =
-        rate == 0 ? present_rate(admin, plan, statuses) : std::pair(rate, std::string());
-    Estimate costs = estimate(plan, statuses, limited);
-    costs.rate_limit = cause;
+    std::vector<std::string> silent;
+    for (std::size_t at = 0; at < plan.rows.size(); ++at) {
+        if (!statuses[at]) {
+            silent.push_back(plan.rows[at].node.client_address);
+        }
+    }
+    const auto size = plan.moves == 0 ? PartitionSize{} : admin.partition_size(silent);
+    Estimate costs = estimate(plan, statuses, rate, size ? std::optional(*size) : std::nullopt);
+    if (rate == 0 && costs.known) {
+        apply_limits(admin, plan, statuses,
+                     size.value_or(PartitionSize{.bytes = stored_size(plan, statuses).value_or(0)}),
+                     costs);
+    }
     if (const auto ring = seen ? seen->ring : admin.ring()) {
         costs.staged = ring->staged;
     }
@@ -351,6 +401,9 @@ std::string plan_text(const Plan& plan, const Estimate& estimate) {
                            age_text(static_cast<std::int64_t>(*estimate.seconds) * 1000),
                            bytes_text(estimate.rate));
         out += estimate.rate_limit.empty() ? "" : ", limited by " + estimate.rate_limit;
+        out += estimate.record_bytes == 0
+                   ? ""
+                   : ", for " + bytes_text(estimate.record_bytes) + " of records";
     }
     return out + "\n" + plan_table(plan, estimate, false).text() + staged_lines(estimate) +
            checks_text(plan, estimate) + notes_text(plan, estimate);

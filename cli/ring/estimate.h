@@ -26,11 +26,13 @@ struct Estimate {
         /// not answer.
         std::optional<double> peak;
         bool lacks_room = false;  ///< for what it receives, so the change would not end
+        double partitions_sent = 0;
     };
     std::vector<Node> nodes;               ///< in the order of Plan::rows
     bool asked = true;                     ///< false for a plan on a saved ring
     bool known = false;                    ///< whether any node has reported its size
-    std::uint64_t bytes = 0;               ///< bytes that move
+    std::uint64_t bytes = 0;               ///< that the copies take on their new disks
+    std::uint64_t record_bytes = 0;        ///< that travel; 0 if that is unknown
     std::uint64_t rate = 0;                ///< bytes per second that each node sends or receives
     std::optional<std::uint64_t> seconds;  ///< time at this rate
     /// Partitions that cannot move because too many old or new owners are down.
@@ -49,9 +51,10 @@ struct Estimate {
 
 /// Returns the estimate for a plan on a saved ring: no node is asked, and it cannot be committed.
 [[nodiscard]] Estimate not_asked(const Plan& plan);
-/// `rate`: bytes per second; 0: the default.
+/// `rate`: bytes per second; 0: the default. `content`: of an average partition.
 [[nodiscard]] Estimate estimate(const Plan& plan, const std::vector<Result<NodeStatus>>& statuses,
-                                std::uint64_t rate);
+                                std::uint64_t rate,
+                                const std::optional<PartitionSize>& content = {});
 /// Asks every node of the plan for its status, and for the keys that may be lost.
 [[nodiscard]] Estimate estimate(Admin& admin, const Plan& plan, std::uint64_t rate);
 /// Fills in what cannot move while nodes are down. `before`: the current ring.

@@ -8,6 +8,7 @@
 #include "cli/common/cluster/prefix_search.h"
 #include "cli/common/cluster/print.h"
 #include "cli/common/cluster/rule_commit.h"
+#include "cli/common/cluster/wait.h"
 #include "cli/common/kv/key_list.h"
 #include "cli/ring/rule_effects.h"
 
@@ -242,7 +243,8 @@ int RingPrefix::make_consistent(Admin& admin, const RingView& ring) {
     // The same command on another host may be ahead, and its program may have written keys.
     const auto is_open_now = [&] {
         const auto now = admin.health();
-        return now && present_consistency(now->ring, prefix_) == Consistency::open;
+        return now && present_consistency(now->ring, prefix_) == Consistency::open &&
+               wait_until_known(admin, now->ring.number, common_.timeout());
     };
     if (!done) {
         return is_open_now() ? say("the prefix is consistent already")

@@ -89,6 +89,16 @@ groups:
         annotations:
           summary: 'the files of {{ $labels.node }} have not been scrubbed in time'
           next: 'run dyn-repair scrub'
+      - alert: DynamoComparisonsOverdue
+        # The default of --exchange-pass. Copies that are down or moving cannot be compared.
+        expr: >-
+          (dynamo_exchange_age_seconds > 3600 or dynamo_exchange_pending > 0)
+          unless on () (count(dynamo_up == 0) > 0 or max(dynamo_partitions_moving) > 0)
+        for: 2h
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.node }} has not compared all its copies with the other owners in time'
+          next: 'run dyn-repair run; dyn-repair status --partitions lists the oldest'
       - alert: DynamoRequestsFail
         expr: >-
           sum(rate(dynamo_requests_failed_total[5m]))

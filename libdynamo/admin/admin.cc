@@ -81,6 +81,7 @@ NodeStatus to_status(const wire::StatusReply& reply, const RingState* ring) {
     status.kept_free = reply.kept_free;
     status.release = reply.release;
     status.access = reply.access;
+    status.engine = reply.engine;
     return status;
 }
 

@@ -1,4 +1,4 @@
-// Admin::count_keys: estimates how many keys partitions hold, without reading all of them.
+// Estimates how many keys and bytes partitions hold, without reading all of them.
 //
 // Positions are digests, so keys are spread evenly over a partition. The distance that the first
 // page of a listing covers therefore gives the total number. A page that reaches the end of the
@@ -25,6 +25,11 @@ constexpr std::size_t at_once = 64;
 /// The largest page of a daemon.
 constexpr std::uint32_t rows_asked = 1000;
 
+/// So many partitions give the average size within a few percent, unless a few values dominate it.
+constexpr unsigned partitions_sampled = 32;
+/// What a version adds to a row and its value: its dot, clock, time and call.
+constexpr std::size_t version_bytes = 56;
+
 struct Counted {
     double keys = 0;
     bool exact = true;
@@ -42,6 +47,17 @@ Counted count_of(const wire::KeysReply& page, unsigned partitions) {
     if (page.next.size() < position_bytes) return {keys, true};
     const double part = part_before(page.next, partitions);
     return {part > 0 ? keys / part : keys, false};
+}
+
+PartitionSize size_of(const wire::KeysReply& page, unsigned partitions) {
+    PartitionSize size;
+    for (const wire::KeyRow& row : page.rows) {
+        size.records += 1;
+        size.bytes += static_cast<double>(row.row.size() + row.bytes +
+                                          std::max(row.values, 1U) * version_bytes);
+    }
+    const double part = page.next.size() < position_bytes ? 1 : part_before(page.next, partitions);
+    return part > 0 ? PartitionSize{size.records / part, size.bytes / part} : size;
 }
 
 using Asked = std::pair<std::string, wire::ClientRequest>;
@@ -64,6 +80,15 @@ std::vector<Asked> requests_for(std::span<const unsigned> partitions, const Rout
         }
     }
     return requests;
+}
+
+/// The new owner of a moving partition may have only a part of it.
+bool has_copy(const Routes& routes, std::uint16_t partition, const std::string& address) {
+    return routes.stable(partition) ||
+           std::ranges::any_of(routes.lists(partition).front().owners, [&](const NodeId& owner) {
+               const Member* const member = routes.find(owner);
+               return member && member->client_address == address;
+           });
 }
 
 }  // namespace
@@ -103,6 +128,35 @@ Result<KeyCount> Admin::count_keys(const std::vector<unsigned>& partitions) {
     }
     count.keys = static_cast<std::uint64_t>(std::llround(keys));
     return count;
+}
+
+Result<PartitionSize> Admin::partition_size(const std::vector<std::string>& silent) {
+    auto& parts = *client_.parts();
+    if (const auto learned = parts.learn_ring(); !learned) return std::unexpected(learned.error());
+    const unsigned partitions = parts.ring_routes.partitions();
+    std::set<std::string> skipped(silent.begin(), silent.end());
+    PartitionSize sum;
+    unsigned sampled = 0;
+    // One page at a time, so that no node reads for long while requests wait.
+    for (unsigned partition = 0; partition < std::min(partitions, partitions_sampled);
+         ++partition) {
+        for (const auto& [address, request] :
+             requests_for({&partition, 1}, parts.ring_routes, skipped)) {
+            if (!has_copy(parts.ring_routes, static_cast<std::uint16_t>(partition), address))
+                continue;
+            const auto page = reply_as<wire::KeysReply>(parts.ask(request, address));
+            if (!page) {
+                if (page.error().code != Code::busy) skipped.insert(address);
+                continue;
+            }
+            const PartitionSize size = size_of(*page, partitions);
+            sum = {sum.records + size.records, sum.bytes + size.bytes};
+            ++sampled;
+            break;
+        }
+    }
+    if (sampled == 0) return fail(Code::unreachable, "no owner lists its keys; see dyn-ring check");
+    return PartitionSize{sum.records / sampled, sum.bytes / sampled};
 }
 
 }  // namespace dynamo

@@ -66,6 +66,13 @@ Result<BackgroundPace> Admin::throttle_at(const std::string& address, std::uint6
     return to_pace(reply->pace);
 }
 
+Result<void> Admin::limit_moves_at(const std::string& address, std::uint64_t rate) {
+    const auto reply =
+        Upkeep::ask<wire::LimitMovesReply>(*this, address, wire::LimitMovesRequest{rate});
+    if (!reply) return std::unexpected(reply.error());
+    return {};
+}
+
 Result<std::uint64_t> Admin::flush_hints_at(const std::string& address) {
     const auto reply = Upkeep::ask<wire::FlushReply>(*this, address, wire::FlushRequest{});
     if (!reply) return std::unexpected(reply.error());

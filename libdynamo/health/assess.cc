@@ -108,6 +108,15 @@ bool ClusterHealth::serves_all_keys() const {
     });
 }
 
+std::optional<std::uint64_t> ClusterHealth::compared_age_ms() const {
+    std::uint64_t oldest = 0;
+    for (const MemberReport& member : members) {
+        if (!member.answers() || !member.work.compared_age_ms) return std::nullopt;
+        oldest = std::max(oldest, *member.work.compared_age_ms);
+    }
+    return oldest;
+}
+
 bool ClusterHealth::has_majority() const {
     return static_cast<std::size_t>(std::ranges::count_if(members, &MemberReport::lives)) >
            members.size() / 2;
@@ -161,7 +170,8 @@ std::optional<ClusterHealth::Progress> ClusterHealth::progress(std::int64_t now_
     const bool goes_on = std::ranges::all_of(members, [](const MemberReport& member) {
         constexpr std::uint64_t paused = 1024;
         return member.answers() && !member.status->writes_refused &&
-               (member.work.fixed_rate == 0 || member.work.fixed_rate > paused);
+               (member.work.fixed_rate == 0 || member.work.fixed_rate > paused) &&
+               member.work.move_limit != paused;
     });
     if (made.done > 0 && left > 0 && elapsed_ms > 0 && goes_on) {
         made.left_ms = elapsed_ms * left / made.done;

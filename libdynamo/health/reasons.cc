@@ -18,6 +18,7 @@ using Names = std::vector<std::string>;
 using Members = std::vector<const MemberReport*>;
 
 constexpr std::uint64_t slow_by_hand = 1u << 20;
+constexpr std::uint64_t paused_moves = 1024;
 /// From this many nodes on, one reason stands for all of them.
 constexpr std::size_t many_nodes = 3;
 
@@ -261,7 +262,14 @@ std::vector<Fault> faults_in(const ClusterHealth& survey) {
                                          bytes_text(node.work.fixed_rate), "/s of background work"),
                                   "dyn-ring throttle auto");
              },
-             "are held to little background work"}};
+             "are held to little background work"},
+            // It outlasts restarts, and would hold up the replacement of a lost node.
+            {[](Report node) { return node.work.move_limit == paused_moves; },
+             [](Report node) {
+                 return std::pair(concat(node.node.name, " has paused its moves"),
+                                  "dyn-ring throttle --moves auto");
+             },
+             "have paused their moves"}};
 }
 
 void add_states(ClusterHealth& survey) {

@@ -18,6 +18,8 @@ constexpr std::uint64_t slow_sync_ms = 250;
 
 NodeWork work_of(const Admin::Stats& stats) {
     const std::uint64_t sync_ms = number_in(stats, "storage.sync.p50") / 1000;
+    const bool is_all_compared =
+        stats.contains("exchange.age_ms") && number_in(stats, "exchange.pending") == 0;
     return {
         .rebuilding = static_cast<unsigned>(number_in(stats, "partitions.rebuilding")),
         .leaving = static_cast<unsigned>(number_in(stats, "partitions.leaving")),
@@ -27,7 +29,13 @@ NodeWork work_of(const Admin::Stats& stats) {
         .fixed_rate = number_in(stats, "background.fixed"),
         .lost = static_cast<unsigned>(number_in(stats, "partitions.lost")),
         .moving = static_cast<unsigned>(number_in(stats, "partitions.moving")),
-        .slow_sync_ms = sync_ms >= slow_sync_ms ? sync_ms : 0};
+        .slow_sync_ms = sync_ms >= slow_sync_ms ? sync_ms : 0,
+        .move_limit = number_in(stats, "moves.limit"),
+        .move_rate = number_in(stats, "moves.rate"),
+        .move_steps = stats.contains("moves.rate") ? std::optional(number_in(stats, "moves.steps"))
+                                                   : std::nullopt,
+        .compared_age_ms =
+            is_all_compared ? std::optional(number_in(stats, "exchange.age_ms")) : std::nullopt};
 }
 
 /// Members, and where they are asked.

@@ -62,7 +62,7 @@ class Alerts(unittest.TestCase):
     def test_a_healthy_cluster(self):
         self.start(3)
         before = self.scrape()
-        self.do("dyn-put k v; dyn-get k; ! dyn-get absent; dyn-repair scrub")
+        self.do("dyn-put k v; dyn-get k; ! dyn-get absent; dyn-repair scrub; dyn-repair run")
         # The disk of this machine may be full.
         self.assertEqual(self.firing(1500, before) - {"DynamoDiskNearlyFull"}, set())
 
@@ -131,6 +131,10 @@ class Alerts(unittest.TestCase):
     def test_DynamoScrubOverdue(self):
         self.start(1, "--scrub-interval", "0")
         self.fires(1500)
+
+    def test_DynamoComparisonsOverdue(self):
+        self.start(3, "--exchange-interval", "1h", "--exchange-pass", "24h")
+        self.fires(130)
 
     def test_DynamoRequestsFail(self):
         self.start(3)

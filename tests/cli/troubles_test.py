@@ -53,10 +53,10 @@ LOOKS = """dyn-ring status; dyn-ring check; dyn-ring probe {address}; dyn-ring c
     dyn-update k2 -- cat; dyn-lock --show lock; dyn-dump -o now.dump; dyn-load --dry-run first.dump
     dyn-merkle-diff @first.dump; dyn-repair status; dyn-repair list; dyn-repair hints list; dyn-repair lost
     dyn-repair throttle; dyn-repair gc --dry-run; dyn-repair show 0; dyn-repair pause x; dyn-repair resume x
-    dyn-repair cancel x; dyn-repair wait x; dyn-repair salvage {node} -o salvaged.dump"""
-# They wait for background work, which is paused, so they get Ctrl-C.
-WAITS = """dyn-ring wait; dyn-repair run --dry-run; dyn-repair scrub; dyn-repair rebuild-tree --check; dyn-keys --sorted
-    dyn-merkle-diff {node} --all-replicas; dyn-watch k1"""
+    dyn-repair cancel x; dyn-repair wait x; dyn-repair salvage {node} -o salvaged.dump; dyn-keys --sorted
+    dyn-repair rebuild-tree --check; dyn-merkle-diff --all-replicas; dyn-repair run --scope key=k1"""
+# They wait for a write, or for background work, which is paused. So they get Ctrl-C.
+WAITS = "dyn-ring wait; dyn-repair run --dry-run; dyn-repair scrub; dyn-watch k1"
 # Each with the command that takes it back.
 ATTEMPTS = {
     "dyn-ring join {address}": "", "dyn-ring leave {node}": "dyn-ring discard",
@@ -251,7 +251,8 @@ class Round:
     def verdict_agrees(self):
         state = self.json("dyn-ring check")
         unread = self.unread()
-        unwritten = self.run("dyn-put --batch - --format tsv --timeout 2s", "".join(f"probe/{n}\tv\n" for n in range(60))).returncode
+        probes = "".join(f"{prefix}probe/{n}\tv\n" for prefix in ("", "one/") for n in range(60))
+        unwritten = self.run("dyn-put --batch - --format tsv --timeout 2s", probes).returncode
         self.found = f"{unread} keys are not read, puts exit {unwritten}: {state}"
         # New owners may have these keys already, and a read repairs them.
         may_fail = re.search("may fail|cannot be read", state["effect"])

@@ -8,7 +8,9 @@
 #include <string_view>
 #include <utility>
 
+#include "cli/common/cluster/pairs.h"
 #include "cli/common/io/output.h"
+#include "libdynamo/text/phrases.h"
 #include "libdynamo/text/units.h"
 
 namespace dynamo::cli {
@@ -62,6 +64,31 @@ Result<std::uint64_t> rate_from_text(const std::string& text) {
     return rate;
 }
 
+void warn_of_pause(const CommonOptions& common, const RingView& ring) {
+    auto admin = common.open_prompt_admin();
+    if (!admin) {
+        return;
+    }
+    const auto stats = admin->all_stats_at(addresses_of(ring));
+    const auto warn = [&](const std::string& stat, std::string_view what,
+                          std::string_view command) {
+        std::vector<std::string> names;
+        for (std::size_t at = 0; at < stats.size(); ++at) {
+            if (stats[at] && stats[at]->contains(stat) && stats[at]->at(stat) == standstill) {
+                names.push_back(ring.nodes[at].name);
+            }
+        }
+        if (!names.empty()) {
+            common.reporter().warn(fmt::format("{} paused on {}, so this may wait until {}", what,
+                                               names_text(names), command));
+        }
+    };
+    warn("background.fixed", "background work is", "dyn-ring throttle auto");
+    if (!ring.moving.empty()) {
+        warn("moves.limit", "moves are", "dyn-ring throttle --moves auto");
+    }
+}
+
 void Throttle::build(App& app) {
     App& verb = app.verb("throttle", "set the rate limit of background work");
     verb.operands(
@@ -81,7 +108,34 @@ void Throttle::build(App& app) {
                     names_.insert(name);
                     return {};
                 });
+    verb.flag({.letter = "",
+               .name = "--moves",
+               .help = "limit only the data that moves for a change of the ring; this survives "
+                       "restarts, and auto removes it"},
+              is_of_moves_);
     verb.action([this] { return set(); });
+}
+
+Result<void> Throttle::set_at(Admin& admin, const NodeInfo& node, std::uint64_t rate, Table& table,
+                              nlohmann::ordered_json& rows) const {
+    if (is_of_moves_) {
+        auto done = admin.limit_moves_at(node.client_address, rate);
+        if (done) {
+            table.add({node.name, rate == 0 ? "auto" : bytes_text(rate) + "/s"});
+            rows.push_back({{"node", node.name}, {"move_limit", rate}});
+        } else if (done.error().code == Code::unknown_op) {
+            done.error().message =
+                "a release before 0.16 has no limit of moves; upgrade it, or leave out --moves";
+        }
+        return done;
+    }
+    const auto pace = admin.throttle_at(node.client_address, rate);
+    if (!pace) {
+        return std::unexpected(pace.error());
+    }
+    table.add({node.name, pace_text(*pace)});
+    rows.push_back({{"node", node.name}, {"pace", pace_json(*pace)}});
+    return {};
 }
 
 int Throttle::set() {
@@ -95,7 +149,7 @@ int Throttle::set() {
         return reporter.error(with.error());
     }
     bool all = true;
-    Table table({{"NODE"}, {"PACE", true}});
+    Table table({{"NODE"}, {is_of_moves_ ? "MOVES" : "PACE", true}});
     nlohmann::ordered_json rows = nlohmann::ordered_json::array();
     // Leaving nodes also have background work, and joining nodes will have.
     std::vector<NodeInfo> nodes = with->ring.nodes;
@@ -114,14 +168,10 @@ int Throttle::set() {
         if (!names_.empty() && !names_.contains(node.name)) {
             continue;
         }
-        const auto pace = with->admin.throttle_at(node.client_address, *rate);
-        if (!pace) {
-            static_cast<void>(reporter.error(pace.error(), node.name));
+        if (const auto done = set_at(with->admin, node, *rate, table, rows); !done) {
+            static_cast<void>(reporter.error(done.error(), node.name));
             all = false;
-            continue;
         }
-        table.add({node.name, pace_text(*pace)});
-        rows.push_back({{"node", node.name}, {"pace", pace_json(*pace)}});
     }
     static_cast<void>(
         write_out(common_.json() ? dumped({{"schema", reporter.schema()}, {"nodes", rows}}) + "\n"

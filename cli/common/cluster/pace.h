@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "cli/common/io/output.h"
 #include "cli/common/tool/options.h"
 
 namespace dynamo::cli {
@@ -21,6 +22,9 @@ namespace dynamo::cli {
 /// Parses "4MiB" or "40MiB/s" as bytes per second.
 [[nodiscard]] Result<std::uint64_t> rate_from_text(const std::string& text);
 
+/// Warns if background work or moves are paused on a member, so that a command may wait for long.
+void warn_of_pause(const CommonOptions& common, const RingView& ring);
+
 class Throttle {
   public:
     explicit Throttle(const CommonOptions& common) : common_(common) {}
@@ -28,9 +32,13 @@ class Throttle {
 
   private:
     int set();
+    /// Adds the node's row to both.
+    [[nodiscard]] Result<void> set_at(Admin& admin, const NodeInfo& node, std::uint64_t rate,
+                                      Table& table, nlohmann::ordered_json& rows) const;
 
     const CommonOptions& common_;
     std::vector<Operand> rate_;
+    bool is_of_moves_ = false;
     std::set<std::string> names_;  ///< of the nodes to set; empty: all
 };
 

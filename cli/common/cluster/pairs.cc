@@ -65,6 +65,12 @@ std::optional<unsigned> first_left_out(const std::vector<Pair>& pairs, std::set<
 
 }  // namespace
 
+std::vector<std::string> addresses_of(const RingView& ring) {
+    std::vector<std::string> addresses(ring.nodes.size());
+    std::ranges::transform(ring.nodes, addresses.begin(), &NodeInfo::client_address);
+    return addresses;
+}
+
 Result<NodeInfo> find_member(const RingView& ring, const std::string& name, bool former) {
     const auto member = std::ranges::find(ring.nodes, name, &NodeInfo::name);
     if (member != ring.nodes.end()) {
@@ -125,6 +131,33 @@ Result<std::vector<Pair>> pairs_of(const RingView& ring, const NodeInfo& node,
         return std::unexpected(
             Error{Code::bad_request,
                   fmt::format("{} shares no such partition with another node", node.name)});
+    }
+    return pairs;
+}
+
+Result<std::vector<Pair>> all_pairs(const RingView& ring, const std::set<unsigned>& partitions,
+                                    const std::set<std::string>& silent) {
+    if (const auto checked = check_partitions(partitions, ring.partitions); !checked) {
+        return std::unexpected(checked.error());
+    }
+    Gathering gathering(ring);
+    for (unsigned at = 0; at < ring.partitions; ++at) {
+        if (!KeyScope::is_selected(partitions, at)) {
+            continue;
+        }
+        // Sorted, so that there are few pairs.
+        std::vector<unsigned> owners = ring.owners[at];
+        std::ranges::sort(owners, {}, [&](unsigned owner) {
+            return std::pair(silent.contains(ring.nodes[owner].name), owner);
+        });
+        for (std::size_t other = 1; other < owners.size(); ++other) {
+            gathering.add(at, owners.front(), owners[other]);
+        }
+    }
+    auto pairs = gathering.pairs();
+    if (pairs.empty()) {
+        return fail(Code::bad_request,
+                    "each partition has one copy, so there is nothing to compare");
     }
     return pairs;
 }

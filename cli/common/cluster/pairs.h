@@ -18,6 +18,8 @@ struct Pair {
     std::vector<unsigned> partitions;
 };
 
+/// Returns the client addresses of the members, in their order.
+[[nodiscard]] std::vector<std::string> addresses_of(const RingView& ring);
 /// Finds the member with this name; with `former`, also a removed one that still holds data.
 [[nodiscard]] Result<NodeInfo> find_member(const RingView& ring, const std::string& name,
                                            bool former = false);
@@ -31,5 +33,11 @@ struct Pair {
 /// Returns the node's partitions, or only the given ones, with each of their other owners.
 [[nodiscard]] Result<std::vector<Pair>> pairs_of(const RingView& ring, const NodeInfo& node,
                                                  const std::set<unsigned>& partitions);
+
+/// Returns pairs that cover all copies of the partitions, or of the given ones: one owner with each
+/// other one. That owner is none of the `silent` names, if there is a choice.
+[[nodiscard]] Result<std::vector<Pair>> all_pairs(const RingView& ring,
+                                                  const std::set<unsigned>& partitions,
+                                                  const std::set<std::string>& silent);
 
 }  // namespace dynamo::cli

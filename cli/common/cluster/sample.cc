@@ -16,7 +16,7 @@ constexpr std::array gauges = {
     "*.connections",     "process.*",     "*.active",      "*.queued",         "*.waiting",
     "*.in_flight",       "*.age_*",       "*.rate",        "*.pending",        "purge.fence",
     "trees.complete",    "*.recent_p99",  "trees.records", "background.fixed", "storage.shards",
-    "storage.set_aside", "*_ratio",       "clock.skew_ms"};
+    "storage.set_aside", "*_ratio",       "clock.skew_ms", "moves.limit"};
 
 }  // namespace
 

@@ -97,7 +97,14 @@ std::string state_text(const TransferRow& row) {
     const std::string does = !row.gains && row.left == 0u && row.work.hints > 0
                                  ? fmt::format("delivers {} hints", row.work.hints)
                                  : "moves";
-    return row.pace && row.pace->fixed ? does + " at " + pace_text(*row.pace) : does;
+    std::string text = row.pace && row.pace->fixed ? does + " at " + pace_text(*row.pace) : does;
+    if (row.work.move_limit > 0) {
+        text += ", limited to " + bytes_text(row.work.move_limit) + "/s";
+    }
+    if (row.work.move_rate > 0) {
+        text += ", measured " + bytes_text(row.work.move_rate) + "/s";
+    }
+    return text;
 }
 
 }  // namespace
@@ -194,6 +201,9 @@ std::vector<std::string> blockers_of(const std::vector<TransferRow>& rows) {
             sentences.push_back(fmt::format("{} {} data at {}", row.node,
                                             row.gains ? "receives" : "sends",
                                             pace_text(*row.pace)));
+        } else if (row.work.move_limit > 0) {
+            sentences.push_back(fmt::format("the moves of {} are limited to {}/s", row.node,
+                                            bytes_text(row.work.move_limit)));
         }
     }
     return sentences;
@@ -230,6 +240,10 @@ nlohmann::ordered_json transfers_json(const RingView& ring, const std::vector<Tr
         }
         if (row.pace) {
             one["pace"] = pace_json(*row.pace);
+        }
+        if (row.work.move_steps) {
+            one["rate"] = row.work.move_rate;
+            one["limit"] = row.work.move_limit;
         }
         list.push_back(std::move(one));
     }

@@ -12,13 +12,15 @@ namespace {
 
 using Clock = std::chrono::steady_clock;
 
-/// Whether a transfer makes progress. A large partition can take longer than `patience`; its node
-/// then keeps sending offers without finishing a comparison. A node that is stuck starts comparison
-/// after comparison.
+/// Whether a transfer makes progress. A large partition can take longer than `patience`. A node of
+/// an older release counts no steps; it then keeps sending offers without finishing a comparison,
+/// while one that is stuck starts comparison after comparison.
 bool gets_on(const TransferRow& row, const NodeWork& before) {
     const NodeWork& now = row.work;
-    return now.leaving < before.leaving || (!row.gains && now.hints < before.hints) ||
-           (now.offers > before.offers && now.comparisons == before.comparisons);
+    const bool has_stepped =
+        now.move_steps ? now.move_steps > before.move_steps
+                       : now.offers > before.offers && now.comparisons == before.comparisons;
+    return now.leaving < before.leaving || (!row.gains && now.hints < before.hints) || has_stepped;
 }
 
 bool is_behind(const MemberReport& member, std::uint64_t ring) {

@@ -59,6 +59,10 @@ std::string header(const Report& report) {
         facts.push_back((report.keys->exact ? "" : "about ") +
                         count_text(report.keys->keys, "key"));
     }
+    if (const auto age_ms = report.health.compared_age_ms()) {
+        facts.push_back("compared as of " +
+                        clock_text(report.wall_ms - static_cast<std::int64_t>(*age_ms)));
+    }
     return fmt::format(
         "<header>\n<h1>{}</h1>\n<p><span>{}</span></p>\n<p>written at <time>{}</time></p>\n"
         "</header>\n",

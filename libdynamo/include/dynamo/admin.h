@@ -171,6 +171,7 @@ struct NodeStatus {
     std::string release = {};  ///< "0.8.0"; empty: an older one
     /// Equal for nodes whose access files grant the same to clients; empty: none, or not known.
     std::string access = {};
+    std::string engine = {};  ///< empty: a release before 0.16
 };
 
 /// One copy of a key at a node: its own copy, or a hint that it stores for an owner.
@@ -241,6 +242,12 @@ struct KeyCount {
     unsigned unheld = 0;     ///< partitions that no answering node has a copy of: not counted
 };
 
+/// What one copy of a partition holds, without compression and free space.
+struct PartitionSize {
+    double records = 0;  ///< deleted keys included
+    double bytes = 0;    ///< of keys, values and versions, as they count for the limit of moves
+};
+
 /// A change of a ring to be simulated.
 struct WhatIf {
     std::vector<NodeInfo> join = {};      ///< name, zone and weight of nodes that need not exist
@@ -300,6 +307,9 @@ class Admin {
     /// Counts keys; for each partition the highest count of its owners is taken. Sends one request
     /// to each owner, however many keys there are.
     [[nodiscard]] Result<KeyCount> count_keys(const std::vector<unsigned>& partitions);
+    /// Estimates the average size from a page of keys of some partitions. `silent`: addresses that
+    /// are not asked.
+    [[nodiscard]] Result<PartitionSize> partition_size(const std::vector<std::string>& silent = {});
     /// Returns what exactly this node holds of a key; the node asks no other.
     [[nodiscard]] Result<Held> peek_at(const std::string& address, std::string_view key);
 
@@ -310,6 +320,9 @@ class Admin {
     /// depends on the latency of requests again.
     [[nodiscard]] Result<BackgroundPace> throttle_at(const std::string& address,
                                                      std::uint64_t rate);
+    /// Limits the data that it moves for changes of the ring, in bytes per second; 0:
+    /// no limit. The node stores that. A daemon before release 0.16 returns unknown_op.
+    [[nodiscard]] Result<void> limit_moves_at(const std::string& address, std::uint64_t rate);
     /// Makes it look at once for owners of the hints that it stores. Returns the number of hints.
     [[nodiscard]] Result<std::uint64_t> flush_hints_at(const std::string& address);
     /// Makes other nodes take over what they can of its work for clients, or ends that.

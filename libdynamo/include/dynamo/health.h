@@ -34,6 +34,12 @@ struct NodeWork {
     /// Set if the node has told its status, but not these numbers: they are unknown, not zero.
     std::string error = {};
     std::uint64_t slow_sync_ms = 0;  ///< what its disk takes for a sync; 0 unless that is slow
+    std::uint64_t move_limit = 0;    ///< bytes a second that an operator has set for moves; 0: none
+    std::uint64_t move_rate = 0;     ///< bytes a second that it has gained or handed over lately
+    std::optional<std::uint64_t> move_steps =
+        {};  ///< that its moves have made; none before release 0.16
+    /// It has compared each of its copies with each other owner since so long ago; none: not yet.
+    std::optional<std::uint64_t> compared_age_ms = {};
     bool operator==(const NodeWork&) const = default;
 };
 
@@ -128,6 +134,8 @@ struct ClusterHealth {
     /// Returns how many partitions have too few complete copies on nodes that are up. A copy that
     /// only moves to another node is not missing. Those of NodeWork::rebuilding are not counted.
     [[nodiscard]] unsigned degraded_partitions() const;
+    /// Returns the largest NodeWork::compared_age_ms; none unless each member tells one.
+    [[nodiscard]] std::optional<std::uint64_t> compared_age_ms() const;
     /// Whether more than half of the members live, as a change of the ring needs it.
     [[nodiscard]] bool has_majority() const;
     /// Whether the node counts for availability().

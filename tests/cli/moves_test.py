@@ -1,0 +1,120 @@
+#!/usr/bin/env python3
+"""Limits of moves, what they do not hold up, and plans; against real daemons.
+
+    usage: moves_test.py BIN [TEST...]
+"""
+import json
+import pathlib
+import shutil
+import unittest
+
+from harness import BIN, Daemon, Tools, free_base_port
+
+
+class Loaded(Tools):
+    daemon_options = ("--partitions", "8", "--durability", "os")
+
+    def json(self, *words, code=0):
+        return json.loads(self.exits(code, *words, "--format", "json").splitlines()[-1])
+
+    def load(self, keys, size):
+        self.ok("dyn-put", "-w", str(self.nodes), "--batch", "-", "--format", "tsv",
+                stdin="".join(f"k{number}\t{'v' * size}\n" for number in range(keys)))
+
+
+class MoveLimits(Loaded):
+    def test_a_limit_is_planned_shown_and_kept(self):
+        self.load(8000, 1000)
+        self.ok("dyn-ring", "join", self.ok("dyn-cluster", "add").decode().strip())
+        self.ok("dyn-ring", "throttle", "--moves", "16KiB")
+        self.ok("dyn-cluster", "kill", "n4")
+        self.ok("dyn-cluster", "restart", "n4")
+        # Three quarters of the values, and their versions.
+        self.assertAlmostEqual(self.json("dyn-ring", "plan")["eta_s"], 6000 * 1070 / 16384, delta=20)
+        self.ok("dyn-ring", "commit")
+        self.eventually(lambda: b"moves, limited to 16.0 KiB/s, measured" in self.ok("dyn-ring", "transfers"), "a rate")
+        self.eventually(lambda: b"KiB/s" in self.ok("dyn-top", "--once"), "a rate")
+        self.assertNotIn(b"repairs", self.ok("dyn-top", "--once"))
+
+        self.ok("dyn-ring", "throttle", "--moves", "pause")
+        self.ok("dyn-repair", "run", "--keys-from", "-", stdin="".join(f"k{number}\n" for number in range(50)))
+        self.assertIn(b"moves are paused", self.tool("dyn-repair", "run", "--detach").stderr)
+        self.assertIn("dyn-ring throttle --moves auto", self.json("dyn-ring", "check", code=1)["next"])
+        self.ok("dyn-ring", "throttle", "--moves", "auto")
+        self.ok("dyn-ring", "wait")
+        self.ok("dyn-merkle-diff", "--all-replicas")
+
+
+class Pauses(Loaded):
+    def test_they_hold_up_no_listing_no_diff_and_no_single_key(self):
+        self.load(20000, 1)
+        self.ok("dyn-cluster", "kill", "n1")
+        self.ok("dyn-cluster", "restart", "n1")
+        self.ok("dyn-ring", "throttle", "pause")
+        self.assertEqual(self.ok("dyn-keys", "--sorted", "--limit", "2"), b"k0\nk1\n")
+        self.assertEqual(self.json("dyn-merkle-diff", "n1", "n2")["leaves_different"], 0)
+        self.ok("dyn-repair", "run", "--scope", "key=k1")
+        self.ok("dyn-repair", "rebuild-tree", "--check")
+        self.assertIn(b"until dyn-ring throttle auto", self.tool("dyn-repair", "run", "--detach").stderr)
+
+
+class PlansAcrossEngines(Loaded):
+    nodes = 1
+    daemon_options = (*Loaded.daemon_options, "--engine", "rocksdb")
+
+    def test_a_node_that_does_not_compress_needs_room_for_all_values(self):
+        self.load(1000, 10000)
+        self.ok("dyn-cluster", "restart", "n1")
+        for engine, is_whole in (("rocksdb", False), ("bdb", True)):
+            address, scratch = f"127.0.0.1:{free_base_port(1)}", pathlib.Path(self.scratch)
+            daemon = Daemon(engine, scratch / f"{engine}.log", [
+                BIN / "dynamod", "--engine", engine, "--data-dir", scratch / engine, "--name", engine,
+                "--listen", address, "--seeds", f"127.0.0.1:{self.base + 1}"])
+            self.addCleanup(daemon.kill)
+            daemon.start()
+            self.ok("dyn-ring", "join", address)
+            receives = {node["name"]: node["receives"] for node in self.json("dyn-ring", "plan")["nodes"]}
+            self.assertEqual(receives[engine] >= 1000 * 10000, is_whole, receives)
+
+
+class AllReplicas(Loaded):
+    daemon_options = (*Loaded.daemon_options, "--exchange-interval", "1h", "--exchange-pass", "24h")
+
+    def test_the_others_are_compared_while_an_owner_is_down(self):
+        self.load(100, 1)
+        self.assertEqual(self.json("dyn-merkle-diff", "--all-replicas")["copies"], 16)
+        data = next(path.parent for path in pathlib.Path(self.directory).glob("**/identity") if "n3" in path.parts)
+        self.ok("dyn-cluster", "kill", "n3")
+        shutil.copytree(data, f"{self.scratch}/old")
+        self.ok("dyn-cluster", "restart", "n3")
+        self.eventually(lambda: self.tool("dyn-ring", "check").returncode == 0, "n3 is back")
+        self.ok("dyn-put", "-w", "3", "late", "v")
+        self.ok("dyn-cluster", "kill", "n3")
+        shutil.rmtree(data)
+        shutil.copytree(f"{self.scratch}/old", data)
+        self.ok("dyn-cluster", "restart", "n3")
+        self.assertRegex(self.exits(1, "dyn-merkle-diff", "--all-replicas"), b"^< late +only n1, n1 against n3\n$")
+
+        self.ok("dyn-cluster", "kill", "n1")
+        for node in ((), ("n2",)):
+            done = self.tool("dyn-merkle-diff", "--all-replicas", *node, "--keys", "-q")
+            self.assertEqual((done.returncode, done.stdout), (7, b"late\n"))
+            self.assertIn(b"n1 does not answer, so its copies of 8 partitions were not compared", done.stderr)
+        self.assertEqual(self.json("dyn-merkle-diff", "--all-replicas", code=7)["left_out"], [{"node": "n1", "partitions": 8}])
+        self.exits(5, "dyn-merkle-diff", "--all-replicas", "n1")
+
+
+class ComparedAsOf(Loaded):
+    daemon_options = AllReplicas.daemon_options
+
+    def test_it_is_told_only_while_all_members_know_it(self):
+        self.assertIsNone(self.json("dyn-repair", "status")["compared_ms"])
+        self.ok("dyn-repair", "run")
+        self.assertIn(b"everything was compared as of 2", self.tool("dyn-repair", "status").stderr)
+        self.assertIn(b"compared as of 2", self.ok("dyn-ring", "report", "--html", "-"))
+        self.ok("dyn-cluster", "kill", "n3")
+        self.assertIsNone(self.json("dyn-repair", "status", "--node", "n1")["compared_ms"])
+
+
+if __name__ == "__main__":
+    unittest.main()
