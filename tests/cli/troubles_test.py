@@ -315,4 +315,6 @@ class Troubles(unittest.TestCase):
 
 
 if __name__ == "__main__":
+    # A script's background job ignores Ctrl-C, and the tools would inherit that.
+    signal.signal(signal.SIGINT, signal.default_int_handler)
     unittest.main()
