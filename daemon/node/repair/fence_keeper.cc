@@ -18,6 +18,8 @@ constexpr std::uint64_t lag = 4;
 /// The same after a ring change. A member may have reached the next number before it knew the new
 /// ring, and until then hold older forms that it has to hand over.
 constexpr std::uint64_t ring_lag = 1 + lag;
+/// A member that has not answered for so many replica timeouts may never do so.
+constexpr int silent_timeouts = 5;
 
 }  // namespace
 
@@ -94,6 +96,7 @@ void FenceKeeper::on_member(const NodeId& from, std::uint64_t fence, bool new_ru
     }
     if (const auto said = said_.find(from); said != said_.end()) said->second.fence = fence;
     const std::uint64_t own = runtime_.fence.number();
+    highest_heard_ = runtime_.fence.out_of_date() ? std::max(highest_heard_, fence) : fence;
     if (fence <= own + 1) outvoted_.erase(from);
     if (fence + 1 >= own) probes_.erase(from);
     if (fence <= own || runtime_.fence.out_of_date() || outvoted_.contains(from)) return;
@@ -212,10 +215,30 @@ void FenceKeeper::decide_if_out_of_date() {
     const auto holds = stores_.holds_data();
     const std::size_t half = holds && !*holds ? 1 : (others + 1) / 2;
     if (numbers.size() >= half) return give_up_all(numbers[half - 1]);
-    if (numbers_.size() < others) return;
+    if (numbers_.size() < others) return catch_up_if_undecided();
     runtime_.log(Severity::info, "the other members are not ahead: this node keeps its data");
     for (const auto& [node, number] : numbers_)
         if (number >= runtime_.fence.number() + 2) outvoted_.insert(node);
+    runtime_.fence.out_of_date(false);
+}
+
+/// The member whose answer would decide may be dead. If one member is a number ahead and none more
+/// than two, this node does what it would have done had it heard that one first.
+void FenceKeeper::catch_up_if_undecided() {
+    const std::uint64_t next = runtime_.fence.number() + 1;
+    if (highest_heard_ != next + 1 || std::ranges::count(numbers_ | std::views::values, next) == 0)
+        return;
+    const Instant overdue =
+        runtime_.now.instant - silent_timeouts * runtime_.options.replica_timeout;
+    for (const Member& member : runtime_.routes.peers()) {
+        if (member.id == runtime_.self() || numbers_.contains(member.id)) continue;
+        const auto said = said_.find(member.id);
+        if (said == said_.end() || said->second.unanswered.value_or(Instant::max()) > overdue)
+            return;
+    }
+    raise(next);
+    if (runtime_.fence.number() != next) return;
+    runtime_.log(Severity::info, "the other members are hardly ahead: this node keeps its data");
     runtime_.fence.out_of_date(false);
 }
 

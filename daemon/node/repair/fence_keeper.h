@@ -124,6 +124,7 @@ class FenceKeeper final : public BackgroundPart {
     [[nodiscard]] bool takes_turn_to_ask();
     void ask(const NodeId& member);
     void decide_if_out_of_date();
+    void catch_up_if_undecided();
     void probe(const NodeId& member);
     [[nodiscard]] bool is_outvoted_by(const NodeId& member, const wire::FenceReply& reply) const;
     [[nodiscard]] News go_back(const NodeId& member, std::uint64_t number);
@@ -149,6 +150,7 @@ class FenceKeeper final : public BackgroundPart {
     std::set<NodeId> outvoted_;                    ///< members that are ahead, and have to go back
     std::map<NodeId, Probe> probes_;
     std::optional<std::uint64_t> asks_at_;  ///< the number for which this node asks the members
+    std::uint64_t highest_heard_ = 0;       ///< of the members, since this node is out of date
     bool settled_ = false;
     bool given_up_ = false;
     bool has_left_ = false;  ///< it was out of the ring, and has not heard all members since
