@@ -431,11 +431,18 @@ void Disk::wipe() { restore({}); }
 
 void Disk::restore(Image image) {
     present_.clear();
+    image_ = std::move(image);
+    // A copy of the files includes commits that awaited their sync. Restored, they are durable.
+    const auto is_restored = [&](const Change& change) {
+        const Bytes* row = peek(change.table, change.key);
+        return change.table == Table::notes() || (row ? change.after == *row : !change.after);
+    };
+    for (Commit& commit : log_)
+        if (std::ranges::all_of(commit.changes, is_restored)) commit.note_synced();
     log_.clear();
     damage_.clear();
     was_harmed_ = true;
     broken_ = sync_fails_ = sync_failed_ = false;
-    image_ = std::move(image);
 }
 
 void Disk::heal() {
