@@ -74,12 +74,12 @@ def lines_of(text):
 
 
 class Round:
-    def __init__(self, test, seed):
+    def __init__(self, test, seed, base):
         self.test, self.chance = test, random.Random(seed)
         # Any 66 seeds in a row have all pairs.
         self.change, self.event = list(CHANGES)[seed % len(CHANGES)], EVENTS[seed % len(EVENTS)]
         self.scratch = pathlib.Path(test.enterContext(tempfile.TemporaryDirectory()))
-        self.base = free_base_port(12)
+        self.base = base
         self.nodes, self.emptied, self.story = {}, set(), [f"seed {seed}: {self.change}, then {self.event}"]
         self.tools = Programs(BIN, self.scratch, DYN_TIMEOUT="20s", DYN_SEEDS=",".join(map(self.address, range(1, 7))))
 
@@ -306,9 +306,10 @@ class Troubles(unittest.TestCase):
     def test_the_next_steps_lead_back_to_healthy(self):
         end = time.monotonic() + 60 * MINUTES
         first = int(os.environ.get("DYN_MODEL_SEED", random.randrange(10**6) if MINUTES else 0))
+        base = free_base_port(12)  # for all rounds: ports stay reserved until the process ends
         for seed in itertools.count(first):
             print(seed, end=" ", flush=True)
-            Round(self, seed).play()
+            Round(self, seed, base).play()
             self.doCleanups()
             if time.monotonic() >= end and seed > first:
                 break
