@@ -2,6 +2,12 @@
 
 #include <md5.h>
 #include <sha2.h>
+#ifdef DYNAMO_XXH_DISPATCH
+#define XXH_DISPATCH_DISABLE_REPLACE
+#include <xxh_x86dispatch.h>
+#endif
+// Most inputs are so short that a call into the library would cost a third of the work.
+#define XXH_INLINE_ALL
 #include <xxhash.h>
 
 #include <bit>
@@ -17,6 +23,25 @@ const std::uint8_t* bytes_of(BytesView bytes) {
 
 /// Longest message that fits into one block of MD5, with a byte and its length after it.
 constexpr std::size_t longest_in_block = MD5_BLOCK_LENGTH - 9;
+
+/// Longer inputs are hashed with vectors, and the library picks the widest that the processor has.
+[[gnu::noinline]] std::uint64_t long_checksum(BytesView bytes, std::uint64_t seed) {
+#ifdef DYNAMO_XXH_DISPATCH
+    return XXH3_64bits_withSeed_dispatch(bytes.data(), bytes.size(), seed);
+#else
+    return XXH3_64bits_withSeed(bytes.data(), bytes.size(), seed);
+#endif
+}
+
+XXH128_hash_t wide_checksum(BytesView bytes) {
+#ifdef DYNAMO_XXH_DISPATCH
+    if (bytes.size() > XXH3_MIDSIZE_MAX) {
+        const auto hash = XXH3_128bits_dispatch(bytes.data(), bytes.size());
+        return {hash.low64, hash.high64};
+    }
+#endif
+    return XXH3_128bits(bytes.data(), bytes.size());
+}
 
 }  // namespace
 
@@ -66,12 +91,13 @@ Sha256 sha256(BytesView bytes) {
 }
 
 std::uint64_t checksum(BytesView bytes, std::uint64_t seed) {
+    if (bytes.size() > XXH3_MIDSIZE_MAX) return long_checksum(bytes, seed);
     return XXH3_64bits_withSeed(bytes.data(), bytes.size(), seed);
 }
 
 Digest digest(BytesView bytes) {
     XXH128_canonical_t canonical;
-    XXH128_canonicalFromHash(&canonical, XXH3_128bits(bytes.data(), bytes.size()));
+    XXH128_canonicalFromHash(&canonical, wide_checksum(bytes));
     Digest out{};
     std::copy(std::begin(canonical.digest), std::end(canonical.digest), out.begin());
     return out;

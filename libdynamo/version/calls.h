@@ -77,6 +77,7 @@ class RecentCalls {
     }
     [[nodiscard]] BytesView packed() const { return packed_; }
 
+    void reserve(std::size_t count) { packed_.reserve(count * CallId::bytes); }
     /// Ignores a call that is none.
     void add(const CallId& call);
     /// Adds the calls of `other`. `forgotten_ms` is the new one: that depends on the two clocks.

@@ -126,7 +126,9 @@ bool merge(Object& into, const Object& from) {
 }
 
 RecentCalls calls_of(const Object& object) {
-    RecentCalls calls = object.replaced;
+    RecentCalls calls;
+    calls.reserve(object.replaced.size() + object.siblings.size());
+    calls = object.replaced;
     for (const Sibling& sibling : object.siblings) calls.add(sibling.call);
     return calls;
 }

@@ -124,6 +124,7 @@ LIBRARIES = {
     "md5": ["libdynamo/base/hash.cc"],
     "sha2": ["libdynamo/base/hash.cc"],
     "xxhash": ["libdynamo/base/hash.cc"],
+    "xxh_x86dispatch": ["libdynamo/base/hash.cc"],
     "zlib": ["cli/common/dumps/unpacker*"],
 }
 
