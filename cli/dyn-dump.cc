@@ -27,6 +27,7 @@
 #include "cli/dump/repository.h"
 #include "cli/dump/silent_owners.h"
 #include "dynamo/dump.h"
+#include "libdynamo/admin/run_reader.h"
 #include "libdynamo/bulk/pipeline.h"
 #include "libdynamo/os/cluster_clock.h"
 
@@ -61,8 +62,9 @@ class DumpTool {
     [[nodiscard]] Result<void> follow(DumpHead& head);
     [[nodiscard]] Result<void> dump_all(Client& client, CommonOptions::Operator& with,
                                         const DumpHead& head);
-    [[nodiscard]] Result<void> dump_changes(Client& client, KeyQuery query,
-                                            const std::vector<TreeRange>& ranges);
+    void open_runs(Client& client, CommonOptions::Operator& with, const DumpHead& head);
+    [[nodiscard]] Result<void> dump_ranges(Client& client, KeyQuery query,
+                                           const std::vector<TreeRange>& ranges);
     [[nodiscard]] Result<void> dump_range(Client& client, const KeyQuery& query,
                                           std::vector<DumpedKey> dumped);
     [[nodiscard]] Result<void> read(Client& client, DumpedKey key, bool may_be_old,
@@ -98,6 +100,7 @@ class DumpTool {
     std::optional<OutputFile> file_;
     std::string kept_as_;
     KeyPager pager_{{}, {.shows_hidden = true}};
+    std::optional<RunReader> runs_;
     RateLimit rate_;
     std::optional<Pipeline<ReadKey>> pipeline_;
     Progress progress_{"records"};
@@ -113,7 +116,7 @@ Spec DumpTool::spec() {
         .name = "dyn-dump",
         .brief = "write every key with all its versions to a file or a pipe",
         .about =
-            "Each key is read from R nodes, with its siblings, tombstones and "
+            "Each key is taken as R nodes have it, with its siblings, tombstones and "
             "version clock, so that dyn-load can merge it into any cluster. Every record has a "
             "checksum; the trailer has their number and a root hash. A key that is written during "
             "the dump is in it as it was before or after that write. A dump also has the rules for "
@@ -392,11 +395,19 @@ Result<void> DumpTool::dump_range(Client& client, const KeyQuery& query,
         return done;
     };
     pager_.restart(query);
-    while (!pager_.at_end()) {
-        auto page = interrupted() ? std::nullopt : next_page(client, *query.partition);
+    auto run = runs_ ? runs_->take(*query.partition, query.tree_node) : std::nullopt;
+    for (bool is_last = false; !is_last;) {
+        std::optional<KeyPage> page;
+        if (run) {
+            page = {.keys = std::move(*run)};
+            last_failure_.reset();
+        } else if (!interrupted()) {
+            page = next_page(client, *query.partition);
+        }
         if (!page) {
             return {};
         }
+        is_last = run || pager_.at_end();
         if (page->lost || page->partial) {
             may_lack = true;
             progress_.clear();
@@ -418,10 +429,15 @@ Result<void> DumpTool::dump_range(Client& client, const KeyQuery& query,
     return read_gone(nullptr);
 }
 
-Result<void> DumpTool::dump_changes(Client& client, KeyQuery query,
-                                    const std::vector<TreeRange>& ranges) {
+Result<void> DumpTool::dump_ranges(Client& client, KeyQuery query,
+                                   const std::vector<TreeRange>& ranges) {
     for (const TreeRange& range : ranges) {
-        auto dumped = chain_->keys(*query.partition, range.level, range.node);
+        // Each further run of the partition would wait for the same owners.
+        if (interrupted() || (runs_ && range.node > 0 && last_failure_)) {
+            break;
+        }
+        auto dumped = chain_ ? chain_->keys(*query.partition, range.level, range.node)
+                             : std::vector<DumpedKey>();
         if (!dumped) {
             return std::unexpected(dumped.error());
         }
@@ -471,6 +487,26 @@ Result<void> DumpTool::take_answers(Client& client, bool all) {
     }
 }
 
+/// Merkle trees vouch only for all keys of a range.
+void DumpTool::open_runs(Client& client, CommonOptions::Operator& with, const DumpHead& head) {
+    if (max_rate_ != 0 || origin_.is_limited || !scope_.prefixes().front().empty() ||
+        (chain_ && !full_)) {
+        return;
+    }
+    const auto size = average_size(with.admin.partition_sizes(with.ring));
+    const auto level = size ? RunReader::level_for(*size) : std::nullopt;
+    if (!level || (chain_ && *level > chain_->tree(0).depth)) {
+        return;
+    }
+    std::vector<unsigned> partitions;
+    for (unsigned partition = 0; partition < head.partitions; ++partition) {
+        if (scope_.has_partition(partition)) {
+            partitions.push_back(partition);
+        }
+    }
+    runs_.emplace(client, with.ring, std::move(partitions), *level, r_);
+}
+
 Result<void> DumpTool::dump_all(Client& client, CommonOptions::Operator& with,
                                 const DumpHead& head) {
     DumpSelection selection{.is_of_limited_client = origin_.is_limited};
@@ -486,7 +522,11 @@ Result<void> DumpTool::dump_all(Client& client, CommonOptions::Operator& with,
     ChangedRanges changed(with.admin, with.ring);
     SilentOwners silent(with.admin, with.ring);
     const auto losses = chain_ ? with.admin.losses() : std::vector<PartitionLoss>();
+    open_runs(client, with, head);
     const auto ranges_of = [&](unsigned partition) {
+        if (runs_ || !chain_) {
+            return ranges_at(runs_ ? runs_->level() : 0);
+        }
         const PartitionTree dumped = chain_->tree(partition);
         // Only a listing tells of a loss.
         const bool may_be_lost =
@@ -508,9 +548,7 @@ Result<void> DumpTool::dump_all(Client& client, CommonOptions::Operator& with,
         query.r = r_;
         // The values of the keys between several prefixes would be sent in vain.
         query.states = (!chain_ || full_) && scope_.prefixes().size() == 1;
-        if (auto done =
-                chain_ ? dump_changes(client, query, ranges_of(at)) : dump_range(client, query, {});
-            !done) {
+        if (auto done = dump_ranges(client, query, ranges_of(at)); !done) {
             return done;
         }
         share_ = (at + 1 - first) / static_cast<double>(last + 1 - first);

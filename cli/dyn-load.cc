@@ -35,13 +35,7 @@
 namespace dynamo::cli {
 namespace {
 
-/// Whether the error concerns only this record, so that other records can still be loaded.
-bool is_of_the_record(Code code) {
-    return code == Code::bad_request || code == Code::too_large || code == Code::object_full ||
-           code == Code::refused || code == Code::conflict;
-}
-
-constexpr unsigned records_in_flight = 128;
+constexpr unsigned requests_in_flight = 128;
 
 struct LoadedRecord {
     std::uint64_t number = 0;
@@ -242,6 +236,7 @@ Result<void> LoadTool::pump(Client& client, ChainInput& input, ResumeNote& note)
     if (full()) {
         pause = milliseconds(50);
     }
+    loader_->flush();
     if (!idle() || time_to_next().count() > 0) {
         client.poll(std::min(pause, milliseconds(50)));
     }
@@ -291,6 +286,7 @@ Result<void> LoadTool::take_answers(ResumeNote& note) {
 Result<void> LoadTool::drain(Client& client, ResumeNote& note) {
     Result<void> taken = take_answers(note);
     while (taken && !pipeline_->empty()) {
+        loader_->flush();
         client.poll(std::chrono::milliseconds(50));
         taken = take_answers(note);
     }
@@ -298,7 +294,7 @@ Result<void> LoadTool::drain(Client& client, ResumeNote& note) {
 }
 
 Result<void> LoadTool::load(Client& client, ChainInput& input, ResumeNote& note) {
-    pipeline_.emplace(client);
+    pipeline_.emplace(client, RunMerger::records_in_flight);
     Result<void> went;
     while (went && !stopped_ && !interrupted() && !input.at_end()) {
         went = pump(client, input, note);
@@ -544,7 +540,7 @@ int LoadTool::run_dump(ChainInput& input, ResumeNote& note) {
     if (!with) {
         return reporter.error(with.error());
     }
-    auto client = common_.open_client(records_in_flight);
+    auto client = common_.open_client(requests_in_flight);
     if (!client) {
         return reporter.error(client.error());
     }

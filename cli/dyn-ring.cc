@@ -114,7 +114,8 @@ Spec RingTool::spec() {
               "copies would be lost, requests would fail, a node cannot take its part, or another "
               "change is under way; the message says what to do"},
              {exits::partial,
-              "throttle: some nodes did not answer; the others have the new rate"}}),
+              "throttle: some nodes did not answer; the others have the new rate; show --sizes: "
+              "some sizes are unknown"}}),
     };
 }
 

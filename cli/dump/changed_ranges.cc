@@ -4,14 +4,17 @@
 
 namespace dynamo::cli {
 
-std::vector<TreeRange> ChangedRanges::all(const PartitionTree& dumped) {
-    constexpr unsigned levels_per_part = 6;
-    const unsigned level = dumped.depth - std::min(dumped.depth, levels_per_part);
+std::vector<TreeRange> ranges_at(unsigned level) {
     std::vector<TreeRange> ranges(std::size_t{1} << level, {level, 0});
     for (std::uint32_t node = 0; node < ranges.size(); ++node) {
         ranges[node].node = node;
     }
     return ranges;
+}
+
+std::vector<TreeRange> ChangedRanges::all(const PartitionTree& dumped) {
+    constexpr unsigned levels_per_part = 6;
+    return ranges_at(dumped.depth - std::min(dumped.depth, levels_per_part));
 }
 
 std::vector<TreeRange> ChangedRanges::find(const PartitionTree& dumped) {

@@ -21,6 +21,9 @@ struct TreeRange {
     std::uint32_t node = 0;
 };
 
+/// Returns all nodes of a level, in the order of listings.
+[[nodiscard]] std::vector<TreeRange> ranges_at(unsigned level);
+
 class ChangedRanges {
   public:
     ChangedRanges(Admin& admin, const RingView& ring) : admin_(admin), ring_(ring) {}

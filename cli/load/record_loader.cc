@@ -23,7 +23,7 @@ auto when_written(const RecordLoader::Done& done) {
 
 RecordLoader::RecordLoader(Client& client, const RingView& ring, const DumpHead& head,
                            Settings settings)
-    : client_(client), ring_(ring), settings_(std::move(settings)) {
+    : client_(client), ring_(ring), settings_(std::move(settings)), runs_(client, settings_.w) {
     if (head.settings) {
         dumped_ring_.last_write_wins = head.settings->last_write_wins;
         dumped_ring_.rules = head.settings->rules;
@@ -75,11 +75,10 @@ void RecordLoader::read(const std::string& key, const Done& done,
 }
 
 void RecordLoader::merge(const std::string& key, KeyState state, bool has_value, const Done& done) {
-    client_.merge_async(key, std::move(state), settings_.w,
-                        [this, key, has_value, done](const Result<Merged>& merged) {
-                            merged ? conclude(key, merged->changed, has_value, done)
-                                   : done(std::unexpected(merged.error()));
-                        });
+    runs_.merge(key, std::move(state), [this, key, has_value, done](const Result<Merged>& merged) {
+        merged ? conclude(key, merged->changed, has_value, done)
+               : done(std::unexpected(merged.error()));
+    });
 }
 
 void RecordLoader::conclude(const std::string& key, bool changed, bool has_value,
@@ -118,7 +117,7 @@ void RecordLoader::restore(const std::string& key, const Got& dumped, const Done
         if (const auto outcome = without_write(key, dumped, *present)) {
             return done(*outcome);
         }
-        client_.merge_async(key, std::move(*state), settings_.w, when_written(done));
+        runs_.merge(key, std::move(*state), when_written(done));
     });
 }
 

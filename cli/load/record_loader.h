@@ -10,6 +10,7 @@
 
 #include "dynamo/admin.h"
 #include "dynamo/dump.h"
+#include "libdynamo/admin/run_merger.h"
 #include "libdynamo/archive/load_step.h"
 
 namespace dynamo::cli {
@@ -46,6 +47,8 @@ class RecordLoader {
 
     /// `key`: where the record goes.
     void start(const std::string& key, const DumpRecord& record, const Done& done);
+    /// Call it before each poll of the client.
+    void flush() { runs_.flush(); }
 
     [[nodiscard]] const RingView& ring() const { return ring_; }
     [[nodiscard]] const LoadOrder& order() const { return settings_.order; }
@@ -70,6 +73,7 @@ class RecordLoader {
     const RingView& ring_;
     RingView dumped_ring_;  ///< only its rules
     Settings settings_;
+    RunMerger runs_;
 };
 
 }  // namespace dynamo::cli

@@ -5,10 +5,12 @@
 #include <algorithm>
 #include <cmath>
 #include <nlohmann/json.hpp>
+#include <numeric>
 #include <set>
 
 #include "cli/common/cluster/print.h"
 #include "cli/common/io/output.h"
+#include "cli/ring/move_sizes.h"
 #include "cli/ring/plan_notes.h"
 
 namespace dynamo::cli {
@@ -119,7 +121,7 @@ void apply_limits(Admin& admin, const Plan& plan, const std::vector<Result<NodeS
     };
     for (std::size_t i = 0; i < rows.size(); ++i) {
         Admin::Stats stats = answers[i].value_or(Admin::Stats());
-        const double gains = plan.rows[rows[i]].gains;
+        const double gains = costs.nodes[rows[i]].partitions_gained;
         const double gives = costs.nodes[rows[i]].partitions_sent;
         limit(std::max(gains, gives) * size.bytes, stats["moves.limit"],
               "dyn-ring throttle --moves");
@@ -161,7 +163,12 @@ Table plan_table(const Plan& plan, const Estimate& estimate, bool plain_numbers)
 }  // namespace
 
 Estimate estimate(const Plan& plan, const std::vector<Result<NodeStatus>>& statuses,
-                  std::uint64_t rate, const std::optional<PartitionSize>& content) {
+                  std::uint64_t rate, const std::optional<PartitionSize>& content,
+                  const std::vector<double>& gains) {
+    const double moves =
+        gains.empty() ? plan.moves : std::accumulate(gains.begin(), gains.end(), 0.0);
+    // Any owner may be the source of a large partition.
+    const double sent_share = plan.moves == 0 ? 1 : moves / plan.moves;
     const auto stored = stored_size(plan, statuses);
     const double size = stored.value_or(0);
     // Nodes that are down send nothing, so the others send more.
@@ -173,20 +180,21 @@ Estimate estimate(const Plan& plan, const std::vector<Result<NodeStatus>>& statu
     }
     Estimate costs;
     costs.known = stored.has_value();
-    costs.record_bytes = content ? static_cast<std::uint64_t>(content->bytes * plan.moves) : 0;
+    costs.record_bytes = content ? static_cast<std::uint64_t>(content->bytes * moves) : 0;
     costs.rate = rate == 0 ? usual_rate : rate;
     std::uint64_t most = 0;
     for (std::size_t at = 0; at < plan.rows.size(); ++at) {
         const Plan::Row& row = plan.rows[at];
         Estimate::Node node;
-        node.receives = static_cast<std::uint64_t>(size * row.gains);
+        node.partitions_gained = gains.empty() ? row.gains : gains[at];
+        node.receives = static_cast<std::uint64_t>(size * node.partitions_gained);
         if (statuses[at]) {
             // Another engine may not compress what these do.
             const double own_size =
                 stored_size(plan, statuses, statuses[at]->engine)
                     .value_or(std::max(size, content ? content->bytes * page_overhead : 0));
-            node.receives = static_cast<std::uint64_t>(own_size * row.gains);
-            node.partitions_sent = row.gives * gives / std::max(given, 1e-9);
+            node.receives = static_cast<std::uint64_t>(own_size * node.partitions_gained);
+            node.partitions_sent = sent_share * row.gives * gives / std::max(given, 1e-9);
             node.sends = static_cast<std::uint64_t>(size * node.partitions_sent);
             const auto bytes = static_cast<double>(statuses[at]->stored_bytes);
             const double disk = bytes + static_cast<double>(statuses[at]->free_bytes);
@@ -201,8 +209,8 @@ Estimate estimate(const Plan& plan, const std::vector<Result<NodeStatus>>& statu
         }
         costs.bytes += node.receives;
         // Records travel without compression.
-        const double moved =
-            (content ? content->bytes : size) * std::max<double>(row.gains, node.partitions_sent);
+        const double moved = (content ? content->bytes : size) *
+                             std::max(node.partitions_gained, node.partitions_sent);
         most = std::max(most, static_cast<std::uint64_t>(moved));
         costs.nodes.push_back(node);
     }
@@ -346,14 +354,16 @@ Estimate estimate(Admin& admin, const Plan& plan, std::uint64_t rate) {
             silent.push_back(plan.rows[at].node.client_address);
         }
     }
-    const auto size = plan.moves == 0 ? PartitionSize{} : admin.partition_size(silent);
-    Estimate costs = estimate(plan, statuses, rate, size ? std::optional(*size) : std::nullopt);
+    const auto ring = seen ? seen->ring : admin.ring();
+    const MoveSizes sizes = ring ? ask_move_sizes(admin, *ring, plan, silent) : MoveSizes{};
+    const std::optional<PartitionSize>& size = sizes.average;
+    Estimate costs = estimate(plan, statuses, rate, size, sizes.gains);
     if (rate == 0 && costs.known) {
         apply_limits(admin, plan, statuses,
                      size.value_or(PartitionSize{.bytes = stored_size(plan, statuses).value_or(0)}),
                      costs);
     }
-    if (const auto ring = seen ? seen->ring : admin.ring()) {
+    if (ring) {
         costs.staged = ring->staged;
     }
     if (seen) {

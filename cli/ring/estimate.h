@@ -1,6 +1,6 @@
 // Estimates what a plan costs: bytes that move, disk use, time.
 //
-// All partitions are assumed to have the average size.
+// It goes by the sizes that the owners have counted. A partition without one has the average size.
 //
 // Threads: plain values
 // Errors:  a node that does not answer is estimated from the others
@@ -26,7 +26,9 @@ struct Estimate {
         /// not answer.
         std::optional<double> peak;
         bool lacks_room = false;  ///< for what it receives, so the change would not end
+        // In partitions of the average size.
         double partitions_sent = 0;
+        double partitions_gained = 0;
     };
     std::vector<Node> nodes;               ///< in the order of Plan::rows
     bool asked = true;                     ///< false for a plan on a saved ring
@@ -51,10 +53,12 @@ struct Estimate {
 
 /// Returns the estimate for a plan on a saved ring: no node is asked, and it cannot be committed.
 [[nodiscard]] Estimate not_asked(const Plan& plan);
-/// `rate`: bytes per second; 0: the default. `content`: of an average partition.
+/// `rate`: bytes per second; 0: the default. `content`: of an average partition. `gains`: what each
+/// row of the plan gains, in such partitions; empty: all have that size.
 [[nodiscard]] Estimate estimate(const Plan& plan, const std::vector<Result<NodeStatus>>& statuses,
                                 std::uint64_t rate,
-                                const std::optional<PartitionSize>& content = {});
+                                const std::optional<PartitionSize>& content = {},
+                                const std::vector<double>& gains = {});
 /// Asks every node of the plan for its status, and for the keys that may be lost.
 [[nodiscard]] Estimate estimate(Admin& admin, const Plan& plan, std::uint64_t rate);
 /// Fills in what cannot move while nodes are down. `before`: the current ring.

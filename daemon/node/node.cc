@@ -92,7 +92,7 @@ void Node::on_client(ClientHandle client, wire::Request&& request, Now now) {
     const Duration timeout = request.timeout;
     std::visit(
         [&]<typename Request>(Request& body) {
-            if constexpr (Coordinated<Request>)
+            if constexpr (Coordinated<Request> || std::is_same_v<Request, wire::MergeRunRequest>)
                 DYN_CHECK(!"a shard has taken it");
             else if constexpr (std::is_same_v<Request, wire::WatchRequest>)
                 parts.watches.on(origin, std::move(body), timeout);

@@ -156,7 +156,7 @@ struct Node::Parts {
         }
         if (is_replaced) vote.on_replaced();
         // Under the other line of rings it may have handed partitions over.
-        if (is_replaced && runtime.routes.find(runtime.self())) {
+        if (is_replaced && runtime.is_in_ring) {
             runtime.report(anti_entropy.given_up());
             transfer.rolled_back();
         }
@@ -182,8 +182,7 @@ struct Node::Parts {
     void follow_transfer() {
         if (const auto complete = transfer.take_complete(); !complete.empty())
             membership.note_complete(complete);
-        const bool leaves =
-            runtime.routes.find(runtime.self()) && !runtime.routes.is_member(runtime.self());
+        const bool leaves = runtime.is_in_ring && !runtime.routes.is_member(runtime.self());
         const bool holds_nothing = leaves && runtime.routes.served_by(runtime.self()).empty() &&
                                    transfer.has_left() && stores.hints_counted() &&
                                    shards.in_progress() == 0 && stores.hints_held() == 0;

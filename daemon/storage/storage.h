@@ -139,6 +139,10 @@ class Storage {
     /// Whether reads have waited for the disk lately, so that it is worth naming more rows.
     [[nodiscard]] virtual bool waits_for_disk() const { return false; }
     [[nodiscard]] virtual Result<void> put(Table table, BytesView key, BytesView value) = 0;
+    /// The same for one of many new rows that come in the order of their keys.
+    [[nodiscard]] virtual Result<void> append(Table table, BytesView key, BytesView value) {
+        return put(table, key, value);
+    }
     /// Succeeds if the row does not exist.
     [[nodiscard]] virtual Result<void> erase(Table table, BytesView key) = 0;
 

@@ -34,7 +34,10 @@ class Pipeline {
 
     /// While an item waits for a timeout, a few windows of later ones can go on.
     explicit Pipeline(const Client& client)
-        : client_(&client), held_(std::size_t{4} * client.options().window, max_held_bytes) {}
+        : Pipeline(client, std::size_t{4} * client.options().window) {}
+    /// For items that share their requests.
+    Pipeline(const Client& client, std::size_t max_items)
+        : client_(&client), held_(max_items, max_held_bytes) {}
 
     /// Whether another item can begin. The size of an answer is unknown before it arrives, so each
     /// missing one counts as the largest recent one.

@@ -8,6 +8,7 @@
 #include "libdynamo/base/address.h"
 #include "libdynamo/client/expiry.h"
 #include "libdynamo/client/parts.h"
+#include "libdynamo/client/session/request_size.h"
 
 namespace dynamo {
 

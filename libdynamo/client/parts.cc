@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "libdynamo/client/channel/clock.h"
+#include "libdynamo/client/session/request_size.h"
 #include "libdynamo/os/cluster_clock.h"
 
 namespace dynamo {

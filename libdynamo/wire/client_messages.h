@@ -303,6 +303,36 @@ struct MergeReply {
     static constexpr auto fields(auto&& use) { return use(field("changed", &MergeReply::changed)); }
 };
 
+/// Merges a run of states into this one owner's copy of a partition that does not move. No other
+/// node is asked, so the client sends it to every owner.
+struct MergeRunRequest {
+    std::uint64_t ring = 0;  ///< the version in which the client has found the owners
+    std::uint16_t partition = 0;
+    std::vector<Bytes> keys;    ///< quickest in the order of their rows
+    std::vector<Bytes> states;  ///< one for each key, as in MergeRequest
+    /// Places of the states that another owner lacked, ascending. Watches hear of these even if a
+    /// repair has brought them here first.
+    std::vector<std::uint32_t> news = {};
+    static constexpr std::size_t max_keys = 4096;
+    static constexpr Traits traits{.changes = Traits::Changes::records, .by_admins = true};
+    static constexpr std::string_view op = "merge_run";
+    static constexpr auto fields(auto&& use) {
+        return use(field("ring", &MergeRunRequest::ring),
+                   field("partition", &MergeRunRequest::partition),
+                   bin("keys", &MergeRunRequest::keys), bin("states", &MergeRunRequest::states),
+                   field("news", &MergeRunRequest::news));
+    }
+};
+/// Both lists have places in the run, ascending.
+struct MergeRunReply {
+    std::vector<std::uint32_t> unchanged;  ///< the copy had all of these states
+    std::vector<std::uint32_t> skipped;    ///< not merged; a MergeRequest does it, or says why not
+    static constexpr auto fields(auto&& use) {
+        return use(field("unchanged", &MergeRunReply::unchanged),
+                   field("skipped", &MergeRunReply::skipped));
+    }
+};
+
 /// Returns what this one node holds of a key: its own copy, and hints. No other node is asked.
 struct PeekRequest {
     Bytes key;
@@ -439,11 +469,12 @@ struct TreeNodesReply {
     std::uint8_t depth = 0;  ///< the level of the leaves
     std::uint8_t level = 0;  ///< of the sums: less than requested where the tree ends
     Bytes sums;              ///< 16 bytes per node, in the order of the request's nodes
+    bool settled = false;    ///< the partition does not move, and is not lost
     static constexpr Traits traits{.shows_records = true};
     static constexpr auto fields(auto&& use) {
         return use(field("complete", &TreeNodesReply::complete),
                    field("depth", &TreeNodesReply::depth), field("level", &TreeNodesReply::level),
-                   bin("sums", &TreeNodesReply::sums));
+                   bin("sums", &TreeNodesReply::sums), field("settled", &TreeNodesReply::settled));
     }
 };
 
@@ -459,9 +490,13 @@ struct RootsReply {
     Bytes sums;  ///< 16 bytes for each that is not unknown, in the order of the request
     /// Partitions without a sum: not owned here, being rebuilt, or the tree is being built.
     std::vector<std::uint16_t> unknown;
+    // One of each for each sum.
+    std::vector<std::uint64_t> records = {};  ///< deleted keys included
+    std::vector<std::uint64_t> bytes = {};    ///< of keys, values and versions
     static constexpr Traits traits{.shows_records = true};
     static constexpr auto fields(auto&& use) {
-        return use(bin("sums", &RootsReply::sums), field("unknown", &RootsReply::unknown));
+        return use(bin("sums", &RootsReply::sums), field("unknown", &RootsReply::unknown),
+                   field("records", &RootsReply::records), field("bytes", &RootsReply::bytes));
     }
 };
 
@@ -509,13 +544,15 @@ using ClientRequest =
           FlushRequest, ScrubRequest, CheckRequest, GcRequest, JobRequest, JobsRequest,
           DrainRequest, KeyJobRequest, TimedPutRequest, AddRequest, WatchRequest, StoredKeysRequest,
           LostRequest, AcceptLossRequest, SetCounterRequest, RangeRequest, TouchRequest,
-          ReverseRangeRequest, CreateRequest, CommitRuleRequest, LimitMovesRequest>;
+          ReverseRangeRequest, CreateRequest, CommitRuleRequest, LimitMovesRequest,
+          MergeRunRequest>;
 using ClientReply =
     OneOf<ErrorReply, HelloReply, GetReply, PutReply, DelReply, RingReply, StatsReply, StatusReply,
           StageReply, PlanReply, CommitReply, PeekReply, KeysReply, TreeNodesReply, RootsReply,
           StateReply, MergeReply, RepairReply, ThrottleReply, FlushReply, ScrubReply, CheckReply,
           GcReply, JobReply, JobsReply, DrainReply, KeyJobReply, TimedPutReply, AddReply,
           WatchReply, StoredKeysReply, LostReply, AcceptLossReply, SetCounterReply, RangeReply,
-          TouchReply, ReverseRangeReply, CreateReply, CommitRuleReply, LimitMovesReply>;
+          TouchReply, ReverseRangeReply, CreateReply, CommitRuleReply, LimitMovesReply,
+          MergeRunReply>;
 
 }  // namespace dynamo::wire

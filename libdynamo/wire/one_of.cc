@@ -19,21 +19,21 @@ template <typename... Messages>
 OneOf<Messages...>::~OneOf() = default;
 
 // An explicit instantiation cannot name an alias. If a list differs, the linker says so.
-template struct OneOf<HelloRequest, GetRequest, PutRequest, DelRequest, RingRequest, StatsRequest,
-                      StatusRequest, StageRequest, PlanRequest, CommitRequest, PeekRequest,
-                      KeysRequest, TreeRequest, RootsRequest, StateRequest, MergeRequest,
-                      RepairRequest, ThrottleRequest, FlushRequest, ScrubRequest, CheckRequest,
-                      GcRequest, JobRequest, JobsRequest, DrainRequest, KeyJobRequest,
-                      TimedPutRequest, AddRequest, WatchRequest, StoredKeysRequest, LostRequest,
-                      AcceptLossRequest, SetCounterRequest, RangeRequest, TouchRequest,
-                      ReverseRangeRequest, CreateRequest, CommitRuleRequest, LimitMovesRequest>;
-template struct OneOf<ErrorReply, HelloReply, GetReply, PutReply, DelReply, RingReply, StatsReply,
-                      StatusReply, StageReply, PlanReply, CommitReply, PeekReply, KeysReply,
-                      TreeNodesReply, RootsReply, StateReply, MergeReply, RepairReply,
-                      ThrottleReply, FlushReply, ScrubReply, CheckReply, GcReply, JobReply,
-                      JobsReply, DrainReply, KeyJobReply, TimedPutReply, AddReply, WatchReply,
-                      StoredKeysReply, LostReply, AcceptLossReply, SetCounterReply, RangeReply,
-                      TouchReply, ReverseRangeReply, CreateReply, CommitRuleReply, LimitMovesReply>;
+template struct OneOf<
+    HelloRequest, GetRequest, PutRequest, DelRequest, RingRequest, StatsRequest, StatusRequest,
+    StageRequest, PlanRequest, CommitRequest, PeekRequest, KeysRequest, TreeRequest, RootsRequest,
+    StateRequest, MergeRequest, RepairRequest, ThrottleRequest, FlushRequest, ScrubRequest,
+    CheckRequest, GcRequest, JobRequest, JobsRequest, DrainRequest, KeyJobRequest, TimedPutRequest,
+    AddRequest, WatchRequest, StoredKeysRequest, LostRequest, AcceptLossRequest, SetCounterRequest,
+    RangeRequest, TouchRequest, ReverseRangeRequest, CreateRequest, CommitRuleRequest,
+    LimitMovesRequest, MergeRunRequest>;
+template struct OneOf<
+    ErrorReply, HelloReply, GetReply, PutReply, DelReply, RingReply, StatsReply, StatusReply,
+    StageReply, PlanReply, CommitReply, PeekReply, KeysReply, TreeNodesReply, RootsReply,
+    StateReply, MergeReply, RepairReply, ThrottleReply, FlushReply, ScrubReply, CheckReply, GcReply,
+    JobReply, JobsReply, DrainReply, KeyJobReply, TimedPutReply, AddReply, WatchReply,
+    StoredKeysReply, LostReply, AcceptLossReply, SetCounterReply, RangeReply, TouchReply,
+    ReverseRangeReply, CreateReply, CommitRuleReply, LimitMovesReply, MergeRunReply>;
 template struct OneOf<ReadRequest, ReadReply, WriteRequest, WriteReply, ForwardRequest,
                       ForwardReply, Ping, Pong, GossipDigest, GossipState, ExchangeOffer,
                       ExchangeReply, TreeOffer, TreeReply, FenceAsk, FenceReply, PurgeOffer,

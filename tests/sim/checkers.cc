@@ -27,15 +27,12 @@ VersionNames names_of(const Object& object, bool last_write_wins) {
     return names;
 }
 
-/// Two full rounds of anti-entropy: a node turns to one partition and one other owner of it per
-/// interval, so a round takes (partitions owned) × (other owners) intervals; doubled, and some
-/// seconds for silent peers to be probed and hints to be handed back.
+}  // namespace
+
 Duration convergence_bound(const Setup& setup) {
     const unsigned turns = setup.partitions * (setup.replicates ? 4 : setup.copies - 1);
     return 2 * turns * setup.exchange_every + seconds(setup.ring_changes > 0 ? 150 : 30);
 }
-
-}  // namespace
 
 std::vector<unsigned> Scene::owners(const Bytes& key) const {
     std::vector<unsigned> out;

@@ -59,6 +59,10 @@ void check_gets_without_an_owner(Scene& scene, const Bytes& key);
 void check_available(Scene& scene, Workload& workload, const Bytes& key,
                      PutMode mode = PutMode::context);
 
+/// Two full rounds of anti-entropy: a node turns to one partition and one other owner of it per
+/// interval, so a round takes (partitions owned) × (other owners) intervals; doubled, and some
+/// seconds for silent peers to be probed and hints to be handed back.
+[[nodiscard]] Duration convergence_bound(const Setup& setup);
 /// Waits until replicas are identical, hints delivered and clients answered; a violation when that
 /// takes longer than two full rounds of anti-entropy.
 void settle(Scene& scene, const Workload& workload);

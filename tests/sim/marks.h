@@ -78,6 +78,9 @@ enum class Mark : std::uint8_t {
     value_replaced_during_its_call,
     expiry_checked,
     rule_beside_change,
+    run_merged,
+    run_read,
+    run_not_counted,
     count_,
 };
 
@@ -150,6 +153,9 @@ inline constexpr std::array<std::string_view, static_cast<std::size_t>(Mark::cou
     "a value was replaced before its call returned",
     "the expiry of a key was checked",
     "a rule was committed beside another change",
+    "a load stored a record in a run",
+    "a dump read a run",
+    "a run of a dump did not count",
 };
 
 class Marks {

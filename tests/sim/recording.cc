@@ -128,6 +128,7 @@ void fields(Setup& setup, const Visit& visit) {
     visit("old_caller", setup.old_caller), visit("one_fault", setup.one_fault);
     visit("resenders", setup.resenders);
     visit("reacts", setup.reacts), visit("old_member", setup.old_member);
+    visit("backups", setup.backups);
 }
 
 template <typename Visit>

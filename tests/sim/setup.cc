@@ -108,6 +108,15 @@ void narrow_down_votes(Setup& setup, Random& random) {
 
 std::string_view name_of(Fault fault) { return fault_names[static_cast<std::size_t>(fault)]; }
 
+bool Setup::keeps_all_copies() const {
+    const auto is_on = [this](Fault fault) { return has(fault); };
+    return !breaks_promises() &&
+           std::ranges::none_of(
+               std::array{Fault::lose_shard, Fault::damage, Fault::bad_page, Fault::wreck},
+               is_on) &&
+           (durability == Durability::sync || (!has(Fault::power) && !has(Fault::failed_sync)));
+}
+
 std::string_view durability_name(Durability durability) {
     return durability == Durability::os ? "os" : durability == Durability::one ? "one" : "sync";
 }
@@ -398,6 +407,8 @@ Setup draw_setup(std::uint64_t seed) {
     draw_size(setup, Chance(seed).at(Stream::setup, 17));
     draw_callers(setup, Chance(seed).at(Stream::setup, 18));
     draw_reactions(setup, Chance(seed).at(Stream::setup, 19));
+    setup.backups = setup.callers > 0 && setup.keeps_all_copies() && !setup.replicates &&
+                    Chance(seed).at(Stream::setup, 20).chance(0.5);
     return setup;
 }
 
@@ -410,8 +421,9 @@ std::string describe(const Setup& setup) {
         (setup.callers > 0
              ? " callers=" + std::to_string(setup.callers) + " calls=" + setup.call_mix
              : "") +
-        (setup.reacts ? " reacts" : "") + (setup.old_member ? " old-member" : "") +
-        (setup.zones ? " zones" : "") + (setup.last_write_wins ? " last-write-wins" : "") +
+        (setup.reacts ? " reacts" : "") + (setup.backups ? " backups" : "") +
+        (setup.old_member ? " old-member" : "") + (setup.zones ? " zones" : "") +
+        (setup.last_write_wins ? " last-write-wins" : "") +
         (setup.loops > 1 ? " loops=" + std::to_string(setup.loops) : "") +
         (setup.one_compares ? " one-compares" : "") +
         (setup.sends_exactly_w ? " sends-exactly-w" : "") + (setup.hurried ? " hurried" : "") +

@@ -136,6 +136,7 @@ struct Setup {
     unsigned caller_keys = 2;
     Bytes call_mix = "all";   ///< or only "puts", "sums", "seats", "updates", "locks" or "expiries"
     bool reacts = false;      ///< they also replace the values that they read, and check expiries
+    bool backups = false;     ///< a further program loads and dumps runs
     bool old_member = false;  ///< the second node runs a release that knows no calls
     bool old_caller = false;  ///< the first one sends no deadlines
     bool one_fault = false;   ///< one node has a fault at a time, so their calls must succeed
@@ -151,6 +152,8 @@ struct Setup {
     [[nodiscard]] bool breaks_promises() const {
         return has(Fault::roll_back) || has(Fault::short_log) || has(Fault::corner);
     }
+    /// Whether no fault takes an acknowledged write from a disk.
+    [[nodiscard]] bool keeps_all_copies() const;
     /// A watch knows a repair by the age of its version, which is wrong if a clock is.
     [[nodiscard]] bool hides_repairs() const { return has(Fault::clock) || has(Fault::skew); }
 };

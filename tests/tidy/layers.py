@@ -55,7 +55,8 @@ LAYERS = {
     "daemon/node/registers": ["daemon/node/local"],
     "daemon/node/coordination": ["daemon/node/registers"],
     "daemon/node/membership": ["daemon/node/runtime"],
-    "daemon/node/comparison": ["daemon/node/local"],
+    "daemon/node/runs": ["daemon/node/local"],
+    "daemon/node/comparison": ["daemon/node/runs"],
     "daemon/node/repair": ["daemon/node/comparison"],
     "daemon/node/watches": ["daemon/node/coordination"],
     "daemon/node/shards": ["daemon/node/coordination", "daemon/node/repair"],
@@ -100,6 +101,8 @@ DOORS = {
 # These headers show no more than the installed ones, but are no part of the library's interface.
 DOORS |= {f"cli/load/{name}": ["libdynamo/archive/load_*.h"]
           for name in ("earlier_loads.h", "record_loader.h", "settings.cc")}
+DOORS["cli/load/record_loader.h"].append("libdynamo/admin/run_merger.h")
+DOORS["cli/dyn-dump.cc"] = ["libdynamo/admin/run_reader.h"]
 DOORS |= {name: ["libdynamo/ring/rules.h"]
           for name in ("libdynamo/recipes/update.cc", "libdynamo/recipes/client_base.cc",
                        "cli/common/kv/siblings_advice.cc", "cli/http/keys.cc", "cli/ring/rule_effects.cc")}

@@ -40,10 +40,10 @@ std::size_t columns_wanted() {
 }  // namespace
 
 void RingLook::build(App& app) {
-    App& show = app.verb("show", "draw which node owns which partitions");
+    App& show = app.verb("show", "draw which node owns which partitions, and how much they hold");
     show.option({.letter = "",
                  .name = "--partition",
-                 .help = "only this partition: its positions, owners and fallbacks",
+                 .help = "only this partition: its positions, size, owners and fallbacks",
                  .value = "P"},
                 partitions_)
         .excludes = {"--node"};
@@ -53,6 +53,11 @@ void RingLook::build(App& app) {
                  .value = "NODE",
                  .complete = CommonOptions::live_nodes},
                 nodes_);
+    show.flag({.letter = "",
+               .name = "--sizes",
+               .help = "list the records and bytes of each partition instead"},
+              lists_sizes_)
+        .excludes = {"--partition", "--node", "--svg"};
     show.option({.letter = "",
                  .name = "--svg",
                  .help = "write a picture of the copies by zone, and of what is at risk or moves, "
@@ -111,10 +116,38 @@ int RingLook::show(Admin& admin) {
         return written ? exits::done : common_.reporter().error(written.error());
     }
     const auto ring = admin.ring();
-    return ring ? show_ring(*ring) : common_.reporter().error(ring.error());
+    if (!ring) {
+        return common_.reporter().error(ring.error());
+    }
+    const bool prints_sizes = lists_sizes_ || (nodes_.empty() && common_.format() != Format::tsv);
+    const auto sizes =
+        prints_sizes ? admin.partition_sizes(*ring) : PartitionSizes(ring->owners.size());
+    return partitions_.empty() && nodes_.empty() ? show_whole(*ring, sizes)
+                                                 : show_parts(*ring, sizes);
 }
 
-int RingLook::show_ring(const RingView& ring) {
+int RingLook::show_whole(const RingView& ring, const PartitionSizes& sizes) {
+    nlohmann::ordered_json object = map_json(ring);
+    for (const auto& size : sizes) {
+        object["sizes"].push_back(size_json(size));
+    }
+    if (!lists_sizes_) {
+        return print_as(dumped(object), map_tsv(ring),
+                        map_text(ring, columns_wanted(), colour_wanted()) + totals_text(sizes));
+    }
+    const int printed = print_as(dumped(object), sizes_table(ring, sizes, true).tsv(),
+                                 sizes_table(ring, sizes, false).text());
+    const auto unknown = std::ranges::count_if(sizes, [](const auto& size) { return !size; });
+    if (printed != exits::done || unknown == 0) {
+        return printed;
+    }
+    return common_.reporter().partial(fmt::format(
+        "no owner has told the size of {}: the owners are down, still counting after a start, or "
+        "older than release 0.17; see dyn-ring status, and try again",
+        count_text(static_cast<std::uint64_t>(unknown), "partition")));
+}
+
+int RingLook::show_parts(const RingView& ring, const PartitionSizes& sizes) {
     const Reporter reporter = common_.reporter();
     std::vector<std::string> json;
     std::string tsv;
@@ -125,9 +158,11 @@ int RingLook::show_ring(const RingView& ring) {
                 Code::bad_request, fmt::format("the ring's partitions are 0 to {}, there is no {}",
                                                ring.partitions - 1, partition)});
         }
-        json.push_back(dumped(partition_json(ring, partition)));
+        nlohmann::ordered_json object = partition_json(ring, partition);
+        object.update(size_json(sizes[partition]));
+        json.push_back(dumped(object));
         tsv += partition_tsv(ring, partition);
-        texts.push_back(partition_text(ring, partition));
+        texts.push_back(partition_text(ring, partition) + size_line(sizes[partition]));
     }
     for (const std::string& name : nodes_) {
         const auto node = node_by_name(ring, name);
@@ -138,11 +173,7 @@ int RingLook::show_ring(const RingView& ring) {
         tsv += node_tsv(ring, *node);
         texts.push_back(node_text(ring, *node));
     }
-    if (!texts.empty()) {
-        return print_as(join_texts(json, "\n"), tsv, join_texts(texts, "\n"));
-    }
-    return print_as(dumped(map_json(ring)), map_tsv(ring),
-                    map_text(ring, columns_wanted(), colour_wanted()));
+    return print_as(join_texts(json, "\n"), tsv, join_texts(texts, "\n"));
 }
 
 int RingLook::members(Admin& admin) {

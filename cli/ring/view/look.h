@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "cli/common/tool/options.h"
+#include "cli/ring/view/sizes.h"
 #include "dynamo/admin.h"
 
 namespace dynamo::cli {
@@ -20,7 +21,8 @@ class RingLook {
 
   private:
     int show(Admin& admin);
-    int show_ring(const RingView& ring);
+    int show_parts(const RingView& ring, const PartitionSizes& sizes);
+    int show_whole(const RingView& ring, const PartitionSizes& sizes);
     int members(Admin& admin);
     int round_trips(CommonOptions::Operator& with);
     int history(CommonOptions::Operator& with);
@@ -32,6 +34,7 @@ class RingLook {
     const CommonOptions& common_;
     std::set<unsigned> partitions_;
     std::vector<std::string> nodes_;
+    bool lists_sizes_ = false;
     std::optional<std::string> svg_;
     std::optional<std::string> html_;
     unsigned count_ = 5;

@@ -176,6 +176,8 @@ Result<wire::TreeNodesReply> answer(const NodeView& node, const wire::TreeReques
     const Tree* tree = trees.want_now(request.partition);
     if (!tree) return reply;
     reply.complete = true;
+    reply.settled = node.runtime.routes.stable(request.partition) &&
+                    !node.runtime.losses.is_lost(request.partition);
     reply.depth = static_cast<std::uint8_t>(tree->depth());
     if (request.level > tree->depth()) return reply;
     const unsigned down = std::min<unsigned>(request.down, tree->depth() - request.level);
@@ -194,10 +196,14 @@ Result<wire::RootsReply> answer(const NodeView& node, const wire::RootsRequest& 
         const Tree* tree = holds(node, partition)
                                ? node.stores.of(partition).trees().want_now(partition)
                                : nullptr;
-        if (tree)
-            append_sum(reply.sums, tree->node(0, 0));
-        else
+        if (!tree) {
             reply.unknown.push_back(partition);
+            continue;
+        }
+        const Trees& trees = node.stores.of(partition).trees();
+        append_sum(reply.sums, tree->node(0, 0));
+        reply.records.push_back(*trees.records(partition));
+        reply.bytes.push_back(*trees.bytes(partition));
     }
     return reply;
 }

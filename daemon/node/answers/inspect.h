@@ -3,7 +3,7 @@
 //     peek    one key: the node's own copy and every hint that it keeps for an owner
 //     keys    a page of the keys of a partition
 //     tree    hashes of its Merkle tree nodes (paper section 4.7)
-//     roots   the roots of several trees
+//     roots   the roots of several trees, and the sizes of their partitions
 //
 // Shape:   a page ends after `rows_examined` rows or `bytes_examined` bytes, so that one request
 //          never holds the loop

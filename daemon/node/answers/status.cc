@@ -79,10 +79,10 @@ Result<wire::HelloReply> answer(const NodeView& node, const wire::HelloRequest&)
     const Member& self = options.self;
     wire::HelloReply reply;
     reply.server = "dynamod " + options.version;
-    reply.features = {"batch",       "forward", "jobs",        "keys",         "lost",
-                      "merge",       "observe", "peek",        "range",        "repair",
-                      "replication", "rules",   "set_counter", "touch",        "trace",
-                      "tree",        "watch",   "create",      "reverse_range"};
+    reply.features = {"batch",       "forward", "jobs",        "keys",          "lost",
+                      "merge",       "observe", "peek",        "range",         "repair",
+                      "replication", "rules",   "set_counter", "touch",         "trace",
+                      "tree",        "watch",   "create",      "reverse_range", "merge_run"};
     if (!node.runtime.who_lacks(wire::Stores::attempts))
         reply.features.emplace_back(wire::resend_feature);
     if (node.runtime.knows_resends()) reply.features.emplace_back(wire::calls_feature);

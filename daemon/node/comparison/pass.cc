@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "daemon/node/comparison/compare.h"
+#include "daemon/node/runs/gaps.h"
 #include "libdynamo/base/check.h"
 #include "libdynamo/wire/state_codec.h"
 
@@ -32,6 +33,15 @@ std::size_t bytes_of(const std::vector<wire::ExchangeState>& states) {
     std::size_t bytes = 0;
     for (const wire::ExchangeState& state : states) bytes += state.object.size();
     return bytes;
+}
+
+std::vector<RecordLocation> locations_of(const Routes& routes,
+                                         const std::vector<wire::ExchangeState>& states) {
+    std::vector<RecordLocation> slots;
+    slots.reserve(states.size());
+    for (const wire::ExchangeState& state : states)
+        slots.push_back(RecordLocation::of(routes, state.key));
+    return slots;
 }
 
 }  // namespace
@@ -91,6 +101,12 @@ bool Pass::offer_again() {
     return true;
 }
 
+/// An offer only asks, so it promises nothing. While a copy is filled, each would otherwise wait
+/// for the sync of the last run.
+void Pass::send(wire::PeerMessage offer) {
+    runtime_.send(turn_.partner, std::move(offer), fills_copy());
+}
+
 void Pass::abandon(const std::string& what, const Error& error) {
     runtime_.log(Severity::error, what + ": " + error.message);
     state_ = State::abandoned;
@@ -107,7 +123,7 @@ void Pass::offer_nodes(const Tree& tree) {
     offer.nodes = nodes_;
     for (const std::uint32_t node : nodes_) append_sum(offer.sums, tree.node(level_, node));
     runtime_.counters.add("exchange.tree_offers");
-    runtime_.send(turn_.partner, std::move(offer));
+    send(std::move(offer));
 }
 
 void Pass::on(const wire::TreeReply& reply) {
@@ -189,7 +205,7 @@ void Pass::offer_stretch() {
     rows_.clear();
     for (const wire::ExchangeItem& item : offer->items) rows_.push_back(item.row);
     runtime_.counters.add("exchange.offers");
-    runtime_.send(turn_.partner, std::move(*offer));
+    send(std::move(*offer));
 }
 
 Result<wire::ExchangeOffer> Pass::make_offer() {
@@ -197,8 +213,7 @@ Result<wire::ExchangeOffer> Pass::make_offer() {
     offer.partition = turn_.partition;
     offer.first = first_;
     offer.hands_over = hands_over();
-    offer.wants_run =
-        (rebuilds_ || turn_.purpose == Purpose::gain) && runtime_.throttle.is_free(kind_);
+    offer.wants_run = fills_copy() && runtime_.throttle.is_free(kind_);
     const std::size_t factor =
         offer.wants_run && runtime_.throttle.is_unlimited() ? long_offer_factor : 1;
     const WallMs expired_by = runtime_.expired_by();
@@ -237,7 +252,9 @@ bool Pass::is_refusal(const wire::ExchangeReply& reply) const {
 
 std::size_t Pass::on(wire::ExchangeReply reply) {
     if (!nodes_.empty()) return 0;
-    if (!belongs(reply) || (reply.checksum != 0 && reply.checksum != checksum_of(reply.states))) {
+    std::vector<RecordLocation> slots = locations_of(runtime_.routes, reply.states);
+    if (!belongs(reply, slots) ||
+        (reply.checksum != 0 && reply.checksum != checksum_of(reply.states))) {
         runtime_.counters.add("exchange.odd");
         return 0;
     }
@@ -247,10 +264,13 @@ std::size_t Pass::on(wire::ExchangeReply reply) {
     }
     const std::size_t received = wire_bytes(reply.states);
     runtime_.losses.merge({turn_.partition, reply.lost_ms});
-    if (KeyScope* keys = jobs_.keys_of(turn_.job)) take(*keys, reply);
+    if (KeyScope* keys = jobs_.keys_of(turn_.job)) {
+        take(*keys, reply);
+        slots = locations_of(runtime_.routes, reply.states);
+    }
     // A partition that is handed over is not changed here: all new owners should get the same
     // state.
-    const auto merged = hands_over() ? Result<bool>(true) : merge(reply.states, reply.fence);
+    const auto merged = hands_over() ? Result<bool>(true) : merge(reply.states, slots, reply.fence);
     if (!merged) {
         abandon("a state cannot be stored", merged.error());
         return received;
@@ -292,7 +312,7 @@ void Pass::take(KeyScope& keys, wire::ExchangeReply& reply) {
 }
 
 /// Returns whether the reply covers only the stretch that was offered.
-bool Pass::belongs(const wire::ExchangeReply& reply) const {
+bool Pass::belongs(const wire::ExchangeReply& reply, std::span<const RecordLocation> slots) const {
     const auto within = [&](BytesView row) {
         return row >= first_ && (last_.empty() || row < last_);
     };
@@ -300,15 +320,15 @@ bool Pass::belongs(const wire::ExchangeReply& reply) const {
     return std::ranges::all_of(
                reply.want,
                [&](const Bytes& row) { return std::ranges::binary_search(rows_, row); }) &&
-           std::ranges::all_of(reply.states, [&](const wire::ExchangeState& state) {
-               const RecordLocation slot = RecordLocation::of(runtime_.routes, state.key);
-               return !state.key.empty() && slot.partition == turn_.partition && within(slot.row);
+           std::ranges::all_of(slots, [&](const RecordLocation& slot) {
+               return !slot.key().empty() && slot.partition == turn_.partition && within(slot.row);
            });
 }
 
 /// Returns false if one of the states is invalid; then none is merged.
-Result<bool> Pass::merge(const std::vector<wire::ExchangeState>& states, std::uint64_t stamp) {
-    DYN_CHECK(!hands_over());
+Result<bool> Pass::merge(const std::vector<wire::ExchangeState>& states,
+                         std::span<const RecordLocation> slots, std::uint64_t stamp) {
+    DYN_CHECK(!hands_over() && slots.size() == states.size());
     std::vector<Object> objects;
     objects.reserve(states.size());
     for (const wire::ExchangeState& state : states) {
@@ -317,9 +337,12 @@ Result<bool> Pass::merge(const std::vector<wire::ExchangeState>& states, std::ui
         objects.push_back(std::move(*object));
     }
     runtime_.throttle.spend(kind_, states.size(), bytes_of(states), runtime_.now.instant);
+    std::optional<Gaps> gaps;
+    if (fills_copy()) gaps.emplace(store_, slots);
     for (std::size_t i = 0; i < states.size(); ++i) {
-        const auto merged = store_.merge_in(RecordLocation::of(runtime_.routes, states[i].key),
-                                            objects[i], states[i].object, stamp);
+        const auto merged = gaps && gaps->contain(slots[i])
+                                ? store_.append(slots[i], objects[i], states[i].object, stamp)
+                                : store_.merge_in(slots[i], objects[i], states[i].object, stamp);
         if (!merged) return std::unexpected(merged.error());
         if (!*merged) continue;
         runtime_.counters.add("exchange.states_taken");

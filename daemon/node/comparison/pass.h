@@ -14,7 +14,8 @@
 // hands a partition over has each state confirmed.
 //
 // A copy that is gained or rebuilt comes as runs: the reply has up to a megabyte of records in the
-// order in which both ends store them. While either end serves requests, the runs are short.
+// order in which both ends store them. While either end serves requests, the runs are short. Where
+// this node holds nothing, the records are appended without a look-up (daemon/node/runs/gaps.h).
 //
 // A pass sends no offer by itself: anti_entropy.h decides when. compare.h is the other end.
 //
@@ -24,6 +25,7 @@
 #pragma once
 
 #include <set>
+#include <span>
 #include <vector>
 
 #include "daemon/node/comparison/jobs.h"
@@ -90,6 +92,8 @@ class Pass {
     [[nodiscard]] Instant sent() const { return sent_; }
 
   private:
+    [[nodiscard]] bool fills_copy() const { return rebuilds_ || turn_.purpose == Purpose::gain; }
+    void send(wire::PeerMessage offer);
     void offer_nodes(const Tree& tree);
     /// Continues with the children of nodes that differ, or with the rows under them.
     void descend(const Tree& tree, const wire::TreeReply& reply);
@@ -98,12 +102,13 @@ class Pass {
     void next_range();
     void offer_stretch();
     [[nodiscard]] Result<wire::ExchangeOffer> make_offer();
-    [[nodiscard]] bool belongs(const wire::ExchangeReply& reply) const;
+    [[nodiscard]] bool belongs(const wire::ExchangeReply& reply,
+                               std::span<const RecordLocation> slots) const;
     [[nodiscard]] bool is_refusal(const wire::ExchangeReply& reply) const;
     /// A job about keys has found these differences. A dry run repairs none of them.
     void take(KeyScope& keys, wire::ExchangeReply& reply);
     [[nodiscard]] Result<bool> merge(const std::vector<wire::ExchangeState>& states,
-                                     std::uint64_t stamp);
+                                     std::span<const RecordLocation> slots, std::uint64_t stamp);
     /// Returns the encoded record to send.
     [[nodiscard]] Result<StoredState> to_be_given(const RecordLocation& slot);
     [[nodiscard]] Result<std::size_t> give(const std::vector<Bytes>& rows);

@@ -119,12 +119,19 @@ Result<void> LocalStore::read_into(const RecordLocation& slot, Bytes& bytes, Rec
     return {};
 }
 
+bool LocalStore::is_stored(const RecordLocation& slot, BytesView bytes) {
+    Bytes room;
+    const auto stored = runtime_.storage.get(slot.table(), stored_key(slot, room));
+    if (!stored) runtime_.counters.add("storage.read_errors");
+    return stored && *stored == bytes;
+}
+
 Result<LocalStore::Changing> LocalStore::read_to_change(const RecordLocation& slot) {
     Result<Changing> changing;  // the only one that is returned, so it is not moved
     Record& record = changing->record;
-    const bool is_seen = std::exchange(seen_.is_current, false) &&
-                         seen_.at == runtime_.now.instant && seen_.row == slot.row &&
-                         seen_.hint_for == slot.hint_for;
+    const bool is_seen = std::exchange(seen_.is_current, false) && seen_.row == slot.row &&
+                         seen_.hint_for == slot.hint_for &&
+                         (seen_.at == runtime_.now.instant || is_stored(slot, seen_.bytes));
     if (is_seen) {
         changing->before = std::move(seen_.bytes);
         record = std::move(seen_.record);
@@ -204,7 +211,9 @@ Result<void> LocalStore::store(const RecordLocation& slot, const Changing& chang
     if (in_tree)
         if (auto told = trees_.changes(slot.partition, slot.row); !told) return told;
     Bytes room;
-    auto put = runtime_.storage.put(slot.table(), stored_key(slot, room), after);
+    auto put = changing.is_appended
+                   ? runtime_.storage.append(slot.table(), slot.row, after)
+                   : runtime_.storage.put(slot.table(), stored_key(slot, room), after);
     if (!put) return put;
     runtime_.unsynced.note_record(number_at(slot.row, 0));
     if (in_tree) digests_.forget(slot.row);
@@ -304,16 +313,29 @@ Result<void> LocalStore::heed(const RecordLocation& slot, const Clock& claimed) 
     return store(slot, *changing, wire::encode(changing->record.object));
 }
 
+Result<void> LocalStore::check_stamp(std::uint64_t stamp) {
+    if (runtime_.fence.takes(stamp)) return {};
+    runtime_.counters.add("purge.refused");
+    return fail(Code::busy, "the state is too old: tombstones may have been removed since");
+}
+
 Result<bool> LocalStore::merge_in(const RecordLocation& slot, const Object& object,
                                   BytesView encoded, std::uint64_t stamp) {
-    if (!runtime_.fence.takes(stamp)) {
-        runtime_.counters.add("purge.refused");
-        return fail(Code::busy, "the state is too old: tombstones may have been removed since");
-    }
+    if (const auto fresh = check_stamp(stamp); !fresh) return std::unexpected(fresh.error());
     auto changing = read_to_change(slot);
     if (!changing) return std::unexpected(changing.error());
     if (is_invented(slot, changing->record, object.clock)) write_again(changing->record, object);
     return merge_into(slot, *changing, object, encoded);
+}
+
+Result<bool> LocalStore::append(const RecordLocation& slot, const Object& object, BytesView encoded,
+                                std::uint64_t stamp) {
+    DYN_CHECK(slot.hint_for.is_none());
+    // The state may name the reserved dot.
+    if (reserved_.find(slot.row)) return merge_in(slot, object, encoded, stamp);
+    if (const auto fresh = check_stamp(stamp); !fresh) return std::unexpected(fresh.error());
+    Changing changing{.is_new = true, .is_appended = true};
+    return merge_into(slot, changing, object, encoded);
 }
 
 Dot LocalStore::reserve_dot(const RecordLocation& slot, const Record& record) {

@@ -70,6 +70,10 @@ class LocalStore {
     [[nodiscard]] Result<bool> merge_in(const RecordLocation& slot, const Object& object,
                                         BytesView encoded, std::uint64_t stamp);
 
+    /// The same for a row that has no record, without looking it up (daemon/node/runs/gaps.h).
+    [[nodiscard]] Result<bool> append(const RecordLocation& slot, const Object& object,
+                                      BytesView encoded, std::uint64_t stamp);
+
     /// Merges a state that a client sent. object_full if the record grows beyond the limits of the
     /// options; refused if one dot has different values here and in the state.
     [[nodiscard]] Result<bool> merge_given(const RecordLocation& slot, const Object& object,
@@ -225,13 +229,16 @@ class LocalStore {
         bool reducible = false;  ///< it may be among those that Reducible notes
         Bytes before;            ///< the row as it was
         WallMs timer = 0;        ///< it has one that is no later; 0: unknown
+        bool is_appended = false;
     };
     /// `bytes`: the row; empty if there is none. An error leaves `record` as it was.
     [[nodiscard]] Result<void> read_into(const RecordLocation& slot, Bytes& bytes, Record& record);
+    [[nodiscard]] bool is_stored(const RecordLocation& slot, BytesView bytes);
     /// Returns whether `claimed` has more writes of the record's present actor than were ever made.
     [[nodiscard]] bool is_invented(const RecordLocation& slot, const Record& record,
                                    const Clock& claimed);
 
+    [[nodiscard]] Result<void> check_stamp(std::uint64_t stamp);
     void note_catching_up(const RecordLocation& slot, const Object& object);
     [[nodiscard]] Result<bool> merge_into(const RecordLocation& slot, Changing& changing,
                                           const Object& object, BytesView encoded);
@@ -251,7 +258,7 @@ class LocalStore {
     [[nodiscard]] Result<void> note_reducible(const RecordLocation& slot, const Changing& changing);
 
     /// The record that was read last. A put reads it first, and then needs it to change it. In a
-    /// later step it is read again: it may have been damaged.
+    /// later step its bytes are read and compared: they may have been damaged.
     struct Seen {
         NodeId hint_for;
         Bytes row;

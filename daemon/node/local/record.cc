@@ -96,6 +96,11 @@ BytesView calls_bytes(BytesView record_bytes) {
     return record_bytes.substr(calls.begin, calls.size);
 }
 
+std::size_t content_bytes(BytesView row, BytesView record_bytes) {
+    return row.size() - position_bytes + record_bytes.size() - calls_extent(record_bytes).begin -
+           checksum_bytes;
+}
+
 StoredState StoredState::of(const Object& object) {
     if (object.empty()) return {};
     const Bytes calls = wire::encode_calls(object);

@@ -47,6 +47,9 @@ struct Record {
 /// Returns the encoded calls inside the bytes of a valid record.
 [[nodiscard]] BytesView calls_bytes(BytesView record_bytes);
 
+/// Returns the bytes of the key, the object and the calls of a valid record: what a move sends.
+[[nodiscard]] std::size_t content_bytes(BytesView row, BytesView record_bytes);
+
 /// The canonical encoding of an object as storage returned it: inside the bytes of its record,
 /// since to move a large one takes long.
 struct StoredState {

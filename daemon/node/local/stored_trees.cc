@@ -11,8 +11,10 @@ namespace {
 
 /// Version of the rows and of tree_sum().
 constexpr std::uint64_t tree_format = 1;
-constexpr std::size_t header_bytes = 3uz * 8;                      // version, depth, checksum
-constexpr std::size_t part_bytes = (1 + 2 * part_leaves + 1) * 8;  // records, sums, checksum
+constexpr std::size_t header_bytes = 3uz * 8;  // version, depth, checksum
+/// Records, bytes, sums and checksum. Parts of releases before 0.17 have no bytes. By their size,
+/// each release takes the other's parts for missing, and still erases them when a record changes.
+constexpr std::size_t part_bytes = (2 + 2 * part_leaves + 1) * 8;
 constexpr std::size_t number_bytes = 4;
 
 Bytes part_row(std::uint16_t partition, std::uint32_t number) {
@@ -35,9 +37,9 @@ bool is_sealed(BytesView row, BytesView value, std::size_t bytes) {
 
 std::optional<StoredTrees::Part> part_in(BytesView row, BytesView value) {
     if (!is_sealed(row, value, part_bytes)) return std::nullopt;
-    StoredTrees::Part part{number_at(value, 0), {}};
+    StoredTrees::Part part{number_at(value, 0), number_at(value, 8), {}};
     for (std::size_t i = 0; i < part_leaves; ++i)
-        part.leaves[i] = {number_at(value, 8 + 16 * i), number_at(value, 16 + 16 * i)};
+        part.leaves[i] = {number_at(value, 16 + 16 * i), number_at(value, 24 + 16 * i)};
     return part;
 }
 
@@ -130,6 +132,7 @@ Result<void> StoredTrees::store(std::uint16_t partition, std::uint32_t number, c
     Bytes value;
     value.reserve(part_bytes);
     append_number(value, part.records);
+    append_number(value, part.bytes);
     for (const TreeSum& sum : part.leaves) {
         append_number(value, sum.high);
         append_number(value, sum.low);

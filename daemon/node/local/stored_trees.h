@@ -33,6 +33,7 @@ class StoredTrees {
 
     struct Part {
         std::uint64_t records = 0;
+        std::uint64_t bytes = 0;  ///< content_bytes() of its records
         std::array<TreeSum, part_leaves> leaves{};
     };
 

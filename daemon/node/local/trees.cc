@@ -41,8 +41,7 @@ Trees::Growing Trees::growing_of(unsigned depth) const {
     const std::size_t parts = std::size_t{1} << (depth - part_levels);
     return {.tree = Tree(partition_bits(), depth),
             .cursor = {},
-            .counts = std::vector<std::uint32_t>(parts),
-            .touched = std::vector<bool>(parts)};
+            .parts = std::vector<PartState>(parts)};
 }
 
 std::uint32_t Trees::part_of(const Growing& growing, BytesView row) const {
@@ -50,7 +49,7 @@ std::uint32_t Trees::part_of(const Growing& growing, BytesView row) const {
 }
 
 Bytes Trees::first_row(std::uint16_t partition, const Growing& growing, std::uint32_t part) const {
-    if (part == growing.counts.size()) return {};
+    if (part == growing.parts.size()) return {};
     return rows_under(partition_bits(), partition, growing.tree.depth() - part_levels, part).first;
 }
 
@@ -59,7 +58,9 @@ Bytes Trees::first_row(std::uint16_t partition, const Growing& growing, std::uin
 unsigned Trees::usual_depth() const {
     const auto other =
         std::ranges::find_if(trees_, [](const auto& entry) { return entry.second.complete; });
-    return other == trees_.end() ? first_depth : other->second.tree.depth();
+    if (other == trees_.end()) return first_depth;
+    // It may expect more records than it ever gets.
+    return std::min(other->second.tree.depth(), depth_for(other->second.records));
 }
 
 const Tree* Trees::want_now(std::uint16_t partition) {
@@ -118,10 +119,16 @@ void Trees::changed(std::uint16_t partition, BytesView row, BytesView before, By
     // The hash of an incomplete record would never equal the other owners'.
     if ((!before.empty() && is_partial(before)) || (!after.empty() && is_partial(after)))
         return forget(partition);
-    Change change{.sum = {}, .is_new = before.empty(), .is_gone = after.empty()};
+    Change change;
     const TreeSeed seed = tree_seed(runtime_.cluster, row);
-    if (!before.empty()) change.sum -= tree_sum(seed, known_object_bytes(before));
-    if (!after.empty()) change.sum += tree_sum(seed, known_object_bytes(after));
+    if (!before.empty()) {
+        change.sum -= tree_sum(seed, known_object_bytes(before));
+        change.bytes_before = content_bytes(row, before);
+    }
+    if (!after.empty()) {
+        change.sum += tree_sum(seed, known_object_bytes(after));
+        change.bytes_after = content_bytes(row, after);
+    }
     apply(growing, row, change);
     if (const auto made = checks_.find(partition);
         made != checks_.end() && row < made->second.cursor)
@@ -138,6 +145,23 @@ void Trees::deepen_if_full(std::uint16_t partition, const Growing& growing) {
         depth >= most_depth())
         return;
     deeper_.emplace(partition, growing_of(depth_for(growing.records)));
+    next_slice_ = std::max(next_slice_, runtime_.now.instant);
+}
+
+/// A shard calls it by itself, so records are read only later, in a step that can pay for them.
+void Trees::expect(std::uint16_t partition, std::size_t records) {
+    (void)begin_if_empty(partition);
+    const auto at = trees_.find(partition);
+    if (at == trees_.end() || !at->second.complete || checks_.contains(partition) ||
+        deeper_.contains(partition) || records <= most_records_a_leaf << at->second.tree.depth())
+        return;
+    Growing deeper = growing_of(depth_for(records));
+    if (at->second.records == 0) {
+        deeper.complete = true;
+        at->second = std::move(deeper);
+        return;
+    }
+    deeper_.emplace(partition, std::move(deeper));
     next_slice_ = std::max(next_slice_, runtime_.now.instant);
 }
 
@@ -166,10 +190,12 @@ std::size_t Trees::go_on_deepening(std::uint16_t partition, Growing& made, std::
 
 void Trees::apply(Growing& growing, BytesView row, const Change& change) const {
     growing.tree.add(row, change.sum);
-    const std::uint32_t part = part_of(growing, row);
-    growing.touched[part] = true;
-    if (change.is_new) ++growing.records, ++growing.counts[part];
-    if (change.is_gone) --growing.records, --growing.counts[part];
+    PartState& part = growing.parts[part_of(growing, row)];
+    part.is_touched = true;
+    part.bytes = part.bytes + change.bytes_after - change.bytes_before;
+    growing.bytes = growing.bytes + change.bytes_after - change.bytes_before;
+    if (change.bytes_before == 0) ++growing.records, ++part.records;
+    if (change.bytes_after == 0) --growing.records, --part.records;
 }
 
 void Trees::forget(std::uint16_t partition) {
@@ -274,7 +300,11 @@ bool Trees::read_into(std::uint16_t partition, Growing& growing, BytesView limit
         const auto sum = worth(row, record);
         if (!sum) return whole = false;
         growing.tree.add(row, *sum);
-        ++growing.counts[part_of(growing, row)];
+        PartState& part = growing.parts[part_of(growing, row)];
+        const std::size_t content = content_bytes(row, record);
+        ++part.records;
+        part.bytes += content;
+        growing.bytes += content;
         return true;
     };
     const auto scanned =
@@ -308,8 +338,9 @@ Result<Bytes> Trees::take_kept(std::uint16_t partition, Growing& growing, std::s
             }
             std::ranges::copy(part.leaves, growing.tree.leaves().begin() +
                                                static_cast<std::ptrdiff_t>(number * part_leaves));
-            growing.counts[number] = static_cast<std::uint32_t>(part.records);
+            growing.parts[number] = {part.bytes, static_cast<std::uint32_t>(part.records)};
             growing.records += part.records;
+            growing.bytes += part.bytes;
             ++next, ++taken;
             return true;
         });
@@ -318,7 +349,7 @@ Result<Bytes> Trees::take_kept(std::uint16_t partition, Growing& growing, std::s
     pay(0, taken * kept_bytes);
     runtime_.counters.add("trees.parts_kept", taken);
     if (taken > 0) growing.cursor = first_row(partition, growing, next);
-    growing.complete = taken > 0 && next == growing.counts.size();
+    growing.complete = taken > 0 && next == growing.parts.size();
     return limit;
 }
 
@@ -390,12 +421,9 @@ void Trees::keep() {
 
 Result<std::size_t> Trees::keep_some(std::uint16_t partition, Growing& growing, std::size_t left) {
     std::size_t stored = 0;
-    for (; keeping_part_ < growing.counts.size(); ++keeping_part_) {
+    for (; keeping_part_ < growing.parts.size(); ++keeping_part_) {
         const std::uint32_t part = keeping_part_;
-        if (growing.touched[part]) {
-            growing.touched[part] = false;
-            continue;
-        }
+        if (std::exchange(growing.parts[part].is_touched, false)) continue;
         const auto depth = kept_.depth(partition);
         if (!depth) return std::unexpected(depth.error());
         if (*depth == growing.tree.depth() && kept_.is_stored(partition, part)) continue;
@@ -403,7 +431,7 @@ Result<std::size_t> Trees::keep_some(std::uint16_t partition, Growing& growing, 
         if (*depth != growing.tree.depth())
             if (auto begun = kept_.begin(partition, growing.tree.depth()); !begun)
                 return std::unexpected(begun.error());
-        StoredTrees::Part one{growing.counts[part], {}};
+        StoredTrees::Part one{growing.parts[part].records, growing.parts[part].bytes, {}};
         std::ranges::copy_n(
             growing.tree.leaves().begin() + static_cast<std::ptrdiff_t>(part * part_leaves),
             part_leaves, one.leaves.begin());
@@ -419,19 +447,31 @@ std::optional<std::size_t> Trees::records(std::uint16_t partition) const {
                                                       : std::optional(at->second.records);
 }
 
+std::optional<std::uint64_t> Trees::bytes(std::uint16_t partition) const {
+    const auto at = trees_.find(partition);
+    if (at == trees_.end() || !at->second.complete) return std::nullopt;
+    return at->second.bytes;
+}
+
 Result<bool> Trees::is_right(std::uint16_t partition) const {
     const auto at = trees_.find(partition);
     if (at == trees_.end() || !at->second.complete) return true;
     Tree made(partition_bits(), at->second.tree.depth());
     bool whole = true;
+    std::size_t rows = 0;
+    std::uint64_t content = 0;
     const auto scanned =
         runtime_.storage.scan(Table::objects(partition), {}, [&](BytesView row, BytesView record) {
             const auto sum = worth(row, record);
-            if (sum) made.add(row, *sum);
-            return whole = sum.has_value();
+            if (!sum) return whole = false;
+            made.add(row, *sum);
+            ++rows;
+            content += content_bytes(row, record);
+            return true;
         });
     if (!scanned) return std::unexpected(scanned.error());
-    return !whole || made == at->second.tree;
+    const Growing& present = at->second;
+    return !whole || (made == present.tree && rows == present.records && content == present.bytes);
 }
 
 }  // namespace dynamo

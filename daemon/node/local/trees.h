@@ -43,6 +43,9 @@ class Trees final : public BackgroundPart {
     /// A record has changed. `before` and `after` are its bytes, which are known to be valid;
     /// empty: there is none.
     void changed(std::uint16_t partition, BytesView row, BytesView before, BytesView after);
+    /// The partition is being filled, and will have about so many records. A tree that is deep
+    /// enough from the start need not read them again.
+    void expect(std::uint16_t partition, std::size_t records);
     /// A record is damaged, so the partition's tree cannot be correct.
     void damaged(std::uint16_t partition, BytesView row);
     /// Rebuilds the tree from all records.
@@ -67,24 +70,31 @@ class Trees final : public BackgroundPart {
     void tick() override;
     [[nodiscard]] Instant wake_at() const override;
 
-    /// Returns whether a complete tree matches the stored records; true if there is no complete
-    /// tree, or a record is damaged.
+    /// Returns whether a complete tree and its sizes match the stored records; true if there is no
+    /// complete tree, or a record is damaged.
     [[nodiscard]] Result<bool> is_right(std::uint16_t partition) const;
     /// Returns the number of records in a complete tree, deleted keys included.
     [[nodiscard]] std::optional<std::size_t> records(std::uint16_t partition) const;
+    /// Returns content_bytes() of these records.
+    [[nodiscard]] std::optional<std::uint64_t> bytes(std::uint16_t partition) const;
     /// Returns how many bits of a position select the partition.
     [[nodiscard]] unsigned partition_bits() const;
     /// Returns how many levels a tree can have below its root.
     [[nodiscard]] unsigned most_depth() const;
 
   private:
+    struct PartState {
+        std::uint64_t bytes = 0;
+        std::uint32_t records = 0;
+        bool is_touched = false;  ///< it has changed since the last round of storing
+    };
     struct Growing {
         Tree tree;
         std::size_t records = 0;
+        std::uint64_t bytes = 0;
         Bytes cursor;  ///< rows before it are in the tree
         bool complete = false;
-        std::vector<std::uint32_t> counts{};  ///< records, by part
-        std::vector<bool> touched{};  ///< parts that changed since the last round of storing
+        std::vector<PartState> parts{};
     };
     [[nodiscard]] Growing growing_of(unsigned depth) const;
     [[nodiscard]] unsigned usual_depth() const;
@@ -103,9 +113,9 @@ class Trees final : public BackgroundPart {
     void forget(std::uint16_t partition);
     /// A record that came, went or was replaced.
     struct Change {
-        TreeSum sum;  ///< what it adds to the sums above it
-        bool is_new = false;
-        bool is_gone = false;
+        TreeSum sum;                   ///< what it adds to the sums above it
+        std::size_t bytes_before = 0;  ///< 0: the record is new
+        std::size_t bytes_after = 0;   ///< 0: it is gone
     };
     void apply(Growing& growing, BytesView row, const Change& change) const;
     /// Reads rows up to `limit` (empty: the end of the partition) into an unfinished tree, for

@@ -209,8 +209,7 @@ void Membership::look_for_forced() {
 }
 
 Instant Membership::wake_at() const {
-    const std::size_t others =
-        runtime_.routes.peers().size() - (runtime_.routes.find(runtime_.self()) ? 1 : 0);
+    const std::size_t others = runtime_.routes.peers().size() - (runtime_.is_in_ring ? 1 : 0);
     const Instant gossip = others + seeds_.count() + runtime_.routes.forced().size() > 0
                                ? next_gossip_
                                : Instant::max();

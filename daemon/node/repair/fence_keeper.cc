@@ -35,16 +35,16 @@ Result<void> FenceKeeper::start() {
 }
 
 void FenceKeeper::note_if_left() {
-    has_left_ |= runtime_.routes.number() != 0 && !runtime_.routes.find(runtime_.self());
+    has_left_ |= runtime_.routes.number() != 0 && !runtime_.is_in_ring;
 }
 
 bool FenceKeeper::is_alone() const {
-    return runtime_.routes.peers().size() == 1 && runtime_.routes.find(runtime_.self());
+    return runtime_.routes.peers().size() == 1 && runtime_.is_in_ring;
 }
 
 void FenceKeeper::on_new_ring() {
     note_if_left();
-    if (has_left_ && runtime_.routes.find(runtime_.self())) runtime_.fence.doubt();
+    if (has_left_ && runtime_.is_in_ring) runtime_.fence.doubt();
     asked_.clear();
     heard_.clear();
     reached_.clear();
@@ -86,7 +86,7 @@ void FenceKeeper::rolled_back() {
 
 void FenceKeeper::on_member(const NodeId& from, std::uint64_t fence, bool new_run) {
     // Nothing is asked of a node that was removed and holds nothing.
-    if (!runtime_.routes.find(runtime_.self())) return;
+    if (!runtime_.is_in_ring) return;
     if (new_run) {
         // What the earlier run said may no longer hold.
         if (auto said = reached_.extract(from)) unconfirmed_[from] = said.mapped();
@@ -114,7 +114,7 @@ void FenceKeeper::on_member(const NodeId& from, std::uint64_t fence, bool new_ru
 }
 
 void FenceKeeper::on_heard_again(const NodeId& from) {
-    if (runtime_.fence.unsure() && runtime_.routes.find(runtime_.self())) ask(from);
+    if (runtime_.fence.unsure() && runtime_.is_in_ring) ask(from);
 }
 
 void FenceKeeper::on(const NodeId& from, const wire::FenceAsk& ask, std::uint64_t fence) {
@@ -123,7 +123,7 @@ void FenceKeeper::on(const NodeId& from, const wire::FenceAsk& ask, std::uint64_
     // Two nodes that return together must not confirm each other's old number.
     const bool is_noted = runtime_.fence.is_noted() && !(has_left_ && runtime_.fence.unsure());
     // A node that has left takes no note of numbers, so its own must not outvote a member's.
-    const bool is_settled = settled() && runtime_.routes.find(runtime_.self());
+    const bool is_settled = settled() && runtime_.is_in_ring;
     runtime_.send(from, wire::FenceReply{ask.id, runtime_.fence.number(), is_settled, is_noted});
     if (fence + 1 < runtime_.fence.number() && runtime_.routes.find(from)) probe(from);
 }
@@ -365,7 +365,7 @@ Duration FenceKeeper::interval() const {
 }
 
 bool FenceKeeper::begin_step() {
-    if (runtime_.now.instant < next_step_ || !runtime_.routes.find(runtime_.self())) return false;
+    if (runtime_.now.instant < next_step_ || !runtime_.is_in_ring) return false;
     next_step_ = runtime_.now.instant + interval();
     if (!runtime_.fence.is_known() || (is_alone() && runtime_.fence.unsure()))
         if (const auto started = start(); !started) return false;

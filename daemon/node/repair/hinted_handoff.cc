@@ -20,8 +20,7 @@ constexpr int intervals_of_rest = 4;
 
 /// Returns whether all members know that this node has left and has delivered all of its hints.
 bool has_gone(const NodeRuntime& runtime) {
-    return !runtime.routes.find(runtime.self()) && !runtime.routes.is_lost(runtime.self()) &&
-           !runtime.is_shut_out;
+    return !runtime.is_in_ring && !runtime.routes.is_lost(runtime.self()) && !runtime.is_shut_out;
 }
 
 }  // namespace

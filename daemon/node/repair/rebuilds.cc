@@ -26,7 +26,7 @@ OwnCopy noted_own_copy(NodeRuntime& runtime, std::uint16_t partition) {
 }  // namespace
 
 Result<void> Rebuilds::on_ring(RingAdoption came) {
-    if (!runtime_.routes.find(runtime_.self())) {
+    if (!runtime_.is_in_ring) {
         rebuilds_.clear();
         runtime_.rebuilding.clear();
         notes_unread_ = notes_due_ = false;
@@ -186,7 +186,7 @@ bool Rebuilds::is_rebuilt(std::uint16_t partition, const Rebuild& rebuild) const
 }
 
 void Rebuilds::rolled_back() {
-    if (!runtime_.routes.find(runtime_.self()) || notes_unread_) return;
+    if (!runtime_.is_in_ring || notes_unread_) return;
     // What was merged in this step is gone. Storage notes what had to be rebuilt before the step.
     for (auto& [partition, rebuild] : rebuilds_) start_over(rebuild);
     const auto formed = runtime_.storage.get(Table::notes(), formed_row);

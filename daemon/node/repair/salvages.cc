@@ -83,7 +83,7 @@ Result<void> Salvages::note_losses() {
     // Dots and promises of this run may be among the lost rows.
     runtime_.begin_run();
     // It also stores the losses of registers and hints.
-    if (runtime_.routes.find(runtime_.self()))
+    if (runtime_.is_in_ring)
         if (auto begun = anti_entropy_.rebuild(incomplete, OwnCopy::lost); !begun) return begun;
     for (const auto& [note, state] : fresh) handled_[note] = state;
     return {};

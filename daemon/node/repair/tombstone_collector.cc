@@ -71,7 +71,7 @@ void TombstoneCollector::hurry_with_others() {
 }
 
 Instant TombstoneCollector::wake_at() const {
-    if (!runtime_.routes.find(runtime_.self())) return Instant::max();
+    if (!runtime_.is_in_ring) return Instant::max();
     if (!batch_) return std::min(fence_.next_step(), resumes_.value_or(Instant::max()));
     return std::min(fence_.next_step(), batch_->sent + runtime_.options.asks_again_after());
 }

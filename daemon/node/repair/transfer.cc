@@ -307,7 +307,7 @@ void Transfer::failed(const Turn& turn) {
 
 /// Returns whether all members know that this node has handed over all of its data.
 bool Transfer::has_gone() const {
-    return !runtime_.routes.find(runtime_.self()) && !runtime_.routes.is_lost(runtime_.self());
+    return !runtime_.is_in_ring && !runtime_.routes.is_lost(runtime_.self());
 }
 
 bool Transfer::is_confirmed(std::uint16_t partition, const Leave& leave) const {

@@ -9,9 +9,10 @@ constexpr std::size_t bytes_a_record = 1024;
 /// With fewer requests than this in the window there is no load, and their p99 means nothing.
 constexpr std::uint64_t least_requests = 50;
 /// Fewer than this take a few hundredths of a core. They count as quick up to the limit that the
-/// paper gives as an example.
+/// paper gives as an example. Their p99 would be the slowest one, which may have met a checkpoint.
 constexpr std::uint64_t max_trickle_requests = 1000;
-constexpr Duration max_trickle_p99 = std::chrono::milliseconds(50);
+constexpr Duration max_trickle_latency = std::chrono::milliseconds(50);
+constexpr double trickle_quantile = 0.95;
 /// Lower targets would only measure noise.
 constexpr Duration least_target = std::chrono::milliseconds(1);
 /// Work that is paid for within this time does not wait: a wake-up would cost more.
@@ -162,8 +163,10 @@ void BackgroundThrottle::decide() {
         undisturbed_ =
             undisturbed_ == Duration{0} ? seen : undisturbed_ + (seen - undisturbed_) / 4;
     }
-    has_few_requests_ = idle_ || (fixed_target_ == Duration{0} &&
-                                  all.count() < max_trickle_requests && p99_ <= max_trickle_p99);
+    const Duration usual(static_cast<Duration::rep>(all.at(trickle_quantile)));
+    has_few_requests_ =
+        idle_ || (fixed_target_ == Duration{0} && all.count() < max_trickle_requests &&
+                  usual <= max_trickle_latency);
     if (has_few_requests_) return;
     const Duration limit = target();
     if (limit == Duration{0} || p99_ > limit)

@@ -77,7 +77,7 @@ void FailureDetector::set_drained(const NodeId& node, bool drained) {
 
 void FailureDetector::on_peers() {
     // A node that was removed waits for no other node.
-    const bool waits = runtime_.routes.find(runtime_.self()) != nullptr;
+    const bool waits = runtime_.is_in_ring;
     const auto is_gone = [&](const auto& entry) {
         return !waits || !runtime_.routes.find(entry.first);
     };

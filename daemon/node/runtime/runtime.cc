@@ -59,6 +59,7 @@ void NodeRuntime::follow(const RingState& ring, const Sha256& head) {
     for (const auto& [node, found] : moved)
         if (const Member* const was = routes.find(node)) named[node] = was->peer_address;
     if (!routes.is_of(head)) common_->routes = Routes(ring, head);
+    common_->is_in_ring = routes.find(self()) != nullptr;
     // A new address in the ring replaces the address that was observed.
     std::erase_if(common_->moved, [&](const auto& entry) {
         const Member* const is = routes.find(entry.first);

@@ -80,6 +80,7 @@ class NodeRuntime {
         bool drained = false;
         bool is_watched = false;
         bool is_shut_out = false;
+        bool is_in_ring = false;
     };
     std::unique_ptr<Common> own_common_;  ///< of the first shard
     Common* common_;
@@ -128,6 +129,8 @@ class NodeRuntime {
     const bool& is_watched = common_->is_watched;  ///< a client follows the changes of keys
     /// Its removal was forced (libdynamo/ring/ring.h): it takes part in nothing but gossip.
     const bool& is_shut_out = common_->is_shut_out;
+    /// It is among routes.peers(): a member, or removed and still handing over. Each step asks.
+    const bool& is_in_ring = common_->is_in_ring;
 
     /// Node: a step begins.
     void step(Now its_now) { now_ = its_now; }

@@ -41,8 +41,12 @@ unsigned AllShards::holder_of_forward(const wire::ForwardRequest& forward) const
 std::optional<unsigned> AllShards::holder_of(const wire::ClientRequest& request) const {
     return std::visit(
         [&]<typename Request>(const Request& body) -> std::optional<unsigned> {
-            if constexpr (Coordinated<Request>) return holder_of_key(body.key);
-            return std::nullopt;
+            if constexpr (std::is_same_v<Request, wire::MergeRunRequest>)
+                return first_.shard_of(body.partition);
+            else if constexpr (Coordinated<Request>)
+                return holder_of_key(body.key);
+            else
+                return std::nullopt;
         },
         request);
 }

@@ -5,6 +5,8 @@
 #include <utility>
 #include <variant>
 
+#include "daemon/node/runs/merge_run.h"
+
 namespace dynamo {
 namespace {
 
@@ -43,8 +45,16 @@ void ShardParts::on_client(ClientHandle client, wire::Request&& request, Now now
             if constexpr (Coordinated<Request>)
                 coordinator.on(Origin{client, request.id, {}, request.attempt}, std::move(body),
                                request.timeout);
+            else if constexpr (std::is_same_v<Request, wire::MergeRunRequest>)
+                store_run({client, request.id, {}}, body);
         },
         request.body);
+}
+
+void ShardParts::store_run(const Origin& origin, const wire::MergeRunRequest& request) {
+    auto reply = merge_run(runtime, store, request);
+    if (!reply) return services.answer(origin, reply.error());
+    services.answer(origin, std::move(*reply), {.after_write = true});
 }
 
 void ShardParts::on_peer(const Sender& from, const wire::PeerMessage& message, Now now) {

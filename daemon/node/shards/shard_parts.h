@@ -71,6 +71,9 @@ struct ShardParts {
     std::set<NodeId> outdated_peers;          ///< they need this node's ring
     Instant news_taken;
     HeldMessages held;  ///< of its own steps
+
+  private:
+    void store_run(const Origin& origin, const wire::MergeRunRequest& request);
 };
 
 }  // namespace dynamo

@@ -272,6 +272,13 @@ Result<void> Buffer::put(Table table, BytesView key, BytesView value) {
     return entries_.size() < most_entries ? Result<void>{} : write_journal();
 }
 
+/// Such rows are sorted already, and would only push those of requests out of the memory.
+Result<void> Buffer::append(Table table, BytesView key, BytesView value) {
+    if (table.kind != Table::Kind::objects) return engine_->append(table, key, value);
+    auto done = went_direct(table, key, value, engine_->append(table, key, value));
+    return !done || entries_.size() < most_entries ? done : write_journal();
+}
+
 Result<void> Buffer::erase(Table table, BytesView key) {
     if (table.kind != Table::Kind::objects) return engine_->erase(table, key);
     if (replaces_large(table.partition, key))

@@ -16,7 +16,7 @@
 // short of space: only rows that were erased in the tables can make room.
 //
 // Shape:   only tables of objects are buffered; a large row goes to the engine at once, and so does
-//          a row that replaces a large one, or is not buffered while memory is full
+//          a row that replaces a large one, is appended, or is not buffered while memory is full
 // Threads: one owner at a time
 // Errors:  those of the engine; corrupt when a journal cannot be read
 #pragma once
@@ -53,6 +53,7 @@ class Buffer final : public Storage {
     void expect(Table table, std::uint64_t position) override;
     void read_expected() override;
     [[nodiscard]] Result<void> put(Table table, BytesView key, BytesView value) override;
+    [[nodiscard]] Result<void> append(Table table, BytesView key, BytesView value) override;
     [[nodiscard]] Result<void> erase(Table table, BytesView key) override;
     [[nodiscard]] Result<void> scan(Table table, BytesView first, const Visit& visit) override;
     [[nodiscard]] Result<void> scan_reverse(Table table, BytesView first, BytesView end,

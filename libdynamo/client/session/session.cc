@@ -4,13 +4,11 @@
 #include <utility>
 
 #include "libdynamo/base/check.h"
+#include "libdynamo/client/session/request_size.h"
 #include "libdynamo/wire/state_codec.h"
 
 namespace dynamo {
 namespace {
-
-// Upper estimate of what a request has besides its key, value and context.
-constexpr std::size_t request_overhead = 1024;
 
 // Pause between two rounds over all endpoints, when a daemon was busy or closed the connection.
 constexpr Duration first_pause = std::chrono::milliseconds(20);
@@ -73,19 +71,6 @@ constexpr Duration refresh_failed_pause = std::chrono::milliseconds(1000);
 constexpr Duration unused_bound = std::chrono::minutes(1);
 
 }  // namespace
-
-std::size_t bytes_of(const wire::ClientRequest& request) {
-    return std::visit(
-        [](const auto& body) {
-            std::size_t size = request_overhead;
-            if constexpr (requires { body.key; }) size += body.key.size();
-            if constexpr (requires { body.value; }) size += body.value.size();
-            if constexpr (requires { body.context; }) size += body.context.size();
-            if constexpr (requires { body.state; }) size += body.state.size();
-            return size;
-        },
-        request);
-}
 
 Session::Session(ClientOptions options, std::uint64_t seed)
     : options_(std::move(options)),

@@ -33,9 +33,6 @@
 
 namespace dynamo {
 
-/// Returns an upper bound of the bytes that a request adds to a frame.
-[[nodiscard]] std::size_t bytes_of(const wire::ClientRequest& request);
-
 class Session {
   public:
     using Ticket = std::uint64_t;

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "libdynamo/client/session/request_size.h"
 #include "libdynamo/client/session/session.h"
 #include "libdynamo/wire/context_cluster.h"
 #include "libdynamo/wire/state_codec.h"

@@ -248,6 +248,10 @@ struct PartitionSize {
     double bytes = 0;    ///< of keys, values and versions, as they count for the limit of moves
 };
 
+/// Returns the average of the sizes that are known; none if none is.
+[[nodiscard]] std::optional<PartitionSize> average_size(
+    const std::vector<std::optional<PartitionSize>>& sizes);
+
 /// A change of a ring to be simulated.
 struct WhatIf {
     std::vector<NodeInfo> join = {};      ///< name, zone and weight of nodes that need not exist
@@ -307,8 +311,12 @@ class Admin {
     /// Counts keys; for each partition the highest count of its owners is taken. Sends one request
     /// to each owner, however many keys there are.
     [[nodiscard]] Result<KeyCount> count_keys(const std::vector<unsigned>& partitions);
-    /// Estimates the average size from a page of keys of some partitions. `silent`: addresses that
-    /// are not asked.
+    /// Returns the size of each partition, as one of its owners has counted it. It waits at most a
+    /// second. A partition has none if its owners are down, have just started, or run a release
+    /// before 0.17. `silent`: addresses that are not asked.
+    [[nodiscard]] std::vector<std::optional<PartitionSize>> partition_sizes(
+        const RingView& ring, const std::vector<std::string>& silent = {});
+    /// Estimates the average size from a page of keys of some partitions, with any release.
     [[nodiscard]] Result<PartitionSize> partition_size(const std::vector<std::string>& silent = {});
     /// Returns what exactly this node holds of a key; the node asks no other.
     [[nodiscard]] Result<Held> peek_at(const std::string& address, std::string_view key);

@@ -45,6 +45,17 @@ TEST(plan, says_when_partitions_are_too_few_for_the_nodes) {
     EXPECT_THAT(not_asked(plan).notes, testing::IsEmpty());
 }
 
+TEST(plan, counts_the_partitions_that_a_node_gains_by_their_own_sizes) {
+    const Estimate costs =
+        estimate(two_more(),
+                 {with_disk("n1", 4096, 4096), with_disk("n2", 0, 9000), with_disk("n3", 0, 9000)},
+                 1024, PartitionSize{10, 1024}, {0, 7, 0.5});
+    EXPECT_EQ(costs.nodes[1].receives, 7168U);
+    EXPECT_EQ(costs.nodes[2].receives, 512U);
+    EXPECT_EQ(costs.nodes[0].sends, 7680U);
+    EXPECT_EQ(costs.record_bytes, 7680U);
+}
+
 TEST(plan, has_the_fields_that_scripts_lean_on) {
     const Plan plan = two_more();
     const Estimate costs = estimate(

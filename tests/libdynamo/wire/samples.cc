@@ -94,7 +94,8 @@ std::vector<ClientRequest> client_requests() {
         TouchRequest{"session:7", 60000, 2, true},
         ReverseRangeRequest{{"cart:", true, "cart:7", "cart:9", 100}}, CreateRequest{},
         CommitRuleRequest{17, "session:", 60000, true, 0, false, "note"},
-        LimitMovesRequest{4u << 20});
+        LimitMovesRequest{4u << 20},
+        MergeRunRequest{2, 17, {"cart:7"}, {encode(sample_object())}, {0}});
 }
 Pace sample_pace() { return {4u << 20, true, false, 1800, 2400}; }
 
@@ -168,7 +169,8 @@ std::vector<ClientReply> client_replies() {
         AcceptLossReply{{{17, 1'700'000'000'000}}}, SetCounterReply{{42, get_reply().trace}},
         RangeReply{{{{"row-1", Bytes(16, '\x55'), 2, true}}, "cart:8"}, {0, 17}, true},
         TouchReply{{"context", true, {}}}, ReverseRangeReply{{{{}, "cart:7"}, {3, 17}}},
-        CreateReply{{1}}, CommitRuleReply{{18}}, LimitMovesReply{4u << 20});
+        CreateReply{{1}}, CommitRuleReply{{18}}, LimitMovesReply{4u << 20},
+        MergeRunReply{{0, 3}, {1}});
 }
 
 RegisterValue sample_register() { return {{18, 5, 77}, {{17, 4, 76}}, encode(sample_object())}; }

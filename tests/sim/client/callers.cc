@@ -90,6 +90,7 @@ void Callers::begin() {
         watches_[Bytes(prefix)] = {};
         start([this, prefix] { watch(Bytes(prefix)); });
     }
+    if (setup.backups) callers_.push_back(&start([this] { back_up(); }));
 }
 
 Host& Callers::start(std::function<void()> program) {
@@ -143,6 +144,13 @@ void Callers::call_at_random(unsigned number) {
             call_once(caller, random);
             host.wait(Duration(random.chance(0.3) ? 0 : random.below(3 * pace)));
         }
+    }
+}
+
+void Callers::back_up() {
+    while (goes_on()) {
+        Client client = *Client::open(options());
+        backups_.play(client, [this] { return goes_on(); });
     }
 }
 
@@ -341,6 +349,7 @@ void Callers::finish(const Scene& scene) {
     const Host& reader = start([this, is_whole] { read_all(is_whole); });
     world_.run_for(max_call, [&] { return reader.has_ended(); });
     for (auto& [prefix, watched] : watches_) watched.is_ending = true;
+    if (is_whole) backups_.check();
     check_calls_are_over(world_, history_);
     check_calls_are_one_write(world_, history_);
     check_calls_told_the_truth(world_, history_);

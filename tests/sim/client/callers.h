@@ -2,7 +2,8 @@
 // update, lock, watch and list, mostly with default options.
 //
 // With Setup::reacts they also replace what others have just written, their clocks are wrong, and
-// they follow the expiry of keys of their own (expiries.h).
+// they follow the expiry of keys of their own (expiries.h). With Setup::backups a further one
+// loads and dumps (backups.h).
 //
 // The clients of workload.h speak the wire protocol themselves, so that a story can choose each
 // node. These show what the library makes of it.
@@ -16,6 +17,7 @@
 
 #include "dynamo/client.h"
 #include "tests/sim/checkers.h"
+#include "tests/sim/client/backups.h"
 #include "tests/sim/client/expiries.h"
 #include "tests/sim/client/history.h"
 #include "tests/sim/client/host.h"
@@ -24,7 +26,8 @@ namespace dynamo::sim {
 
 class Callers {
   public:
-    Callers(World& world, Cluster& cluster) : world_(world), cluster_(cluster), expiries_(world) {}
+    Callers(World& world, Cluster& cluster)
+        : world_(world), cluster_(cluster), expiries_(world), backups_(world, cluster) {}
 
     /// Starts the programs of the setup. They begin no call after the faults have ended.
     void begin();
@@ -48,6 +51,7 @@ class Callers {
     [[nodiscard]] std::vector<Bytes> keys() const;
 
     void call_at_random(unsigned number);
+    void back_up();
     void call_once(Caller& caller, Random& random);
     void touch(Caller& caller, const Bytes& key);
     Call& begin_call(const Caller& caller, Call::Kind kind, Bytes key);
@@ -71,6 +75,7 @@ class Callers {
     Cluster& cluster_;
     History history_;
     Expiries expiries_;
+    Backups backups_;
     std::map<Bytes, Watched> watches_;  ///< by prefix
     Instant ends_;
     std::vector<Host*> callers_;

@@ -1,7 +1,5 @@
 #include "tests/sim/client/expiries.h"
 
-#include <algorithm>
-#include <array>
 #include <cstdlib>
 #include <string>
 
@@ -16,13 +14,7 @@ constexpr std::chrono::milliseconds story_long_ttl = std::chrono::minutes(45);
 
 /// The atlas and the ledger protect the copies of a version, and know nothing of a touch.
 bool keeps_expiries(const Setup& setup) {
-    const auto has = [&](Fault fault) { return setup.has(fault); };
-    return !setup.breaks_promises() &&
-           std::ranges::none_of(std::array{Fault::clock, Fault::skew, Fault::lose_shard,
-                                           Fault::damage, Fault::bad_page, Fault::wreck},
-                                has) &&
-           (setup.durability == Durability::sync ||
-            (!has(Fault::power) && !has(Fault::failed_sync)));
+    return setup.keeps_all_copies() && !setup.has(Fault::clock) && !setup.has(Fault::skew);
 }
 
 }  // namespace

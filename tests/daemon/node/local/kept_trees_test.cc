@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "daemon/node/local/stored_trees.h"
+#include "libdynamo/base/numbers.h"
 #include "tests/daemon/node/forwarding_storage.h"
 #include "tests/daemon/node/membership/node_fixture.h"
 
@@ -35,7 +36,7 @@ TEST(kept_trees, give_back_the_parts_of_one_partition) {
     EXPECT_EQ(*kept.depth(3), std::nullopt);
     ASSERT_TRUE(kept.begin(3, 8).has_value());
     ASSERT_TRUE(kept.begin(4, 8).has_value());
-    StoredTrees::Part part{17, {}};
+    StoredTrees::Part part{17, 4711, {}};
     part.leaves[5] = {1, 2};
     ASSERT_TRUE(kept.store(3, 0, part).has_value());
     ASSERT_TRUE(kept.store(3, 15, part).has_value());
@@ -49,6 +50,7 @@ TEST(kept_trees, give_back_the_parts_of_one_partition) {
     EXPECT_FALSE(again.is_stored(3, 1));
     ASSERT_TRUE(again.scan(4, 0, [&](std::uint32_t, const StoredTrees::Part& read) {
         EXPECT_EQ(read.records, 17u);
+        EXPECT_EQ(read.bytes, 4711u);
         EXPECT_EQ(read.leaves, part.leaves);
         return true;
     }));
@@ -73,7 +75,7 @@ TEST(kept_trees, take_what_is_damaged_or_foreign_for_missing) {
     StoredTrees kept(storage);
     ASSERT_TRUE(kept.begin(0, 6).has_value());
     for (std::uint32_t part = 0; part < 4; ++part)
-        ASSERT_TRUE(kept.store(0, part, {part, {}}).has_value());
+        ASSERT_TRUE(kept.store(0, part, {part, 0, {}}).has_value());
     const auto value = storage.get(Table::trees(), Bytes("\0\0\0\0\0\1", 6));
     ASSERT_TRUE(value && *value);
     Bytes flipped = **value;
@@ -88,6 +90,19 @@ TEST(kept_trees, take_what_is_damaged_or_foreign_for_missing) {
     flipped[0] = 9;
     ASSERT_TRUE(storage.put(Table::trees(), Bytes("\0\0", 2), flipped));
     EXPECT_EQ(*StoredTrees(storage).depth(0), std::nullopt) << "of a version to come";
+}
+
+TEST(kept_trees, take_a_part_without_bytes_for_missing_and_still_erase_it) {
+    MemoryStorage storage;
+    ASSERT_TRUE(StoredTrees(storage).begin(0, 4).has_value());
+    const Bytes row("\0\0\0\0\0\0", 6);
+    Bytes older((1 + 2 * part_leaves) * 8, '\0');
+    append_number(older, checksum(older, checksum(row)));
+    ASSERT_TRUE(storage.put(Table::trees(), row, older));
+    StoredTrees kept(storage);
+    EXPECT_TRUE(stored_in(kept, 0).empty());
+    ASSERT_TRUE(kept.changes(0, 0, row_of(1)).has_value());
+    EXPECT_EQ(*storage.get(Table::trees(), row), std::nullopt) << "an older release would trust it";
 }
 
 TEST(kept_trees, doubt_a_part_until_its_record_changes) {

@@ -310,8 +310,8 @@ TEST(key_jobs, repair_the_keys_with_their_prefix) {
     write_past_the_third(rig, 20);
     const auto ones = found_by(rig, about("key:1", false));
     EXPECT_EQ(ones.size(), 11u) << "1 and 10 to 19";
-    EXPECT_FALSE(rig.stored(2, "key:1").empty());
-    EXPECT_TRUE(rig.stored(2, "key:2").empty());
+    for (const Bytes& key : keys(20))
+        EXPECT_EQ(rig.stored(2, key), ones.contains(key) ? rig.stored(0, key) : Object{}) << key;
 }
 
 TEST(key_jobs, repair_single_keys) {

@@ -61,6 +61,14 @@ TEST(throttle, takes_short_steps_without_a_limit_beside_few_quick_requests) {
     EXPECT_EQ(with_target.throttle.rate(), BackgroundThrottle::least_rate);
 }
 
+TEST(throttle, is_not_held_back_by_one_slow_request_among_few) {
+    Node node;
+    node.pass(5, 100, milliseconds(5));
+    for (int slow = 0; slow < 10; ++slow) node.throttle.answered(node.now, milliseconds(200));
+    node.pass(2, 100, milliseconds(5));
+    EXPECT_EQ(node.throttle.rate(), BackgroundThrottle::most_rate);
+}
+
 TEST(throttle, gives_way_less_while_the_ring_changes) {
     Node node(milliseconds(20));
     node.throttle.moving(true);

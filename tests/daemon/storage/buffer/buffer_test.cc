@@ -112,6 +112,16 @@ TEST_F(buffer, a_row_that_was_written_or_read_is_not_read_from_the_engine_again)
     EXPECT_EQ(engine_->reads, 1u);
 }
 
+TEST_F(buffer, an_appended_row_goes_to_the_engine_and_outlives_its_earlier_erasure) {
+    ASSERT_TRUE(buffer_->erase(table_, "a"));
+    commit();
+    ASSERT_TRUE(buffer_->append(table_, "a", "1"));
+    commit();
+    EXPECT_EQ(*engine_->get(table_, "a"), "1");
+    restart();
+    EXPECT_EQ(get(table_, "a"), "1");
+}
+
 TEST_F(buffer, what_was_read_back_is_undone_with_the_write) {
     const Bytes value(30, 'v');
     const auto key_of = [](int number) { return "row:" + std::to_string(number); };
@@ -221,7 +231,8 @@ class Trial : public buffer {
             const Bytes at = key();
             const Bytes value(random_.below(10) == 0 ? 100 : random_.below(64),
                               static_cast<char>('a' + random_.below(26)));
-            ASSERT_TRUE(buffer_->put(in, at, value));
+            const bool appends = what < 20 && !present_[in].contains(at);
+            ASSERT_TRUE(appends ? buffer_->append(in, at, value) : buffer_->put(in, at, value));
             present_[in][at] = value;
         } else if (what < 65) {
             const Table in = table();

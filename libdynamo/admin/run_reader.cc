@@ -1,0 +1,198 @@
+#include "libdynamo/admin/run_reader.h"
+
+#include <algorithm>
+#include <deque>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "libdynamo/base/check.h"
+#include "libdynamo/base/hash.h"
+#include "libdynamo/base/numbers.h"
+#include "libdynamo/base/tree_sum.h"
+#include "libdynamo/client/channel/clock.h"
+#include "libdynamo/client/parts.h"
+#include "libdynamo/ring/transition.h"
+#include "libdynamo/text/reserved_keys.h"
+
+namespace dynamo {
+namespace {
+
+// The average run stays well below the limits of a page: 1,000 rows and 4 MiB.
+constexpr double max_run_records = 800;
+constexpr double max_run_bytes = 1U << 20;
+/// With fewer, the run would be below the leaves of the tree, or vary too much in size.
+constexpr double min_run_records = 16;
+constexpr std::size_t max_runs_in_flight = 6;
+/// An owner that takes longer is left out until it answers, as in a listing.
+constexpr Duration max_wait_for_run = std::chrono::seconds(1);
+/// After so many runs in a row that did not count, the next ones would only be read twice.
+constexpr unsigned max_misses = 32;
+
+/// The answers about one run. The callbacks share it, because they may come after take().
+struct RunAnswers {
+    std::size_t index = 0;  ///< of its partition, among those that are read
+    std::uint32_t node = 0;
+    std::multiset<std::string> awaited;  ///< addresses, once for each request
+    std::optional<wire::KeysReply> page;
+    std::vector<wire::TreeNodesReply> trees;
+};
+
+/// Returns the hash of the rows as a tree sends it; empty if a row has no state.
+Bytes sum_of_rows(const ClusterId& cluster, const std::vector<wire::KeyRow>& rows) {
+    TreeSum sum;
+    for (const wire::KeyRow& row : rows) {
+        if (row.state.empty() || row.row.size() <= position_bytes) return {};
+        sum += tree_sum(cluster, row.row, row.state);
+    }
+    Bytes bytes;
+    append_big_endian(bytes, sum.high);
+    append_big_endian(bytes, sum.low);
+    return bytes;
+}
+
+}  // namespace
+
+struct RunReader::Impl {
+    ClientAccess::Parts& parts;
+    const RingView& ring;
+    std::vector<unsigned> partitions;
+    unsigned level = 0;
+    unsigned r = 0;
+    ClusterId cluster = {};
+    std::deque<std::shared_ptr<RunAnswers>> in_flight = {};
+    // The run that is requested next.
+    std::size_t next_index = 0;
+    std::uint32_t next_node = 0;
+    unsigned misses = 0;
+
+    /// Returns how many owners have to vouch for a run of the partition.
+    [[nodiscard]] std::size_t quorum(unsigned partition) const {
+        const std::size_t owners = ring.owners[partition].size();
+        return std::max(owners_that_meet(ring.write_quorum, owners),
+                        std::min<std::size_t>(r == 0 ? ring.read_quorum : r, owners));
+    }
+
+    void ask(const std::shared_ptr<RunAnswers>& run, const std::string& address,
+             wire::ClientRequest request) {
+        run->awaited.insert(address);
+        auto& silent = parts.silent;
+        const auto take = [run, address, &silent](Session::Completion completion) {
+            run->awaited.erase(run->awaited.find(address));
+            if (!completion.result) return;
+            silent.erase(address);
+            if (auto* const page = std::get_if<wire::KeysReply>(&*completion.result))
+                run->page = std::move(*page);
+            if (auto* const tree = std::get_if<wire::TreeNodesReply>(&*completion.result))
+                run->trees.push_back(std::move(*tree));
+        };
+        parts.submit(std::move(request), take, address);
+    }
+
+    void request_next() {
+        const auto run = std::make_shared<RunAnswers>(next_index, next_node);
+        in_flight.push_back(run);
+        if (++next_node >> level != 0) {
+            next_node = 0;
+            ++next_index;
+        }
+        const auto partition = static_cast<std::uint16_t>(partitions[run->index]);
+        std::vector<const NodeInfo*> owners;
+        for (const unsigned owner : ring.owners[partition])
+            if (!parts.silent.contains(ring.nodes[owner].client_address))
+                owners.push_back(&ring.nodes[owner]);
+        if (owners.empty() || owners.size() < quorum(partition) ||
+            std::ranges::count(ring.moving, partition, &MovingPartition::partition) > 0)
+            return;
+        const NodeInfo& source = *owners[run->node % owners.size()];
+        const auto tree_level = static_cast<std::uint8_t>(level);
+        wire::KeysRequest keys{.partition = partition, .level = tree_level, .node = run->node};
+        (void)from_hex(source.id, keys.states_from);
+        ask(run, source.client_address, std::move(keys));
+        for (const NodeInfo* const owner : owners)
+            ask(run, owner->client_address, wire::TreeRequest{partition, tree_level, {run->node}});
+    }
+
+    void wait_for(const RunAnswers& run) {
+        const auto is_silent = [this](const std::string& one) {
+            return parts.silent.contains(one);
+        };
+        const Instant until = steady_now() + max_wait_for_run;
+        // The first poll also sends the next requests.
+        parts.poll({});
+        while (!std::ranges::all_of(run.awaited, is_silent) && steady_now() < until)
+            parts.poll(until - steady_now());
+        parts.silent.insert(run.awaited.begin(), run.awaited.end());
+    }
+
+    [[nodiscard]] bool counts(const RunAnswers& run) const {
+        if (!run.page || !run.page->next.empty() ||
+            run.trees.size() < quorum(partitions[run.index]))
+            return false;
+        const Bytes sum = sum_of_rows(cluster, run.page->rows);
+        return !sum.empty() && std::ranges::all_of(run.trees, [&](const auto& tree) {
+            return tree.settled && tree.sums == sum;
+        });
+    }
+};
+
+std::optional<unsigned> RunReader::level_for(PartitionSize average) {
+    PartitionSize run = average;
+    unsigned level = 0;
+    for (; run.records > max_run_records || run.bytes > max_run_bytes; ++level) {
+        run = {run.records / 2, run.bytes / 2};
+        if (run.records < min_run_records) return std::nullopt;
+    }
+    return level;
+}
+
+RunReader::RunReader(Client& client, const RingView& ring, std::vector<unsigned> partitions,
+                     unsigned level, unsigned r)
+    : impl_(new Impl{ClientAccess::parts(client), ring, std::move(partitions), level, r}) {
+    Bytes cluster;
+    (void)from_hex(ring.cluster_id, cluster);
+    impl_->cluster = ClusterId::from(cluster);
+}
+
+RunReader::~RunReader() = default;
+
+unsigned RunReader::level() const { return impl_->level; }
+
+std::optional<std::vector<KeyInfo>> RunReader::take(unsigned partition, std::uint32_t node) {
+    Impl& impl = *impl_;
+    if (impl.misses >= max_misses) return std::nullopt;
+    const auto found = std::ranges::lower_bound(impl.partitions, partition);
+    DYN_CHECK(found != impl.partitions.end() && *found == partition && node >> impl.level == 0);
+    const auto index = static_cast<std::size_t>(found - impl.partitions.begin());
+    auto& in_flight = impl.in_flight;
+    while (!in_flight.empty() &&
+           (in_flight.front()->index != index || in_flight.front()->node != node))
+        in_flight.pop_front();
+    if (in_flight.empty()) {
+        impl.next_index = index;
+        impl.next_node = node;
+    }
+    while (in_flight.size() < max_runs_in_flight && impl.next_index < impl.partitions.size())
+        impl.request_next();
+
+    const std::shared_ptr<RunAnswers> run = std::move(in_flight.front());
+    in_flight.pop_front();
+    impl.wait_for(*run);
+    if (!impl.counts(*run)) {
+        // A run that was not read has cost nothing.
+        if (run->page) ++impl.misses;
+        return std::nullopt;
+    }
+    impl.misses = 0;
+    std::vector<KeyInfo> keys;
+    keys.reserve(run->page->rows.size());
+    for (wire::KeyRow& row : run->page->rows) {
+        row.row.erase(0, position_bytes);
+        if (is_reserved_key(row.row)) continue;
+        keys.push_back(
+            {.key = std::move(row.row), .partition = partition, .state = {std::move(row.state)}});
+    }
+    return keys;
+}
+
+}  // namespace dynamo
