@@ -381,7 +381,11 @@ class Process::Round final : public NodeRoundIo {
     Result<void> commit(Durability durability, bool has_node_notes) override {
         is_committed_ = true;
         waits_ = durability == Durability::sync || has_node_notes;
-        if (reaches(Boundary::before_commit)) return fail(Code::storage, "the process has died");
+        if (reaches(Boundary::before_commit)) {
+            // As after any failed commit. The round's last sync would commit the changes.
+            process_.disk_.rollback();
+            return fail(Code::storage, "the process has died");
+        }
         if (reaches(Boundary::between_shards))
             process_.disk_.allow_commits(1 + chance(Stream::disk).below(process_.loops_ - 1));
         auto committed = part_ ? process_.shards_->shards()[*part_]->commit(durability)
