@@ -6,6 +6,7 @@
 #include "libdynamo/base/hash.h"
 #include "libdynamo/base/quote.h"
 #include "libdynamo/client/channel/clock.h"
+#include "libdynamo/wire/state_codec.h"
 
 namespace dynamo {
 namespace {
@@ -30,6 +31,15 @@ Got to_got(wire::GetReply&& reply, std::string address, const Routes& routes) {
     got.node = std::move(address);
     got.is_counter = reply.is_counter;
     return got;
+}
+
+/// Returns whether `reply` has all writes of `other`, and more.
+bool is_ahead(const wire::GetReply& reply, const wire::GetReply& other, const ClusterId& cluster,
+              BytesView key) {
+    const Position position = position_of(key);
+    const auto ours = wire::decode_context(reply.context, cluster, position);
+    const auto theirs = wire::decode_context(other.context, cluster, position);
+    return ours && theirs && ours->seen != theirs->seen && ours->seen.covers(theirs->seen);
 }
 
 }  // namespace
@@ -149,15 +159,33 @@ void Watcher::ask(Reading& reading, const std::string& address) {
         reading.address = completion.address;
         auto reply = reply_as<wire::GetReply>(std::move(completion));
         if (!reply && is_exact) return ask(reading, {});
-        --unread_;
         if (reply)
             reading.reply = std::move(*reply);
         else if (reply.error().code == Code::lost)
             reading.loss = reply.error();
         else
             note(reply.error());
+        if (is_exact && follower_.is_fallback(reading.address, reading.look.key))
+            return ask_owner_too(reading);
+        --unread_;
     };
     parts_.submit(wire::GetRequest{reading.look.key}, guarded(take_reply), address);
+}
+
+/// The fallback may have handed the change over and answered from an older hint. No node would
+/// tell of the key again, so the watch would end on the older state.
+void Watcher::ask_owner_too(Reading& reading) {
+    const auto take_reply = [this, &reading](Session::Completion completion) {
+        std::string address = completion.address;
+        auto reply = reply_as<wire::GetReply>(std::move(completion));
+        --unread_;
+        if (!reply ||
+            !is_ahead(*reply, *reading.reply, parts_.viewed_ring->cluster, reading.look.key))
+            return;
+        reading.reply = std::move(*reply);
+        reading.address = std::move(address);
+    };
+    parts_.submit(wire::GetRequest{reading.look.key}, guarded(take_reply), {});
 }
 
 void Watcher::on_listed(const Result<KeyPage>& answer) {

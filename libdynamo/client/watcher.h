@@ -54,6 +54,7 @@ class Watcher : public std::enable_shared_from_this<Watcher> {
     void note(const Error& error);
     void read();
     void ask(Reading& reading, const std::string& address);
+    void ask_owner_too(Reading& reading);
     void on_listed(const Result<KeyPage>& answer);
 
     ClientAccess::Parts& parts_;

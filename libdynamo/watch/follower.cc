@@ -321,6 +321,13 @@ std::string Follower::best_for(const Look& look) const {
     return address;
 }
 
+bool Follower::is_fallback(const std::string& address, BytesView key) const {
+    const std::uint16_t partition = routes_.partition_of(position_of(key));
+    return std::ranges::any_of(feeds_, [&](const auto& feed) {
+        return feed.second.address == address && !routes_.serves(feed.first, partition);
+    });
+}
+
 bool Follower::settle(const Look& look, std::uint64_t state) {
     const bool is_news = reported_.is_news(look.key, state);
     close(look);

@@ -83,6 +83,8 @@ class Follower {
     /// Returns the address of a node that surely has the change: the key is to be read through it,
     /// if it answers. Empty: any node will do.
     [[nodiscard]] std::string best_for(const Look& look) const;
+    /// Returns whether the node at the address does not own the key.
+    [[nodiscard]] bool is_fallback(const std::string& address, BytesView key) const;
     /// The key was read and has this state (state_hash()). Returns whether to report it.
     [[nodiscard]] bool settle(const Look& look, std::uint64_t state);
     /// No version of the key was found. Returns whether only fallbacks have told of it, and nothing
