@@ -68,7 +68,8 @@ class Deadlines(unittest.TestCase):
             self.assertEqual(self.formats(), {"7"})
             self.restart(number, programs)
         self.use_all_keys(tokens)
-        self.assertIn("8", self.formats())
+        # The file has the sum of formats 10 and 8.
+        self.assertIn("18", self.formats())
 
     def test_a_late_put_of_an_old_tool_replaces_nothing_after_a_pause(self):
         self.form(self.today, "--loops", "2")
