@@ -123,7 +123,9 @@ void Process::stop() {
 void Process::kill() {
     if (node_ && world_.trace.wordy()) world_.say(options_.self.name + " is killed");
     stop();
+    const bool loses_commits = disk_.has_failed_sync();
     disk_.kill();
+    if (loses_commits) around_.lost_commits();
     refuses_ = true;
 }
 
