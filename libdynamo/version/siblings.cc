@@ -49,12 +49,28 @@ bool drop_first_copies(Object& object) {
     return std::erase_if(object.siblings, goes) > 0;
 }
 
+/// Returns whether `newer` knows each call of `older`, or admits that it may have forgotten it. A
+/// covering clock does not prove that: a touch that lengthens a life leaves the clock as it is.
+bool accounts_for(const RecentCalls& newer, const RecentCalls& older) {
+    if (newer.packed().starts_with(older.packed())) return true;
+    for (std::size_t index = 0; index < older.size(); ++index) {
+        const CallId call = older[index];
+        if (call.began_ms <= newer.forgotten_ms()) continue;
+        // Mostly a write has dropped the first calls, and added one at the end.
+        if (newer.packed().starts_with(older.packed().substr(index * CallId::bytes))) return true;
+        if (!newer.has(call)) return false;
+    }
+    return true;
+}
+
 /// A state that has seen all writes of the other one also knows best which calls are missing.
 void merge_calls(Object& into, const Object& from) {
     const WallMs ours = into.replaced.forgotten_ms();
     const WallMs theirs = from.replaced.forgotten_ms();
+    const Object& lower = ours < theirs ? into : from;
+    const Object& higher = ours < theirs ? from : into;
     const bool lower_has_all =
-        ours < theirs ? into.clock.covers(from.clock) : from.clock.covers(into.clock);
+        lower.clock.covers(higher.clock) && accounts_for(lower.replaced, higher.replaced);
     into.replaced.join(from.replaced,
                        lower_has_all ? std::min(ours, theirs) : std::max(ours, theirs));
 }
@@ -82,7 +98,7 @@ std::size_t Object::value_bytes() const {
 
 bool merge(Object& into, const Object& from) {
     // The usual case: a newer state replaces an older one.
-    if (replaces(from, into)) {
+    if (replaces(from, into) && accounts_for(from.replaced, into.replaced)) {
         into = from;
         return true;
     }

@@ -133,9 +133,10 @@ Result<void> Put::observe() {
             return {};
         }
     }
+    const bool is_resent_touch = is_resend() && intent_.kind == WriteIntent::Kind::touch;
     round_.emplace(services_, trace_,
                    ReadRound::Question{id_, intent_.key, intent_.position, std::move(*r),
-                                       intent_.observe_r == 0});
+                                       intent_.observe_r == 0, is_resent_touch});
     if (auto asked = round_->start(); !asked) return asked;
     advance_observing();
     return {};

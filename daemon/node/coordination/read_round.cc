@@ -27,6 +27,7 @@ ReadRound::ReadRound(OperationServices& service, Trace& trace, Question question
       version_(service.runtime.routes.version(slot_.partition)),
       base_(service.runtime.routes.base(slot_.partition)),
       or_fewer_(question.or_fewer),
+      needs_all_calls_(question.needs_all_calls),
       quorum_(std::move(question.quorum)),
       preference_list_(service.runtime, service.failure_detector, slot_.partition),
       stamp_(service.runtime.fence.number()) {}
@@ -66,6 +67,7 @@ void ReadRound::ask(ActivePreferenceList::Place& place) {
     const bool is_large = state.size() >= large_state;
     known_ = is_large ? digest_bytes(services_.objects.digest_of(slot_, state)) : Bytes{};
     own_ = is_large ? known_ : Bytes(state);
+    if (needs_all_calls_) known_.clear();
     take(services_.runtime.self(), {state, stored->calls()}, *own_,
          services_.runtime.fence.number());
 }
@@ -102,7 +104,7 @@ void ReadRound::take(const NodeId& from, Encoded state, Bytes mark, std::uint64_
     if (!empty) {
         // Equal bytes are equal states, because the encoding is canonical: most answers need no
         // merge.
-        if (std::ranges::find(merged_marks_, mark) == merged_marks_.end()) {
+        if (needs_all_calls_ || std::ranges::find(merged_marks_, mark) == merged_marks_.end()) {
             auto object = wire::decode_object(state.object, state.calls);
             if (!object) {
                 services_.runtime.counters.add("peers.malformed");

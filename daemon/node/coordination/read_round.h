@@ -29,6 +29,8 @@ class ReadRound {
         Position position;      ///< of the key
         Quorum quorum;          ///< R of each list in force at the beginning
         bool or_fewer = false;  ///< ask the nodes within reach even if they are too few
+        /// Merge equal states too: only some of their replicas may remember a touch.
+        bool needs_all_calls = false;
     };
     ReadRound(OperationServices& service, Trace& trace, Question question);
 
@@ -103,6 +105,7 @@ class ReadRound {
     std::uint64_t version_;  ///< ring version of the partition's list at the start
     std::uint64_t base_;     ///< ring version of the oldest list in force at the start
     bool or_fewer_;
+    bool needs_all_calls_;
     bool refused_ = false;  ///< by an owner that knows itself in no list in force
     Quorum quorum_;
     ActivePreferenceList preference_list_;

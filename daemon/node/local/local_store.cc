@@ -54,6 +54,15 @@ Clock without(const Clock& clock, const Actor& actor) {
     return rest;
 }
 
+/// Even a context that the object's clock covers may name a touch that it has missed.
+bool misses_a_call(const Object& object, const RecentCalls& calls) {
+    for (std::size_t index = 0; index < calls.size(); ++index)
+        if (const CallId call = calls[index];
+            call.began_ms > object.replaced.forgotten_ms() && !has_seen_call(object, call))
+            return true;
+    return false;
+}
+
 }  // namespace
 
 RecordLocation RecordLocation::of(const Routes& routes, BytesView key, const NodeId& hint_for) {
@@ -475,7 +484,7 @@ Result<LocalStore::Written> LocalStore::write(const RecordLocation& slot, const 
     const ObjectSize before(record.object);
     const bool counts = sibling.subtotal || has_counter(record.object);
     RecentCalls& known = record.object.replaced;
-    if (!record.object.clock.covers(seen))
+    if (!record.object.clock.covers(seen) || misses_a_call(record.object, calls))
         known.join(calls, std::max(known.forgotten_ms(), calls.forgotten_ms()));
     if (counts && !seen.empty()) {
         remember_calls(record.object, seen);

@@ -93,6 +93,44 @@ TEST_F(ResentWrite, of_a_delete_or_touch_spares_a_later_value) {
     }
 }
 
+TEST_F(ResentWrite, of_a_touch_spares_a_later_value_whose_coordinator_missed_the_touch) {
+    const auto misses = [](std::size_t, std::size_t to, const wire::PeerMessage& message) {
+        return to != 2 || !test::is_write(message);
+    };
+    // Replicas compare large states by their digests.
+    for (const Bytes& value : {Bytes("new"), Bytes(2000, 'v')})
+        for (const PutMode mode : {PutMode::observe, PutMode::context}) {
+            ASSERT_EQ(send(0, wire::TimedPutRequest{{"k", "old"}, 3000}, first()), "ok");
+            rig_.filter = misses;
+            const wire::TouchRequest longer{"k", 5000};
+            const wire::Attempt attempt = first();
+            ASSERT_EQ(send(0, longer, attempt), "ok");
+            const Bytes seen = mode == PutMode::context ? read_context(0) : "";
+            rig_.filter = {};
+            ASSERT_NE(rig_.stored(2, "k"), rig_.stored(0, "k"));
+            ASSERT_EQ(send(2, wire::PutRequest{"k", value, mode, seen}, first()), "ok");
+            EXPECT_EQ(send(2, longer, again(attempt)), "ok");
+            rig_.pass(seconds(6));
+            EXPECT_TRUE(rig_.get(0, "k") == value) << value.size();
+        }
+}
+
+TEST_F(ResentWrite, of_a_touch_is_known_from_the_context_of_its_reader) {
+    ASSERT_EQ(send(0, wire::TimedPutRequest{{"k", "old"}, 9000}, first()), "ok");
+    rig_.filter = [](std::size_t from, std::size_t, const wire::PeerMessage& message) {
+        return from != 0 || !test::is_write(message);
+    };
+    const wire::TouchRequest longer{.key = "k", .ttl_ms = 12'000, .w = 1};
+    const wire::Attempt attempt = first();
+    ASSERT_EQ(send(0, longer, attempt), "ok");
+    const Bytes seen = read_context(0);
+    rig_.stop(0);
+    ASSERT_EQ(send(1, wire::PutRequest{"k", "new", PutMode::context, seen}, first()), "ok");
+    EXPECT_EQ(send(2, longer, again(attempt)), "ok");
+    rig_.pass(seconds(13));
+    EXPECT_EQ(rig_.get(1, "k"), "new");
+}
+
 TEST_F(ResentWrite, returns_a_context_that_covers_no_other_value) {
     const wire::PutRequest mine{"k", "mine", PutMode::blind};
     const wire::Attempt attempt = first();
