@@ -29,8 +29,18 @@ Result<void> check_common(const Request& request, bool looks_first) {
     if (!request.context.empty() && request.mode != PutMode::context)
         return no_use("context", request.mode, "give it with mode 1");
     if (request.observe_r != 0 && !looks_first)
-        return no_use("observe_r", request.mode, "only mode 0 and if_absent read other copies");
+        return no_use("observe_r", request.mode,
+                      "only mode 0, if_absent and keep_expiry read other copies");
     return {};
+}
+
+Result<void> check_put(const wire::PutRequest& request, bool keeps_expiry) {
+    // With a context there is never a `conflict`, so `overwrite` is harmless there. Released tools
+    // set it for lists whose lines have contexts.
+    if (request.overwrite && request.mode == PutMode::blind)
+        return no_use("overwrite", request.mode, "mode 2 supersedes nothing; use mode 0");
+    return check_common(request,
+                        request.mode == PutMode::observe || request.if_absent || keeps_expiry);
 }
 
 }  // namespace
@@ -111,13 +121,7 @@ std::string_view WriteIntent::op() const {
                                   : wire::AddRequest::op;
 }
 
-Result<void> check_fields(const wire::PutRequest& request) {
-    // With a context there is never a `conflict`, so `overwrite` is harmless there. Released tools
-    // set it for lists whose lines have contexts.
-    if (request.overwrite && request.mode == PutMode::blind)
-        return no_use("overwrite", request.mode, "mode 2 supersedes nothing; use mode 0");
-    return check_common(request, request.mode == PutMode::observe || request.if_absent);
-}
+Result<void> check_fields(const wire::PutRequest& request) { return check_put(request, false); }
 
 Result<void> check_fields(const wire::TimedPutRequest& request) {
     if (auto valid = check_expiry(request.ends_ms); !valid) return valid;
@@ -125,7 +129,7 @@ Result<void> check_fields(const wire::TimedPutRequest& request) {
     if (!has_expiry || request.ttl_ms > longest_ms)
         return fail(Code::bad_request, "ttl_ms must be from 1 to " + std::to_string(longest_ms) +
                                            "; nothing was written");
-    return check_fields(static_cast<const wire::PutRequest&>(request));
+    return check_put(request, request.keep_expiry);
 }
 
 Result<void> check_fields(const wire::AddRequest& request) {

@@ -180,8 +180,10 @@ void Put::decide(const Object& seen, bool enough) {
     if (intent_.keeps_expiry) {
         // Other nodes may hold the value, and it would never expire.
         if (!enough) return give_up(too_few_read());
-        const Clock& replaced = intent_.mode == PutMode::observe ? seen.clock : given_.clock;
-        kept_expiry_ = last_expiry(services_.runtime, intent_.key, seen, replaced);
+        kept_expiry_ = last_expiry(services_.runtime, intent_.key, seen, given_.clock);
+        // If another writer has replaced the values of its context, their successors have it.
+        if (!kept_expiry_)
+            kept_expiry_ = last_expiry(services_.runtime, intent_.key, seen, seen.clock);
     }
     if (intent_.kind == WriteIntent::Kind::add && !intent_.sets_counter() &&
         round_->has_all_owners())

@@ -18,6 +18,9 @@ Result<Clock> next_subtotal(const Object& object, const Actor& actor, WallMs now
     std::int64_t sum = number_of(added);
     WallMs ends = 0;
     bool continues = false;
+    // An expiry ends only the subtotals that were written before it (end_versions).
+    const bool has_past_expiry = added.ends_ms != 0 && added.ends_ms <= now;
+    if (has_past_expiry) added.ends_ms = now;
     // A subtotal that is not later than the base would count as a part of it.
     added.wall_ms =
         std::max(now, static_cast<WallMs>(object.clock.top(base_actor(actor.node))) + 1);
@@ -32,6 +35,7 @@ Result<Clock> next_subtotal(const Object& object, const Actor& actor, WallMs now
                         "the key has a value that is no counter; delete it first, or "
                         "take another key; nothing was written");
         ends = std::max(ends, sibling.ends_ms);
+        if (has_past_expiry) added.ends_ms = std::max(added.ends_ms, sibling.wall_ms);
         const bool is_own = sibling.dot.actor == actor;
         if (sibling.dot.actor.node == actor.node)
             added.wall_ms = std::max(added.wall_ms, sibling.wall_ms + (is_own ? 0 : 1));

@@ -74,6 +74,35 @@ TEST_F(ExpiryForms, keep_the_expiry_that_only_other_owners_have) {
     EXPECT_EQ(expiry("k"), ends_ms);
 }
 
+TEST_F(ExpiryForms, keep_the_expiry_in_a_write_that_becomes_a_sibling) {
+    const WallMs ends_ms = time_at(0) + 60'000;
+    ASSERT_TRUE(writes(0, wire::TimedPutRequest{{"k", "v"}, 1, ends_ms}));
+    const Bytes seen = std::get<wire::GetReply>(rig_.call(0, wire::GetRequest{"k"})).context;
+    for (const wire::PutRequest& put : {wire::PutRequest{"k", "winner", PutMode::context, seen},
+                                        wire::PutRequest{"k", "loser", PutMode::context, seen},
+                                        wire::PutRequest{"k", "blind", PutMode::blind}})
+        ASSERT_TRUE(writes(1, wire::TimedPutRequest{put, 0, 0, true}));
+    const Object stored = rig_.stored(1, "k");
+    ASSERT_EQ(stored.siblings.size(), 3U);
+    for (const Sibling& version : stored.siblings)
+        EXPECT_EQ(version.ends_ms, ends_ms) << version.value;
+}
+
+TEST_F(ExpiryForms, read_as_many_copies_as_the_caller_asks_for_in_any_mode) {
+    const wire::TimedPutRequest put{
+        {.key = "k", .value = "v", .mode = PutMode::blind, .observe_r = 3}, 0, 0, true};
+    EXPECT_TRUE(writes(0, put));
+    rig_.stop(2);
+    EXPECT_FALSE(writes(0, put));
+}
+
+TEST_F(ExpiryForms, end_all_subtotals_of_a_counter_with_a_time_in_the_past) {
+    for (std::size_t node = 0; node < 3; ++node)
+        ASSERT_TRUE(writes(node, wire::AddRequest{.key = "counter", .by = 10}));
+    ASSERT_TRUE(writes(0, wire::AddRequest{.key = "counter", .ends_ms = time_at(0) - 5000}));
+    EXPECT_EQ(rig_.get(1, "counter"), "(gone),(gone),(gone)");
+}
+
 TEST_F(ExpiryForms, refuse_an_impossible_time) {
     for (const WallMs ends_ms : {WallMs{-1}, WallMs{1} << 50}) {
         EXPECT_FALSE(writes(0, wire::TimedPutRequest{{"k", "v"}, 1, ends_ms}));
