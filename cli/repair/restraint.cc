@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "cli/common/io/interrupt.h"
+#include "libdynamo/os/cluster_clock.h"
 
 namespace dynamo::cli {
 namespace {
@@ -28,7 +29,7 @@ Result<int> minutes_from_text(const std::string& text) {
 }
 
 int minute_of_day() {
-    const std::time_t now = std::time(nullptr);
+    const std::time_t now = cluster_now_ms() / 1000;
     std::tm local{};
     ::localtime_r(&now, &local);
     return local.tm_hour * 60 + local.tm_min;
@@ -100,7 +101,7 @@ JobTerms Restraint::terms() const {
         terms.pause_us = static_cast<std::uint64_t>(slow_->count()) * 1000;
     }
     if (hours_) {
-        const std::time_t now = std::time(nullptr);
+        const std::time_t now = cluster_now_ms() / 1000;
         std::tm local{};
         ::localtime_r(&now, &local);
         const int east = static_cast<int>(local.tm_gmtoff / 60);

@@ -345,7 +345,7 @@ void Jobs::forget_oldest() {
 
 JobWaits Jobs::held_by(const Job& job) const {
     const wire::JobTerms& terms = job.share;
-    if (!contain(terms, runtime_.now.wall_ms)) return JobWaits::for_hours;
+    if (!contain(terms, runtime_.time())) return JobWaits::for_hours;
     if (terms.pause_us > 0 && runtime_.throttle.pace(runtime_.now.instant).p99_us > terms.pause_us)
         return JobWaits::for_latency;
     return JobWaits::no;
