@@ -28,6 +28,21 @@ std::size_t factor_of_run(const BackgroundThrottle& throttle, BackgroundThrottle
     return throttle.is_unlimited() ? run_factor : short_run_factor;
 }
 
+bool is_being_filled(const Routes& routes, const NodeId& node, std::uint16_t partition) {
+    return !routes.stable(partition) && routes.is_owner(node, partition) &&
+           !routes.is_synced(node, partition) &&
+           std::ranges::count(routes.lists(partition).front().owners, node) == 0;
+}
+
+/// A full disk asks for nothing. Nor does a copy that is filled at a limit, which would not hold
+/// for what others send; but somebody may wait for a single key.
+bool may_ask_for_rows(const NodeRuntime& runtime, const wire::ExchangeOffer& offer) {
+    if (runtime.load.refuse_writes) return false;
+    const bool is_single_key = offer.last == offer.first + '\0';
+    return runtime.throttle.move_limit() == 0 || offer.hands_over || is_single_key ||
+           !is_being_filled(runtime.routes, runtime.self(), offer.partition);
+}
+
 /// Compares the rows that this node holds with those of the offer, side by side.
 class Comparison {
   public:
@@ -61,6 +76,7 @@ class Comparison {
     wire::ExchangeReply& reply_;
     std::vector<wire::ExchangeItem>::const_iterator item_;
     std::size_t factor_;
+    bool may_ask_ = may_ask_for_rows(runtime_, offer_);
     std::uint64_t max_bytes_ =
         std::min<std::uint64_t>(max_bytes_given, runtime_.throttle.burst_bytes(kind_));
     WallMs expired_by_ = runtime_.expired_by();
@@ -121,8 +137,8 @@ bool Comparison::has_room(std::size_t bytes) const {
 }
 
 void Comparison::want_item() {
-    // A damaged record cannot be sent, and a full disk asks for nothing.
-    if (!item_->digest.empty() && !runtime_.load.refuse_writes) reply_.want.push_back(item_->row);
+    // A damaged record cannot be sent.
+    if (!item_->digest.empty() && may_ask_) reply_.want.push_back(item_->row);
     ++item_;
 }
 
@@ -219,12 +235,8 @@ std::size_t wire_bytes(const std::vector<wire::ExchangeState>& states) {
 
 bool moves_records(const NodeRuntime& runtime, std::uint16_t partition, const NodeId& partner) {
     const Routes& routes = runtime.routes;
-    const auto is_filled = [&](const NodeId& node) {
-        return !routes.stable(partition) && routes.is_owner(node, partition) &&
-               !routes.is_synced(node, partition) &&
-               std::ranges::count(routes.lists(partition).front().owners, node) == 0;
-    };
-    return is_filled(runtime.self()) || is_filled(partner) || !routes.serves(partner, partition);
+    return is_being_filled(routes, runtime.self(), partition) ||
+           is_being_filled(routes, partner, partition) || !routes.serves(partner, partition);
 }
 
 void answer_offer(NodeRuntime& runtime, LocalStore& store, const Offerer& from,

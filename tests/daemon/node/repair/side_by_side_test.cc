@@ -69,10 +69,10 @@ TEST(side_by_side, a_rebuild_ends_partitions_before_it_begins_all_others) {
 
 /// Four nodes, of which the last one leaves at a limit.
 struct LimitedMove : TestCluster {
-    static constexpr unsigned keys = 1200;
-
-    explicit LimitedMove(std::uint64_t rate) : TestCluster({.nodes = 4}) {
-        for (unsigned i = 0; i < keys; ++i) (void)put(0, std::to_string(i), Bytes(500, 'v'));
+    explicit LimitedMove(std::uint64_t rate, unsigned keys = 1200, std::size_t value_bytes = 500)
+        : TestCluster({.nodes = 4}) {
+        for (unsigned i = 0; i < keys; ++i)
+            (void)put(0, std::to_string(i), Bytes(value_bytes, 'v'));
         limit(rate);
         leave(3);
     }
@@ -103,6 +103,20 @@ TEST(move_limit, counts_the_bytes_that_arrive_also_after_a_restart) {
     EXPECT_FALSE(rig.moves());
     rig.restart(0);
     EXPECT_EQ(rig.stat(0, "moves.limit"), 0);
+}
+
+TEST(move_limit, of_a_receiver_holds_although_its_sources_have_none) {
+    // Each fills an offer, as the repair of a single key does.
+    LimitedMove rig(BackgroundThrottle::pause_rate, 40, 150'000);
+    for (std::size_t node = 1; node < 4; ++node) (void)rig.call(node, wire::LimitMovesRequest{0});
+    unsigned pushed = 0;
+    rig.filter = [&](std::size_t, std::size_t to, const wire::PeerMessage& message) {
+        if (to == 0 && is_write(message)) ++pushed;
+        return true;
+    };
+    rig.pass(30s);
+    EXPECT_EQ(pushed, 0U);
+    EXPECT_TRUE(rig.moves());
 }
 
 TEST(move_limit, holds_up_neither_single_keys_nor_regular_comparisons) {
