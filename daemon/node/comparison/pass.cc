@@ -59,6 +59,7 @@ Pass::Pass(NodeRuntime& runtime, LocalStore& store, Jobs& jobs, Turn turn, Progr
 void Pass::rebuild_from(Bytes first) {
     rebuilds_ = true;
     first_ = std::move(first);
+    if (!first_.empty()) began_ms_ = 0;
 }
 
 void Pass::limit_to(const KeyScope& keys) {

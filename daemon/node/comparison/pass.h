@@ -75,6 +75,7 @@ class Pass {
     [[nodiscard]] State state() const { return state_; }
     [[nodiscard]] const Turn& turn() const { return turn_; }
     [[nodiscard]] Progress::Mark began() const { return began_; }
+    /// Returns 0 if it goes on where an earlier one was abandoned.
     [[nodiscard]] WallMs began_ms() const { return began_ms_; }
     /// Returns the account that pays for it.
     [[nodiscard]] BackgroundThrottle::Kind kind() const { return kind_; }
