@@ -49,11 +49,14 @@ class MerkleDiff {
     [[nodiscard]] FileSides file_sides();
     [[nodiscard]] Result<std::vector<Pair>> pairs(const RingView& ring) const;
     [[nodiscard]] int compare_nodes();
-    void warn_of_incomplete(Admin& admin, const RingView& ring,
-                            const std::vector<Pair>& pairs) const;
+    /// Says which copies are moving or being rebuilt.
+    void note_incomplete(Admin& admin, const RingView& ring, const std::vector<Pair>& pairs);
     void find_silent(Admin& admin, const RingView& ring);
     /// Takes out the pairs with a node that does not answer. Fails if none is left.
     [[nodiscard]] Result<void> leave_out_silent(std::vector<Pair>& pairs);
+    /// Returns false if a rebuild does not explain the error, or both copies are required.
+    [[nodiscard]] bool leave_out_rebuilding(const Pair& pair, std::span<const unsigned> partitions,
+                                            const Error& error);
     [[nodiscard]] Result<void> gather(Admin& admin, const std::vector<Pair>& pairs);
     [[nodiscard]] Result<void> settle_and_print();
     [[nodiscard]] Result<void> look_at(Found& found);
@@ -73,7 +76,8 @@ class MerkleDiff {
     DiffReport::Style style_;
     DiffReport report_{common_};
     std::vector<Found> found_;
-    std::map<std::string, Error> silent_;                 ///< by name
+    std::map<std::string, Error> silent_;  ///< by name
+    std::set<std::string> rebuilding_;
     std::map<std::string, std::set<unsigned>> left_out_;  ///< their partitions
     std::uint64_t compared_ = 0;                          // pairs of copies
     std::uint64_t leaves_ = 0;
@@ -209,7 +213,7 @@ void MerkleDiff::build_output(App& app) {
 Result<std::vector<Pair>> MerkleDiff::pairs(const RingView& ring) const {
     if (nodes_.empty()) {
         const auto names = std::views::keys(silent_);
-        return all_pairs(ring, partitions_, {names.begin(), names.end()});
+        return all_pairs(ring, partitions_, {names.begin(), names.end()}, rebuilding_);
     }
     const auto first = member_named(ring, nodes_[0].text);
     if (!first) {
@@ -251,8 +255,8 @@ Result<void> MerkleDiff::leave_out_silent(std::vector<Pair>& pairs) {
     return {};
 }
 
-void MerkleDiff::warn_of_incomplete(Admin& admin, const RingView& ring,
-                                    const std::vector<Pair>& pairs) const {
+void MerkleDiff::note_incomplete(Admin& admin, const RingView& ring,
+                                 const std::vector<Pair>& pairs) {
     const Reporter reporter = common_.reporter();
     if (!ring.moving.empty()) {
         reporter.remark("data is moving, so new owners still lack keys; see dyn-ring transfers");
@@ -263,11 +267,15 @@ void MerkleDiff::warn_of_incomplete(Admin& admin, const RingView& ring,
         addresses.emplace(pair.second.name, pair.second.client_address);
     }
     for (const auto& [name, address] : addresses) {
+        if (silent_.contains(name)) {
+            continue;
+        }
         const auto upkeep = admin.upkeep_at(address, false);
         if (!upkeep) {
             return;  // the comparison says why
         }
         if (upkeep->rebuilding > 0) {
+            rebuilding_.insert(name);
             reporter.remark(fmt::format(
                 "waiting for {}, which rebuilds {} (pace: {}); see dyn-repair status", name,
                 count_text(upkeep->rebuilding, "partition"), pace_text(upkeep->pace)));
@@ -275,22 +283,37 @@ void MerkleDiff::warn_of_incomplete(Admin& admin, const RingView& ring,
     }
 }
 
+bool MerkleDiff::leave_out_rebuilding(const Pair& pair, std::span<const unsigned> partitions,
+                                      const Error& error) {
+    const std::string& name =
+        rebuilding_.contains(pair.second.name) ? pair.second.name : pair.first.name;
+    if (!all_replicas_ || error.code != Code::busy || !rebuilding_.contains(name)) {
+        return false;
+    }
+    left_out_[name].insert(partitions.begin(), partitions.end());
+    compared_ -= partitions.size();
+    return true;
+}
+
 Result<void> MerkleDiff::gather(Admin& admin, const std::vector<Pair>& pairs) {
-    CompareOptions options;
-    options.anew = verify_tree_;
-    options.prefix = scope_.common_prefix();
     for (const Pair& pair : pairs) {
+        CompareOptions options{.prefix = scope_.common_prefix(), .anew = verify_tree_};
+        // One wait for a rebuild is enough.
+        if (left_out_.contains(pair.first.name) || left_out_.contains(pair.second.name)) {
+            options.patience = {};
+        }
         compared_ += pair.partitions.size();
         Found found{pair, {admin, pair.first.client_address, pair.second.client_address}, {}};
         const auto different = found.comparison.different(pair.partitions, options);
         if (!different) {
             return std::unexpected(different.error());
         }
-        for (const unsigned partition : *different) {
-            if (interrupted()) {
-                return {};
+        for (std::span left = *different; !left.empty(); left = left.subspan(1)) {
+            auto suspects = found.comparison.partition(left.front(), options);
+            // Each further partition that is incomplete would take a whole timeout.
+            if (!suspects && leave_out_rebuilding(pair, left, suspects.error())) {
+                break;
             }
-            auto suspects = found.comparison.partition(partition, options);
             if (!suspects) {
                 return std::unexpected(suspects.error());
             }
@@ -425,20 +448,25 @@ int MerkleDiff::compare_nodes() {
         find_silent(with->admin, with->ring);
     }
     auto wanted = pairs(with->ring);
+    if (wanted) {
+        note_incomplete(with->admin, with->ring, *wanted);
+        // Again, so that complete copies are compared with each other.
+        wanted = pairs(with->ring);
+    }
     if (!wanted) {
         return reporter.error(wanted.error());
     }
     if (const auto left = leave_out_silent(*wanted); !left) {
         return reporter.error(left.error());
     }
-    warn_of_incomplete(with->admin, with->ring, *wanted);
     style_.name_second = all_replicas_;
     style_.name_first = nodes_.empty();
     report_.set_style(style_);
-    catch_interrupt();
     if (const auto gathered = gather(with->admin, *wanted); !gathered) {
         return reporter.error(gathered.error());
     }
+    // Until now nothing was printed, so a signal could end any wait at once.
+    catch_interrupt();
     if (const auto printed = settle_and_print(); !printed) {
         return reporter.error(printed.error());
     }
@@ -455,9 +483,10 @@ int MerkleDiff::compare_nodes() {
     }
     int exit = conclude(report_.keys() == 0 ? exits::done : exits::no);
     for (const auto& [name, partitions] : left_out_) {
-        exit = reporter.partial(fmt::format(
-            "{} does not answer, so its copies of {} were not compared; see dyn-ring check", name,
-            count_text(partitions.size(), "partition")));
+        exit = reporter.partial(
+            fmt::format("{} {}, so its copies of {} were not compared; see dyn-ring check", name,
+                        silent_.contains(name) ? "does not answer" : "is being rebuilt",
+                        count_text(partitions.size(), "partition")));
     }
     return exit;
 }

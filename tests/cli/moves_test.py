@@ -6,6 +6,8 @@
 import json
 import pathlib
 import shutil
+import signal
+import subprocess
 import unittest
 
 from harness import BIN, Daemon, Tools, free_base_port
@@ -102,6 +104,31 @@ class AllReplicas(Loaded):
             self.assertIn(b"n1 does not answer, so its copies of 8 partitions were not compared", done.stderr)
         self.assertEqual(self.json("dyn-merkle-diff", "--all-replicas", code=7)["left_out"], [{"node": "n1", "partitions": 8}])
         self.exits(5, "dyn-merkle-diff", "--all-replicas", "n1")
+
+
+class RebuildingReplica(Loaded):
+    daemon_options = ("--partitions", "16", "--durability", "os")
+
+    def test_the_others_are_compared_and_ctrl_c_ends_the_wait(self):
+        self.load(8000, 1000)
+        self.ok("dyn-ring", "throttle", "pause")
+        self.ok("dyn-cluster", "kill", "n1")
+        for shard in pathlib.Path(self.directory).glob("**/n1/**/shard-*"):
+            shutil.rmtree(shard)
+        self.ok("dyn-cluster", "restart", "n1")
+        self.ok("dyn-ring", "throttle", "pause")  # a restart ends it
+        done = self.tool("dyn-merkle-diff", "--all-replicas", "--format", "json")
+        self.assertEqual(done.returncode, 7, done.stderr)
+        self.assertIn(b"n1 is being rebuilt, so its copies of", done.stderr)
+        summary = json.loads(done.stdout)
+        (left_out,) = summary["left_out"]
+        self.assertEqual((left_out["node"], summary["copies"] + left_out["partitions"]), ("n1", 32))
+        self.assertGreaterEqual(summary["copies"], 16)
+
+        with subprocess.Popen([BIN / "dyn-merkle-diff", "n1", "n2"], env=self.environment, stderr=subprocess.PIPE) as tool:
+            self.assertIn(b"waiting for n1", tool.stderr.readline())
+            tool.send_signal(signal.SIGINT)
+            self.assertEqual(tool.wait(20), -signal.SIGINT)
 
 
 class ComparedAsOf(Loaded):

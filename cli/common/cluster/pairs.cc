@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <functional>
 #include <map>
+#include <tuple>
 #include <utility>
 
 #include "cli/common/kv/key_scope.h"
@@ -136,7 +137,8 @@ Result<std::vector<Pair>> pairs_of(const RingView& ring, const NodeInfo& node,
 }
 
 Result<std::vector<Pair>> all_pairs(const RingView& ring, const std::set<unsigned>& partitions,
-                                    const std::set<std::string>& silent) {
+                                    const std::set<std::string>& silent,
+                                    const std::set<std::string>& rebuilding) {
     if (const auto checked = check_partitions(partitions, ring.partitions); !checked) {
         return std::unexpected(checked.error());
     }
@@ -148,7 +150,8 @@ Result<std::vector<Pair>> all_pairs(const RingView& ring, const std::set<unsigne
         // Sorted, so that there are few pairs.
         std::vector<unsigned> owners = ring.owners[at];
         std::ranges::sort(owners, {}, [&](unsigned owner) {
-            return std::pair(silent.contains(ring.nodes[owner].name), owner);
+            const std::string& name = ring.nodes[owner].name;
+            return std::tuple(silent.contains(name), rebuilding.contains(name), owner);
         });
         for (std::size_t other = 1; other < owners.size(); ++other) {
             gathering.add(at, owners.front(), owners[other]);

@@ -35,9 +35,10 @@ struct Pair {
                                                  const std::set<unsigned>& partitions);
 
 /// Returns pairs that cover all copies of the partitions, or of the given ones: one owner with each
-/// other one. That owner is none of the `silent` names, if there is a choice.
+/// other one. That owner is neither `silent` nor `rebuilding`, if there is a choice.
 [[nodiscard]] Result<std::vector<Pair>> all_pairs(const RingView& ring,
                                                   const std::set<unsigned>& partitions,
-                                                  const std::set<std::string>& silent);
+                                                  const std::set<std::string>& silent,
+                                                  const std::set<std::string>& rebuilding);
 
 }  // namespace dynamo::cli
