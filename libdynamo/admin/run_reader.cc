@@ -28,6 +28,8 @@ constexpr std::size_t max_runs_in_flight = 6;
 constexpr Duration max_wait_for_run = std::chrono::seconds(1);
 /// After so many runs in a row that did not count, the next ones would only be read twice.
 constexpr unsigned max_misses = 32;
+/// The cause may pass, as when a restarted owner has built its trees.
+constexpr unsigned runs_between_tries = 64;
 
 /// The answers about one run. The callbacks share it, because they may come after take().
 struct RunAnswers {
@@ -160,7 +162,10 @@ unsigned RunReader::level() const { return impl_->level; }
 
 std::optional<std::vector<KeyInfo>> RunReader::take(unsigned partition, std::uint32_t node) {
     Impl& impl = *impl_;
-    if (impl.misses >= max_misses) return std::nullopt;
+    if (impl.misses >= max_misses) {
+        if (++impl.misses < max_misses + runs_between_tries) return std::nullopt;
+        impl.misses = max_misses - 1;
+    }
     const auto found = std::ranges::lower_bound(impl.partitions, partition);
     DYN_CHECK(found != impl.partitions.end() && *found == partition && node >> impl.level == 0);
     const auto index = static_cast<std::size_t>(found - impl.partitions.begin());
