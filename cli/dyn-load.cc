@@ -36,6 +36,8 @@ namespace dynamo::cli {
 namespace {
 
 constexpr unsigned requests_in_flight = 128;
+/// Only a poll sends, so the nodes would be idle while a whole window is read.
+constexpr unsigned records_between_polls = 256;
 
 struct LoadedRecord {
     std::uint64_t number = 0;
@@ -215,7 +217,11 @@ Result<void> LoadTool::pump(Client& client, ChainInput& input, ResumeNote& note)
     const auto full = [this] { return !pipeline_->has_capacity(); };
     const auto idle = [this] { return pipeline_->empty(); };
     auto pause = milliseconds(1);
-    while (!full() && !interrupted()) {
+    for (unsigned records = 0; !full() && !interrupted(); ++records) {
+        if (records == records_between_polls) {
+            pause = milliseconds(0);
+            break;
+        }
         const auto until_due = time_to_next();
         if (until_due.count() > 0) {
             pause = until_due;
