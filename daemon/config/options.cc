@@ -216,7 +216,7 @@ OptionGroup timing_group(Config& config) {
          "this latency its rate halves every second; well below, it grows by a quarter. It never "
          "falls below 8 MiB of records per second, or 64 MiB while a ring change moves data to or "
          "from this node. With fewer than ten requests per second it is not limited; with `auto` "
-         "also with fewer than 200, while their p99 is at most 50ms. "
+         "also with fewer than 200, while their p95 is at most 50ms. "
          "`dyn-repair throttle` sets it by hand."},
         {"scrub-interval", "TIME", bind_duration(node.scrub_interval, ZeroDuration::off, year),
          "Time between two reads of all files, which find and repair damage; 0: only by dyn-repair "
