@@ -370,6 +370,7 @@ void draw_reactions(Setup& setup, Random random) {
         setup.faults[static_cast<std::size_t>(fault)] |= random.chance(0.5);
     if (random.chance(0.5)) setup.network.drop = random.chance(0.5) ? 0.05 : 0.25;
     if (random.chance(0.3)) setup.purge_every = std::chrono::milliseconds(100);
+    if (random.chance(0.2) && !setup.old_member) setup.call_mix = "touches";
 }
 
 }  // namespace

@@ -134,7 +134,8 @@ struct Setup {
     unsigned resenders = 0;       ///< so many of them have the default options
     unsigned calls = 30;          ///< of each, about
     unsigned caller_keys = 2;
-    Bytes call_mix = "all";   ///< or only "puts", "sums", "seats", "updates", "locks" or "expiries"
+    /// Or only "puts", "sums", "seats", "updates", "locks", "expiries" or "touches".
+    Bytes call_mix = "all";
     bool reacts = false;      ///< they also replace the values that they read, and check expiries
     bool backups = false;     ///< a further program loads and dumps runs
     bool old_member = false;  ///< the second node runs a release that knows no calls

@@ -157,6 +157,8 @@ void Callers::back_up() {
 void Callers::call_once(Caller& caller, Random& random) {
     const Bytes ordinary = numbered(ordinary_prefix, random.below(world_.setup.caller_keys));
     const Bytes seat = numbered(seat_prefix, random.below(random.chance(0.5) ? 1 : seats));
+    if (world_.setup.call_mix == "touches")
+        return expiries_.touch_or_replace(caller.client, random);
     if (world_.setup.reacts) {
         if (world_.setup.call_mix == "expiries" || random.chance(0.03))
             return expiries_.play(caller.client, random);

@@ -1,5 +1,6 @@
 #include "tests/sim/client/expiries.h"
 
+#include <algorithm>
 #include <cstdlib>
 #include <string>
 
@@ -76,6 +77,30 @@ void Expiries::rewrite(Client& client, const Bytes& key, bool updates) {
                 rule::own_clock, key,
                 "the expiry has moved by " + std::to_string(version.ends_ms - ends_ms) + " ms");
     }
+}
+
+/// A value is the expiry that its writer has seen.
+void Expiries::touch_or_replace(Client& client, Random& random) {
+    const Bytes key = Bytes(unledgered_prefix) + "touched/" +
+                      std::to_string(random.below(world_.setup.caller_keys));
+    const auto got = client.get(key);
+    if (!got) return;
+    WallMs seen_ms = 0;
+    for (const Version* version : got->values()) {
+        if (version->value == std::to_string(version->ends_ms))
+            return world_.verdict.fail(rule::destroyed, key,
+                                       "a touch has changed a successor of its own");
+        seen_ms = std::max(seen_ms, version->ends_ms);
+    }
+    last_expiry_ms_ =
+        std::max(last_expiry_ms_ + 1, wall_at(Host::current().now()) + story_long_ttl.count());
+    const auto ttl = expire_at(last_expiry_ms_);
+    if (random.chance(0.5))
+        static_cast<void>(client.touch(key, ttl));
+    else
+        static_cast<void>(
+            client.put(key, std::to_string(seen_ms),
+                       {.mode = PutMode::context, .context = got->context, .ttl = ttl}));
 }
 
 void Expiries::check(Client& client) {

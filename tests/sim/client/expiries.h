@@ -4,6 +4,10 @@
 //     put, put with its context and a short TTL          no value stays
 //     put with a long TTL, then an update or keep_ttl    the expiry stays, to the millisecond
 //
+// All callers share the keys of one more story. Each touches the value, or replaces it:
+//
+//     get what a touch has left, put with that context   no resend gives the new value that expiry
+//
 // Threads: one
 #pragma once
 
@@ -20,6 +24,7 @@ class Expiries {
 
     /// Called by a caller's program. Does nothing in a run whose faults allow any outcome.
     void play(Client& client, Random& random);
+    void touch_or_replace(Client& client, Random& random);
     /// Called by a program after the healing, when all short TTLs are over.
     void check(Client& client);
 
@@ -34,6 +39,7 @@ class Expiries {
     };
     World& world_;
     unsigned stories_ = 0;
+    WallMs last_expiry_ms_ = 0;  ///< each call of the shared story has its own
     std::vector<Ending> endings_;
 };
 
