@@ -70,9 +70,11 @@ Result<void> Buffer::recover() {
     for (const auto& [first, journal] : found) {
         Result<void> replayed;
         progress_.journal = journal;
-        progress_.octets = 0;
+        progress_.octets = progress_.unbuffered = 0;
+        progress_.number = first - 1;
         const auto scanned =
             engine_->scan(Table::journal(journal), {}, [&](BytesView key, BytesView entries) {
+                progress_.unbuffered += big_endian_at(key, 0) - progress_.number - 1;
                 progress_.number = big_endian_at(key, 0);
                 replayed = replay(entries);
                 count_journal(entries.size());
@@ -261,8 +263,17 @@ Result<void> Buffer::went_direct(Table table, BytesView key, std::optional<Bytes
     return done;
 }
 
+/// Twice, because the engine logs the row again when it is replaced or erased.
+void Buffer::count_unbuffered(BytesView key, BytesView value) {
+    const bool is_log_kept = progress_.in_round || progress_.octets > 0;
+    if (is_log_kept) unbuffered_bytes_ += 2 * (key.size() + value.size());
+}
+
 Result<void> Buffer::put(Table table, BytesView key, BytesView value) {
-    if (table.kind != Table::Kind::objects) return engine_->put(table, key, value);
+    if (table.kind != Table::Kind::objects) {
+        count_unbuffered(key, value);
+        return engine_->put(table, key, value);
+    }
     if (auto fits = check_row(key, value); !fits) return fits;
     if (value.size() > options_.largest_row || replaces_large(table.partition, key) ||
         !has_room(table.partition, key))
@@ -274,7 +285,10 @@ Result<void> Buffer::put(Table table, BytesView key, BytesView value) {
 
 /// Such rows are sorted already, and would only push those of requests out of the memory.
 Result<void> Buffer::append(Table table, BytesView key, BytesView value) {
-    if (table.kind != Table::Kind::objects) return engine_->append(table, key, value);
+    if (table.kind != Table::Kind::objects) {
+        count_unbuffered(key, value);
+        return engine_->append(table, key, value);
+    }
     auto done = went_direct(table, key, value, engine_->append(table, key, value));
     return !done || entries_.size() < most_entries ? done : write_journal();
 }
@@ -334,9 +348,10 @@ bool Buffer::has_changes() const { return !entries_.empty() || engine_->has_chan
 Result<void> Buffer::commit(Durability durability) {
     Result<void> done;
     if (!entries_.empty()) {
-        const std::uint64_t added =
-            progress_.octets - committed_.octets + entries_.size() + seal_bytes + shrunk_bytes_;
-        if (!progress_.in_round && progress_.octets >= options_.journal_bytes / 2) begin_round();
+        const std::uint64_t added = progress_.octets - committed_.octets + entries_.size() +
+                                    seal_bytes + shrunk_bytes_ +
+                                    std::min<std::uint64_t>(unbuffered_bytes_, most_entries);
+        if (!progress_.in_round && progress_.logged() >= options_.journal_bytes / 2) begin_round();
         if (progress_.in_round) done = write_back(step_due(added));
         if (done) done = write_journal();
     }
@@ -375,6 +390,7 @@ void Buffer::rollback() {
     engine_->rollback();
     entries_.clear();
     shrunk_bytes_ = 0;
+    unbuffered_bytes_ = 0;
     for (Row* row : written_back_)
         row->journal = static_cast<std::uint8_t>(other(progress_.journal));
     written_back_.clear();
@@ -391,10 +407,11 @@ Result<Usage> Buffer::usage() {
 
 Result<void> Buffer::write_journal() {
     append_seal(entries_);
-    auto put = engine_->put(Table::journal(progress_.journal), journal_key(progress_.number + 1),
-                            entries_);
+    const std::uint64_t number = progress_.number + 1 + unbuffered_bytes_;
+    auto put = engine_->put(Table::journal(progress_.journal), journal_key(number), entries_);
     if (!put) return put;
-    ++progress_.number;
+    progress_.number = number;
+    progress_.unbuffered += std::exchange(unbuffered_bytes_, 0);
     count_journal(entries_.size());
     entries_.clear();
     return {};
@@ -410,14 +427,14 @@ Result<void> Buffer::write_journal() {
 Buffer::Step Buffer::step_due(std::uint64_t added_bytes) const {
     const std::uint64_t round_bytes = options_.journal_bytes / 8 * 3;
     const std::size_t visits = held_rows_ * added_bytes / round_bytes + 1;
-    const bool is_late = progress_.octets > round_bytes + round_bytes / 8;
+    const bool is_late = progress_.logged() > round_bytes + round_bytes / 8;
     return {.visits = is_late ? visits * speedup_if_late : visits};
 }
 
 void Buffer::begin_round() {
     if (rounds_owed_ > 0) --rounds_owed_;
     progress_.journal = other(progress_.journal);
-    progress_.octets = 0;
+    progress_.octets = progress_.unbuffered = 0;
     progress_.in_round = true;
     progress_.partition = 0;
     progress_.key.clear();

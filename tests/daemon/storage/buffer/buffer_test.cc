@@ -183,6 +183,21 @@ TEST_F(buffer, journals_stay_within_their_limit_however_much_is_written) {
     }
 }
 
+TEST_F(buffer, writes_to_other_tables_end_a_journal_also_across_kills) {
+    put(table_, "a", "1");
+    commit();
+    const Bytes first_row = disk_.image().at(Table::journal(0)).begin()->first;
+    const Bytes note(500, 'x');
+    for (std::size_t written = 0; written < small.journal_bytes; written += note.size()) {
+        put(Table::notes(), "note", note);
+        put(table_, "b", "2");
+        commit();
+        restart();
+    }
+    EXPECT_EQ(disk_.get(Table::journal(0), first_row).value(), std::nullopt);
+    EXPECT_EQ(disk_.get(table_, "a").value(), "1");
+}
+
 TEST_F(buffer, a_round_writes_at_an_even_pace_however_many_unchanged_rows_are_held) {
     const auto key_of = [](int number) { return std::to_string(10'000'000 + number); };
     buffer_.reset();
