@@ -22,13 +22,14 @@ struct Words {
     std::string_view own;
     std::string_view of_member;
 };
-constexpr std::array<Words, 12> words = {{
+constexpr std::array<Words, 13> words = {{
     {"starting", "is starting, and has not heard from all members yet", "{0} is starting"},
     {"out_of_date", "has outdated data, and asks the other members about it", ""},
     {"rebuilding", "is rebuilding partitions ({1})", ""},
     {"uncounted", "cannot count its hints", ""},
     {"strays", "holds records of partitions that it does not own ({1})", ""},
     {"damaged", "cannot read records ({1})", ""},
+    {"registers", "removes deleted consistent keys when all their owners answer ({1})", ""},
     {"hints", "", "holds hints for {0} ({1})"},
     {"silent", "", "{0} has been silent for {1}"},
     {"other_ring", "", "{0} has another ring version"},
@@ -218,8 +219,18 @@ int Gc::finish(const std::vector<Kept>& kept, std::uint64_t left) const {
         return exits::partial;
     }
     const std::uint64_t younger = sum(kept, &PurgeStatus::records);
-    common_.reporter().remark(younger == 0 ? "nothing is kept"
-                                           : fmt::format("{} younger records are kept", younger));
+    const auto has_registers = [this](const Kept& one) {
+        return one.status && is_chosen(one.node) &&
+               std::ranges::count(one.status->waits, "registers", &PurgeWait::reason) > 0;
+    };
+    if (younger > 0) {
+        common_.reporter().remark(fmt::format("{} younger records are kept", younger));
+    } else if (std::ranges::any_of(kept, has_registers)) {
+        common_.reporter().remark(
+            "no record is kept; deleted consistent keys go in the background");
+    } else {
+        common_.reporter().remark("nothing is kept");
+    }
     return exits::done;
 }
 

@@ -194,6 +194,7 @@ void share_between_layers(Config& config) {
     storage.buffer_bytes = storage.engine == "rocksdb" ? 0 : config.cache_bytes / 4 * 3;
     storage.cache_bytes = std::max(config.cache_bytes - storage.buffer_bytes, least_cache_bytes);
     node.max_index_bytes = config.cache_bytes / 4;
+    node.max_register_bytes = config.cache_bytes / 32;
     node.reports_losses = storage.engine != "memory";
     node.durability = name_of(loop.durability);
     node.engine = storage.engine;

@@ -98,6 +98,7 @@ struct Node::Parts {
             add(*shard, shard->register_copies);
             add(relays.emplace_back([this, &own = *shard] { follow_registers(own); }));
             add(*shard, shard->registers.unpublished());
+            add(*shard, shard->registers.gc());
             add(*shard, shard->removals);
         }
         add(transfer);
@@ -172,6 +173,8 @@ struct Node::Parts {
         for (const Bytes& key : shard.sweeper.take_registers())
             shard.registers.unpublished().expired(key);
         for (Bytes& key : shard.registers.unpublished().take_due())
+            shard.coordinator.publish(std::move(key));
+        for (Bytes& key : shard.registers.gc().take_due(failure_detector))
             shard.coordinator.publish(std::move(key));
         for (const auto& [partition, version] : shard.register_copies.take_carried())
             transfer.on_registers(partition, version);

@@ -62,9 +62,9 @@ bool may_leave(const Outbox::ToClient& to) {
 }
 
 bool may_leave(const Outbox::ToPeer& to, const NodeRuntime& runtime) {
-    // A value counts as chosen as soon as this node has voted for it.
+    // The only voter of a register counts its vote before it is durable.
     const auto* const write = std::get_if<wire::WriteRequest>(&to.message);
-    if (write != nullptr && runtime.is_consistent(write->key)) return false;
+    if (write != nullptr && runtime.is_consistent(write->key)) return to.is_durable;
     return to.is_durable || wire::traits_of(to.message).leaves_early;
 }
 

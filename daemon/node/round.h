@@ -12,6 +12,7 @@
 //     probes, gossip, and what a node says about itself
 //     reads of records without an unsynced change
 //     the reply to a write: each copy counts towards W when it is durable, this node's too
+//     what the coordinator of a register asks and answers: the same holds for votes
 //
 // If a node loses power, only its peers may know a dot that it has sent. Its next run uses a new
 // actor, so no other write ever gets that dot.

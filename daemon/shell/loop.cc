@@ -510,6 +510,7 @@ void Loop::sample_load(Instant now) {
         growth_.note(now, usage->stored_bytes - usage->pending_bytes);
         sample.free_bytes = usage->free_bytes;
         sample.stored_bytes = usage->stored_bytes;
+        sample.sync_time = usage->sync_time;
         if (options_.slow > Duration(0) && usage->sync_time >= options_.slow)
             log_.write_rarely(
                 "slow sync", Severity::warning,

@@ -217,59 +217,72 @@ std::string step_for_full(const ClusterHealth& survey, const NodeInfo& node) {
                   std::max(node.weight / 2, 1U), ", then dyn-ring commit");
 }
 
+bool has_stuck_disk(const MemberReport& member) {
+    // From then on the node asks others to avoid it.
+    constexpr std::uint64_t stuck_sync_ms = 5000;
+    return member.work.slow_sync_ms >= stuck_sync_ms;
+}
+
 std::vector<Fault> faults_in(const ClusterHealth& survey) {
     using Report = const MemberReport&;
     const std::uint64_t ring = survey.newest_ring;
-    return {{[ring](Report node) { return node.status->ring != ring; },
-             [ring](Report node) {
-                 return std::pair(
-                     concat(node.node.name, " knows ring ", node.status->ring, ", not ", ring),
-                     "it is told within seconds: dyn-ring wait");
-             },
-             concat("do not know ring ", ring), Cause::planned},
-            {[](Report node) { return node.status->writes_refused; },
-             [&survey](Report node) {
-                 return std::pair(node.node.name + " refuses writes: its disk is full",
-                                  step_for_full(survey, node.node));
-             },
-             "refuse writes: their disks are full"},
-            {[](Report node) { return node.status->drained; },
-             [](Report node) {
-                 return std::pair(node.node.name + " is drained",
-                                  "dyn-ring undrain " + node.node.name);
-             },
-             "are drained"},
-            {[](Report node) { return !node.work.error.empty(); },
-             [](Report node) {
-                 return std::pair(concat(node.node.name, " does not tell whether data is lost: ",
-                                         printable(node.work.error)),
-                                  "try again, or see its log");
-             },
-             "do not tell whether data is lost"},
-            {[](Report node) { return node.work.rebuilding > 0; },
-             [](Report node) {
-                 return std::pair(
-                     concat(node.node.name, " rebuilds ", node.work.rebuilding, " partitions"),
-                     "the others send it what it lost: dyn-repair status");
-             },
-             "rebuild partitions"},
-            // Paused, that is: a rate that an operator sets is meant to last.
-            {[](Report node) {
-                 return node.work.fixed_rate > 0 && node.work.fixed_rate < slow_by_hand;
-             },
-             [](Report node) {
-                 return std::pair(concat(node.node.name, " is held to ",
-                                         bytes_text(node.work.fixed_rate), "/s of background work"),
-                                  "dyn-ring throttle auto");
-             },
-             "are held to little background work"},
-            // It outlasts restarts, and would hold up the replacement of a lost node.
-            {[](Report node) { return node.work.move_limit == paused_moves; },
-             [](Report node) {
-                 return std::pair(concat(node.node.name, " has paused its moves"),
-                                  "dyn-ring throttle --moves auto");
-             },
-             "have paused their moves"}};
+    return {
+        {[ring](Report node) { return node.status->ring != ring; },
+         [ring](Report node) {
+             return std::pair(
+                 concat(node.node.name, " knows ring ", node.status->ring, ", not ", ring),
+                 "it is told within seconds: dyn-ring wait");
+         },
+         concat("do not know ring ", ring), Cause::planned},
+        {[](Report node) { return node.status->writes_refused; },
+         [&survey](Report node) {
+             return std::pair(node.node.name + " refuses writes: its disk is full",
+                              step_for_full(survey, node.node));
+         },
+         "refuse writes: their disks are full"},
+        {has_stuck_disk,
+         [](Report node) {
+             return std::pair(concat("the disk of ", node.node.name, " is stuck: a sync has taken ",
+                                     node.work.slow_sync_ms / 1000, " s"),
+                              "see dmesg on its host; the other nodes take over meanwhile");
+         },
+         "have stuck disks"},
+        {[](Report node) { return node.status->drained; },
+         [](Report node) {
+             return std::pair(node.node.name + " is drained", "dyn-ring undrain " + node.node.name);
+         },
+         "are drained"},
+        {[](Report node) { return !node.work.error.empty(); },
+         [](Report node) {
+             return std::pair(concat(node.node.name, " does not tell whether data is lost: ",
+                                     printable(node.work.error)),
+                              "try again, or see its log");
+         },
+         "do not tell whether data is lost"},
+        {[](Report node) { return node.work.rebuilding > 0; },
+         [](Report node) {
+             return std::pair(
+                 concat(node.node.name, " rebuilds ", node.work.rebuilding, " partitions"),
+                 "the others send it what it lost: dyn-repair status");
+         },
+         "rebuild partitions"},
+        // Paused, that is: a rate that an operator sets is meant to last.
+        {[](Report node) {
+             return node.work.fixed_rate > 0 && node.work.fixed_rate < slow_by_hand;
+         },
+         [](Report node) {
+             return std::pair(concat(node.node.name, " is held to ",
+                                     bytes_text(node.work.fixed_rate), "/s of background work"),
+                              "dyn-ring throttle auto");
+         },
+         "are held to little background work"},
+        // It outlasts restarts, and would hold up the replacement of a lost node.
+        {[](Report node) { return node.work.move_limit == paused_moves; },
+         [](Report node) {
+             return std::pair(concat(node.node.name, " has paused its moves"),
+                              "dyn-ring throttle --moves auto");
+         },
+         "have paused their moves"}};
 }
 
 void add_states(ClusterHealth& survey) {

@@ -195,12 +195,14 @@ struct AddRequest {
     std::uint64_t ttl_ms = 0;
     bool trace = false;
     std::int64_t ends_ms = 0;  ///< as in TimedPutRequest
+    bool strict = false;       ///< only to a strongly consistent key, and not to "007" or "-0"
     static constexpr Traits traits{.changes = Traits::Changes::records, .repeatable = false};
     static constexpr std::string_view op = "add";
     static constexpr auto fields(auto&& use) {
         return use(bin("key", &AddRequest::key), field("by", &AddRequest::by),
                    field("w", &AddRequest::w), field("ttl_ms", &AddRequest::ttl_ms),
-                   field("trace", &AddRequest::trace), field("ends_ms", &AddRequest::ends_ms));
+                   field("trace", &AddRequest::trace), field("ends_ms", &AddRequest::ends_ms),
+                   field("strict", &AddRequest::strict));
     }
 };
 struct AddReply {

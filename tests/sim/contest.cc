@@ -152,6 +152,25 @@ void Contest::check(const Scene& scene) {
             if (before.told == Told::yes && before.key == deed.key && before.ended < deed.began)
                 compare(before, deed);
     }
+    if (!world_.verdict.failed() && scene.alive.size() == cluster_.size()) check_collected(scene);
+}
+
+void Contest::check_collected(const Scene& scene) {
+    std::map<Bytes, bool> has_value;
+    for (const auto& [number, deed] : deeds_) has_value[deed.key] = deed.live;
+    for (const auto& [key, is_live] : has_value) {
+        const RecordLocation slot = RecordLocation::of(cluster_.routes(), key);
+        const Bytes row = register_key(slot.partition, slot.row);
+        const std::vector<unsigned> owners = scene.owners(key);
+        const auto is_gone = [&] {
+            return std::ranges::none_of(owners, [&](unsigned node) {
+                return cluster_.process(node).disk().peek(Table::notes(), row) != nullptr;
+            });
+        };
+        if (is_live || is_gone()) continue;
+        world_.run_for(std::chrono::seconds(90), is_gone);
+        if (!is_gone()) world_.verdict.fail(rule::collected, key, "an owner keeps its row");
+    }
 }
 
 bool Contest::may_be_removed(const Deed& before, const Deed& after) const {

@@ -59,6 +59,7 @@ class Contest {
     void hear(const wire::Reply& reply);
     /// Asks every node for every key, as the last deeds.
     void read_all(const Scene& scene);
+    void check_collected(const Scene& scene);
     [[nodiscard]] std::uint64_t round_of(const Bytes& key, const Bytes& token) const;
     void compare(const Deed& before, const Deed& after) const;
     void check_winner(const Deed& winner) const;

@@ -352,6 +352,20 @@ void draw_callers(Setup& setup, Random random) {
     if (!setup.sends_exactly_w && random.chance(0.25)) setup.durability = Durability::one;
 }
 
+/// Rounds are shared only when several calls wait for one key.
+void draw_crowd(Setup& setup, Random random) {
+    const bool has_hot_key = setup.call_mix == "sums" || setup.call_mix == "seats";
+    if (!has_hot_key || random.chance(0.4)) return;
+    setup.callers = 10;
+    setup.resenders = 8;
+    setup.calls = 150;
+    setup.chaos = std::chrono::seconds(4);
+    setup.commit_most = std::chrono::milliseconds(20);
+    setup.caller_strikes = 6;
+    for (const Fault fault : {Fault::reset, Fault::crash})
+        setup.faults[static_cast<std::size_t>(fault)] = true;
+}
+
 /// Races of a resend need an answer that is lost, and a reader who is quick.
 void draw_reactions(Setup& setup, Random random) {
     if (setup.callers == 0 || setup.old_caller || setup.has(Fault::new_machines) ||
@@ -407,6 +421,7 @@ Setup draw_setup(std::uint64_t seed) {
     setup.deltas = Chance(seed).at(Stream::setup, 16).chance(0.5);
     draw_size(setup, Chance(seed).at(Stream::setup, 17));
     draw_callers(setup, Chance(seed).at(Stream::setup, 18));
+    draw_crowd(setup, Chance(seed).at(Stream::setup, 30));
     draw_reactions(setup, Chance(seed).at(Stream::setup, 19));
     setup.backups = setup.callers > 0 && setup.keeps_all_copies() && !setup.replicates &&
                     Chance(seed).at(Stream::setup, 20).chance(0.5);

@@ -155,6 +155,8 @@ Result<wire::GcReply> answer(const NodeView& node, const wire::GcRequest& reques
     if (const auto told = reasons.own(); !told) return std::unexpected(told.error());
     if (reply.records > 0) reasons.of_records();
     reply.waits = reasons.take();
+    if (const std::size_t rows = node.shards.registers_to_remove(); rows > 0)
+        reply.waits.push_back({"registers", {}, rows});
     return reply;
 }
 

@@ -86,6 +86,7 @@ Result<wire::HelloReply> answer(const NodeView& node, const wire::HelloRequest&)
     if (!node.runtime.who_lacks(wire::Stores::attempts))
         reply.features.emplace_back(wire::resend_feature);
     if (node.runtime.knows_resends()) reply.features.emplace_back(wire::calls_feature);
+    if (node.runtime.load.sync_time >= long_sync) reply.features.emplace_back(long_syncs_feature);
     std::ranges::sort(reply.features);
     reply.steady_us = microseconds_of(node.runtime.now.instant);
     reply.time_ms = node.runtime.time();

@@ -69,10 +69,16 @@ void Coordinator::run(std::uint64_t id, std::unique_ptr<Operation> operation) {
     set_timer(id, running);
 }
 
+void Coordinator::run(std::uint64_t id, const Origin& origin, RegisterRequest request,
+                      Duration timeout) {
+    run(id, std::make_unique<RegisterOperation>(services_, queues_, id, origin, std::move(request),
+                                                deadline(timeout)));
+}
+
 void Coordinator::follow_turns() {
     if (std::exchange(follows_turns_, true)) return;
     const auto take_next = [this] {
-        const std::uint64_t id = services_.turns.take_next();
+        const std::uint64_t id = queues_.take_next();
         return id != 0 ? id : services_.objects.reserved().take_ready();
     };
     while (const std::uint64_t id = take_next()) {
@@ -140,9 +146,7 @@ void Coordinator::read(const Origin& origin, ReadRequest request, Duration timeo
     // While a member does not know registers, all keys are still ordinary ones, and refuse writes.
     if (runtime.is_consistent(request.key) && !runtime.who_lacks(wire::Stores::registers)) {
         const Position position = runtime.keys.position_of(request.key);
-        return run(id, std::make_unique<RegisterOperation>(
-                           services_, id, origin, RegisterRequest(std::move(request), position),
-                           deadline(timeout)));
+        return run(id, origin, RegisterRequest(std::move(request), position), timeout);
     }
     run(id, std::make_unique<Get>(services_, id, origin, std::move(request), deadline(timeout)));
 }
@@ -229,7 +233,7 @@ void Coordinator::write(Origin origin, WriteRequest&& request, Duration timeout)
             return services_.failure_detector.healthy(node) && node != runtime.self();
         };
         const auto stays = [&](const NodeId& node) {
-            return is_healthy(node) && !services_.failure_detector.drained(node);
+            return node != runtime.self() && services_.failure_detector.takes_writes(node);
         };
         auto owner = std::ranges::find(owners, preferred(runtime, request, position));
         const auto stays_near = [&](const NodeId& node) {
@@ -268,11 +272,8 @@ void Coordinator::write_register(const Origin& origin, WriteRequest&& request,
     const std::uint64_t id = services_.runtime.next_id();
     const std::uint16_t partition = runtime.routes.partition_of(position);
     const auto owners = runtime.routes.owners(partition);
-    const auto first = std::ranges::find_if(owners, [&](const NodeId& node) {
-        if (node == runtime.self()) return !runtime.leaves_writes();
-        return services_.failure_detector.healthy(node) &&
-               !services_.failure_detector.drained(node);
-    });
+    const auto first = std::ranges::find_if(
+        owners, [&](const NodeId& node) { return services_.failure_detector.takes_writes(node); });
     // Additions come from many clients at once, and coordinators would get in each other's way.
     const bool is_contended = std::is_same_v<std::remove_cvref_t<WriteRequest>, wire::AddRequest> ||
                               services_.turns.is_contended(request.key);
@@ -285,24 +286,18 @@ void Coordinator::write_register(const Origin& origin, WriteRequest&& request,
         return run(id, std::make_unique<Forward>(services_, clocks_, id, origin,
                                                  std::forward<WriteRequest>(request), *first,
                                                  deadline(timeout)));
-    run(id, std::make_unique<RegisterOperation>(
-                services_, id, origin,
-                RegisterRequest(WriteIntent(std::forward<WriteRequest>(request), position)),
-                deadline(timeout)));
+    run(id, origin, RegisterRequest(WriteIntent(std::forward<WriteRequest>(request), position)),
+        timeout);
 }
 
 void Coordinator::carry(Bytes key) {
     const std::uint64_t id = services_.runtime.next_id();
-    run(id, std::make_unique<RegisterOperation>(services_, id, Origin{},
-                                                RegisterRequest::carry(std::move(key)),
-                                                deadline(Duration{0})));
+    run(id, Origin{}, RegisterRequest::carry(std::move(key)), Duration{0});
 }
 
 void Coordinator::publish(Bytes key) {
     const std::uint64_t id = services_.runtime.next_id();
-    run(id, std::make_unique<RegisterOperation>(services_, id, Origin{},
-                                                RegisterRequest::publish(std::move(key)),
-                                                deadline(Duration{0})));
+    run(id, Origin{}, RegisterRequest::publish(std::move(key)), Duration{0});
 }
 
 template <typename Reply>
@@ -399,8 +394,11 @@ void Coordinator::on_undone(const Error& error) {
 void Coordinator::on_durable(std::uint64_t id) {
     Running* const running = find(id);
     if (!running) return;
-    running->operation->on_durable();
-    if (running->operation->finished()) operations_.erase(id);
+    const bool has_step_due = running->operation->on_durable();
+    if (running->operation->finished())
+        operations_.erase(id);
+    else if (has_step_due)
+        set_timer(id, *running);
 }
 
 void Coordinator::on_sent() {

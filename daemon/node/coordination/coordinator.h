@@ -22,6 +22,7 @@
 
 #include "daemon/node/coordination/forwards.h"
 #include "daemon/node/coordination/operation_services.h"
+#include "daemon/node/coordination/register_queues.h"
 #include "daemon/node/runtime/background_part.h"
 #include "libdynamo/base/timers.h"
 
@@ -89,6 +90,7 @@ class Coordinator final : public BackgroundPart {
     template <typename Reply>
     bool pass_on(const NodeId& from, const Reply& reply);
     void run(std::uint64_t id, std::unique_ptr<Operation> operation);
+    void run(std::uint64_t id, const Origin& origin, RegisterRequest request, Duration timeout);
     void each(const std::function<void(Operation&)>& step);
     /// Lets requests go on that have waited for the register or the record that they change.
     void follow_turns();
@@ -107,6 +109,7 @@ class Coordinator final : public BackgroundPart {
     OperationServices& services_;
     Instant last_came_;
     bool follows_turns_ = false;
+    RegisterQueues queues_;
     SeenForwards seen_;
     OwnerClocks clocks_;
     std::unordered_map<std::uint64_t, Running> operations_;  ///< never iterated unsorted

@@ -49,7 +49,8 @@ void OperationServices::answer(const Origin& origin, wire::ClientReply&& reply, 
     const WallMs time_ms = tells_time(reply) && runtime.routes.number() > 0 ? runtime.time() : 0;
     runtime.outbox.clients.emplace_back(
         origin.client,
-        wire::Reply{origin.id, runtime.routes.number(), std::move(reply), runtime.drained, time_ms},
+        wire::Reply{origin.id, runtime.routes.number(), std::move(reply), runtime.leaves_clients(),
+                    time_ms},
         basis.after_write, basis.is_durable);
 }
 
@@ -59,15 +60,15 @@ wire::ErrorReply OperationServices::counted(Error error) {
     return wire::to_reply(error);
 }
 
-void OperationServices::answer(const Origin& origin, Error error) {
-    answer(origin, counted(std::move(error)));
+void OperationServices::answer(const Origin& origin, Error error, ReplyBasis basis) {
+    answer(origin, counted(std::move(error)), basis);
 }
 
-void OperationServices::answer_never_applied(const Origin& origin, Error error) {
+void OperationServices::answer_never_applied(const Origin& origin, Error error, bool is_durable) {
     wire::ErrorReply reply = counted(std::move(error));
     reply.applied = wire::applied_never;
     // The vote of this node is a part of that promise.
-    answer(origin, std::move(reply), {.after_write = true});
+    answer(origin, std::move(reply), {.after_write = true, .is_durable = is_durable});
 }
 
 Error OperationServices::put_back() {

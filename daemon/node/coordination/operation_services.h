@@ -55,9 +55,9 @@ struct OperationServices {
     Removals& removals;
 
     void answer(const Origin& origin, wire::ClientReply&& reply, ReplyBasis basis = {});
-    void answer(const Origin& origin, Error error);
+    void answer(const Origin& origin, Error error, ReplyBasis basis = {});
     /// The error also holds for the earlier attempts of the call.
-    void answer_never_applied(const Origin& origin, Error error);
+    void answer_never_applied(const Origin& origin, Error error, bool is_durable);
     /// Returns the error for requests that arrive while this node's data may be outdated.
     [[nodiscard]] static Error put_back();
     /// Counts a write that is late, and returns its error.
@@ -95,7 +95,8 @@ class Operation {
     /// the large reads, or the dot of its record is not reserved any more.
     virtual void on_turn() {}
     /// The copy that it has noted in Unsynced is durable. It may not write: the commit is over.
-    virtual void on_durable() {}
+    /// Returns whether wake_at() may be earlier now.
+    [[nodiscard]] virtual bool on_durable() { return false; }
     /// The node's address refuses connections.
     virtual void on_unreachable(const NodeId& node) = 0;
     virtual void on_timer() = 0;

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "daemon/node/coordination/write_rules.h"
 #include "daemon/node/expiry/expired.h"
+#include "daemon/node/intent/write_rules.h"
 #include "daemon/node/local/given_state.h"
 #include "daemon/node/local/shown.h"
 #include "libdynamo/text/rule_commands.h"
@@ -380,10 +380,11 @@ void Put::on(const NodeId& from, const wire::WriteReply& reply) {
     advance_writing();
 }
 
-void Put::on_durable() {
-    if (!is_in<Writing>()) return;
+bool Put::on_durable() {
+    if (!is_in<Writing>()) return false;
     phase<Writing>().write.on_durable();
     advance_writing();
+    return false;
 }
 
 bool Put::outdated() const {

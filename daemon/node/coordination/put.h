@@ -33,9 +33,9 @@
 
 #include "daemon/node/coordination/claims.h"
 #include "daemon/node/coordination/conditional_round.h"
-#include "daemon/node/coordination/intent.h"
 #include "daemon/node/coordination/read_round.h"
 #include "daemon/node/coordination/write_round.h"
+#include "daemon/node/intent/intent.h"
 #include "libdynamo/base/check.h"
 
 namespace dynamo {
@@ -51,7 +51,7 @@ class Put final : public Operation {
     void on(const NodeId& from, const wire::WriteReply& reply) override;
     void on(const NodeId& from, const wire::ConditionalReply& reply) override;
     void on_turn() override;
-    void on_durable() override;
+    [[nodiscard]] bool on_durable() override;
     void on_unreachable(const NodeId& node) override;
     void on_timer() override;
     void on_undone(const Error& error) override;

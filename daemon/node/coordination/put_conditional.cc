@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "daemon/node/coordination/put.h"
-#include "daemon/node/coordination/write_rules.h"
+#include "daemon/node/intent/write_rules.h"
 #include "daemon/node/local/shown.h"
 #include "libdynamo/version/counter.h"
 #include "libdynamo/wire/state_codec.h"

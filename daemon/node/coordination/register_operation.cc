@@ -23,11 +23,6 @@ namespace {
 constexpr Duration shortest_rest = std::chrono::milliseconds(1);
 constexpr int most_doublings = 6;
 
-bool holds_tombstone(const RegisterValue& value) {
-    const auto object = wire::decode_object(value.object);
-    return object && !object->siblings.empty() && object->siblings.front().tombstone;
-}
-
 /// To clients it is the same value, so it keeps its ballot.
 RegisterValue without_expired(RegisterValue value, WallMs by) {
     if (auto object = wire::decode_object(value.object); object && drop_values(*object, by))
@@ -35,18 +30,22 @@ RegisterValue without_expired(RegisterValue value, WallMs by) {
     return value;
 }
 
+Error queue_too_long() {
+    return {Code::busy,
+            "too many changes of this key wait for their turn; nothing was written; send fewer at "
+            "once, or give them more time"};
+}
+
 }  // namespace
 
-RegisterOperation::RegisterOperation(OperationServices& service, std::uint64_t id, Origin origin,
+RegisterOperation::RegisterOperation(OperationServices& service, RegisterQueues& queues,
+                                     std::uint64_t id, const Origin& origin,
                                      RegisterRequest request, Instant deadline)
     : services_(service),
+      queues_(queues),
       id_(id),
-      origin_(origin),
-      request_(std::move(request)),
-      started_(service.runtime.now.instant),
-      deadline_(deadline),
-      partition_(service.runtime.routes.partition_of(request_.position())),
-      trace_(service.runtime, request_.trace()) {}
+      batch_(service, origin, std::move(request), deadline),
+      partition_(service.runtime.routes.partition_of(batch_.position())) {}
 
 bool RegisterOperation::may_enter(Phase next) const {
     switch (next) {
@@ -55,16 +54,16 @@ bool RegisterOperation::may_enter(Phase next) const {
         case Phase::looking:
             return phase_ == Phase::waiting;
         case Phase::promising:
-            return phase_ != Phase::accepting && !replied_;
+            return phase_ != Phase::accepting && !batch_.empty();
         case Phase::accepting:
             // Without a round of promises only under a ballot that was promised in advance.
-            return phase_ != Phase::looking && phase_ != Phase::accepting && !replied_;
+            return phase_ != Phase::looking && phase_ != Phase::accepting && !batch_.empty();
         case Phase::resting:
-            return phase_ != Phase::waiting && !replied_;
+            return phase_ != Phase::waiting && !batch_.empty();
         case Phase::forgetting:
-            return phase_ == Phase::accepting && replied_;
+            return phase_ == Phase::accepting && batch_.empty();
         case Phase::finished:
-            return replied_;
+            return batch_.empty();
     }
     return false;
 }
@@ -72,23 +71,23 @@ bool RegisterOperation::may_enter(Phase next) const {
 void RegisterOperation::enter(Phase next) {
     DYN_CHECK(may_enter(next));
     phase_ = next;
+    if (next != Phase::forgetting) own_vote_.reset();
 }
 
 void RegisterOperation::start() {
-    if (const auto allowed = request_.prepare(services_, origin_.attempt); !allowed)
-        return give_up(allowed.error());
-    RegisterTurns& turns = services_.turns;
-    const bool must_wait =
-        request_.writes() || request_.carries() || !turns.is_free(request_.key());
-    if (must_wait) {
-        has_turn_ = true;
-        if (!turns.enter(request_.key(), id_)) return;
-    }
-    begin();
+    batch_.validate();
+    if (batch_.writes() && queues_.is_full(batch_.key())) batch_.fail_all(queue_too_long());
+    if (batch_.empty()) return end();
+    has_turn_ = batch_.writes() || batch_.carries() || !queues_.is_free(batch_.key());
+    if (!has_turn_ || queues_.enter(id_, batch_)) begin();
 }
 
 void RegisterOperation::on_turn() {
-    if (phase_ == Phase::waiting) begin();
+    if (phase_ != Phase::waiting) return;
+    if (!batch_.empty()) return begin();
+    // Its call was taken over, and with it its place in the queue.
+    has_turn_ = false;
+    end();
 }
 
 void RegisterOperation::begin() {
@@ -98,27 +97,27 @@ void RegisterOperation::begin() {
     base_ = routes.base(partition_);
     began_ = services_.runtime.now.instant;
     refused_.clear();
-    if (!can_be_met() && !sent_ && !request_.carries()) return give_up(too_few());
-    if (!request_.writes() && !request_.carries() && attempts_ == 0) return look();
-    const bool is_first = request_.writes() && !sent_ && !is_in_doubt_ && !is_recalled_;
-    if (is_first && origin_.is_late(began_)) return give_up(services_.too_late());
-    auto promised = is_first && !origin_.attempt.is_resend()
-                        ? services_.turns.take(request_.key(), partition_)
-                        : std::nullopt;
+    if (has_turn_) queues_.gather(batch_);
+    if (!can_be_met() && !batch_.carries()) batch_.fail_unsent(too_few());
+    batch_.fail_late();
+    if (batch_.empty()) return end();
+    if (!batch_.writes() && !batch_.carries() && attempts_ == 0) return look();
+    if (!batch_.writes() || batch_.has_earlier_attempts()) return prepare();
+    auto promised = services_.turns.take(batch_.key(), partition_);
     if (!promised || is_overtaken(promised->ballot)) return prepare();
     // The voters have promised this ballot when they accepted the last value.
     ++attempts_;
     ballot_ = promised->ballot;
     promised_ = std::move(promised->voters);
     answers_.clear();
-    decide(promised->value, {}, false);
+    decide(present_of(std::move(promised->value), {}), false);
 }
 
 /// A value sent under such a ballot is refused. If the key was deleted meanwhile, nothing could
 /// then show that it was not chosen.
 bool RegisterOperation::is_overtaken(const RegisterBallot& ballot) const {
     return services_.registers
-               .answer({id_, RegisterAsk::Kind::look, request_.key(), {}, 0, {}, {}, base_})
+               .answer({id_, RegisterAsk::Kind::look, batch_.key(), {}, 0, {}, {}, base_})
                .promised > ballot;
 }
 
@@ -154,21 +153,62 @@ void RegisterOperation::ask_all(RegisterAsk::Kind kind) {
     };
     for (const NodeId& node : runtime.routes.serving(partition_))
         if (node != runtime.self()) ask_one(node);
-    // This node answers at once, which may end the phase.
+    // This node may answer at once, which may end the phase.
     if (runtime.routes.serves(runtime.self(), partition_)) ask_one(runtime.self());
 }
 
 void RegisterOperation::ask(const NodeId& node, RegisterAsk::Kind kind) {
     NodeRuntime& runtime = services_.runtime;
-    RegisterAsk question{id_, kind, request_.key(), ballot_, 0, {}, {}, base_};
+    RegisterAsk question{id_, kind, batch_.key(), ballot_, 0, {}, {}, base_};
     if (kind == RegisterAsk::Kind::accept) {
         question.run = promised_.at(node);
         question.value = value_;
         question.next = next_;
     }
-    if (node == runtime.self()) return on(node, services_.registers.answer(question));
-    trace_.add(node, kind == RegisterAsk::Kind::accept ? "write asked" : "read asked");
-    runtime.send(node, std::move(question));
+    if (node == runtime.self()) return vote(question);
+    batch_.trace(node, kind == RegisterAsk::Kind::accept ? "write asked" : "read asked");
+    runtime.send(node, std::move(question), !decides_alone());
+}
+
+void RegisterOperation::vote(const RegisterAsk& question) {
+    NodeRuntime& runtime = services_.runtime;
+    RegisterReply reply = services_.registers.answer(question);
+    services_.turns.heard(std::max(reply.promised.round, reply.floor.round));
+    const bool promises = question.kind == RegisterAsk::Kind::promise;
+    const bool counts = reply.granted && (!promises || phase_ == Phase::promising);
+    const bool is_synced =
+        !runtime.storage.has_changes() && runtime.unsynced.synced() >= runtime.unsynced.awaited();
+    if (!counts || is_synced || decides_alone()) return take(runtime.self(), reply);
+    // The log has the promise before the value, so this node need not wait to accept one.
+    if (promises) promised_[runtime.self()] = reply.run;
+    own_vote_ = std::move(reply);
+    ++unsynced_votes_;
+    runtime.unsynced.note_copy(id_);
+}
+
+bool RegisterOperation::on_durable() {
+    DYN_CHECK(unsynced_votes_ > 0);
+    --unsynced_votes_;
+    return is_own_vote_due();
+}
+
+void RegisterOperation::count_own_vote() {
+    if (!own_vote_ || unsynced_votes_ > 0) return;
+    const RegisterReply reply = *std::exchange(own_vote_, std::nullopt);
+    take(services_.runtime.self(), reply);
+}
+
+/// Otherwise it is counted with the next reply, which saves a timer.
+bool RegisterOperation::is_own_vote_due() const {
+    if (!own_vote_ || unsynced_votes_ > 0) return false;
+    const bool accepts = own_vote_->kind == RegisterAsk::Kind::accept;
+    return accepts ? !accepted_.empty() : !answers_.empty();
+}
+
+bool RegisterOperation::decides_alone() const {
+    const NodeRuntime& runtime = services_.runtime;
+    return is_majority(runtime.routes, partition_,
+                       [&](const NodeId& node) { return node == runtime.self(); });
 }
 
 bool RegisterOperation::is_met(const auto& answers) const {
@@ -184,6 +224,7 @@ bool RegisterOperation::can_be_met() const {
 
 void RegisterOperation::on(const NodeId& from, const RegisterReply& reply) {
     services_.turns.heard(std::max(reply.promised.round, reply.floor.round));
+    count_own_vote();
     if (reply.ballot == ballot_ && !finished()) take(from, reply);
 }
 
@@ -197,9 +238,9 @@ void RegisterOperation::take(const NodeId& from, const RegisterReply& reply) {
     if (reply.status != PeerStatusCode::ok)
         unready_.insert(from);
     else if (!reply.granted)
-        services_.turns.note_contended(request_.key());
+        services_.turns.note_contended(batch_.key());
     if (reply.status != PeerStatusCode::ok || !reply.granted) return on_refusal(from);
-    trace_.add(from, accepts ? "stored" : "read answered");
+    batch_.trace(from, accepts ? "stored" : "read answered");
     if (accepts) {
         accepted_.insert(from);
         if (phase_ == Phase::accepting && is_met(accepted_)) return chosen();
@@ -211,9 +252,8 @@ void RegisterOperation::take(const NodeId& from, const RegisterReply& reply) {
     answers_[from] = reply;
     if (!is_met(answers_)) return;
     if (phase_ == Phase::promising) return propose();
-    const RegisterReply* const same = agreed();
-    if (same && is_unknown(same->value)) return give_up(lost_key_error(partition_));
-    if (same) return respond(RegisterValue(same->value), same->floor);
+    if (const RegisterReply* const same = agreed())
+        return decide(present_of(same->value, same->floor), true);
     // Others may agree; if no other can answer, what was found has to be written back.
     const auto voters = services_.runtime.routes.serving(partition_);
     const bool all = std::ranges::all_of(voters, [&](const NodeId& node) {
@@ -224,7 +264,7 @@ void RegisterOperation::take(const NodeId& from, const RegisterReply& reply) {
 }
 
 bool RegisterOperation::is_unknown(const RegisterValue& found) const {
-    if (!found.is_none() || !request_.depends_on_value()) return false;
+    if (!found.is_none()) return false;
     return std::ranges::any_of(answers_, [&](const auto& answer) {
         return services_.runtime.losses.is_lost(partition_, answer.second.lost_ms);
     });
@@ -268,162 +308,69 @@ void RegisterOperation::propose() {
         answers_, {}, [](const auto& answer) { return answer.second.accepted; });
     RegisterBallot floor;
     for (const auto& [node, reply] : answers_) floor = std::max(floor, reply.floor);
-    const RegisterValue found = latest->second.value;
+    const RegisterBatch::Present present = present_of(latest->second.value, floor);
+    const RegisterValue& found = present.value;
     const std::uint64_t last_round =
-        std::max({found.made.round, floor.round, found_of(found, floor).recorded_round()});
+        std::max({found.made.round, floor.round, present.found.recorded_round()});
     // Under an earlier ring version a clock that was ahead may have made a later round. Rounds must
     // grow with each change, because clients use them as fencing tokens.
     if (last_round >= ballot_.round) {
         services_.turns.heard(last_round);
         return prepare();
     }
-    if (!settle_call(found, floor)) return;
-    if (is_unknown(found)) return give_up(lost_key_error(partition_));
+    if (auto unfinished = batch_.settle(present)) return accept(std::move(*unfinished));
+    if (batch_.empty()) return end();
     // Nothing that was accepted under an earlier version of the ring counts as carried over.
     const bool is_new = latest->second.accepted.version == version_ || found.is_none();
     const RegisterReply* const same = agreed();
     // A value of this call may be at a minority, under a later ballot than the agreed one.
-    const bool must_write = is_in_doubt_ || origin_.attempt.is_resend() || request_.publishes();
-    decide(found, floor,
-           !must_write && is_new && same && same->accepted == latest->second.accepted);
+    const bool must_write = batch_.has_earlier_attempts() || batch_.publishes();
+    decide(present, !must_write && is_new && same && same->accepted == latest->second.accepted);
 }
 
-bool RegisterOperation::lists_calls() const {
-    return !services_.runtime.who_lacks(wire::Stores::attempts);
-}
-
-WallMs RegisterOperation::forgotten_ms(const RegisterValue& found) const {
-    WallMs forgotten = found.forgotten_ms;
-    if (found.is_none())
-        for (const auto& [node, reply] : answers_)
-            forgotten = std::max(forgotten, reply.forgotten_ms);
-    return forgotten;
-}
-
-bool RegisterOperation::settle_call(const RegisterValue& found, const RegisterBallot& floor) {
-    const wire::Attempt& attempt = origin_.attempt;
-    if (!sent_ && !is_in_doubt_ && !is_recalled_ && !attempt.is_resend()) return true;
-    const bool is_listed = attempt.call != 0 && lists_calls();
-    if (const auto result = is_listed ? find_call(found, attempt) : std::nullopt) {
-        request_.recall(*result);
-        is_recalled_ = is_in_doubt_ = true;
-        sent_.reset();
-        refusal_.reset();
-        services_.runtime.counters.add("registers.recalled");
-        // It was chosen if the value that was found is: that may have to be completed.
-        accept(found);
-        return false;
-    }
-    if (is_listed && attempt.began_ms > forgotten_ms(found)) {
-        is_in_doubt_ = is_in_doubt_ || sent_;
-        sent_.reset();
-        is_recalled_ = false;
-        return true;
-    }
-    if (!attempt.is_resend() && !is_recalled_) return !sent_ || settle_last_attempt(found, floor);
-    give_up({Code::refused,
-             "too many changes of the key have passed to tell whether this one was among them",
-             {},
-             Applied::maybe});
-    return false;
-}
-
-bool RegisterOperation::settle_last_attempt(const RegisterValue& found,
-                                            const RegisterBallot& floor) {
-    const auto is_among = [](const RegisterBallot& made, const std::vector<RegisterBallot>& list) {
-        return std::ranges::find(list, made) != list.end();
-    };
-    if (found.made == sent_->made || is_among(sent_->made, found.before)) {
-        // It was chosen if the value that was found is: that may have to be completed.
-        accept(found);
-        return false;
-    }
-    const RegisterBallot replaced = sent_->before.empty() ? RegisterBallot{} : sent_->before[0];
-    // A register that was removed has forgotten the value before, too.
-    const bool nothing_removed = !replaced.is_none() || floor < sent_->made;
-    if (nothing_removed && found.made == replaced) {
-        // A resend may have been told since that it is never applied.
-        if (origin_.attempt.call != 0 && origin_.is_late(services_.runtime.now.instant)) {
-            sent_.reset();
-            is_in_doubt_ = true;
-            return true;
-        }
-        // A majority has promised to accept nothing earlier: it was not chosen, and is sent again.
-        accept(*sent_);
-        return false;
-    }
-    const bool is_whole = found.before.size() < RegisterValue::most_remembered;
-    if (nothing_removed && (replaced.is_none() ? is_whole : is_among(replaced, found.before))) {
-        sent_.reset();  // others took its place
-        is_in_doubt_ = true;
-        return true;
-    }
-    give_up({Code::timed_out,
-             "other clients have changed the key since; whether this change came before that is "
-             "unknown",
-             {},
-             Applied::maybe});
-    return false;
-}
-
-RegisterRequest::Found RegisterOperation::found_of(const RegisterValue& value,
-                                                   const RegisterBallot& floor) const {
-    if (!value.is_none()) {
-        auto object = wire::decode_object(value.object);
-        return {object ? std::move(*object) : Object{}, value.made.round};
+RegisterBatch::Present RegisterOperation::present_of(RegisterValue value,
+                                                     const RegisterBallot& floor) const {
+    RegisterBatch::Present present{{}, {}, floor, value.forgotten_ms};
+    present.value = std::move(value);
+    RegisterRequest::Found& found = present.found;
+    if (!present.value.is_none()) {
+        found = {wire::decode_object(present.value.object).value_or(Object{}),
+                 present.value.made.round};
+        return present;
     }
     const auto record = services_.objects.read(
-        RecordLocation::of(services_.runtime.routes, request_.position(), request_.key()));
-    RegisterRequest::Found none{{}, floor.round};
-    if (record && live_values((*record)->object).empty()) none.recorded_delete = (*record)->object;
+        RecordLocation::of(services_.runtime.routes, batch_.position(), batch_.key()));
+    if (record && live_values((*record)->object).empty()) found.recorded_delete = (*record)->object;
     // An owner that has joined lately knows no floor.
     for (const auto& [node, reply] : answers_) {
-        none.round = std::max(none.round, reply.floor.round);
-        none.deleted_round = std::max(none.deleted_round, reply.deleted_round);
+        found.round = std::max(found.round, reply.floor.round);
+        found.deleted_round = std::max(found.deleted_round, reply.deleted_round);
+        present.forgotten_ms = std::max(present.forgotten_ms, reply.forgotten_ms);
     }
-    return none;
+    return present;
 }
 
-void RegisterOperation::decide(const RegisterValue& found, const RegisterBallot& floor,
-                               bool agreed) {
-    refusal_.reset();
-    auto next = request_.next(found_of(found, floor), ballot_.round, services_.runtime);
-    if (next && *next && origin_.is_late(services_.runtime.now.instant))
-        next = std::unexpected(services_.too_late());
-    if (next && *next) {
-        sent_ = successor_of(found, **next);
-        return accept(*sent_);
-    }
-    if (!next) refusal_ = next.error();
+void RegisterOperation::decide(const RegisterBatch::Present& present, bool agreed) {
+    if (is_unknown(present.value)) batch_.fail_dependent(lost_key_error(partition_));
+    if (batch_.empty()) return end();
+    if (auto next = batch_.apply(present, ballot_)) return accept(std::move(*next));
     // What a majority holds already, or that there is nothing, need not be written back.
-    if (agreed) return respond(found, floor);
-    accept(request_.publishes() ? without_expired(found, services_.runtime.expired_by()) : found);
-}
-
-RegisterValue RegisterOperation::successor_of(const RegisterValue& found,
-                                              const Object& object) const {
-    RegisterValue value{ballot_, {}, wire::encode(object)};
-    if (!found.is_none()) {
-        value.before = found.before;
-        value.before.insert(value.before.begin(), found.made);
-        value.before.resize(std::min(value.before.size(), RegisterValue::most_remembered));
-    }
-    if (!lists_calls()) return value;
-    value.calls = found.calls;
-    value.forgotten_ms = forgotten_ms(found);
-    trim_calls(value, services_.runtime.time());
-    if (origin_.attempt.call != 0) add_call(value, origin_.attempt, request_.result(ballot_.round));
-    return value;
+    if (agreed) return respond();
+    if (!batch_.publishes()) return accept(present.value);
+    accept(without_expired(present.value, services_.runtime.expired_by()));
 }
 
 void RegisterOperation::accept(RegisterValue value) {
     enter(Phase::accepting);
     // Two changes of one key at this node would refuse each other.
-    DYN_CHECK(has_turn_ || !request_.writes());
+    DYN_CHECK(has_turn_ || !batch_.writes());
     value_ = std::move(value);
     accepted_.clear();
     refused_.clear();
-    const bool goes_on = request_.writes() && !holds_tombstone(value_);
+    // The changes of a batch have used rounds beyond the ballot's.
+    services_.turns.heard(value_.made.round);
+    // Without a value, the next change needs the voters' floors: which calls they have forgotten.
+    const bool goes_on = batch_.writes() && has_value(value_);
     next_ = goes_on ? services_.turns.new_ballot(partition_) : RegisterBallot{};
     ask_all(RegisterAsk::Kind::accept);
 }
@@ -434,10 +381,10 @@ void RegisterOperation::chosen() {
     if (!next_.is_none()) {
         RegisterTurns::Promised promised{next_, value_, {}};
         for (const NodeId& node : accepted_) promised.voters[node] = promised_.at(node);
-        services_.turns.keep(request_.key(), std::move(promised));
+        if (own_vote_) promised.voters[services_.runtime.self()] = own_vote_->run;
+        services_.turns.keep(batch_.key(), std::move(promised));
     }
-    // What others have made of this request's value since is not its answer.
-    respond(sent_ && !refusal_ ? *sent_ : value_, {});
+    respond();
 }
 
 /// The ordinary records tell listings, dumps and watchers. Anti-entropy brings them to owners that
@@ -449,44 +396,32 @@ void RegisterOperation::publish() {
     const std::uint64_t fence = runtime.fence.number();
     for (const NodeId& node : runtime.routes.serving(partition_)) {
         if (node != runtime.self()) {
-            runtime.send(node, wire::WriteRequest{0, {}, request_.key(), value_.object, fence});
+            runtime.send(node, wire::WriteRequest{0, {}, batch_.key(), value_.object, fence},
+                         !decides_alone());
             continue;
         }
-        const auto slot = RecordLocation::of(runtime.routes, request_.position(), request_.key());
+        const auto slot = RecordLocation::of(runtime.routes, batch_.position(), batch_.key());
         const auto merged = services_.objects.merge_in(slot, *object, value_.object, fence);
-        if (merged && *merged) services_.objects.note_change(request_.key());
-        if (merged) services_.registers.unpublished().stored(request_.key(), *object);
+        if (merged && *merged) services_.objects.note_change(batch_.key());
+        if (merged) services_.registers.unpublished().stored(batch_.key(), *object);
     }
 }
 
 // ------------------------------------------------------------------------------------------ ending
 
-void RegisterOperation::respond(const RegisterValue& now, const RegisterBallot& floor) {
-    DYN_CHECK(!replied_);
-    is_in_doubt_ = false;
-    if (refusal_) return give_up(std::move(*refusal_), true);
-    NodeRuntime& runtime = services_.runtime;
-    replied_ = true;
-    if (request_.publishes()) return end_or_forget();
-    if (request_.carries()) {
-        services_.turns.note_carried(request_.key(), true);
+void RegisterOperation::respond() {
+    const bool may_forget = phase_ == Phase::accepting && (batch_.writes() || batch_.publishes());
+    // Register GC has to wait for the slowest owner, or it would never end.
+    forgets_until_ = batch_.publishes() ? batch_.deadline()
+                                        : asked_at_ + services_.runtime.options.replica_timeout;
+    batch_.answer(!decides_alone());
+    // The floor gets only the ballot, and has to be above all fencing tokens. Otherwise register GC
+    // writes the tombstone anew.
+    if (!may_forget || has_value(value_) || value_.made.round > ballot_.round ||
+        !services_.runtime.routes.stable(partition_))
         return end();
-    }
-    trace_.end(request_.op(), request_.key());
-    runtime.counters.add(std::string(request_.op()) + ".count");
-    runtime.counters.add("registers.requests");
-    runtime.outbox.answered.push_back({!request_.writes(), started_});
-    services_.answer(origin_, request_.reply(services_, found_of(now, floor), trace_.take()),
-                     {.after_write = request_.writes()});
-    request_.writes() ? end_or_forget() : end();
-}
-
-void RegisterOperation::end_or_forget() {
-    const bool forgets = phase_ == Phase::accepting && holds_tombstone(value_) &&
-                         services_.runtime.routes.stable(partition_);
-    if (!forgets) return end();
     enter(Phase::forgetting);
-    if (std::exchange(has_turn_, false)) services_.turns.leave(request_.key(), id_);
+    if (std::exchange(has_turn_, false)) queues_.leave(batch_.key(), id_);
     forget();
 }
 
@@ -498,35 +433,14 @@ void RegisterOperation::forget() {
                              [&](const NodeId& node) { return accepted_.contains(node); }))
         return;
     services_.removals.add(
-        {id_, RegisterAsk::Kind::remove, request_.key(), ballot_, 0, {}, {}, base_},
+        {id_, RegisterAsk::Kind::remove, batch_.key(), ballot_, 0, {}, {}, base_},
         !value_.calls.empty());
     end();
 }
 
 void RegisterOperation::end() {
-    if (std::exchange(has_turn_, false)) services_.turns.leave(request_.key(), id_);
+    if (std::exchange(has_turn_, false)) queues_.leave(batch_.key(), id_);
     enter(Phase::finished);
-}
-
-void RegisterOperation::give_up(Error error, bool is_settled) {
-    DYN_CHECK(!replied_);
-    if (error.applied == Applied::no && (is_in_doubt_ || (sent_ && !refusal_)))
-        error = {Code::timed_out,
-                 "no majority of the nodes that hold the key has confirmed the outcome; the change "
-                 "may be applied",
-                 {},
-                 Applied::maybe};
-    if (request_.carries()) {
-        if (!request_.publishes()) services_.turns.note_carried(request_.key(), false);
-    } else {
-        trace_.end(request_.op(), request_.key(), &error);
-        if (is_settled && origin_.attempt.is_resend())
-            services_.answer_never_applied(origin_, std::move(error));
-        else
-            services_.answer(origin_, std::move(error));
-    }
-    replied_ = true;
-    end();
 }
 
 Error RegisterOperation::too_few() const {
@@ -541,8 +455,7 @@ Error RegisterOperation::too_few() const {
     return {Code::too_few_nodes,
             "this key has one winner, so a majority of the nodes that hold it must answer; "
             "missing: " +
-                (missing.empty() ? "answers in time" : missing) +
-                (request_.writes() ? "; nothing was written" : "") + "; see dyn-ring status"};
+                (missing.empty() ? "answers in time" : missing)};
 }
 
 // ------------------------------------------------------------------------------------ other events
@@ -554,33 +467,29 @@ void RegisterOperation::on_unreachable(const NodeId&) {
 
 void RegisterOperation::on_timer() {
     const Instant now = services_.runtime.now.instant;
+    if (phase_ == Phase::waiting && batch_.empty()) return on_turn();
+    count_own_vote();
+    if (phase_ == Phase::forgetting && now >= forgets_until_) end();
+    if (finished() || phase_ == Phase::forgetting) return;
     // Otherwise the client would resend it, and make the queue longer.
-    if (phase_ == Phase::waiting && request_.writes() && now >= wake_at())
-        return give_up({Code::busy,
-                        "too many changes of this key wait for their turn; nothing was written; "
-                        "send fewer at once, or give them more time"});
-    if (now >= deadline_) {
-        if (replied_) return end();
-        if (!sent_) return give_up(too_few());
-        return give_up({Code::timed_out,
-                        "no majority of the nodes that hold the key has answered in time; the "
-                        "change may be applied",
-                        {},
-                        Applied::maybe});
-    }
+    if (phase_ == Phase::waiting && batch_.writes() && now >= wake_at())
+        batch_.fail_all(queue_too_long());
+    if (now >= batch_.deadline()) batch_.fail_overdue(too_few());
+    if (batch_.empty()) return end();
     if (phase_ == Phase::resting) {
         if (now >= rests_until_) begin();
         return;
     }
     if (phase_ == Phase::waiting || now < asked_at_ + services_.runtime.options.replica_timeout)
         return;
-    if (phase_ == Phase::forgetting) return end();
     ask_again();
 }
 
 /// Whoever is silent may not have got the question, or is slow.
 void RegisterOperation::ask_again() {
     if (phase_ == Phase::looking && is_met(answers_)) return prepare();
+    // This node's disk hangs, and who has refused may grant a later ballot.
+    if (own_vote_ && refused_.size() > unready_.size()) return rest();
     const NodeRuntime& runtime = services_.runtime;
     const Instant since = std::exchange(asked_at_, runtime.now.instant);
     for (const NodeId& node : runtime.routes.serving(partition_)) {
@@ -597,7 +506,7 @@ void RegisterOperation::ask_again() {
 
 /// This node's own vote is gone. What the others accepted is looked for by the next attempt.
 void RegisterOperation::on_undone(const Error&) {
-    if (replied_) return end();
+    if (phase_ == Phase::forgetting) return end();
     if (phase_ != Phase::waiting) rest();
 }
 
@@ -606,14 +515,15 @@ void RegisterOperation::on_ring() {
     if (phase_ == Phase::waiting || phase_ == Phase::resting ||
         (routes.version(partition_) == version_ && routes.base(partition_) == base_))
         return;
-    replied_ ? end() : rest();
+    batch_.empty() ? end() : rest();
 }
 
 Instant RegisterOperation::wake_at() const {
-    if (phase_ == Phase::waiting)
-        return request_.writes() ? origin_.late_from(deadline_) : deadline_;
-    if (phase_ == Phase::resting) return std::min(deadline_, rests_until_);
-    return std::min(deadline_, asked_at_ + services_.runtime.options.replica_timeout);
+    if (phase_ == Phase::waiting) return batch_.waits_until();
+    if (is_own_vote_due()) return services_.runtime.now.instant;
+    if (phase_ == Phase::forgetting) return forgets_until_;
+    if (phase_ == Phase::resting) return std::min(batch_.deadline(), rests_until_);
+    return std::min(batch_.deadline(), asked_at_ + services_.runtime.options.replica_timeout);
 }
 
 }  // namespace dynamo

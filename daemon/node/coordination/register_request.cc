@@ -5,7 +5,7 @@
 #include <string>
 #include <utility>
 
-#include "daemon/node/coordination/write_rules.h"
+#include "daemon/node/intent/write_rules.h"
 #include "daemon/node/local/given_state.h"
 #include "daemon/node/local/shown.h"
 #include "libdynamo/version/context.h"
@@ -191,7 +191,8 @@ Result<void> RegisterRequest::add_to(const Sibling* live, Sibling& sibling) {
     if (live) {
         const char* const end = std::to_address(live->value.end());
         const auto [stop, failed] = std::from_chars(live->value.data(), end, sum);
-        if (failed != std::errc() || stop != end || live->value.empty())
+        if (failed != std::errc() || stop != end || live->value.empty() ||
+            (intent_->is_strict && live->value != std::to_string(sum)))
             return fail(Code::refused,
                         "the key has a value that is no counter; delete it first, or take another "
                         "key; nothing was written");
@@ -218,8 +219,8 @@ void RegisterRequest::recall(const CallResult& result) {
     existed_ = result.number != 0;
 }
 
-wire::ClientReply RegisterRequest::reply(const OperationServices& services, const Found& now,
-                                         std::vector<wire::TraceStep> trace) const {
+wire::ClientReply RegisterRequest::reply(const OperationServices& services,
+                                         const Found& now) const {
     const NodeRuntime& runtime = services.runtime;
     if (op_ == "state") {
         const Object& state = now.object.empty() ? now.recorded_delete : now.object;
@@ -239,22 +240,21 @@ wire::ClientReply RegisterRequest::reply(const OperationServices& services, cons
         reply.versions = versions_of(shown(runtime, now.object, room));
         reply.context = context;
         reply.clock_entries = now.object.clock.size();
-        reply.trace = std::move(trace);
         return reply;
     }
     switch (intent_->kind) {
         case WriteIntent::Kind::remove:
-            return wire::DelReply{context, existed_, std::move(trace)};
+            return wire::DelReply{context, existed_, {}};
         case WriteIntent::Kind::merge:
             return wire::MergeReply{changed_};
         case WriteIntent::Kind::add:
-            return wire::AddReply{total_, std::move(trace)};
+            return wire::AddReply{total_, {}};
         case WriteIntent::Kind::touch:
-            return wire::PutReply{{}, existed_, std::move(trace)};
+            return wire::PutReply{{}, existed_, {}};
         case WriteIntent::Kind::put:
             break;
     }
-    return wire::PutReply{context, existed_, std::move(trace)};
+    return wire::PutReply{context, existed_, {}};
 }
 
 }  // namespace dynamo

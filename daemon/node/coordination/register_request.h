@@ -8,8 +8,8 @@
 //     carry                 writes the register anew after a ring change; has no client
 //     publish               the same, even if a majority has it: the ordinary records do not
 //
-// An object of a register has one version. Its counter is the round of the ballot under which it
-// was made, so it grows with each change: a fencing token. Its clock covers all earlier ones.
+// An object of a register has one version. Its counter is the round of the change that made it
+// (register_batch.h), so it only grows: a fencing token. Its clock covers all earlier ones.
 //
 // Threads: value type
 #pragma once
@@ -17,8 +17,8 @@
 #include <algorithm>
 #include <optional>
 
-#include "daemon/node/coordination/intent.h"
 #include "daemon/node/coordination/operation_services.h"
+#include "daemon/node/intent/intent.h"
 #include "daemon/node/registers/recent_calls.h"
 
 namespace dynamo {
@@ -37,6 +37,9 @@ class RegisterRequest {
     [[nodiscard]] std::string_view op() const { return intent_ ? intent_->op() : op_; }
     [[nodiscard]] bool trace() const { return trace_; }
     [[nodiscard]] bool writes() const { return intent_.has_value(); }
+    [[nodiscard]] bool merges() const {
+        return intent_ && intent_->kind == WriteIntent::Kind::merge;
+    }
     [[nodiscard]] bool carries() const { return op_ == carry_op || publishes(); }
     [[nodiscard]] bool publishes() const { return op_ == publish_op; }
 
@@ -63,9 +66,9 @@ class RegisterRequest {
     [[nodiscard]] CallResult result(std::uint64_t round) const;
     /// An attempt of this call was applied: reply() tells of that.
     void recall(const CallResult& result);
-    /// Returns the answer, after `now` was chosen.
-    [[nodiscard]] wire::ClientReply reply(const OperationServices& services, const Found& now,
-                                          std::vector<wire::TraceStep> trace) const;
+    /// Returns the answer, without its trace. `now`: the state right after the request.
+    [[nodiscard]] wire::ClientReply reply(const OperationServices& services,
+                                          const Found& now) const;
 
   private:
     static constexpr std::string_view carry_op = "carry";

@@ -122,7 +122,7 @@ bool Replica::on(const NodeId& from, std::uint64_t ring, const wire::RegisterAsk
         may = ask.base < base ? PeerStatusCode::not_owner : PeerStatusCode::behind;
     wire::RegisterReply reply;
     if (may == PeerStatusCode::ok) {
-        services_.turns.heard(ask.ballot.round);
+        services_.turns.heard(std::max({ask.ballot.round, ask.next.round, ask.value.made.round}));
         reply = services_.registers.answer(ask);
     } else {
         reply.id = ask.id;

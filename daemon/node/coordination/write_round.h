@@ -16,8 +16,8 @@
 
 #include "daemon/node/coordination/active_preference_list.h"
 #include "daemon/node/coordination/conditional_round.h"
-#include "daemon/node/coordination/intent.h"
 #include "daemon/node/coordination/quorum.h"
+#include "daemon/node/intent/intent.h"
 #include "daemon/node/runtime/trace.h"
 
 namespace dynamo {

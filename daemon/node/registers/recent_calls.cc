@@ -1,21 +1,46 @@
 #include "daemon/node/registers/recent_calls.h"
 
 #include <algorithm>
+#include <utility>
+#include <vector>
 
 #include "libdynamo/base/numbers.h"
+#include "libdynamo/wire/call_lanes.h"
 
 namespace dynamo {
 namespace {
 
 constexpr std::size_t call_bytes = 32;
-/// Each change writes the whole list.
-constexpr std::size_t max_calls = 256;
 /// A client with a long timeout resends later. A short list can wait for that.
 constexpr std::size_t few_calls = 64;
 constexpr std::chrono::milliseconds few_kept_for{15'000};
 
 WallMs began_at(BytesView calls, std::size_t offset) {
     return static_cast<WallMs>(big_endian_at(calls, offset + 8));
+}
+
+/// Nobody asks for them again, so they do not count as forgotten.
+void drop_returned(wire::RegisterValue& value, std::span<const ListedCall> added) {
+    std::vector<std::uint64_t> lanes;
+    for (const ListedCall& call : added) lanes.push_back(wire::lane_of(call.attempt.call));
+    std::ranges::sort(lanes);
+    const Bytes calls = std::exchange(value.calls, {});
+    for (std::size_t at = 0; at + call_bytes <= calls.size(); at += call_bytes)
+        if (!std::ranges::binary_search(lanes, wire::lane_of(big_endian_at(calls, at))))
+            value.calls.append(calls, at, call_bytes);
+}
+
+void trim_calls(wire::RegisterValue& value, std::size_t room, WallMs now) {
+    const BytesView calls = value.calls;
+    std::size_t at = 0;
+    for (; at + call_bytes <= calls.size(); at += call_bytes) {
+        const bool has_space = (calls.size() - at) / call_bytes + room <= max_listed_calls;
+        const bool are_few = calls.size() - at < few_calls * call_bytes;
+        const auto kept_for = are_few ? few_kept_for : calls_kept_for;
+        if (has_space && began_at(calls, at) >= now - kept_for.count()) break;
+        value.forgotten_ms = std::max(value.forgotten_ms, began_at(calls, at));
+    }
+    value.calls.erase(0, at);
 }
 
 }  // namespace
@@ -30,24 +55,15 @@ std::optional<CallResult> find_call(const wire::RegisterValue& value,
     return std::nullopt;
 }
 
-void add_call(wire::RegisterValue& value, const wire::Attempt& attempt, const CallResult& result) {
-    append_big_endian(value.calls, attempt.call);
-    append_big_endian(value.calls, static_cast<std::uint64_t>(attempt.began_ms));
-    append_big_endian(value.calls, result.round);
-    append_big_endian(value.calls, static_cast<std::uint64_t>(result.number));
-}
-
-void trim_calls(wire::RegisterValue& value, WallMs now) {
-    const BytesView calls = value.calls;
-    std::size_t at = 0;
-    for (; at + call_bytes <= calls.size(); at += call_bytes) {
-        const bool has_space = calls.size() - at < max_calls * call_bytes;
-        const bool are_few = calls.size() - at < few_calls * call_bytes;
-        const auto kept_for = are_few ? few_kept_for : calls_kept_for;
-        if (has_space && began_at(calls, at) >= now - kept_for.count()) break;
-        value.forgotten_ms = std::max(value.forgotten_ms, began_at(calls, at));
+void add_calls(wire::RegisterValue& value, std::span<const ListedCall> added, WallMs now) {
+    drop_returned(value, added);
+    trim_calls(value, added.size(), now);
+    for (const auto& [attempt, result] : added) {
+        append_big_endian(value.calls, attempt.call);
+        append_big_endian(value.calls, static_cast<std::uint64_t>(attempt.began_ms));
+        append_big_endian(value.calls, result.round);
+        append_big_endian(value.calls, static_cast<std::uint64_t>(result.number));
     }
-    value.calls.erase(0, at);
 }
 
 WallMs last_call_ms(const wire::RegisterValue& value) {

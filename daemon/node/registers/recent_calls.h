@@ -8,12 +8,16 @@
 // dropped. Otherwise its outcome is unknown. All attempts of a call name the same beginning, so a
 // wrong clock makes outcomes unknown, but none wrong.
 //
-// Shape:   four big-endian numbers for each call; at most 256, for `calls_kept_for` or longer
+// A call replaces the last one of its lane, which has returned (libdynamo/wire/call_lanes.h). So
+// the list grows with the callers, and not with their changes.
+//
+// Shape:   four big-endian numbers for each call; for `calls_kept_for` or longer, if there is room
 // Threads: thread-safe
 #pragma once
 
 #include <chrono>
 #include <optional>
+#include <span>
 
 #include "libdynamo/base/time.h"
 #include "libdynamo/wire/attempt.h"
@@ -23,6 +27,8 @@ namespace dynamo {
 
 /// Longer than the default timeout of a call.
 inline constexpr std::chrono::milliseconds calls_kept_for{3000};
+/// Each round writes the whole list.
+inline constexpr std::size_t max_listed_calls = 1024;
 
 /// What the caller of a change is told.
 struct CallResult {
@@ -32,9 +38,12 @@ struct CallResult {
 
 [[nodiscard]] std::optional<CallResult> find_call(const wire::RegisterValue& value,
                                                   const wire::Attempt& attempt);
-void add_call(wire::RegisterValue& value, const wire::Attempt& attempt, const CallResult& result);
-/// Drops the calls that are too old or too many.
-void trim_calls(wire::RegisterValue& value, WallMs now);
+struct ListedCall {
+    wire::Attempt attempt;
+    CallResult result;
+};
+/// Also drops the calls that are too old or too many.
+void add_calls(wire::RegisterValue& value, std::span<const ListedCall> added, WallMs now);
 /// Returns what `forgotten_ms` is without any of the calls.
 [[nodiscard]] WallMs last_call_ms(const wire::RegisterValue& value);
 

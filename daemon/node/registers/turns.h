@@ -1,53 +1,27 @@
-// Who may change which register at this node: one request at a time for each key, in the order in
-// which they came. Requests of two coordinators refuse each other and have to try again.
+// What this node remembers as a coordinator of registers: its last ballot, the keys for which other
+// coordinators contend, and the ballots that the voters have promised in advance. The next change
+// of such a register takes one round trip.
 //
-// It also makes this node's ballots, and remembers those that the voters have promised in advance:
-// the next change of such a register takes one round trip.
-//
+// Shape:   each table takes at most the shard's share of options.max_register_bytes
 // Threads: event loop only
 #pragma once
 
 #include <algorithm>
 #include <cstdint>
-#include <deque>
 #include <map>
 #include <optional>
 #include <utility>
 #include <vector>
 
+#include "daemon/node/registers/recent_calls.h"
 #include "daemon/node/runtime/runtime.h"
+#include "libdynamo/wire/call_lanes.h"
 
 namespace dynamo {
 
 class RegisterTurns {
   public:
     explicit RegisterTurns(NodeRuntime& runtime) : runtime_(runtime) {}
-
-    /// Returns whether no request changes the register, or waits for that.
-    [[nodiscard]] bool is_free(const Bytes& key) const { return !queues_.contains(key); }
-    /// Returns whether the request may begin at once. Otherwise take_next() names it when it may.
-    bool enter(const Bytes& key, std::uint64_t request) {
-        queues_[key].push_back(request);
-        return queues_[key].size() == 1;
-    }
-    /// The request has ended, or does not want to wait any more.
-    void leave(const Bytes& key, std::uint64_t request) {
-        const auto at = queues_.find(key);
-        if (at == queues_.end()) return;
-        const bool was_first = at->second.front() == request;
-        std::erase(at->second, request);
-        if (at->second.empty())
-            queues_.erase(at);
-        else if (was_first)
-            next_.push_back(at->second.front());
-    }
-    /// Returns a request whose turn has come; 0 if there is none.
-    [[nodiscard]] std::uint64_t take_next() {
-        if (next_.empty()) return 0;
-        const std::uint64_t request = next_.front();
-        next_.pop_front();
-        return request;
-    }
 
     /// Returns a ballot after all that were heard of. The round also follows the clock, so that it
     /// grows when nobody remembers a register that was removed. It leaps with a forced removal,
@@ -59,10 +33,24 @@ class RegisterTurns {
     }
     void heard(std::uint64_t round) { last_round_ = std::max(last_round_, round); }
 
+    /// Returns an id for a call that has none. No other call of the key that is in progress here
+    /// may have the same `lane`. Lanes are numbered from 0.
+    [[nodiscard]] std::uint64_t new_call(std::size_t lane) {
+        const std::uint64_t random = 1 + runtime_.random.below(wire::max_client_number);
+        if (lane >= max_listed_calls) return random;
+        if (lane == lanes_.size()) return lanes_.emplace_back(random);
+        lanes_.at(lane) = wire::next_in_lane(lanes_.at(lane)).value_or(random);
+        return lanes_.at(lane);
+    }
+
     /// Another coordinator has changed the register at the same time.
     void note_contended(const Bytes& key) {
-        if (contended_.size() >= most_promised) contended_.clear();
-        contended_[key] = runtime_.now.instant + contended_for;
+        if (contended_bytes_ >= max_bytes()) {
+            contended_.clear();
+            contended_bytes_ = 0;
+        }
+        if (contended_.insert_or_assign(key, runtime_.now.instant + contended_for).second)
+            contended_bytes_ += key.size() + entry_bytes;
     }
     /// Returns whether that was lately: then one coordinator should make all changes.
     [[nodiscard]] bool is_contended(const Bytes& key) const {
@@ -85,37 +73,57 @@ class RegisterTurns {
         std::uint64_t leap = 0;
     };
     void keep(const Bytes& key, Promised promised) {
-        if (promised_.size() >= most_promised) promised_.clear();
+        (void)extract(key);
+        const std::size_t bytes = bytes_of(key, promised);
+        if (bytes > max_bytes()) return;
+        if (promised_bytes_ + bytes > max_bytes()) {
+            promised_.clear();
+            promised_bytes_ = 0;
+        }
+        promised_bytes_ += bytes;
         promised.leap = leap();
         promised_[key] = std::move(promised);
     }
     /// Returns what is still worth something: the ring and this node's run are the same.
     [[nodiscard]] std::optional<Promised> take(const Bytes& key, std::uint16_t partition) {
-        auto found = promised_.extract(key);
-        if (found.empty() || found.mapped().ballot.run != runtime_.run ||
-            found.mapped().leap != leap() ||
-            found.mapped().ballot.version != runtime_.routes.version(partition))
+        auto found = extract(key);
+        if (!found || found->ballot.run != runtime_.run || found->leap != leap() ||
+            found->ballot.version != runtime_.routes.version(partition))
             return std::nullopt;
-        return std::move(found.mapped());
+        return found;
     }
 
   private:
+    [[nodiscard]] std::optional<Promised> extract(const Bytes& key) {
+        auto found = promised_.extract(key);
+        if (found.empty()) return std::nullopt;
+        promised_bytes_ -= bytes_of(key, found.mapped());
+        return std::move(found.mapped());
+    }
+    [[nodiscard]] static std::size_t bytes_of(const Bytes& key, const Promised& promised) {
+        return key.size() + promised.value.object.size() + promised.value.calls.size() +
+               entry_bytes;
+    }
+    [[nodiscard]] std::size_t max_bytes() const {
+        return runtime_.share_of(runtime_.options.max_register_bytes);
+    }
     [[nodiscard]] std::uint64_t leap() const {
         return std::min(runtime_.routes.forced().size(), max_leaps) * leap_ms;
     }
 
-    static constexpr std::size_t most_promised = 4096;
+    static constexpr std::size_t entry_bytes = 640;  ///< at most, besides key and value
     static constexpr std::uint64_t leap_ms = std::uint64_t{1} << 40;  ///< 35 years
     static constexpr std::size_t max_leaps = 4096;  ///< so that rounds stay exact in JSON
     static constexpr Duration contended_for = std::chrono::seconds(1);
 
     NodeRuntime& runtime_;
-    std::map<Bytes, std::deque<std::uint64_t>> queues_;  ///< the first one is being served
-    std::deque<std::uint64_t> next_;
     std::uint64_t last_round_ = 0;
+    std::vector<std::uint64_t> lanes_;  ///< the last id of each
     std::vector<Carried> carried_;
     std::map<Bytes, Promised> promised_;
+    std::size_t promised_bytes_ = 0;
     std::map<Bytes, Instant> contended_;
+    std::size_t contended_bytes_ = 0;
 };
 
 }  // namespace dynamo

@@ -71,6 +71,12 @@ bool is_majority(const Routes& routes, std::uint16_t partition,
         lists, [&](const OwnerList& list) { return is_majority_of(routes, list.owners, counts); });
 }
 
+bool has_value(const wire::RegisterValue& value) {
+    if (value.is_none()) return false;
+    const auto object = wire::decode_object(value.object);
+    return !object || object->siblings.empty() || !object->siblings.front().tombstone;
+}
+
 // ------------------------------------------------------------------------------------- the storage
 
 Result<void> RegisterVoter::scan(std::uint16_t partition, BytesView first,
@@ -173,6 +179,10 @@ Result<void> RegisterVoter::store(std::uint16_t partition, BytesView row, const 
     const Bytes key = register_key(partition, row);
     if (!changed.value.is_none())
         if (auto noted = note_registers_used(runtime_.storage, partition); !noted) return noted;
+    if (has_value(changed.value))
+        gc_.remove(row.substr(position_bytes));
+    else
+        gc_.add(row.substr(position_bytes));
     runtime_.outbox.has_ballot = true;
     return runtime_.storage.put(Table::notes(), key, with_checksum(key, std::move(body)));
 }
@@ -270,7 +280,9 @@ wire::RegisterReply RegisterVoter::answer(const RegisterAsk& ask) {
     reply.lost_ms = runtime_.losses.since(slot.partition);
     if (held->promised.is_none() && held->value.is_none()) *held = adopted(slot);
     if (held->value.is_none()) reply.deleted_round = deleted_round(slot);
-    held->promised = std::max(held->promised, floor->ballot);
+    // Removals of other keys raise the floor all the time, and must not prevent this one.
+    if (ask.kind != RegisterAsk::Kind::remove)
+        held->promised = std::max(held->promised, floor->ballot);
     const RegisterBallot promised_before = held->promised;
     const auto granted = decide(ask, slot, *held);
     if (!granted) {
@@ -325,17 +337,50 @@ Result<bool> RegisterVoter::decide(const RegisterAsk& ask, const RecordLocation&
 }
 
 Result<void> RegisterVoter::remove(const RecordLocation& slot, const Register& held) {
+    if (held.value.is_none()) return erase(slot, {held.accepted});
     // Without the tombstone an older value in the ordinary record would be adopted again.
     const auto object = wire::decode_object(held.value.object);
     if (!object) return std::unexpected(object.error());
     const auto merged =
         objects_.merge_in(slot, *object, held.value.object, runtime_.fence.number());
     if (!merged) return std::unexpected(merged.error());
-    if (auto raised = raise_floor(slot.partition, {held.accepted, last_call_ms(held.value)});
-        !raised)
-        return raised;
+    return erase(slot, {held.accepted, last_call_ms(held.value)});
+}
+
+Result<void> RegisterVoter::erase(const RecordLocation& slot, const Floor& floor) {
+    if (auto raised = raise_floor(slot.partition, floor); !raised) return raised;
+    gc_.remove(BytesView(slot.row).substr(position_bytes));
     runtime_.outbox.has_ballot = true;
     return runtime_.storage.erase(Table::notes(), register_key(slot.partition, slot.row));
+}
+
+Result<bool> RegisterVoter::collect(const Bytes& key) {
+    const RecordLocation slot = RecordLocation::of(runtime_.routes, key);
+    const auto held = read(slot.partition, slot.row);
+    if (!held) return std::unexpected(held.error());
+    if (!may_vote(slot.partition))
+        return fail(Code::busy, "this node's registers are not complete");
+    if (!held->accepted.is_none()) return !has_value(held->value);
+    if (auto erased = erase(slot, {held->promised}); !erased)
+        return std::unexpected(erased.error());
+    return false;
+}
+
+Result<RegisterVoter::Scanned> RegisterVoter::scan_for_gc(std::uint16_t partition,
+                                                          BytesView first) {
+    Scanned page;
+    const auto scanned = scan(partition, first, [&](BytesView row, BytesView stored) {
+        if (page.bytes >= page_bytes) {
+            page.next = Bytes(row);
+            return false;
+        }
+        page.bytes += row.size() + stored.size();
+        if (const auto held = decode(partition, row, stored); held && !has_value(held->value))
+            gc_.add(row.substr(position_bytes));
+        return true;
+    });
+    if (!scanned) return std::unexpected(scanned.error());
+    return page;
 }
 
 wire::RegisterRowsReply RegisterVoter::rows(const wire::RegisterRowsAsk& ask) {
@@ -401,7 +446,9 @@ Result<RegisterVoter::Restored> RegisterVoter::restore(std::uint16_t partition) 
     if (!scanned) return std::unexpected(scanned.error());
     for (const wire::RegisterRow& row : rows) {
         const auto held = read(partition, row.row);
-        if (held && held->value.made.round > row.value.made.round) continue;
+        // A batch that was never chosen may have rounds beyond those of a later ballot.
+        if (held && std::min(held->value.made.round, held->accepted.round) > row.value.made.round)
+            continue;
         if (auto learnt = learn(partition, row); !learnt) return std::unexpected(learnt.error());
     }
     return restored;

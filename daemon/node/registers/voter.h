@@ -33,6 +33,7 @@
 #include <optional>
 
 #include "daemon/node/local/local_store.h"
+#include "daemon/node/registers/gc.h"
 #include "daemon/node/registers/unpublished.h"
 #include "daemon/node/runtime/runtime.h"
 
@@ -63,13 +64,16 @@ struct Floor {
 [[nodiscard]] bool is_majority(const Routes& routes, std::uint16_t partition,
                                const std::function<bool(const NodeId&)>& counts);
 
+/// Returns false for none and for a tombstone.
+[[nodiscard]] bool has_value(const wire::RegisterValue& value);
+
 /// After so many bytes of records, requests are served again.
 inline constexpr std::size_t max_restored_bytes = 4u << 20;
 
 class RegisterVoter {
   public:
     RegisterVoter(NodeRuntime& runtime, LocalStore& objects)
-        : runtime_(runtime), objects_(objects), unpublished_(runtime, *this) {}
+        : runtime_(runtime), objects_(objects), unpublished_(runtime, *this), gc_(runtime, *this) {}
 
     /// Decides as a voter. The caller has checked that it serves the partition, by the same ring.
     [[nodiscard]] wire::RegisterReply answer(const wire::RegisterAsk& ask);
@@ -93,6 +97,16 @@ class RegisterVoter {
     /// Returns when the value expires that this node has accepted; 0 if it does not.
     [[nodiscard]] WallMs value_end(const Bytes& key);
 
+    [[nodiscard]] RegisterGc& gc() { return gc_; }
+    /// Drops the key's row if it has only a promise. Returns whether a row without a value is left.
+    [[nodiscard]] Result<bool> collect(const Bytes& key);
+    struct Scanned {
+        Bytes next;  ///< empty at the end of the partition
+        std::size_t bytes = 0;
+    };
+    /// Tells gc() of the rows without a value, in one page from `first` on.
+    [[nodiscard]] Result<Scanned> scan_for_gc(std::uint16_t partition, BytesView first);
+
   private:
     [[nodiscard]] bool may_vote(std::uint16_t partition) const;
     /// Repair brings a node the records that it has missed, but not their registers. That counts
@@ -110,6 +124,7 @@ class RegisterVoter {
                                       Register& held);
     /// Forgets a register whose tombstone all owners hold.
     [[nodiscard]] Result<void> remove(const RecordLocation& slot, const Register& held);
+    [[nodiscard]] Result<void> erase(const RecordLocation& slot, const Floor& floor);
     /// Visits the rows of a partition whose keys begin at `first`.
     [[nodiscard]] Result<void> scan(std::uint16_t partition, BytesView first,
                                     const LocalStore::VisitRow& visit);
@@ -122,6 +137,7 @@ class RegisterVoter {
     NodeRuntime& runtime_;
     LocalStore& objects_;
     UnpublishedRegisters unpublished_;
+    RegisterGc gc_;
     std::map<std::uint16_t, std::uint64_t> caught_up_;  ///< by which version of the ring
     Instant caught_up_at_;
     std::size_t caught_up_bytes_ = 0;  ///< at that instant

@@ -46,6 +46,11 @@ class FailureDetector final : public BackgroundPart {
     /// Returns whether the node is about to be stopped, by its last message: other nodes are
     /// preferred.
     [[nodiscard]] bool drained(const NodeId& node) const;
+    /// The rule for choosing a coordinator: it answers, is not drained, and its disk is neither
+    /// full nor stuck.
+    [[nodiscard]] bool takes_writes(const NodeId& node) const {
+        return healthy(node) && !drained(node);
+    }
     void set_drained(const NodeId& node, bool drained);
 
     /// Drops nodes that the ring no longer names.

@@ -61,9 +61,10 @@ struct NodeOptions {
     std::size_t max_requests = 65536;  ///< in progress; further ones are answered `busy`
     std::size_t max_siblings = 64;     ///< per object
     std::size_t max_object_bytes = 8u << 20;
-    std::size_t max_index_bytes = 256u << 20;  ///< of keys that are sorted for their index
-    std::size_t max_timer_bytes = 16u << 20;   ///< of timers for values that expire
-    std::size_t max_clock_entries = 4096;      ///< per state that a client merges
+    std::size_t max_index_bytes = 256u << 20;   ///< of keys that are sorted for their index
+    std::size_t max_timer_bytes = 16u << 20;    ///< of timers for values that expire
+    std::size_t max_register_bytes = 8u << 20;  ///< of each table about registers in memory
+    std::size_t max_clock_entries = 4096;       ///< per state that a client merges
     /// Requests that take longer are logged; 0: none.
     Duration slow = std::chrono::milliseconds(300);
     const ContextTags* tags = nullptr;  ///< lives longer than the node; null: no keys are in use
@@ -83,6 +84,7 @@ struct LoadSample {
     std::uint64_t stored_bytes = 0;
     bool refuse_writes = false;   ///< the disk is below its low-water mark
     bool refuse_deletes = false;  ///< far below it: deletes make room, but take some first
+    Duration sync_time{0};        ///< of the last syncs, or of one that hangs
     /// What only the loop can count, by dotted name; added to `stats` unchanged.
     std::vector<std::pair<std::string, double>> gauges;
 };

@@ -32,6 +32,7 @@
 #include "daemon/node/runtime/unsynced.h"
 #include "daemon/storage/storage.h"
 #include "libdynamo/base/random.h"
+#include "libdynamo/base/sync_limits.h"
 #include "libdynamo/ring/route.h"
 #include "libdynamo/text/reserved_keys.h"
 #include "libdynamo/wire/state_codec.h"
@@ -187,9 +188,12 @@ class NodeRuntime {
     /// Returns false if no copy on this node may be used like that. For one partition, ask
     /// LocalStore::may().
     [[nodiscard]] bool may(CopyUse use) const { return allows(fence.best_copy(), use); }
-    /// Returns whether other nodes should coordinate writes and keep hints in its place, because it
-    /// is about to be stopped or its disk is full.
-    [[nodiscard]] bool leaves_writes() const { return drained || load.refuse_writes; }
+    /// Returns whether clients should ask other nodes, because it is about to be stopped or its
+    /// disk is stuck.
+    [[nodiscard]] bool leaves_clients() const { return drained || load.sync_time >= stuck_sync; }
+    /// Returns whether other nodes should coordinate writes and keep hints in its place. A full
+    /// disk is one more reason for that.
+    [[nodiscard]] bool leaves_writes() const { return leaves_clients() || load.refuse_writes; }
 
     /// Returns an error if the disk is too full for requests of this kind.
     [[nodiscard]] Result<void> check_room(bool for_delete) const;

@@ -93,6 +93,12 @@ Duration AllShards::idle() const {
     return least;
 }
 
+std::size_t AllShards::registers_to_remove() const {
+    std::size_t rows = 0;
+    for (const auto& shard : shards_) rows += shard->registers.gc().pending();
+    return rows;
+}
+
 std::size_t AllShards::repairs_in_progress() const {
     std::size_t records = 0;
     for (const auto& shard : shards_) records += shard->record_repair.in_progress();

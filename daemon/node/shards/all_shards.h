@@ -58,6 +58,7 @@ class AllShards {
     [[nodiscard]] Duration idle() const;
     /// Returns the number of damaged records that are being repaired.
     [[nodiscard]] std::size_t repairs_in_progress() const;
+    [[nodiscard]] std::size_t registers_to_remove() const;
     /// Looks at all hints at once, including declined ones.
     void flush_hints() const;
 

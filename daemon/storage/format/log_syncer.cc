@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "daemon/fs/raise.h"
+#include "libdynamo/base/sync_limits.h"
 
 namespace dynamo {
 namespace {
@@ -11,8 +12,6 @@ namespace {
 /// A disk takes a millisecond or two for this much.
 constexpr std::uint64_t sync_step_bytes = 1u << 20;
 constexpr auto longest_unsynced = std::chrono::seconds(1);
-/// A good disk too takes long now and then, but not so long.
-constexpr auto hanging_sync = std::chrono::seconds(5);
 /// Older syncs say nothing about the disk as it is now.
 constexpr auto sync_time_memory = std::chrono::minutes(1);
 
@@ -76,7 +75,7 @@ std::chrono::microseconds LogSyncer::sync_time() {
         now - ended_ < sync_time_memory ? sorted[sorted.size() / 2] : Clock::duration{0};
     const auto present = now - began_.value_or(now);
     return std::chrono::ceil<std::chrono::microseconds>(
-        present > hanging_sync ? std::max(usual, present) : usual);
+        present > stuck_sync ? std::max(usual, present) : usual);
 }
 
 void LogSyncer::call_thread() {

@@ -31,6 +31,7 @@ struct Greeting {
     WallMs time_ms = 0;        ///< cluster time
     bool resends = false;      ///< its cluster can recognize a write that is sent again
     bool names_calls = false;  ///< that holds for ordinary keys too
+    bool has_long_syncs = false;
 
     [[nodiscard]] WallMs cluster_time(Instant now) const {
         return time_ms + static_cast<WallMs>(in_milliseconds(now - at));
@@ -54,7 +55,8 @@ struct Endpoint {
     bool silent = false;    ///< it took a request and has not answered since, or announced its stop
     bool probing = false;   ///< a probe was sent and not answered yet
     bool locked = false;    ///< it refused the last connection because of a key
-    bool is_remote = false;  ///< in another zone than the client
+    bool is_remote = false;   ///< in another zone than the client
+    bool is_drained = false;  ///< by its last reply
     Distance distance;
     std::optional<Greeting> greeting;
     /// Requests are held until it is connected, writes until it is greeted.

@@ -5,6 +5,7 @@
 
 #include "libdynamo/base/check.h"
 #include "libdynamo/client/session/request_size.h"
+#include "libdynamo/wire/call_lanes.h"
 #include "libdynamo/wire/state_codec.h"
 
 namespace dynamo {
@@ -101,7 +102,7 @@ void Session::cancel(Ticket ticket, Instant now) {
     if (found == requests_.end()) return;
     Request& request = found->second;
     // Who cancels does not want to wait, not even for the end of a window.
-    if (request.write) request.write->close(request.write->last());
+    if (request.write) request.write->abandon();
     if (request.outcome) return dispatch(ticket, now);
     complete(ticket, fail(Code::cancelled, "the request was cancelled"), {}, now);
 }
@@ -278,6 +279,7 @@ void Session::on_reply(EndpointIndex index, wire::Reply reply, Instant now) {
 // NOLINTNEXTLINE(*-rvalue-reference-param-not-moved): its body is moved
 void Session::take_reply(EndpointIndex index, wire::Reply&& reply, Instant now) {
     endpoints_.hear(index, now);
+    endpoints_[index].is_drained = reply.drained;
     if (reply.drained) endpoints_.leave_alone(index, now);
     if (reply.ring > newest_seen_) {
         newest_seen_ = reply.ring;
@@ -498,6 +500,8 @@ void Session::complete(Ticket ticket, Result<wire::ClientReply>&& result, std::s
         result.error().applied = Applied::maybe;
     // Late answers to these are ignored.
     for (const auto id : request.sent) attempts_.erase(id);
+    if (request.write && request.write->has_lane())
+        if (const auto next = wire::next_in_lane(request.write->id())) free_lanes_.push_back(*next);
 
     switch (request.purpose) {
         case Purpose::caller:
@@ -595,6 +599,10 @@ std::string_view Session::op_of(EndpointIndex index, std::uint64_t id) const {
     const auto found = attempts_.find(id);
     if (found == attempts_.end() || found->second.endpoint != index) return {};
     return found->second.op;
+}
+
+bool Session::is_drained(const std::string& address) {
+    return endpoints_[endpoints_.intern(address)].is_drained;
 }
 
 const std::string& Session::address_of(EndpointIndex index) const {

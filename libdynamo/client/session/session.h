@@ -106,6 +106,8 @@ class Session {
     /// Returns whether both addresses have led to the same daemon. Their connections are then
     /// closed when they are idle, so that the names are looked up again.
     [[nodiscard]] bool are_aliases(const std::string& one, const std::string& other);
+    /// Returns whether the daemon has asked to be left alone, in its last reply.
+    [[nodiscard]] bool is_drained(const std::string& address);
     [[nodiscard]] const std::string& address_of(EndpointIndex index) const;
     /// Returns the number of requests that are submitted and not completed.
     [[nodiscard]] std::size_t in_flight() const { return in_flight_; }
@@ -227,7 +229,8 @@ class Session {
     ClientOptions options_;
     Duration timeout_;
     Random random_;
-    ResponseTime response_time_;  ///< of requests about one key
+    std::vector<std::uint64_t> free_lanes_;  ///< the next id of each (wire/call_lanes.h)
+    ResponseTime response_time_;             ///< of requests about one key
     Router router_;
     Endpoints& endpoints_;  ///< the router's
     Outbox outbox_;

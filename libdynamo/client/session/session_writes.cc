@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "libdynamo/base/sync_limits.h"
 #include "libdynamo/client/session/request_size.h"
 #include "libdynamo/client/session/session.h"
 #include "libdynamo/wire/context_cluster.h"
@@ -51,8 +52,13 @@ WriteCall Session::call_for(const wire::ClientRequest& request) {
     const bool adds = std::holds_alternative<wire::AddRequest>(request) ||
                       std::holds_alternative<wire::SetCounterRequest>(request);
     const Bytes* const key = key_of(request);
-    return {resends ? 1 + random_.below(wire::max_client_number) : 0,
-            adds || (key != nullptr && router_.is_consistent(*key))};
+    const bool is_consistent = adds || (key != nullptr && router_.is_consistent(*key));
+    if (!resends) return {0, is_consistent};
+    if (!is_consistent || free_lanes_.empty())
+        return {1 + random_.below(wire::max_client_number), is_consistent};
+    const std::uint64_t id = free_lanes_.back();
+    free_lanes_.pop_back();
+    return {id, is_consistent};
 }
 
 bool Session::awaits_resend(Request& request, const Attempt& attempt, wire::ClientReply& reply,
@@ -90,6 +96,7 @@ void Session::on_greeting(const Attempt& attempt, const wire::ClientReply& reply
     greeting.time_ms = hello->time_ms;
     greeting.resends = std::ranges::count(hello->features, wire::resend_feature) > 0;
     greeting.names_calls = std::ranges::count(hello->features, wire::calls_feature) > 0;
+    greeting.has_long_syncs = std::ranges::count(hello->features, long_syncs_feature) > 0;
 }
 
 void Session::send_write(Ticket ticket, Request& request, EndpointIndex index, Instant now) {
@@ -100,6 +107,9 @@ void Session::send_write(Ticket ticket, Request& request, EndpointIndex index, I
         return dispatch(ticket, now);
     }
     const bool is_greeting_old = now >= greeting.at + greeting_lasts / 3;
+    // A register makes its value only after a sync. Without a ring, any key may be one.
+    if (greeting.has_long_syncs && (request.write->is_consistent() || !router_.has_ring()))
+        request.write->allow_more_time();
     attempt(ticket, request, index, now);
     attempts_.at(last_id_).is_resend = is_resend;
     outbox_.sends.back().request.attempt = request.write->open(
@@ -186,10 +196,10 @@ void Session::go_on(Ticket ticket, Request& request, Instant now) {
 
 void Session::on_fork(std::uint64_t seed) {
     random_ = Random(seed);
+    free_lanes_.clear();
     for (auto& [ticket, request] : requests_) {
         if (!request.write) continue;
-        request.write->stop_resending();
-        request.write->close(request.write->last());
+        request.write->abandon();
         request.unknown = true;
     }
 }

@@ -45,10 +45,19 @@ class WriteCall {
     void close(std::uint64_t request_id) {
         if (request_id == last_) open_until_ = {};
     }
+    /// The caller does not wait for the end of the window.
+    void abandon() {
+        close(last_);
+        stop_resending();
+    }
+    [[nodiscard]] std::uint64_t id() const { return id_; }
+    [[nodiscard]] bool is_consistent() const { return is_consistent_; }
+    /// For a call that returns: whether another one may follow it (libdynamo/wire/call_lanes.h).
+    [[nodiscard]] bool has_lane() const { return is_consistent_ && may_resend(); }
     [[nodiscard]] Instant open_until() const { return open_until_; }
     [[nodiscard]] std::uint64_t last() const { return last_; }
 
-    /// A daemon that is up has missed a window: the next ones grow with the time spent.
+    /// A daemon that is up has missed a window, or would: the next ones grow with the time spent.
     void allow_more_time() { is_slow_ = true; }
     [[nodiscard]] bool may_resend() const { return is_known_ && id_ != 0; }
     void stop_resending() { is_known_ = false; }

@@ -81,6 +81,19 @@ class Syncs(DaemonTest):
             self.assertEqual(client.value(b"k%d" % number), [b"v"])
         wait_until(lambda: "the disk of n2 is slow" in self.check(nodes[0]).stderr, "check names it")
 
+    def test_a_disk_that_hangs_holds_up_no_consistent_key_and_fails_the_check(self):
+        nodes = self.cluster(3)
+        slow_disk.delay(nodes[1].directory, FOREVER_MS)
+        client = self.client(nodes[1])
+        for number in range(8):
+            self.assertEqual(client.ask("add", key=b".lock/k%d" % number)["total"], 1)
+            self.assertEqual(client.value(b".lock/k%d" % number), [b"1"])
+        wait_until(lambda: self.check(nodes[0]).returncode == 1, "check fails")
+        checked = self.check(nodes[0])
+        self.assertIn("the disk of n2 is stuck", checked.stdout + checked.stderr)
+        slow_disk.delay(nodes[1].directory, 0)
+        wait_until(lambda: self.check(nodes[0]).returncode == 0, "the disk counts again")
+
     def acknowledged_and_lost(self, durability):
         """All nodes lose power under load."""
         nodes = self.cluster(3, "--durability", durability)

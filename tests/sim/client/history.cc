@@ -114,6 +114,12 @@ void check_order(World& world, const Call& before, const Call& after) {
     if (changes(before) && changes(after) && before.returned < after.began &&
         after.round <= before.round)
         fail(world, rule::winner, before, after, "the fencing token has not risen");
+    const auto is_write = [](const Call& call) {
+        return changes(call) && call.kind != Kind::update;
+    };
+    if (is_write(before) && is_write(after) && before.number < after.number &&
+        before.round == after.round)
+        fail(world, rule::winner, before, after, "two changes have one fencing token");
     const bool both_win = before.kind == Kind::swap && after.kind == Kind::swap &&
                           changes(before) && changes(after) && before.seen == after.seen &&
                           before.number < after.number;

@@ -4,7 +4,7 @@
 // Errors:  refused: the message says why; nothing was written
 #pragma once
 
-#include "daemon/node/coordination/intent.h"
+#include "daemon/node/intent/intent.h"
 #include "daemon/node/runtime/runtime.h"
 
 namespace dynamo {

@@ -1,4 +1,4 @@
-#include "daemon/node/coordination/intent.h"
+#include "daemon/node/intent/intent.h"
 
 #include <string>
 #include <utility>
@@ -75,7 +75,8 @@ WriteIntent::WriteIntent(wire::AddRequest&& request, const Position& its_positio
       w(request.w),
       trace(request.trace),
       ttl_ms(request.ttl_ms),
-      ends_ms(request.ends_ms) {}
+      ends_ms(request.ends_ms),
+      is_strict(request.strict) {}
 
 WriteIntent::WriteIntent(wire::SetCounterRequest&& request, const Position& its_position)
     : WriteIntent(wire::AddRequest(std::move(request)), its_position) {

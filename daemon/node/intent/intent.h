@@ -37,6 +37,7 @@ struct WriteIntent {
     WallMs ends_ms = 0;         ///< if not 0, it counts instead of `ttl_ms`
     bool keeps_expiry = false;  ///< that of the values which it replaces counts, if there are any
     bool is_repeated = false;   ///< an earlier attempt has made the version; `value` is a state
+    bool is_strict = false;     ///< as in wire::AddRequest
 
     WriteIntent(wire::PutRequest&& request, const Position& its_position);
     WriteIntent(wire::TimedPutRequest&& request, const Position& its_position);

@@ -1,4 +1,4 @@
-#include "daemon/node/coordination/write_rules.h"
+#include "daemon/node/intent/write_rules.h"
 
 #include <string>
 
@@ -8,6 +8,9 @@ namespace dynamo {
 
 Result<void> apply_rules(const NodeRuntime& runtime, WriteIntent& intent) {
     if (auto open = check_ordinary(runtime, intent.key); !open) return open;
+    if (intent.is_strict)
+        return fail(Code::refused,
+                    "a strict addition needs a strongly consistent key; nothing was written");
     const bool adds = intent.kind == WriteIntent::Kind::add;
     const PrefixRule* const rule = runtime.rule_of(intent.key);
     if (rule && intent.ttl_ms == 0 &&

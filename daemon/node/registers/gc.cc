@@ -1,0 +1,114 @@
+#include "daemon/node/registers/gc.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "daemon/node/registers/recent_calls.h"
+#include "daemon/node/registers/voter.h"
+#include "libdynamo/base/hash.h"
+
+namespace dynamo {
+namespace {
+
+/// By then the request has removed the row, if it can.
+constexpr Duration gc_delay = calls_kept_for + std::chrono::seconds(2);
+constexpr Duration gc_interval = std::chrono::milliseconds(200);
+constexpr Duration gc_interval_if_behind = std::chrono::milliseconds(20);
+constexpr std::size_t max_collected_at_once = 64;
+constexpr std::size_t max_due_looked_at = 4096;
+constexpr std::size_t max_scanned_bytes = 256U << 10;
+/// What the scan of an empty partition counts as.
+constexpr std::size_t seek_bytes = 4096;
+constexpr std::size_t due_entry_bytes = 96;
+
+}  // namespace
+
+std::size_t RegisterGc::max_bytes() const {
+    return runtime_.share_of(runtime_.options.max_register_bytes);
+}
+
+/// The owners take turns, so that they do not refuse each other.
+void RegisterGc::add(BytesView key) {
+    remove(key);
+    if (bytes_ >= max_bytes()) {
+        is_scan_due_ = true;
+        return;
+    }
+    const Routes& routes = runtime_.routes;
+    const auto owners = routes.owners(routes.partition_of(runtime_.keys.position_of(key)));
+    const auto rank = std::ranges::find(owners, runtime_.self()) - owners.begin();
+    due_.emplace(key, runtime_.now.instant + (rank + 1) * gc_delay);
+    bytes_ += key.size() + due_entry_bytes;
+}
+
+void RegisterGc::remove(BytesView key) {
+    const auto at = due_.find(key);
+    if (at == due_.end()) return;
+    bytes_ -= key.size() + due_entry_bytes;
+    due_.erase(at);
+}
+
+std::vector<Bytes> RegisterGc::take_due(const FailureDetector& failure_detector) {
+    const Instant now = runtime_.now.instant;
+    if (now < next_look_) return {};
+    scan_some();
+    const Routes& routes = runtime_.routes;
+    const auto is_healthy = [&](const NodeId& node) { return failure_detector.healthy(node); };
+    const auto takes_writes = [&](const NodeId& node) {
+        return failure_detector.takes_writes(node);
+    };
+    std::vector<Bytes> keys;
+    std::size_t collected = 0;
+    auto at = due_.lower_bound(next_key_);
+    for (std::size_t looked = 0;
+         at != due_.end() && looked < max_due_looked_at && collected < max_collected_at_once;
+         ++looked) {
+        const auto entry = at++;
+        if (entry->second > now) continue;
+        entry->second = now + gc_delay;
+        Bytes key = entry->first;
+        const std::uint16_t partition = routes.partition_of(position_of(key));
+        // In a lost partition only a tombstone shows that a key is absent.
+        if (!routes.stable(partition) || runtime_.losses.is_lost(partition) ||
+            !std::ranges::all_of(routes.owners(partition), is_healthy))
+            continue;
+        // An owner's disk may be stuck or full, and then all of this is in vain.
+        const bool is_slow = !std::ranges::all_of(routes.owners(partition), takes_writes);
+        collected += is_slow ? max_collected_at_once : 1;
+        if (collect(key, partition)) keys.push_back(std::move(key));
+    }
+    next_key_ = at == due_.end() ? Bytes{} : at->first;
+    is_behind_ = at != due_.end();
+    next_look_ = now + (is_behind_ ? gc_interval_if_behind : gc_interval);
+    return keys;
+}
+
+bool RegisterGc::collect(const Bytes& key, std::uint16_t partition) {
+    if (!runtime_.routes.serves(runtime_.self(), partition)) {
+        remove(key);
+        return false;
+    }
+    const auto needs_owners = voter_.collect(key);
+    if (needs_owners && !*needs_owners) remove(key);
+    return needs_owners.value_or(false);
+}
+
+void RegisterGc::scan_some() {
+    const Routes& routes = runtime_.routes;
+    if (bytes_ > max_bytes() / 2 || runtime_.fence.unsure()) return;
+    if (partition_ >= routes.partitions() && std::exchange(is_scan_due_, false)) partition_ = 0;
+    for (std::size_t bytes = 0; partition_ < routes.partitions(); ++partition_) {
+        const auto partition = static_cast<std::uint16_t>(partition_);
+        if (runtime_.shard_of(partition) != runtime_.shard ||
+            !routes.serves(runtime_.self(), partition))
+            continue;
+        if (bytes >= max_scanned_bytes) return;
+        const auto page = voter_.scan_for_gc(partition, row_);
+        if (!page) return;
+        row_ = page->next;
+        if (!row_.empty()) return;
+        bytes += seek_bytes + page->bytes;
+    }
+}
+
+}  // namespace dynamo
