@@ -69,7 +69,7 @@ Watcher::Watcher(Client& client, const WatchQuery& query, const std::optional<Wa
       cluster_(since ? since->cluster : 0),
       follower_({query.keys, query.prefix, parts_.long_poll()}, since, query.current) {}
 
-auto Watcher::guarded(auto callback) {
+auto Watcher::guarded(const auto& callback) {
     return [weak = weak_from_this(), callback]<typename Answer>(Answer&& answer) {
         const auto self = weak.lock();
         if (!self) return;
@@ -137,7 +137,14 @@ void Watcher::read() {
     for (Follower::Look& look : follower_.looks(max_read, steady_now()))
         readings_.push_back({std::move(look), {}, {}});
     unread_ = readings_.size();
-    for (Reading& reading : readings_) ask(reading, follower_.best_for(reading.look));
+    for (Reading& reading : readings_) {
+        const std::string address = follower_.best_for(reading.look);
+        if (!address.empty() && parts_.session.is_drained(address) &&
+            !follower_.is_fallback(address, reading.look.key))
+            ask_all_owners(reading, address);
+        else
+            ask(reading, address);
+    }
     const auto doubt = follower_.doubt();
     if (!readings_.empty() || !doubt || steady_now() < list_at_) return;
     if (!pager_) {
@@ -170,6 +177,22 @@ void Watcher::ask(Reading& reading, const std::string& address) {
         --unread_;
     };
     parts_.submit(wire::GetRequest{reading.look.key}, guarded(take_reply), address);
+}
+
+/// A drain ends when no client asks the node. But it may be the only owner that has the change yet,
+/// so another coordinator reads all copies.
+void Watcher::ask_all_owners(Reading& reading, const std::string& drained) {
+    const auto take_reply = [this, &reading, drained](Session::Completion completion) {
+        reading.address = completion.address;
+        auto reply = reply_as<wire::GetReply>(std::move(completion));
+        if (!reply) return ask(reading, drained);
+        reading.reply = std::move(*reply);
+        --unread_;
+    };
+    const Routes& routes = parts_.session.routes();
+    const auto owners = routes.owners(routes.partition_of(position_of(reading.look.key)));
+    parts_.submit(wire::GetRequest{reading.look.key, static_cast<std::uint32_t>(owners.size())},
+                  guarded(take_reply), {});
 }
 
 /// The fallback may have handed the change over and answered from an older hint. No node would

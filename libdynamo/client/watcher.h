@@ -49,11 +49,12 @@ class Watcher : public std::enable_shared_from_this<Watcher> {
         std::string address;
         std::optional<Error> loss = {};  ///< instead of a reply
     };
-    auto guarded(auto callback);
+    auto guarded(const auto& callback);
     void on_changes(const NodeId& node, const Result<wire::WatchReply>& reply);
     void note(const Error& error);
     void read();
     void ask(Reading& reading, const std::string& address);
+    void ask_all_owners(Reading& reading, const std::string& drained);
     void ask_owner_too(Reading& reading);
     void on_listed(const Result<KeyPage>& answer);
 

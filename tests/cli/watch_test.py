@@ -91,6 +91,20 @@ class Watches(Tools):
         watch.terminate()
         reader.join()
 
+    def test_a_drain_ends_while_busy_keys_are_watched(self):
+        watch = self.start("--since", self.token(), "--prefix", "busy:")
+        threading.Thread(target=watch.stdout.read, daemon=True).start()
+        load = subprocess.Popen(["dyn-bench", "run", "--prefix", "busy:", "--reads", "0", "--rate", "100",
+                                 "--for", "1h"], env=self.environment, stdout=subprocess.DEVNULL,
+                                stderr=subprocess.DEVNULL)
+        self.addCleanup(load.wait)
+        self.addCleanup(load.kill)
+        self.eventually(lambda: self.tool("dyn-keys", "--prefix", "busy:").stdout, "keys are written")
+        for node in ("n1", "n2", "n3"):
+            self.ok("dyn-ring", "drain", node)
+            self.ok("dyn-ring", "undrain", node)
+        self.assertEqual((watch.poll(), load.poll()), (None, None))
+
     def test_a_token_that_is_too_old_gives_the_current_state(self):
         self.ok("dyn-put", "old:kept", "x")
         self.ok("dyn-put", "old:gone", "x")
