@@ -192,16 +192,17 @@ Plan incr(Words& words) {
     const bool subtracts = words.front().starts_with("decr");
     if (!given) return no_integer();
     if (subtracts && *given == INT64_MIN) return Reply::error("ERR decrement would overflow");
-    return Plan(std::move(words[1]),
-                [by = subtracts ? -*given : *given](Entry& entry) {
-                    auto total = entry.value ? integer_in(*entry.value) : 0;
-                    if (!total) return no_integer();
-                    if (__builtin_add_overflow(*total, by, &*total))
-                        return Reply::error("ERR increment or decrement would overflow");
-                    entry.set(std::to_string(*total));
-                    return Reply::integer(*total);
-                })
-        .atomic();
+    const std::int64_t by = subtracts ? -*given : *given;
+    Plan plan(std::move(words[1]), [by](Entry& entry) {
+        auto total = entry.value ? integer_in(*entry.value) : 0;
+        if (!total) return no_integer();
+        if (__builtin_add_overflow(*total, by, &*total))
+            return Reply::error("ERR increment or decrement would overflow");
+        entry.set(std::to_string(*total));
+        return Reply::integer(*total);
+    });
+    plan.steps.front().adds = by;
+    return std::move(plan).atomic();
 }
 
 std::optional<long double> float_in(const std::string& text) {

@@ -1,8 +1,10 @@
 #include "cli/redis/keyspace.h"
 
+#include <algorithm>
 #include <map>
 #include <ranges>
 
+#include "libdynamo/async/strict_add.h"
 #include "libdynamo/os/cluster_clock.h"
 #include "libdynamo/recipes/read_modify_write.h"
 
@@ -14,6 +16,8 @@ using Deciding = async::Task<Result<Next>>;
 
 constexpr std::size_t max_keys_at_once = 64;
 constexpr std::size_t max_turns_per_batch = 256;
+/// So the sum of a batch is within the limits of a counter.
+constexpr std::int64_t max_addition = std::int64_t{1} << 37;
 /// The wait before the next attempt is random, up to twice as long each time.
 constexpr std::chrono::microseconds first_wait{500};
 constexpr unsigned max_doublings = 6;
@@ -41,6 +45,12 @@ struct Keyspace::Execution {
     std::optional<Reply> failure = {};
 };
 
+std::optional<std::int64_t> Keyspace::Turn::addition() const {
+    const auto by = execution->plan.steps[steps.front()].adds;
+    if (steps.size() > 1 || !by || *by > max_addition || *by < -max_addition) return std::nullopt;
+    return by;
+}
+
 /// The turns of one key that share a read and a write.
 class Keyspace::Batch final : public recipes::Modifier {
   public:
@@ -49,6 +59,11 @@ class Keyspace::Batch final : public recipes::Modifier {
           key_(queue.first),
           queue_(queue.second),
           deadline_(serve::Caller::Clock::now() + keyspace.client_.options().timeout) {}
+
+    async::Task<Result<void>> run() {
+        if (keyspace_.is_consistent_ && queue_.turns.front().addition()) return add();
+        return recipes::read_modify_write(*keyspace_.io_, key_, *this);
+    }
 
     async::Task<Result<Got>> read() override {
         return is_blind() ? async::Task<Result<Got>>(Got()) : keyspace_.io_->get(key_, {});
@@ -83,6 +98,25 @@ class Keyspace::Batch final : public recipes::Modifier {
     [[nodiscard]] bool is_blind() const {
         const Turn& first = queue_.turns.front();
         return first.execution->plan.steps[first.steps.front()].is_blind;
+    }
+
+    async::Task<Result<void>> add() {
+        std::int64_t sum = 0;
+        for (const Turn& turn : queue_.turns | std::views::take(queue_.batch))
+            sum += turn.addition().value_or(0);
+        while (true) {
+            const auto total = co_await async::strict_add(keyspace_.client_, key_, sum);
+            if (total) {
+                entry_.value = std::to_string(*total - sum);
+                run_steps();
+                co_return Result<void>();
+            }
+            // The steps have Redis' errors, and its larger numbers.
+            if (total.error().code == Code::refused && total.error().applied == Applied::no)
+                co_return co_await recipes::read_modify_write(*keyspace_.io_, key_, *this);
+            const Result<Next> waited = co_await on_error(total.error());
+            if (!waited) co_return std::unexpected(waited.error());
+        }
     }
 
     void run_steps() {
@@ -151,12 +185,23 @@ void Keyspace::submit_next(const std::shared_ptr<Execution>& execution) {
     if (is_new) begin(*queue);
 }
 
+/// The turns are of different connections, so any order is linearizable.
+std::size_t Keyspace::gather(std::deque<Turn>& turns) const {
+    const std::size_t count = std::min(turns.size(), max_turns_per_batch);
+    if (!is_consistent_) return count;
+    const bool adds = turns.front().addition().has_value();
+    const auto others = std::ranges::stable_partition(
+        turns | std::views::take(count),
+        [adds](const Turn& turn) { return turn.addition().has_value() == adds; });
+    return count - others.size();
+}
+
 void Keyspace::begin(KeyQueue& queue) {
     Queue& own = queue.second;
-    own.batch = own.alone > 0 ? 1 : std::min(own.turns.size(), max_turns_per_batch);
+    own.batch = own.alone > 0 ? 1 : gather(own.turns);
     own.alone -= std::min<std::size_t>(own.alone, 1);
     const auto batch = std::make_shared<Batch>(*this, queue);
-    const auto running = recipes::read_modify_write(*io_, queue.first, *batch);
+    const auto running = batch->run();
     running.then([this, &queue, batch, running] { finish(queue, running.take()); });
 }
 

@@ -7,6 +7,9 @@
 // A key has one such batch at a time, so a hot key costs one write for many commands. A batch that
 // changes nothing needs no write, and one that begins with a blind step needs no read.
 //
+// Additions to a consistent key form batches of their own, whose sum the daemon adds. They cannot
+// conflict, so other writers do not starve them.
+//
 // Threads: the server's
 // Errors:  what was not applied is tried again until the timeout
 #pragma once
@@ -42,6 +45,8 @@ class Keyspace {
     struct Turn {
         std::shared_ptr<Execution> execution;
         std::vector<std::size_t> steps;
+        /// Returns what it adds, if the daemon can do that.
+        [[nodiscard]] std::optional<std::int64_t> addition() const;
     };
     struct Queue {
         std::deque<Turn> turns;
@@ -53,6 +58,8 @@ class Keyspace {
     using KeyQueue = Queues::value_type;
 
     void submit_next(const std::shared_ptr<Execution>& execution);
+    /// Brings the turns of the next batch to the front, and returns their number.
+    [[nodiscard]] std::size_t gather(std::deque<Turn>& turns) const;
     void begin(KeyQueue& queue);
     void finish(KeyQueue& queue, const Result<void>& ended);
 

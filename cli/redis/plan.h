@@ -44,6 +44,7 @@ struct Step {
     std::string key;
     std::function<Reply(Entry&)> run;
     bool is_blind = false;  ///< it replaces the value and the expiry without looking at them
+    std::optional<std::int64_t> adds = {};  ///< if that is all that it does
 };
 
 struct Plan {

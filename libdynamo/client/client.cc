@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "libdynamo/async/strict_add.h"
 #include "libdynamo/base/address.h"
 #include "libdynamo/client/expiry.h"
 #include "libdynamo/client/parts.h"
@@ -277,6 +278,19 @@ void Client::del_async(std::string key, const DelOptions& options,
 void Client::add_async(std::string key, std::int64_t by, const AddOptions& options,
                        std::function<void(Result<Added>)> done) {
     count<wire::AddRequest, wire::AddReply>(parts(), std::move(key), by, options, std::move(done));
+}
+
+async::Task<Result<std::int64_t>> async::strict_add(Client& client, std::string key,
+                                                    std::int64_t by) {
+    const Task<Result<std::int64_t>> total;
+    const auto finish = [total](Session::Completion completion) {
+        const auto reply = reply_as<wire::AddReply>(std::move(completion));
+        if (!reply) return total(std::unexpected(reply.error()));
+        total(reply->total);
+    };
+    wire::AddRequest request{.key = std::move(key), .by = by, .strict = true};
+    ClientAccess::parts(client).enqueue(sendable(std::move(request)), {}, finish);
+    return total;
 }
 
 void Client::set_counter_async(std::string key, std::int64_t total, const AddOptions& options,

@@ -47,6 +47,18 @@ class RedisGuards(Gateways):
         self.assertEqual(redis("set", "brief", 1, "px", 50), OK)
         self.eventually(lambda: redis("set", "brief", 2, "nx") == OK, "it expires")
 
+    def test_an_addition_is_one_request_with_the_numbers_of_redis(self):
+        def requests():
+            return int(self.ok("dyn-stats", "--format", "tsv", "registers.requests").split()[-1])
+
+        redis = self.connect(self.serve("one:"))
+        redis("mset", "small", 5, "padded", "007", "large", 2 ** 46)
+        before = requests()
+        self.assertEqual(redis("decrby", "small", 7), (":", -2))
+        self.assertEqual(requests(), before + 1)
+        self.fails(redis("incr", "padded"), "not an integer")
+        self.assertEqual(redis("incr", "large"), (":", 2 ** 46 + 1))
+
     def test_additions_do_not_move_an_expiry(self):
         redis = self.connect(self.serve("one:"))
         redis("set", "limit", 0, "ex", 5000)
