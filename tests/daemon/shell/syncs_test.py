@@ -83,8 +83,10 @@ class Syncs(DaemonTest):
 
     def test_a_disk_that_hangs_holds_up_no_consistent_key_and_fails_the_check(self):
         nodes = self.cluster(3)
-        slow_disk.delay(nodes[1].directory, FOREVER_MS)
         client = self.client(nodes[1])
+        # The first register changes the data format. For that the whole node waits, and counts as down.
+        client.ask("put", key=b".lock/first", value=b"v")
+        slow_disk.delay(nodes[1].directory, FOREVER_MS)
         for number in range(8):
             self.assertEqual(client.ask("add", key=b".lock/k%d" % number)["total"], 1)
             self.assertEqual(client.value(b".lock/k%d" % number), [b"1"])
