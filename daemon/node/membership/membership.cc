@@ -209,10 +209,10 @@ void Membership::look_for_forced() {
 }
 
 Instant Membership::wake_at() const {
-    const std::size_t others = runtime_.routes.peers().size() - (runtime_.is_in_ring ? 1 : 0);
-    const Instant gossip = others + seeds_.count() + runtime_.routes.forced().size() > 0
-                               ? next_gossip_
-                               : Instant::max();
+    // Also a member that is alone: the expiry sweeper and register GC look for work at this tick.
+    const std::size_t nodes =
+        runtime_.routes.peers().size() + seeds_.count() + runtime_.routes.forced().size();
+    const Instant gossip = nodes > 0 ? next_gossip_ : Instant::max();
     return std::min({gossip, identity_.wake_at(), whereabouts_.wake_at(),
                      creates_at_.value_or(Instant::max())});
 }

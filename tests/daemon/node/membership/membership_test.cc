@@ -151,10 +151,10 @@ TEST(members, gossip_with_nobody_while_alone) {
     GossipNetwork network;
     NodeOptions options = options_of(0);
     auto& founder = network.add(options);
-    EXPECT_EQ(founder.members.wake_at(), Instant::max());
+    EXPECT_LT(founder.members.wake_at(), Instant::max()) << "other parts need the tick";
     options.seeds = {"10.0.0.1"};  // its own address, with the port left out
     auto& own_seed = network.add(options, ring_of(1));
-    EXPECT_EQ(own_seed.members.wake_at(), Instant::max());
+    EXPECT_LE(own_seed.members.wake_at(), own_seed.work.runtime.now.instant);
     own_seed.members.tick();
     EXPECT_TRUE(own_seed.work.said().empty());
 }
