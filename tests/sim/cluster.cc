@@ -514,6 +514,7 @@ void Cluster::note_destroyed() {
             writes[i].is_destroyed = copies[i] == 0;
             writes[i].was_last_copy |= copies[i] == 1 && std::popcount(writes[i].held) > 1;
         }
+        if (world_.setup.copies == 1) world_.ledger.only_owner_went_back(key);
     }
 }
 

@@ -287,6 +287,15 @@ const WriteSet& Ledger::purged(const Bytes& key) const {
     return entry ? entry->purged : none;
 }
 
+void Ledger::only_owner_went_back(const Bytes& key) {
+    Key& entry = keys_[key];
+    WriteSet back;
+    for (const std::size_t number : entry.purged.members())
+        if (!entry.writes[number].is_destroyed) back.add(number);
+    for (Write& write : entry.writes)
+        if (write.is_destroyed) write.past.remove(back);
+}
+
 WriteSet Ledger::read_siblings(const Bytes& key, const Object& object) const {
     WriteSet set;
     for (const Sibling& sibling : object.siblings)

@@ -122,6 +122,9 @@ class Ledger {
     /// Writes that some node's record has dropped for good when it was reduced, with all that they
     /// supersede: no state need tell of them any more.
     [[nodiscard]] const WriteSet& purged(const Bytes& key) const;
+    /// With N=1 an owner that is behind tombstone GC keeps its data. No context tells any more that
+    /// the destroyed writes have superseded the purged ones that it holds again.
+    void only_owner_went_back(const Bytes& key);
 
     [[nodiscard]] const std::vector<Write>& writes(const Bytes& key) const;
     [[nodiscard]] std::vector<Write>& writes(const Bytes& key) { return keys_[key].writes; }
