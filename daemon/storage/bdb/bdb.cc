@@ -249,8 +249,11 @@ Result<void> BdbStorage::scan_file(Table table, BytesView first, const Visit& vi
     Dbt key = dbt_of(first);
     Dbt value;
     int code = cursor->get(&key, &value, first.empty() ? DB_FIRST : DB_SET_RANGE);
-    while (code == 0 && visit(view_of(key), view_of(value)))
+    for (std::size_t rows = 1; code == 0 && visit(view_of(key), view_of(value)); ++rows) {
+        if (rows % ScanPrefetch::rows_per_step == 0 && table.kind == Table::Kind::objects)
+            prefetch_.step(table.partition, **db);
         code = cursor->get(&key, &value, DB_NEXT);
+    }
     (void)cursor->close();
     if (code != 0 && code != DB_NOTFOUND) return std::unexpected(error(code, "scan", table));
     return {};

@@ -8,6 +8,7 @@
 #include "daemon/storage/bdb/read_ahead.h"
 #include "daemon/storage/bdb/repack.h"
 #include "daemon/storage/bdb/repair.h"
+#include "daemon/storage/bdb/scan_prefetch.h"
 #include "daemon/storage/bdb/scrub.h"
 #include "daemon/storage/bdb/write_cost.h"
 #include "daemon/storage/format/log_syncer.h"
@@ -141,6 +142,7 @@ class BdbStorage final : public Storage {
     Position position_;
     Bytes value_ = Bytes(usual_value_bytes, '\0');
     BdbReadAhead read_ahead_;
+    ScanPrefetch prefetch_;
     BdbWriteCost write_cost_;
 };
 

@@ -1,6 +1,9 @@
 #include "daemon/storage/bdb/read_ahead.h"
 
+#include <fcntl.h>
 #include <gtest/gtest.h>
+#include <sys/resource.h>
+#include <unistd.h>
 
 #include <chrono>
 #include <map>
@@ -54,6 +57,39 @@ TEST(bdb_read_ahead, ends_when_reads_are_slow_without_the_disk) {
         ASSERT_TRUE((*storage)->get(table, "key"));
     }
     EXPECT_FALSE((*storage)->waits_for_disk());
+}
+
+std::uint64_t bytes_read_from_disk() {
+    rusage usage{};
+    EXPECT_EQ(::getrusage(RUSAGE_THREAD, &usage), 0);
+    return static_cast<std::uint64_t>(usage.ru_inblock) * 512;
+}
+
+TEST(bdb_read_ahead, a_long_scan_prefetches_its_file_and_a_short_one_does_not) {
+    const Scratch scratch;
+    const StorageOptions options = options_in(scratch, std::chrono::hours(1));
+    const Table table = Table::objects(1);
+    auto storage = open_bdb(options).value();
+    Random random(1);
+    for (int row = 0; row < 20'000; ++row)
+        ASSERT_TRUE(storage->put(table, std::to_string(random.bits()), Bytes(200, 'v')));
+    ASSERT_TRUE(storage->commit(Durability::sync));
+    storage.reset();
+    storage = open_bdb(options).value();
+    const auto path = options.directory / "objects-0001.db";
+    const int file = ::open(path.c_str(), O_RDONLY);
+    ASSERT_EQ(::posix_fadvise(file, 0, 0, POSIX_FADV_DONTNEED), 0);
+    ::close(file);
+
+    const std::uint64_t before = bytes_read_from_disk();
+    const auto read_after = [&](int rows) {
+        EXPECT_TRUE(storage->scan(table, {}, [&](BytesView, BytesView) { return --rows > 0; }));
+        return bytes_read_from_disk() - before;
+    };
+    const std::uint64_t few = read_after(10);
+    if (few == 0) GTEST_SKIP() << "the file system does not count reads from a disk";
+    EXPECT_LT(few, std::filesystem::file_size(path) / 4);
+    EXPECT_GT(read_after(1500), std::filesystem::file_size(path) / 4 * 3);
 }
 
 /// Writes and reads rows of random positions, as a node does, and remembers what they should be.
