@@ -336,7 +336,12 @@ void Transfer::drop_confirmed() {
         runtime_.counters.add("transfer.dropped");
         dropped_in_ = runtime_.outbox.commits;
         at = leaves_.erase(at);
-        if (leaves_.empty()) runtime_.log(Severity::info, "all moved partitions are handed over");
+        const auto stays = [&](std::uint16_t served) {
+            return runtime_.routes.is_owner(runtime_.self(), served);
+        };
+        if (leaves_.empty() &&
+            std::ranges::all_of(runtime_.routes.served_by(runtime_.self()), stays))
+            runtime_.log(Severity::info, "all moved partitions are handed over");
     }
 }
 
