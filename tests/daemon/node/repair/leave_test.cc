@@ -93,6 +93,18 @@ TEST(leave, gives_to_every_owner_and_drops_only_then) {
     EXPECT_EQ(leaver.transfer.wake_at(), Instant::max());
 }
 
+TEST(leave, logs_its_end_only_after_the_last_partition) {
+    Leaver leaver;
+    const RingState both = then(Leaver::moved(), all, {0, 1, 3}, {0, 1, 3});
+    leaver.follow(both);
+    for (const unsigned owner : {0U, 1U, 3U}) leaver.confirm(owner);
+    EXPECT_FALSE(leaver.holds(leaver.key_in(0)));
+    EXPECT_EQ(leaver.logged("all moved partitions"), 0U);
+    leaver.follow(completed_by(both, {0, 1, 3}, 1));
+    for (const unsigned owner : {0U, 1U, 3U}) leaver.compared({1, node_id(owner), Purpose::leave});
+    EXPECT_EQ(leaver.logged("all moved partitions"), 1U);
+}
+
 TEST(leave, does_not_begin_while_its_list_is_live) {
     Mover mover(2, at_rest());
     mover.keep(mover.key_in(0), object("milk"));
