@@ -90,9 +90,13 @@ class Syncs(DaemonTest):
         for number in range(8):
             self.assertEqual(client.ask("add", key=b".lock/k%d" % number)["total"], 1)
             self.assertEqual(client.value(b".lock/k%d" % number), [b"1"])
-        wait_until(lambda: self.check(nodes[0]).returncode == 1, "check fails")
-        checked = self.check(nodes[0])
-        self.assertIn("the disk of n2 is stuck", checked.stdout + checked.stderr)
+
+        def verdict():
+            checked = self.check(nodes[0])
+            return checked.returncode, "the disk of n2 is stuck" in checked.stdout + checked.stderr
+
+        wait_until(lambda: verdict()[1], "check names the disk")
+        self.assertEqual(verdict(), (1, True))
         slow_disk.delay(nodes[1].directory, 0)
         wait_until(lambda: self.check(nodes[0]).returncode == 0, "the disk counts again")
 
