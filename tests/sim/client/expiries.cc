@@ -47,11 +47,13 @@ void Expiries::shorten(Client& client, const Bytes& key) {
 
 void Expiries::rewrite(Client& client, const Bytes& key, bool updates) {
     const Host& host = Host::current();
-    if (!client.put(key, "old", {.ttl = story_long_ttl})) return;
+    // With a TTL, two attempts make copies whose expiries differ by the network's delay, and two
+    // reads may see one each.
+    const WallMs ends_ms = wall_at(host.now()) + story_long_ttl.count();
+    if (!client.put(key, "old", {.ttl = expire_at(ends_ms)})) return;
     const Instant asked = host.now();
     const auto before = client.get(key);
     if (!before || before->values().size() != 1) return;
-    const WallMs ends_ms = before->values().front()->ends_ms;
     const WallMs error_ms = time_left(before->values()).count() - (ends_ms - wall_at(host.now()));
     if (std::abs(error_ms) > 2 + static_cast<WallMs>(in_milliseconds(host.now() - asked)))
         return world_.verdict.fail(rule::own_clock, key,
