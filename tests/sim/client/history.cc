@@ -58,11 +58,21 @@ bool hides(const World& world, const std::vector<Write>& writes, const Write& ve
     });
 }
 
+/// Returns whether the version has seen the resend that had replaced `first` already. That one then
+/// stands for the call, and may have read less than the first attempt.
+bool has_seen_resend(const std::vector<Write>& writes, const Write& version, const Write& first) {
+    if (first.call.is_none() || first.call.is_resent()) return false;
+    return std::ranges::any_of(version.past.members(), [&](std::size_t seen) {
+        return writes[seen].call == first.call.resent();
+    });
+}
+
 void check_successors_stand(World& world, const Bytes& key, std::size_t version, std::size_t copy) {
     const std::vector<Write>& writes = world.ledger.writes(key);
     for (std::size_t other = 0; other < writes.size(); ++other) {
         if (are_copies(writes[other], writes[copy]) || !writes[other].past.has(copy) ||
-            writes[other].past.has(version))
+            writes[other].past.has(version) ||
+            has_seen_resend(writes, writes[version], writes[other]))
             continue;
         if (writes[version].past.has(other) ||
             (writes[version].call.is_resent() &&

@@ -131,6 +131,21 @@ TEST_F(ResentWrite, of_a_touch_is_known_from_the_context_of_its_reader) {
     EXPECT_EQ(rig_.get(1, "k"), "new");
 }
 
+TEST_F(ResentWrite, expires_with_its_first_attempt) {
+    const wire::TimedPutRequest put{{.key = "k", .value = "v", .w = 1}, 9000};
+    rig_.filter = [](std::size_t, std::size_t, const wire::PeerMessage& message) {
+        return !test::is_write(message);
+    };
+    const wire::Attempt attempt = first();
+    ASSERT_EQ(send(0, put, attempt), "ok");
+    rig_.isolate(0);
+    rig_.pass(milliseconds(again(attempt).age_ms));
+    ASSERT_EQ(send(1, put, again(attempt)), "ok");
+    const Sibling resent = rig_.stored(1, "k").siblings.at(0);
+    EXPECT_TRUE(resent.call.is_resent());
+    EXPECT_EQ(resent.ends_ms, rig_.stored(0, "k").siblings.at(0).ends_ms);
+}
+
 TEST_F(ResentWrite, returns_a_context_that_covers_no_other_value) {
     const wire::PutRequest mine{"k", "mine", PutMode::blind};
     const wire::Attempt attempt = first();
