@@ -1,3 +1,5 @@
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
-dynamo_add_test(NAME model_shared_rounds COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/shared_rounds.py)
-set_tests_properties(model_shared_rounds PROPERTIES LABELS long)
+foreach(model register_pages shared_rounds)
+    dynamo_add_test(NAME model_${model} COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/${model}.py)
+    set_tests_properties(model_${model} PROPERTIES LABELS long)
+endforeach()
