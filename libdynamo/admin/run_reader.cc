@@ -40,13 +40,7 @@ struct RunAnswers {
     std::vector<wire::TreeNodesReply> trees;
 };
 
-/// Returns the hash of the rows as a tree sends it; empty if a row has no state.
-Bytes sum_of_rows(const ClusterId& cluster, const std::vector<wire::KeyRow>& rows) {
-    TreeSum sum;
-    for (const wire::KeyRow& row : rows) {
-        if (row.state.empty() || row.row.size() <= position_bytes) return {};
-        sum += tree_sum(cluster, row.row, row.state);
-    }
+Bytes bytes_of_sum(const TreeSum& sum) {
     Bytes bytes;
     append_big_endian(bytes, sum.high);
     append_big_endian(bytes, sum.low);
@@ -110,9 +104,11 @@ struct RunReader::Impl {
         const auto tree_level = static_cast<std::uint8_t>(level);
         wire::KeysRequest keys{.partition = partition, .level = tree_level, .node = run->node};
         (void)from_hex(source.id, keys.states_from);
+        keys.consistent_states = true;
         ask(run, source.client_address, std::move(keys));
-        for (const NodeInfo* const owner : owners)
-            ask(run, owner->client_address, wire::TreeRequest{partition, tree_level, {run->node}});
+        wire::TreeRequest tree{partition, tree_level, {run->node}};
+        tree.consistent = true;
+        for (const NodeInfo* const owner : owners) ask(run, owner->client_address, tree);
     }
 
     void wait_for(const RunAnswers& run) {
@@ -131,10 +127,26 @@ struct RunReader::Impl {
         if (!run.page || !run.page->next.empty() ||
             run.trees.size() < quorum(partitions[run.index]))
             return false;
-        const Bytes sum = sum_of_rows(cluster, run.page->rows);
-        return !sum.empty() && std::ranges::all_of(run.trees, [&](const auto& tree) {
-            return tree.settled && tree.sums == sum;
+        TreeSum sum;
+        bool has_consistent_keys = false;
+        for (const wire::KeyRow& row : run.page->rows) {
+            if (row.state.empty() || row.row.size() <= position_bytes) return false;
+            sum += tree_sum(cluster, row.row, row.state);
+            const BytesView key = BytesView(row.row).substr(position_bytes);
+            has_consistent_keys = has_consistent_keys || ring.is_consistent(key);
+        }
+        if (has_consistent_keys && !is_voted_for(run, sum)) return false;
+        return std::ranges::all_of(run.trees, [&](const auto& tree) {
+            return tree.settled && tree.sums == bytes_of_sum(sum);
         });
+    }
+
+    /// The record of a consistent key may lag behind an acknowledged write, on all owners. The
+    /// votes of a majority cannot.
+    [[nodiscard]] bool is_voted_for(const RunAnswers& run, const TreeSum& sum) const {
+        const auto votes =
+            std::ranges::count(run.trees, bytes_of_sum(sum), &wire::TreeNodesReply::consistent_sum);
+        return 2 * votes > std::ssize(ring.owners[partitions[run.index]]);
     }
 };
 

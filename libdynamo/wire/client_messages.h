@@ -381,13 +381,15 @@ struct KeysRequest {
     /// Not sent: for a limited client the daemon sets the prefixes within `prefix` that it may see,
     /// sorted, and none within another. Empty: all of `prefix`.
     std::vector<Bytes> visible = {};
+    bool consistent_states = false;  ///< states of consistent keys too; they may be outdated
     static constexpr std::string_view op = "keys";
     static constexpr auto fields(auto&& use) {
         return use(field("partition", &KeysRequest::partition), bin("first", &KeysRequest::first),
                    bin("prefix", &KeysRequest::prefix), field("limit", &KeysRequest::limit),
                    field("level", &KeysRequest::level), field("node", &KeysRequest::node),
                    field("allow_lost", &KeysRequest::allow_lost),
-                   bin("states_from", &KeysRequest::states_from));
+                   bin("states_from", &KeysRequest::states_from),
+                   field("consistent_states", &KeysRequest::consistent_states));
     }
 };
 struct KeyRow {
@@ -396,7 +398,7 @@ struct KeyRow {
     std::uint32_t values = 0;  ///< number of differing live values; 0: deleted
     bool tombstone = false;    ///< one of its versions is a delete
     std::uint64_t bytes = 0;   ///< of its values
-    Bytes state;  ///< as in StateReply, if it was asked for and the key is not consistent
+    Bytes state;               ///< as in StateReply, if it was asked for
     static constexpr auto fields(auto&& use) {
         return use(bin("row", &KeyRow::row), bin("digest", &KeyRow::digest),
                    field("values", &KeyRow::values), field("tombstone", &KeyRow::tombstone),
@@ -457,13 +459,15 @@ struct TreeRequest {
     std::uint16_t partition = 0;
     std::uint8_t level = 0;            ///< of `nodes`; 0 is the root
     std::vector<std::uint32_t> nodes;  ///< their places in the level
-    std::uint8_t down = 0;  ///< the reply has the nodes so many levels below them; at most 4
-    bool anew = false;      ///< rebuild the tree from the records first
+    std::uint8_t down = 0;    ///< the reply has the nodes so many levels below them; at most 4
+    bool anew = false;        ///< rebuild the tree from the records first
+    bool consistent = false;  ///< asks for `consistent_sum`; needs exactly one node
     static constexpr std::string_view op = "tree";
     static constexpr auto fields(auto&& use) {
         return use(field("partition", &TreeRequest::partition), field("level", &TreeRequest::level),
                    field("nodes", &TreeRequest::nodes), field("down", &TreeRequest::down),
-                   field("anew", &TreeRequest::anew));
+                   field("anew", &TreeRequest::anew),
+                   field("consistent", &TreeRequest::consistent));
     }
 };
 struct TreeNodesReply {
@@ -472,11 +476,14 @@ struct TreeNodesReply {
     std::uint8_t level = 0;  ///< of the sums: less than requested where the tree ends
     Bytes sums;              ///< 16 bytes per node, in the order of the request's nodes
     bool settled = false;    ///< the partition does not move, and is not lost
+    /// The sum of the requested node, if no register under it is ahead of its record; else empty.
+    Bytes consistent_sum = {};
     static constexpr Traits traits{.shows_records = true};
     static constexpr auto fields(auto&& use) {
         return use(field("complete", &TreeNodesReply::complete),
                    field("depth", &TreeNodesReply::depth), field("level", &TreeNodesReply::level),
-                   bin("sums", &TreeNodesReply::sums), field("settled", &TreeNodesReply::settled));
+                   bin("sums", &TreeNodesReply::sums), field("settled", &TreeNodesReply::settled),
+                   bin("consistent_sum", &TreeNodesReply::consistent_sum));
     }
 };
 

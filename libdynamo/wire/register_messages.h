@@ -106,6 +106,16 @@ struct RegisterReply {
     }
 };
 
+struct RegisterRow {
+    Bytes row;  ///< 8 bytes of position, then the key
+    RegisterBallot accepted;
+    RegisterValue value;
+    static constexpr auto fields(auto&& use) {
+        return use(bin("row", &RegisterRow::row), field("accepted", &RegisterRow::accepted),
+                   field("value", &RegisterRow::value));
+    }
+};
+
 /// Asks an owner for its registers of a partition, a page at a time.
 struct RegisterRowsAsk {
     std::uint64_t id = 0;
@@ -114,20 +124,23 @@ struct RegisterRowsAsk {
     /// The receiver raises its own to these (RegisterReply).
     RegisterBallot floor = {};
     std::int64_t forgotten_ms = 0;
+    // The rest is for a ring change (daemon/node/registers/move.h).
+    std::uint64_t version = 0;             ///< as in RegisterBallot
+    std::uint64_t base = 0;                ///< as in RegisterAsk
+    std::uint64_t max_bytes = 0;           ///< of the page; 0: the receiver's limit
+    std::vector<RegisterRow> chosen = {};  ///< to be stored; the reply then has no page
+    bool leads = false;    ///< the sender moves registers, and has moved all before `first`
+    bool is_done = false;  ///< it has moved all; the reply has no page
+    static constexpr Traits traits{.shows_records = true};
     static constexpr auto fields(auto&& use) {
-        return use(field("id", &RegisterRowsAsk::id),
-                   field("partition", &RegisterRowsAsk::partition),
-                   bin("first", &RegisterRowsAsk::first), field("floor", &RegisterRowsAsk::floor),
-                   field("forgotten_ms", &RegisterRowsAsk::forgotten_ms));
-    }
-};
-struct RegisterRow {
-    Bytes row;  ///< 8 bytes of position, then the key
-    RegisterBallot accepted;
-    RegisterValue value;
-    static constexpr auto fields(auto&& use) {
-        return use(bin("row", &RegisterRow::row), field("accepted", &RegisterRow::accepted),
-                   field("value", &RegisterRow::value));
+        return use(
+            field("id", &RegisterRowsAsk::id), field("partition", &RegisterRowsAsk::partition),
+            bin("first", &RegisterRowsAsk::first), field("floor", &RegisterRowsAsk::floor),
+            field("forgotten_ms", &RegisterRowsAsk::forgotten_ms),
+            field("version", &RegisterRowsAsk::version), field("base", &RegisterRowsAsk::base),
+            field("max_bytes", &RegisterRowsAsk::max_bytes),
+            field("chosen", &RegisterRowsAsk::chosen), field("leads", &RegisterRowsAsk::leads),
+            field("is_done", &RegisterRowsAsk::is_done));
     }
 };
 struct RegisterRowsReply {
@@ -139,13 +152,16 @@ struct RegisterRowsReply {
     RegisterBallot floor;
     std::int64_t lost_ms = 0;       ///< Loss::lost_ms of the partition, unless it was accepted
     std::int64_t forgotten_ms = 0;  ///< as in RegisterReply
+    /// The question's `version` and `base` are the sender's. Only then has it stored `chosen`.
+    bool has_same_lists = false;
     static constexpr Traits traits{.shows_records = true, .is_answer = true};
     static constexpr auto fields(auto&& use) {
         return use(field("id", &RegisterRowsReply::id), field("status", &RegisterRowsReply::status),
                    field("rows", &RegisterRowsReply::rows), bin("next", &RegisterRowsReply::next),
                    field("floor", &RegisterRowsReply::floor),
                    field("lost_ms", &RegisterRowsReply::lost_ms),
-                   field("forgotten_ms", &RegisterRowsReply::forgotten_ms));
+                   field("forgotten_ms", &RegisterRowsReply::forgotten_ms),
+                   field("has_same_lists", &RegisterRowsReply::has_same_lists));
     }
 };
 

@@ -196,6 +196,40 @@ class DumpedRuns(Source):
         self.ok("dyn-ring", "throttle", "auto")
 
 
+class ConsistentRuns(Tools):
+    daemon_options = ("--partitions", "8")
+    json, total = Source.json, Source.total
+
+    def test_they_are_dumped_and_moved_without_a_request_for_each(self):
+        rows = [f"seat:{number}\t{number:0100}\n" for number in range(3000)]
+        self.ok("dyn-ring", "prefix", "seat:", "--consistent")
+        self.ok("dyn-put", "--batch", "-", "--format", "tsv", stdin="".join(rows))
+        self.ok("dyn-del", rows.pop().split()[0])
+        self.ok("dyn-put", "--ttl", "1h", "seat:brief", "one")
+        self.ok("dyn-incr", "seat:count", "42")
+        self.ok("dyn-put", "-w", "3", "ordinary", "one")
+
+        def root_of_single_reads():
+            return self.json("dyn-dump", "-o", "dump", "--max-rate", "100000000")["root"]
+
+        def dumps_runs():
+            before = self.total("registers.requests")
+            self.assertEqual(self.json("dyn-dump", "-o", "dump")["root"], expected)
+            return self.total("registers.requests") == before
+
+        expected = root_of_single_reads()
+        self.eventually(dumps_runs, "a dump reads only runs")
+        self.ok("dyn-ring", "join", self.ok("dyn-cluster", "add").decode().strip())
+        self.ok("dyn-ring", "commit", "--wait")
+        self.assertGreater(self.total("registers.moved"), len(rows) / 2)
+        self.ok("dyn-cluster", "kill", "n2")
+        self.assertEqual(root_of_single_reads(), expected)
+
+
+class ConsistentRunsOnRocks(ConsistentRuns):
+    daemon_options = (*ConsistentRuns.daemon_options, "--engine", "rocksdb")
+
+
 class Sizes(Source):
     def test_they_are_exact_outlive_a_restart_and_decide_the_plan(self):
         sizes = self.json("dyn-ring", "show")["sizes"]

@@ -82,6 +82,7 @@ NodeOptions Cluster::options_of(unsigned index) const {
         options.handback_interval = milliseconds(100);
         options.exchange_rows = 1;
         options.hints_in_flight = 1;
+        options.max_register_bytes = 4096;         // pages of one row
         options.background_p99 = milliseconds(1);  // every request is slower: the floor
     }
     return options;

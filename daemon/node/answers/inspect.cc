@@ -1,9 +1,11 @@
 #include "daemon/node/answers/inspect.h"
 
 #include <algorithm>
+#include <map>
 
 #include "daemon/node/local/local_stores.h"
 #include "daemon/node/local/shown.h"
+#include "daemon/node/shards/all_shards.h"
 #include "libdynamo/base/numbers.h"
 #include "libdynamo/wire/state_codec.h"
 
@@ -46,6 +48,32 @@ BytesView boundary_before(BytesView row, BytesView position) {
     const auto [own, other] = std::ranges::mismatch(row, position);
     return other == position.end() ? BytesView()
                                    : row.substr(0, static_cast<std::size_t>(own - row.begin()) + 1);
+}
+
+/// Returns whether no register in the range is ahead of its record.
+bool are_published(const NodeView& node, std::uint16_t partition, const RowRange& range) {
+    RegisterVoter& voter = node.shards[node.runtime.shard_of(partition)].registers;
+    LocalStore& store = node.stores.of(partition);
+    const auto page = voter.read_page(partition, range, bytes_examined);
+    if (!page || page->has_damage || !page->next.empty()) return false;
+    std::map<BytesView, const wire::RegisterValue*> open;
+    for (const wire::RegisterRow& row : page->rows)
+        open.emplace_hint(open.end(), row.row, &row.value);
+    // Most records are their register's value, and a scan is cheaper than a read for each.
+    std::size_t examined = 0;
+    const auto visit = [&](BytesView row, BytesView record) {
+        if (const auto held = open.find(row); held != open.end()) {
+            const auto object = object_bytes(row, record);
+            if (object && *object == held->second->object) open.erase(held);
+        }
+        examined += record.size();
+        return row < page->rows.back().row && examined < bytes_examined;
+    };
+    if (!open.empty() && !store.scan_objects(partition, page->rows.front().row, visit))
+        return false;
+    for (const auto& [row, value] : open)
+        if (!voter.is_published(Bytes(row.substr(position_bytes)), *value)) return false;
+    return store.may(CopyUse::vote, partition);
 }
 
 }  // namespace
@@ -145,7 +173,7 @@ Result<wire::KeysReply> answer(const NodeView& node, const wire::KeysRequest& re
         if (is_partial(record))
             listed.digest.clear();
         else if (request.states_from == node.runtime.self().bytes() &&
-                 !node.runtime.is_consistent(key))
+                 (request.consistent_states || !node.runtime.is_consistent(key)))
             listed.state = known_object_bytes(record);
         return true;
     };
@@ -185,6 +213,13 @@ Result<wire::TreeNodesReply> answer(const NodeView& node, const wire::TreeReques
     for (const std::uint32_t at : request.nodes)
         for (std::uint32_t child = 0; child < std::uint32_t{1} << down; ++child)
             append_sum(reply.sums, tree->node(reply.level, at << down | child));
+    if (request.consistent && request.nodes.size() == 1) {
+        const RowRange range = rows_under(trees.partition_bits(), request.partition, request.level,
+                                          request.nodes.front());
+        // The scans may meet damage, which ends the tree.
+        const TreeSum sum = tree->node(request.level, request.nodes.front());
+        if (are_published(node, request.partition, range)) append_sum(reply.consistent_sum, sum);
+    }
     return reply;
 }
 

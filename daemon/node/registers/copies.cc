@@ -11,8 +11,6 @@ namespace {
 
 /// A ring change may move all partitions of a node at once.
 constexpr std::size_t most_jobs = 16;
-/// Most registers of a partition that are being written anew.
-constexpr std::size_t max_begun_keys = 64;
 constexpr Duration settle_interval = std::chrono::milliseconds(20);
 
 }  // namespace
@@ -44,7 +42,7 @@ std::map<std::uint16_t, RegisterCopies::Job> RegisterCopies::wanted() const {
     std::map<std::uint16_t, Job> jobs;
     const auto add = [&](std::uint16_t partition, bool lost) {
         Job job;
-        job.lost = lost;
+        if (!lost) job.move = std::make_unique<RegisterMove>(runtime_, voter_, partition);
         job.version = routes.version(partition);
         job.base = routes.base(partition);
         jobs.emplace(partition, std::move(job));
@@ -67,7 +65,7 @@ void RegisterCopies::follow() {
     auto jobs = wanted();
     for (auto& [partition, job] : jobs) {
         const auto known = jobs_.find(partition);
-        if (known != jobs_.end() && known->second.lost == job.lost &&
+        if (known != jobs_.end() && !known->second.move == !job.move &&
             known->second.version == job.version && known->second.base == job.base)
             job = std::move(known->second);
     }
@@ -77,18 +75,16 @@ void RegisterCopies::follow() {
 // ------------------------------------------------------------------------------------------- work
 
 void RegisterCopies::tick() {
+    for (const auto& [key, done] : turns_.take_carried()) {
+        const auto at = jobs_.find(runtime_.routes.partition_of(position_of(key)));
+        if (at != jobs_.end() && at->second.move) at->second.move->on_round_ended(key, done);
+    }
     // What was copied so far may be among the lost rows.
     if (runtime_.storage.is_incomplete(Table::notes())) {
         jobs_.clear();
         return follow();
     }
     if (followed_ != lost_.noted()) follow();
-    for (const auto& [key, done] : turns_.take_carried()) {
-        const auto at = jobs_.find(runtime_.routes.partition_of(position_of(key)));
-        if (at == jobs_.end()) continue;
-        at->second.begun.erase(key);
-        if (done) at->second.keys.erase(key);
-    }
     // A node whose own data is in doubt has to wait, like its transfers.
     if (!runtime_.may(CopyUse::store)) return;
     restored_bytes_ = 0;
@@ -96,12 +92,12 @@ void RegisterCopies::tick() {
     bool ended = false;
     for (auto at = jobs_.begin(); at != jobs_.end() && working < most_jobs;) {
         auto& [partition, job] = *at;
-        if (!advance(partition, job) || (job.lost && !settle(partition, job))) {
+        if (!advance(partition, job) || (!job.move && !settle(partition, job))) {
             ++working;
             ++at;
             continue;
         }
-        if (job.lost) {
+        if (!job.move) {
             // If that fails, follow() begins again.
             if (lost_.remove(runtime_.storage, partition)) runtime_.outbox.sync = true;
             ended = true;
@@ -118,15 +114,19 @@ void RegisterCopies::tick() {
 bool RegisterCopies::advance(std::uint16_t partition, Job& job) {
     // No register exists before all members know them.
     if (runtime_.who_lacks(wire::Stores::registers)) return true;
-    if (!job.listed) job.listed = is_enough(partition, job);
-    if (job.listed && job.keys.empty()) return true;
-    if (job.asks_again <= runtime_.now.instant) work_on(partition, job);
-    return job.listed && job.keys.empty();
+    const bool is_due = job.asks_again <= runtime_.now.instant;
+    if (job.move) {
+        if (is_due) job.move->advance(keys_);
+        return job.move->is_done();
+    }
+    if (has_each_value(partition, job, true)) return true;
+    if (is_due) work_on(partition, job);
+    return false;
 }
 
 /// A loss must be on the disk before this node votes: it would say that there is no value.
 bool RegisterCopies::settle(std::uint16_t partition, Job& job) {
-    DYN_CHECK(job.lost && runtime_.may(CopyUse::store));
+    DYN_CHECK(!job.move && runtime_.may(CopyUse::store));
     const Instant now = runtime_.now.instant;
     job.asks_again = now + settle_interval;
     if (!job.is_settled && !has_each_value(partition, job, false)) {
@@ -147,41 +147,25 @@ bool RegisterCopies::settle(std::uint16_t partition, Job& job) {
 
 void RegisterCopies::work_on(std::uint16_t partition, Job& job) {
     job.asks_again = runtime_.now.instant + runtime_.options.asks_again_after();
-    DYN_CHECK(!job.lost || job.keys.empty());
-    if (job.listed) {
-        for (const Bytes& key : job.keys) {
-            if (job.begun.size() >= max_begun_keys) break;
-            if (job.begun.insert(key).second) keys_.push_back(key);
-        }
-        return;
-    }
-    for (const NodeId& node : runtime_.routes.serving(partition)) {
-        Source& source = job.sources[node];
-        if (!job.lost && source.done && (!source.whole || lacks_floor(node, job))) source = {};
-        if (source.done || (job.lost && node == runtime_.self())) continue;
-        ask(partition, node, source);
-    }
-    job.listed = is_enough(partition, job);
+    for (const NodeId& node : runtime_.routes.serving(partition))
+        if (node != runtime_.self() && !job.sources[node].done)
+            ask(partition, node, job.sources[node]);
 }
 
 void RegisterCopies::ask(std::uint16_t partition, const NodeId& node, Source& source) {
     DYN_CHECK(!source.done);
     if (source.asked == 0) source.asked = runtime_.next_id();
-    const Floor floor = jobs_.at(partition).floor;
-    const auto question = [&] {
-        return wire::RegisterRowsAsk{source.asked, partition, source.next, floor.ballot,
-                                     floor.forgotten_ms};
-    };
-    if (node != runtime_.self()) return runtime_.send(node, question());
-    while (!source.done) {
-        auto reply = voter_.rows(question());
-        if (reply.status == wire::PeerStatusCode::storage) return;
-        take(partition, jobs_.at(partition), node, reply);
-    }
+    runtime_.send(node, wire::RegisterRowsAsk{source.asked, partition, source.next});
+}
+
+void RegisterCopies::on(const NodeId& from, const wire::RegisterRowsAsk& ask) {
+    const auto job = jobs_.find(ask.partition);
+    if (job != jobs_.end() && job->second.move) job->second.move->on(from, ask);
 }
 
 void RegisterCopies::on(const NodeId& from, const wire::RegisterRowsReply& reply) {
     for (auto& [partition, job] : jobs_) {
+        if (job.move && job.move->on(from, reply)) return;
         const auto source = job.sources.find(from);
         if (source == job.sources.end() || source->second.asked != reply.id) continue;
         if (reply.status != wire::PeerStatusCode::ok &&
@@ -199,50 +183,14 @@ void RegisterCopies::take(std::uint16_t partition, Job& job, const NodeId& from,
     Source& source = job.sources.at(from);
     for (const wire::RegisterRow& row : reply.rows) {
         if (row.row.size() <= position_bytes) continue;
-        if (!job.lost)
-            job.keys.insert(row.row.substr(position_bytes));
-        else if (!voter_.learn(partition, row))
-            return;  // asked again later
+        if (!voter_.learn(partition, row)) return;  // asked again later
     }
-    source.floor = {reply.floor, reply.forgotten_ms};
-    if (job.lost && !voter_.raise_floor(partition, source.floor)) return;
-    if (!job.lost && job.floor.joined(source.floor) != job.floor) {
-        job.floor = job.floor.joined(source.floor);
-        job.asks_again = runtime_.now.instant;
-    }
-    // It was asked before the floor was known.
-    if (!job.lost && lacks_floor(from, job))
-        job.asks_again = std::min(job.asks_again, runtime_.now.instant + settle_interval);
+    if (!voter_.raise_floor(partition, {reply.floor, reply.forgotten_ms})) return;
     job.lost_ms = std::max(job.lost_ms, reply.lost_ms);
     source.asked = 0;
     source.next = reply.next;
     source.done = reply.next.empty();
     source.whole = source.whole && reply.status == wire::PeerStatusCode::ok;
-}
-
-/// An older release does not raise its floor when it is asked.
-bool RegisterCopies::lacks_floor(const NodeId& node, const Job& job) const {
-    const Floor& floor = job.sources.at(node).floor;
-    return floor.joined(job.floor) != floor && !runtime_.lacks(node, wire::Stores::attempts);
-}
-
-bool RegisterCopies::is_enough(std::uint16_t partition, const Job& job) const {
-    const Routes& routes = runtime_.routes;
-    const auto is_done = [&](const NodeId& node) {
-        const auto source = job.sources.find(node);
-        return source != job.sources.end() && source->second.done;
-    };
-    // An owner that has lost its registers restores them, or reports the loss. If the partition
-    // moved on before that, nobody would.
-    const auto is_whole = [&](const NodeId& node) {
-        return is_done(node) && job.sources.at(node).whole && !lacks_floor(node, job);
-    };
-    if (!job.lost)
-        return is_majority(routes, partition, is_whole) ||
-               std::ranges::all_of(routes.serving(partition), [&](const NodeId& node) {
-                   return is_whole(node) || routes.is_lost(node);
-               });
-    return has_each_value(partition, job, true);
 }
 
 bool RegisterCopies::has_each_value(std::uint16_t partition, const Job& job,
@@ -271,14 +219,15 @@ bool RegisterCopies::has_each_value(std::span<const NodeId> owners, const Job& j
 }
 
 Instant RegisterCopies::wake_at() const {
-    if (!carried_.empty() || followed_ != lost_.noted()) return runtime_.now.instant;
+    if (!carried_.empty() || turns_.has_carried() || followed_ != lost_.noted())
+        return runtime_.now.instant;
     Instant wake = Instant::max();
     if (!runtime_.may(CopyUse::store) || runtime_.storage.is_incomplete(Table::notes()))
         return wake;
     std::size_t looked = 0;
     for (const auto& [partition, job] : jobs_) {
         if (++looked > most_jobs) break;
-        wake = std::min(wake, job.asks_again);
+        wake = std::min(wake, std::max(job.asks_again, job.move ? job.move->wake_at() : Instant{}));
     }
     return wake;
 }

@@ -1,10 +1,7 @@
 // Brings registers to where they belong, in two cases (voter.h):
 //
-//     the ring has changed     a new owner asks a majority of each list in force which registers
-//                              there are, and has each of them written anew by all lists. Whoever
-//                              answers knows the new ring, and refuses coordinators that do not.
-//                              It also brings the highest floor to a majority of each list.
-//                              Only then may its copy of the partition count as complete.
+//     the ring has changed     each new owner sees to it that they move (move.h). Only then may its
+//                              copy of the partition count as complete.
 //     this node has lost its   it copies what so many other owners hold that one of them has seen
 //     registers                each value that was chosen. Until then it does not vote.
 //
@@ -17,10 +14,12 @@
 #pragma once
 
 #include <map>
+#include <memory>
 #include <set>
 #include <utility>
 #include <vector>
 
+#include "daemon/node/registers/move.h"
 #include "daemon/node/registers/turns.h"
 #include "daemon/node/registers/voter.h"
 #include "daemon/node/runtime/background_part.h"
@@ -41,6 +40,7 @@ class RegisterCopies final : public BackgroundPart {
     void on_ring() override;
     void rolled_back() override;
     void on(const NodeId& from, const wire::RegisterRowsReply& reply);
+    void on(const NodeId& from, const wire::RegisterRowsAsk& ask);
     void tick() override;
     [[nodiscard]] Instant wake_at() const override;
 
@@ -56,20 +56,16 @@ class RegisterCopies final : public BackgroundPart {
         Bytes next;
         bool done = false;
         bool whole = true;  ///< it had lost none itself at any of its answers
-        Floor floor;
     };
     struct Job {
-        bool lost = false;  ///< this node's registers; otherwise the ring has changed
+        std::unique_ptr<RegisterMove> move;  ///< none: this node has lost its registers
         std::uint64_t version = 0;
         std::uint64_t base = 0;
-        std::map<NodeId, Source> sources;
-        bool listed = false;
-        std::set<Bytes> keys;   ///< still to be written anew
-        std::set<Bytes> begun;  ///< of those
         Instant asks_again;
+        // Of a loss.
+        std::map<NodeId, Source> sources;
         WallMs lost_ms = 0;  ///< as other owners report it
         bool is_settled = false;
-        Floor floor;  ///< the highest of all sources
     };
     [[nodiscard]] std::map<std::uint16_t, Job> wanted() const;
     /// Goes on with the jobs that are still wanted by the same lists.
@@ -78,8 +74,6 @@ class RegisterCopies final : public BackgroundPart {
     void ask(std::uint16_t partition, const NodeId& node, Source& source);
     void take(std::uint16_t partition, Job& job, const NodeId& from,
               const wire::RegisterRowsReply& reply);
-    [[nodiscard]] bool lacks_floor(const NodeId& node, const Job& job) const;
-    [[nodiscard]] bool is_enough(std::uint16_t partition, const Job& job) const;
     /// `or_all_asked`: it is also enough that no owner is left to ask.
     [[nodiscard]] bool has_each_value(std::uint16_t partition, const Job& job,
                                       bool or_all_asked) const;

@@ -16,9 +16,6 @@ constexpr Duration gc_interval = std::chrono::milliseconds(200);
 constexpr Duration gc_interval_if_behind = std::chrono::milliseconds(20);
 constexpr std::size_t max_collected_at_once = 64;
 constexpr std::size_t max_due_looked_at = 4096;
-constexpr std::size_t max_scanned_bytes = 256U << 10;
-/// What the scan of an empty partition counts as.
-constexpr std::size_t seek_bytes = 4096;
 constexpr std::size_t due_entry_bytes = 96;
 
 }  // namespace
@@ -30,12 +27,10 @@ std::size_t RegisterGc::max_bytes() const {
 /// The owners take turns, so that they do not refuse each other.
 void RegisterGc::add(BytesView key) {
     remove(key);
-    if (bytes_ >= max_bytes()) {
-        is_scan_due_ = true;
-        return;
-    }
     const Routes& routes = runtime_.routes;
-    const auto owners = routes.owners(routes.partition_of(runtime_.keys.position_of(key)));
+    const std::uint16_t partition = routes.partition_of(runtime_.keys.position_of(key));
+    if (bytes_ >= max_bytes()) return scan_.add(partition);
+    const auto owners = routes.owners(partition);
     const auto rank = std::ranges::find(owners, runtime_.self()) - owners.begin();
     due_.emplace(key, runtime_.now.instant + (rank + 1) * gc_delay);
     bytes_ += key.size() + due_entry_bytes;
@@ -51,7 +46,10 @@ void RegisterGc::remove(BytesView key) {
 std::vector<Bytes> RegisterGc::take_due(const FailureDetector& failure_detector) {
     const Instant now = runtime_.now.instant;
     if (now < next_look_) return {};
-    scan_some();
+    if (bytes_ <= max_bytes() / 2)
+        scan_.step([&](const Bytes& key, const wire::RegisterValue& value) {
+            if (!has_value(value)) add(key);
+        });
     const Routes& routes = runtime_.routes;
     const auto is_healthy = [&](const NodeId& node) { return failure_detector.healthy(node); };
     const auto takes_writes = [&](const NodeId& node) {
@@ -91,24 +89,6 @@ bool RegisterGc::collect(const Bytes& key, std::uint16_t partition) {
     const auto needs_owners = voter_.collect(key);
     if (needs_owners && !*needs_owners) remove(key);
     return needs_owners.value_or(false);
-}
-
-void RegisterGc::scan_some() {
-    const Routes& routes = runtime_.routes;
-    if (bytes_ > max_bytes() / 2 || runtime_.fence.unsure()) return;
-    if (partition_ >= routes.partitions() && std::exchange(is_scan_due_, false)) partition_ = 0;
-    for (std::size_t bytes = 0; partition_ < routes.partitions(); ++partition_) {
-        const auto partition = static_cast<std::uint16_t>(partition_);
-        if (runtime_.shard_of(partition) != runtime_.shard ||
-            !routes.serves(runtime_.self(), partition))
-            continue;
-        if (bytes >= max_scanned_bytes) return;
-        const auto page = voter_.scan_for_gc(partition, row_);
-        if (!page) return;
-        row_ = page->next;
-        if (!row_.empty()) return;
-        bytes += seek_bytes + page->bytes;
-    }
 }
 
 }  // namespace dynamo

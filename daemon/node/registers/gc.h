@@ -2,7 +2,7 @@
 //
 //     only a promise         the voter drops it; the partition's floor keeps the promise
 //     a tombstone, or "no    it may hide an older value at another owner. So it is written anew
-//     when value" was accepted    all owners answer, and removed when all hold it (removals.h)
+//     value" was accepted    when all owners answer, and removed when all hold it (removals.h)
 //
 // The voter reports each row that it changes. A scan finds those of an earlier process, and those
 // for which there was no memory.
@@ -15,6 +15,7 @@
 #include <map>
 #include <vector>
 
+#include "daemon/node/registers/scan.h"
 #include "daemon/node/runtime/background_part.h"
 #include "daemon/node/runtime/failure_detector.h"
 #include "daemon/node/runtime/runtime.h"
@@ -25,13 +26,14 @@ class RegisterVoter;
 
 class RegisterGc final : public BackgroundPart {
   public:
-    RegisterGc(NodeRuntime& runtime, RegisterVoter& voter) : runtime_(runtime), voter_(voter) {}
+    RegisterGc(NodeRuntime& runtime, RegisterVoter& voter)
+        : runtime_(runtime), voter_(voter), scan_(runtime, voter) {}
 
     /// The key's row has no value now.
     void add(BytesView key);
     /// It has a value, or is gone.
     void remove(BytesView key);
-    void rolled_back() override { is_scan_due_ = true; }
+    void rolled_back() override { scan_.add_all(); }
     /// Drops what it can. Returns keys whose registers are to be written anew.
     [[nodiscard]] std::vector<Bytes> take_due(const FailureDetector& failure_detector);
     [[nodiscard]] Instant wake_at() const override {
@@ -42,7 +44,6 @@ class RegisterGc final : public BackgroundPart {
 
   private:
     [[nodiscard]] std::size_t max_bytes() const;
-    void scan_some();
     /// Returns whether the register has to be written anew.
     [[nodiscard]] bool collect(const Bytes& key, std::uint16_t partition);
 
@@ -53,9 +54,7 @@ class RegisterGc final : public BackgroundPart {
     Instant next_look_;
     Bytes next_key_;  ///< where the next look at `due_` begins
     bool is_behind_ = false;
-    bool is_scan_due_ = false;     ///< after the present one
-    std::uint32_t partition_ = 0;  ///< how far the scan is
-    Bytes row_;
+    RegisterScan scan_;
 };
 
 }  // namespace dynamo

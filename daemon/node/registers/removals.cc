@@ -9,13 +9,19 @@ namespace dynamo {
 
 void Removals::add(wire::RegisterAsk ask, bool has_calls) {
     if (!has_calls) return send(ask);
+    // Register GC comes back to it.
+    if (bytes_ >= runtime_.share_of(runtime_.options.max_register_bytes)) return;
+    bytes_ += sizeof(Waiting) + ask.key.size();
     waiting_.push_back({runtime_.now.instant + calls_kept_for, std::move(ask)});
 }
 
 void Removals::tick() {
     if (runtime_.now.instant < wake_at()) return;
-    for (; !waiting_.empty() && waiting_.front().due <= runtime_.now.instant; waiting_.pop_front())
+    while (!waiting_.empty() && waiting_.front().due <= runtime_.now.instant) {
         send(waiting_.front().ask);
+        bytes_ -= sizeof(Waiting) + waiting_.front().ask.key.size();
+        waiting_.pop_front();
+    }
 }
 
 void Removals::send(const wire::RegisterAsk& ask) {

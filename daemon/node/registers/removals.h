@@ -35,6 +35,7 @@ class Removals final : public BackgroundPart {
     NodeRuntime& runtime_;
     RegisterVoter& voter_;
     std::deque<Waiting> waiting_;
+    std::size_t bytes_ = 0;  ///< of memory for `waiting_`
 };
 
 }  // namespace dynamo

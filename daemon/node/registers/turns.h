@@ -58,12 +58,13 @@ class RegisterTurns {
         return at != contended_.end() && runtime_.now.instant < at->second;
     }
 
-    /// The attempt to write a register anew under the present ring (copies.h) has ended.
+    /// The attempt to write a register anew under the present ring (move.h) has ended.
     struct Carried {
         Bytes key;
         bool done = false;
     };
     void note_carried(const Bytes& key, bool done) { carried_.push_back({key, done}); }
+    [[nodiscard]] bool has_carried() const { return !carried_.empty(); }
     [[nodiscard]] std::vector<Carried> take_carried() { return std::exchange(carried_, {}); }
 
     struct Promised {

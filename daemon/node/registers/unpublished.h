@@ -15,6 +15,7 @@
 #include <map>
 #include <vector>
 
+#include "daemon/node/registers/scan.h"
 #include "daemon/node/runtime/background_part.h"
 #include "daemon/node/runtime/runtime.h"
 
@@ -25,12 +26,14 @@ class RegisterVoter;
 class UnpublishedRegisters final : public BackgroundPart {
   public:
     UnpublishedRegisters(NodeRuntime& runtime, RegisterVoter& voter)
-        : runtime_(runtime), voter_(voter) {}
+        : runtime_(runtime), voter_(voter), scan_(runtime, voter) {}
 
     /// This node has accepted a value of this round.
     void accepted(const Bytes& key, std::uint64_t round);
     /// This node has merged the state into its ordinary record.
     void stored(const Bytes& key, const Object& state);
+    /// Any register of the partition may be unpublished.
+    void check(std::uint16_t partition) { scan_.add(partition); }
     /// The key's value may have expired.
     void expired(const Bytes& key);
     /// Returns keys whose registers are to be written anew, until they are published.
@@ -40,19 +43,24 @@ class UnpublishedRegisters final : public BackgroundPart {
     }
 
   private:
-    void scan_some();
-
     struct Pending {
         std::uint64_t round = 0;
         Instant due;
     };
+    using PendingKeys = std::map<Bytes, Pending>;
+    [[nodiscard]] std::size_t max_bytes() const;
+    /// Without room, a scan finds the key later.
+    void add(const Bytes& key, Pending pending);
+    PendingKeys::iterator erase(PendingKeys::iterator at);
+    void check(const Bytes& key, const wire::RegisterValue& value);
+
     NodeRuntime& runtime_;
     RegisterVoter& voter_;
-    std::map<Bytes, Pending> pending_;
+    PendingKeys pending_;
+    std::size_t bytes_ = 0;  ///< of memory for `pending_`
     Instant next_look_;
-    Bytes next_key_;               ///< where the next look at `pending_` begins
-    std::uint32_t partition_ = 0;  ///< how far the scan after the start is
-    Bytes row_;
+    Bytes next_key_;  ///< where the next look at `pending_` begins
+    RegisterScan scan_;
 };
 
 }  // namespace dynamo

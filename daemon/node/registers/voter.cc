@@ -71,6 +71,10 @@ bool is_majority(const Routes& routes, std::uint16_t partition,
         lists, [&](const OwnerList& list) { return is_majority_of(routes, list.owners, counts); });
 }
 
+bool has_same_lists(const Routes& routes, const wire::RegisterRowsAsk& ask) {
+    return ask.version == routes.version(ask.partition) && ask.base == routes.base(ask.partition);
+}
+
 bool has_value(const wire::RegisterValue& value) {
     if (value.is_none()) return false;
     const auto object = wire::decode_object(value.object);
@@ -79,14 +83,30 @@ bool has_value(const wire::RegisterValue& value) {
 
 // ------------------------------------------------------------------------------------- the storage
 
-Result<void> RegisterVoter::scan(std::uint16_t partition, BytesView first,
-                                 const LocalStore::VisitRow& visit) {
+Result<RegisterVoter::Page> RegisterVoter::read_page(std::uint16_t partition, const RowRange& range,
+                                                     std::size_t max_bytes) {
     const Bytes prefix = register_key(partition);
-    return runtime_.storage.scan(
-        Table::notes(), register_key(partition, first), [&](BytesView key, BytesView value) {
-            if (!key.starts_with(prefix)) return false;
-            return key.size() == prefix.size() || visit(key.substr(prefix.size()), value);
-        });
+    Page page;
+    const auto visit = [&](BytesView key, BytesView stored) {
+        if (!key.starts_with(prefix)) return false;
+        const BytesView row = key.substr(prefix.size());
+        if (row.empty()) return true;  // the floor
+        if (!range.last.empty() && row >= range.last) return false;
+        if (page.bytes >= max_bytes) {
+            page.next = Bytes(row);
+            return false;
+        }
+        page.bytes += row.size() + stored.size();
+        if (auto held = decode(partition, row, stored))
+            page.rows.push_back({Bytes(row), held->accepted, std::move(held->value)});
+        else
+            page.has_damage = true;
+        return true;
+    };
+    const auto scanned =
+        runtime_.storage.scan(Table::notes(), register_key(partition, range.first), visit);
+    if (!scanned) return std::unexpected(scanned.error());
+    return page;
 }
 
 Result<Register> RegisterVoter::decode(std::uint16_t partition, BytesView row, BytesView stored) {
@@ -198,7 +218,8 @@ Register RegisterVoter::adopted(const RecordLocation& slot) {
     object.siblings[0].subtotal = false;
     object.clock.add(object.siblings[0].dot);
     Bytes encoded = wire::encode(object);
-    const RegisterBallot made{runtime_.routes.base(slot.partition), 1, checksum(encoded)};
+    const RegisterBallot made{runtime_.routes.base(slot.partition), adopted_round,
+                              checksum(encoded)};
     return {{}, made, {made, {}, std::move(encoded)}};
 }
 
@@ -220,13 +241,17 @@ bool RegisterVoter::is_published(const Bytes& key) {
     const RecordLocation slot = RecordLocation::of(runtime_.routes, key);
     if (!runtime_.routes.serves(runtime_.self(), slot.partition)) return true;
     const auto held = read(slot.partition, slot.row);
-    if (!held || held->value.is_none()) return held.has_value();
-    const auto record = objects_.read(slot);
-    auto object = wire::decode_object(held->value.object);
+    return held && is_published(key, held->value);
+}
+
+bool RegisterVoter::is_published(const Bytes& key, const wire::RegisterValue& value) {
+    if (value.is_none()) return true;
+    const auto record = objects_.read(RecordLocation::of(runtime_.routes, key));
+    auto object = wire::decode_object(value.object);
     if (!record || !object) return false;
     // Tombstone GC may have removed the record of a register that is deleted or has expired.
     end_versions(*object, runtime_.time());
-    return (*record)->object.clock.top(register_actor) >= held->value.made.round ||
+    return (*record)->object.clock.top(register_actor) >= value.made.round ||
            (live_values(*object).empty() && (*record)->object.empty());
 }
 
@@ -366,21 +391,23 @@ Result<bool> RegisterVoter::collect(const Bytes& key) {
     return false;
 }
 
-Result<RegisterVoter::Scanned> RegisterVoter::scan_for_gc(std::uint16_t partition,
-                                                          BytesView first) {
-    Scanned page;
-    const auto scanned = scan(partition, first, [&](BytesView row, BytesView stored) {
-        if (page.bytes >= page_bytes) {
-            page.next = Bytes(row);
-            return false;
+// ------------------------------------------------------------------------------------------- pages
+
+Result<void> RegisterVoter::store_chosen(const wire::RegisterRowsAsk& ask) {
+    for (const wire::RegisterRow& row : ask.chosen) {
+        if (row.row.size() <= position_bytes) return fail(Code::bad_request, "a row has no key");
+        const auto held = read(ask.partition, row.row);
+        if (!held) return std::unexpected(held.error());
+        if (held->accepted >= row.accepted) continue;
+        if (held->value.made != row.value.made) {
+            if (runtime_.load.refuse_writes && has_value(row.value))
+                return fail(Code::storage_full, "the disk is full");
+            unpublished_.check(ask.partition);
         }
-        page.bytes += row.size() + stored.size();
-        if (const auto held = decode(partition, row, stored); held && !has_value(held->value))
-            gc_.add(row.substr(position_bytes));
-        return true;
-    });
-    if (!scanned) return std::unexpected(scanned.error());
-    return page;
+        const Register moved{std::max(held->promised, row.accepted), row.accepted, row.value};
+        if (auto stored = store(ask.partition, row.row, moved); !stored) return stored;
+    }
+    return {};
 }
 
 wire::RegisterRowsReply RegisterVoter::rows(const wire::RegisterRowsAsk& ask) {
@@ -389,22 +416,20 @@ wire::RegisterRowsReply RegisterVoter::rows(const wire::RegisterRowsAsk& ask) {
     reply.status = PeerStatusCode::storage;
     if (may_vote(ask.partition) && !catch_up(ask.partition)) return reply;
     reply.status = may_vote(ask.partition) ? PeerStatusCode::ok : PeerStatusCode::not_ready;
-    std::size_t size = 0;
-    bool damaged = false;
-    const auto scanned = scan(ask.partition, ask.first, [&](BytesView row, BytesView stored) {
-        if (size >= page_bytes) {
-            reply.next = Bytes(row);
-            return false;
-        }
-        auto held = decode(ask.partition, row, stored);
-        damaged = damaged || !held;
-        if (held && !held->value.is_none()) {
-            size += row.size() + held->value.object.size() + held->value.calls.size() +
-                    register_head_bytes;
-            reply.rows.push_back({Bytes(row), held->accepted, std::move(held->value)});
-        }
-        return true;
-    });
+    reply.has_same_lists = has_same_lists(runtime_.routes, ask);
+    Result<Page> page;
+    if (ask.chosen.empty() && !ask.is_done) {
+        const bool is_shorter = ask.max_bytes > 0 && ask.max_bytes < page_bytes;
+        page = read_page(ask.partition, {ask.first, {}}, is_shorter ? ask.max_bytes : page_bytes);
+    } else if (reply.has_same_lists && may_vote(ask.partition)) {
+        if (auto stored = store_chosen(ask); !stored) page = std::unexpected(stored.error());
+    }
+    bool damaged = page ? page->has_damage : page.error().code == Code::corrupt;
+    if (page) {
+        reply.next = std::move(page->next);
+        reply.rows = std::move(page->rows);
+        std::erase_if(reply.rows, [](const wire::RegisterRow& row) { return row.value.is_none(); });
+    }
     // The answer shows whether that has worked.
     if (!ask.floor.is_none()) (void)raise_floor(ask.partition, {ask.floor, ask.forgotten_ms});
     if (const auto floor = this->floor(ask.partition); floor) {
@@ -413,8 +438,11 @@ wire::RegisterRowsReply RegisterVoter::rows(const wire::RegisterRowsAsk& ask) {
     } else {
         damaged = true;
     }
+    // No round may ever read that row, and a move would wait for this node.
+    if (damaged && ask.version != 0 && may_vote(ask.partition))
+        objects_.lost_registers().add(ask.partition);
     // A doubt ends soon, and must not be taken for a loss.
-    if (!scanned || runtime_.fence.unsure() || !objects_.lost_registers().is_known())
+    if (!page || runtime_.fence.unsure() || !objects_.lost_registers().is_known())
         reply.status = PeerStatusCode::storage;
     else if (damaged || !may_vote(ask.partition))
         reply.status = PeerStatusCode::not_ready;

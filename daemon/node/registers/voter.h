@@ -13,7 +13,7 @@
 //
 // *Ring change.* While a partition moves, each step needs a majority of each list in force. The new
 // list counts alone when one of its owners has written every register anew under the new ring
-// version (copies.h). So whatever a voter accepted under a version before the oldest list in force
+// version (move.h). So whatever a voter accepted under a version before the oldest list in force
 // that names it is void: the node was an owner once, and has missed what came later.
 //
 // *Process run.* A voter accepts a value only from a coordinator that it has given its promise in
@@ -64,6 +64,12 @@ struct Floor {
 [[nodiscard]] bool is_majority(const Routes& routes, std::uint16_t partition,
                                const std::function<bool(const NodeId&)>& counts);
 
+/// Returns whether the sender knows the same lists in force.
+[[nodiscard]] bool has_same_lists(const Routes& routes, const wire::RegisterRowsAsk& ask);
+
+/// The round of a value that was written before its key became consistent.
+inline constexpr std::uint64_t adopted_round = 1;
+
 /// Returns false for none and for a tombstone.
 [[nodiscard]] bool has_value(const wire::RegisterValue& value);
 
@@ -78,6 +84,16 @@ class RegisterVoter {
     /// Decides as a voter. The caller has checked that it serves the partition, by the same ring.
     [[nodiscard]] wire::RegisterReply answer(const wire::RegisterAsk& ask);
     [[nodiscard]] wire::RegisterRowsReply rows(const wire::RegisterRowsAsk& ask);
+
+    struct Page {
+        std::vector<wire::RegisterRow> rows;  ///< also those with only a promise
+        Bytes next;                           ///< empty at the end of the range
+        std::size_t bytes = 0;
+        bool has_damage = false;  ///< such rows are left out
+    };
+    /// The page ends with the row that reaches `max_bytes`.
+    [[nodiscard]] Result<Page> read_page(std::uint16_t partition, const RowRange& range,
+                                         std::size_t max_bytes);
 
     /// Another owner of a lost partition has this register.
     [[nodiscard]] Result<void> learn(std::uint16_t partition, const wire::RegisterRow& row);
@@ -94,18 +110,13 @@ class RegisterVoter {
     [[nodiscard]] UnpublishedRegisters& unpublished() { return unpublished_; }
     /// Returns false if the ordinary record here shows something else than the register does.
     [[nodiscard]] bool is_published(const Bytes& key);
+    [[nodiscard]] bool is_published(const Bytes& key, const wire::RegisterValue& value);
     /// Returns when the value expires that this node has accepted; 0 if it does not.
     [[nodiscard]] WallMs value_end(const Bytes& key);
 
     [[nodiscard]] RegisterGc& gc() { return gc_; }
     /// Drops the key's row if it has only a promise. Returns whether a row without a value is left.
     [[nodiscard]] Result<bool> collect(const Bytes& key);
-    struct Scanned {
-        Bytes next;  ///< empty at the end of the partition
-        std::size_t bytes = 0;
-    };
-    /// Tells gc() of the rows without a value, in one page from `first` on.
-    [[nodiscard]] Result<Scanned> scan_for_gc(std::uint16_t partition, BytesView first);
 
   private:
     [[nodiscard]] bool may_vote(std::uint16_t partition) const;
@@ -125,9 +136,7 @@ class RegisterVoter {
     /// Forgets a register whose tombstone all owners hold.
     [[nodiscard]] Result<void> remove(const RecordLocation& slot, const Register& held);
     [[nodiscard]] Result<void> erase(const RecordLocation& slot, const Floor& floor);
-    /// Visits the rows of a partition whose keys begin at `first`.
-    [[nodiscard]] Result<void> scan(std::uint16_t partition, BytesView first,
-                                    const LocalStore::VisitRow& visit);
+    [[nodiscard]] Result<void> store_chosen(const wire::RegisterRowsAsk& ask);
 
     /// Returns what a register begins with: the value of an ordinary key that was written before
     /// keys with its prefix had one winner. All owners with the same record return the same.

@@ -64,6 +64,8 @@ void ShardParts::on_peer(const Sender& from, const wire::PeerMessage& message, N
             if constexpr (is_one_of<Message, wire::ReadRequest, wire::WriteRequest,
                                     wire::RegisterAsk, wire::RegisterRowsAsk>) {
                 if (!replica.on(from.node, from.ring, body)) outdated_peers.insert(from.node);
+                if constexpr (std::is_same_v<Message, wire::RegisterRowsAsk>)
+                    register_copies.on(from.node, body);
             } else if constexpr (std::is_same_v<Message, wire::ConditionalWrite>) {
                 if (!replica.on(from.node, from.run, from.ring, body))
                     outdated_peers.insert(from.node);

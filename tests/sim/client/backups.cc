@@ -20,6 +20,7 @@ constexpr unsigned max_records_of_load = 24;
 constexpr unsigned steps_of_client = 12;
 /// The simulated partitions are small.
 constexpr std::size_t min_simulated_run = 2;
+constexpr std::string_view dumped_lock = ".lock/dumped";
 
 Actor dumped_actor() { return {NodeId::from("of other cluster"), 1}; }
 
@@ -97,6 +98,9 @@ void Backups::note_done(const Bytes& key, std::uint64_t number, bool is_of_run) 
 }
 
 void Backups::dump(Client& client) {
+    const std::uint64_t number = ++consistent_.sent;
+    const bool is_stored = client.put(Bytes(dumped_lock), std::to_string(number)).has_value();
+    if (is_stored) replaced_.insert(std::exchange(consistent_.done, number));
     const auto ring = client.cached_ring(true);
     if (!ring) return;
     std::vector<unsigned> partitions((*ring)->partitions);
@@ -114,6 +118,11 @@ void Backups::dump(Client& client) {
 
 /// `range`: the first `bits` of the positions of its keys.
 void Backups::check_run(const std::vector<KeyInfo>& run, unsigned bits, std::uint64_t range) {
+    if (const auto lock = std::ranges::find(run, dumped_lock, &KeyInfo::key); lock != run.end()) {
+        const Bytes value = wire::decode_object(lock->state.octets).value().siblings.at(0).value;
+        if (replaced_.contains(std::stoull(value)))
+            world_.verdict.fail(rule::session, lock->key, "a dump has the replaced value " + value);
+    }
     for (const auto& [key, numbers] : keys_) {
         if (bits > 0 && position_of(key).high >> (64 - bits) != range) continue;
         const auto found = std::ranges::find(run, key, &KeyInfo::key);

@@ -3,7 +3,9 @@
 // It loads numbered states of its own keys, old ones too; a higher number replaces a lower one.
 //
 //     a record is done       in the end every owner holds it; after a run, at once
-//     a run of a dump        has each state that W owners held before the dump began
+//     a run of a dump        has each state that W owners held before the dump began, and no value
+//     of
+//                            a consistent key that an acknowledged put had replaced
 //
 // Threads: one
 #pragma once
@@ -12,6 +14,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <vector>
 
 #include "dynamo/client.h"
@@ -46,6 +49,8 @@ class Backups {
     World& world_;
     Cluster& cluster_;
     std::map<Bytes, Numbers> keys_;
+    Numbers consistent_;
+    std::set<std::uint64_t> replaced_;  ///< of that key: acknowledged, and so was a later one
 };
 
 }  // namespace dynamo::sim
