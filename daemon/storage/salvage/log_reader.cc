@@ -76,7 +76,7 @@ std::optional<Bytes> correct(BytesView body, std::uint32_t sum, std::uint64_t co
     const auto type = LogType{native_at(candidates.front(), 0)};
     const bool is_read = type == LogType::register_file || type == LogType::checkpoint ||
                          type == LogType::add_or_remove || type == LogType::overflow ||
-                         type == LogType::split;
+                         type == LogType::split || type == LogType::reverse_split;
     // One wrong bit also looks like a wrong byte next to it, which is far less likely.
     if (candidates.size() > 1 && is_read) {
         std::erase_if(candidates, [&](BytesView one) {

@@ -28,6 +28,7 @@ enum class LogType : std::uint32_t {
     free_empty_page = 50,
     free_page = 52,
     split = 62,
+    reverse_split = 63,  ///< the only child of the root takes its place
 };
 
 struct LogPiece {

@@ -169,7 +169,8 @@ void Collector::take_page_change(BytesView record, Lsn lsn) {
     constexpr std::size_t fields = LogRecord::library_bytes;
     const auto type = LogType{native_at(record, 0)};
     const bool is_item = type == LogType::overflow || type == LogType::add_or_remove;
-    if (!is_item && type != LogType::split && type != LogType::free_empty_page) return;
+    const bool is_split = type == LogType::split || type == LogType::reverse_split;
+    if (!is_item && !is_split && type != LogType::free_empty_page) return;
     const std::uint32_t number = native_at(record, is_item ? fields + 4 : fields);
     const auto file = files_.find(number);
     if (file == files_.end()) return (void)unnamed_[number].emplace_back(lsn, record);
@@ -181,10 +182,12 @@ void Collector::take_page_change(BytesView record, Lsn lsn) {
     if (type == LogType::free_empty_page)
         return (void)logged.known_pages.emplace(generation, native_at(record, fields + 4));
     // u32 file, flags | left page, LSN | right page, LSN | index | next, LSN | parent, LSN, index
-    std::size_t at = fields + 64;
+    // In a reverse split only: u32 file, page
+    std::size_t at = fields + (type == LogType::split ? 64 : 8);
     const BytesView page = sized_field(record, at);
     if (Page(page).type() != Page::Type::leaf) return;
     logged.split_pages.emplace_back(page);
+    if (type == LogType::reverse_split) return;
     for (const std::uint32_t target :
          {native_at(record, fields + 8), native_at(record, fields + 20), Page(page).number()})
         logged.known_pages.emplace(generation, target);

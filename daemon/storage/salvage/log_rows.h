@@ -2,7 +2,7 @@
 //
 // The journals say what each row was last set to. The library's own records since the checkpoint
 // add what they lack: large values, rows that were copied to a new file, and the content of pages
-// before they were split.
+// before they were split, or copied into the root.
 //
 // Shape:   all of it in memory: at most the size of the log
 // Threads: one owner at a time

@@ -124,8 +124,9 @@ TableReader::Leaf TableReader::parse(const Page& page) const {
             if (name.size() <= max_row_key_bytes) verdict = rules_.check(table_, name, content);
             if (verdict <= RowRules::Verdict::unchecked) break;
         }
-        const bool is_cut =
-            !value || (value->overflow != 0 && content.size() != value->total_bytes);
+        const bool is_cut = !value ||
+                            (value->overflow != 0 && content.size() != value->total_bytes) ||
+                            (key && key->overflow != 0 && name.size() != key->total_bytes);
         if (verdict == RowRules::Verdict::foreign ||
             (verdict == RowRules::Verdict::unchecked && is_cut)) {
             leaf.has_all_keys = false;

@@ -75,11 +75,18 @@ class Overlay {
     void find_large(const LoggedTable& logged, const Bytes& key, const Change& change,
                     FoundRow& row) const {
         if (row.lsn < change.begun) row = {};
-        auto at = std::ranges::lower_bound(logged.inserts, std::max(change.begun, row.lsn), {},
-                                           &LoggedTable::Insert::lsn);
-        for (; at != logged.inserts.end() && at->lsn < change.lsn; ++at)
-            if (rules_.check(table_, key, at->value) == RowRules::Verdict::intact)
+        // A later leaf proves nothing: its overflow page may still have the value before.
+        auto at =
+            std::ranges::lower_bound(logged.inserts, change.begun, {}, &LoggedTable::Insert::lsn);
+        for (; at != logged.inserts.end() && at->lsn < change.lsn; ++at) {
+            if (rules_.check(table_, key, at->value) != RowRules::Verdict::intact) continue;
+            const bool may_be_older = row.trust != Trust::name && at->lsn < row.lsn &&
+                                      (change.lsn < log_.gap || source_.is_recovered);
+            if (may_be_older)
+                row = {Trust::sure, row.lsn, rules_.merge(table_, key, at->value, row.value)};
+            else
                 row = {Trust::sure, at->lsn, at->value};
+        }
     }
 
     const TableSource& source_;

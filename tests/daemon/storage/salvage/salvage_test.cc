@@ -8,6 +8,7 @@
 #include "daemon/storage/format/checksum.h"
 #include "daemon/storage/salvage/log_reader.h"
 #include "daemon/storage/salvage/page.h"
+#include "daemon/storage/salvage/survey.h"
 #include "libdynamo/base/random.h"
 #include "tests/daemon/storage/bdb/fixture.h"
 #include "tests/daemon/storage/checked_rows.h"
@@ -378,6 +379,86 @@ TEST_F(SalvageTest, a_wrong_byte_in_the_first_commit_after_a_start_is_noticed) {
     EXPECT_EQ(rebuild().incomplete_tables, 0u);
     close();
     expect_all_but({});
+}
+
+// The new value begins on the overflow page of the old one, and the file still has the old one
+// there.
+TEST_F(SalvageTest, a_new_leaf_brings_no_old_overflow_page_back) {
+    constexpr Table third{Table::Kind::objects, 0};
+    const Bytes key = CheckedRows::key(0, 0);
+    const Bytes large = CheckedRows::value(key, Bytes(30000, '2'));
+    open();
+    ASSERT_TRUE(write(*storage_, third, {{key, CheckedRows::value(key, Bytes(600, '1'))}}));
+    // Otherwise the library would cut the free page off the file.
+    const Bytes last = CheckedRows::key(0, 1);
+    ASSERT_TRUE(write(*storage_, third, {{last, CheckedRows::value(last, Bytes(600, '1'))}}));
+    close();
+    options_.buffer_bytes = 1u << 20;
+    run_and_crash([&](Storage& storage) {
+        // The others split the leaf, which puts it into the log.
+        Rows rows{{key, large}};
+        for (unsigned number = 2; number < 50; ++number) {
+            const Bytes next = CheckedRows::key(0, number);
+            rows[next] = CheckedRows::value(next, Bytes(17000, '2'));
+        }
+        return write(storage, third, rows);
+    });
+    const Rebuilt rebuilt = rebuild();
+    EXPECT_EQ(rebuilt.incomplete_tables + rebuilt.damaged_rows, 0U);
+    EXPECT_TRUE(get(third, key) == large);
+}
+
+// The last leaf is copied into the root, and freed. Any one of these pages may reach the file
+// first.
+TEST_F(SalvageTest, a_tree_that_loses_a_level_keeps_its_rows) {
+    constexpr Table third{Table::Kind::objects, 0};
+    Rows erased;
+    Rows kept;
+    for (unsigned number = 0; number < 50; ++number) {
+        const Bytes key = CheckedRows::key(0, number);
+        (number < 47 ? erased : kept)[key] = CheckedRows::value(key, Bytes(17000, '1'));
+    }
+    open();
+    ASSERT_TRUE(write(*storage_, third, erased) && write(*storage_, third, kept));
+    close();
+    options_.buffer_bytes = 1u << 20;
+    run_and_crash([&](Storage& storage) {
+        return std::ranges::all_of(erased, [&](const auto& row) {
+            return storage.get(third, row.first) && storage.erase(third, row.first) &&
+                   storage.commit(Durability::os);
+        });
+    });
+    const auto file = files_with("objects-0000").front();
+    const auto crashed = scratch_.path() / "crashed";
+    std::filesystem::copy(options_.directory, crashed);
+    const Bytes before = content_of(file);
+    open();
+    close();
+    const Bytes after = content_of(file);
+    ASSERT_EQ(after.size(), before.size());
+    for (std::size_t at = 0; at < before.size(); at += page_bytes) {
+        const BytesView page = BytesView(before).substr(at, page_bytes);
+        if (Page(page).type() == Page::Type::overflow) continue;
+        overwrite(crashed / file.filename(), at, after.substr(at, page_bytes));
+        const auto saved = Survey::open(crashed, rules_).value().salvage(third).value();
+        EXPECT_TRUE(saved.is_complete && std::ranges::equal(saved.rows, kept))
+            << saved.rows.size() << " rows with page " << at / page_bytes;
+        overwrite(crashed / file.filename(), at, page);
+    }
+}
+
+TEST_F(SalvageTest, the_loss_of_a_long_key_is_noticed_in_the_notes) {
+    const Bytes key(600, 'k');
+    open();
+    ASSERT_TRUE(write(*storage_, Table::notes(), {{key, "value"}}));
+    close();
+    forget_log();
+    const auto file = files_with("notes").front();
+    overwrite(file, content_of(file).find(key) / page_bytes * page_bytes, Bytes(page_bytes, '\0'));
+    const auto saved =
+        Survey::open(options_.directory, rules_).value().salvage(Table::notes()).value();
+    EXPECT_FALSE(saved.is_complete);
+    EXPECT_FALSE(saved.rows.contains(""));
 }
 
 TEST_F(SalvageAfterCrash, a_gap_in_the_log_is_reported_and_later_commits_are_kept) {
