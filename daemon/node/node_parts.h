@@ -170,7 +170,7 @@ struct Node::Parts {
     void follow_registers(ShardParts& shard) {
         for (Bytes& key : shard.register_copies.take_keys())
             shard.coordinator.carry(std::move(key));
-        for (const Bytes& key : shard.sweeper.take_registers())
+        for (const Bytes& key : shard.store.take_expired_registers())
             shard.registers.unpublished().expired(key);
         for (Bytes& key : shard.registers.unpublished().take_due())
             shard.coordinator.publish(std::move(key));

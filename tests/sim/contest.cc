@@ -158,19 +158,36 @@ void Contest::check(const Scene& scene) {
 void Contest::check_collected(const Scene& scene) {
     std::map<Bytes, bool> has_value;
     for (const auto& [number, deed] : deeds_) has_value[deed.key] = deed.live;
-    for (const auto& [key, is_live] : has_value) {
-        const RecordLocation slot = RecordLocation::of(cluster_.routes(), key);
-        const Bytes row = register_key(slot.partition, slot.row);
-        const std::vector<unsigned> owners = scene.owners(key);
-        const auto is_gone = [&] {
-            return std::ranges::none_of(owners, [&](unsigned node) {
-                return cluster_.process(node).disk().peek(Table::notes(), row) != nullptr;
-            });
-        };
-        if (is_live || is_gone()) continue;
-        world_.run_for(std::chrono::seconds(90), is_gone);
-        if (!is_gone()) world_.verdict.fail(rule::collected, key, "an owner keeps its row");
-    }
+    for (const auto& [key, is_live] : has_value)
+        if (!is_live) await_removal(scene, key);
+    // Tombstone GC then races with the sweeper.
+    if (world_.setup.purge_every < std::chrono::minutes(1)) check_expiry(scene);
+}
+
+void Contest::check_expiry(const Scene& scene) {
+    const Bytes key = Bytes(lock_prefix) + "expiring";
+    // By then no voter checks any more whether the value is published.
+    constexpr std::uint64_t ttl_ms = 8000;
+    const auto answer = cluster_.ask_and_wait(
+        scene.owners(key).front(), wire::TimedPutRequest{{.key = key, .value = "v"}, ttl_ms},
+        std::chrono::seconds(10));
+    if (!answer || std::holds_alternative<wire::ErrorReply>(*answer))
+        return world_.verdict.fail(rule::winner, key, "a put fails at the end: " + why(answer));
+    await_removal(scene, key);
+}
+
+void Contest::await_removal(const Scene& scene, const Bytes& key) {
+    const RecordLocation slot = RecordLocation::of(cluster_.routes(), key);
+    const Bytes row = register_key(slot.partition, slot.row);
+    const std::vector<unsigned> owners = scene.owners(key);
+    const auto is_gone = [&] {
+        return std::ranges::none_of(owners, [&](unsigned node) {
+            return cluster_.process(node).disk().peek(Table::notes(), row) != nullptr;
+        });
+    };
+    if (is_gone()) return;
+    world_.run_for(std::chrono::seconds(90), is_gone);
+    if (!is_gone()) world_.verdict.fail(rule::collected, key, "an owner keeps its row");
 }
 
 bool Contest::may_be_removed(const Deed& before, const Deed& after) const {

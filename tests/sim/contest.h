@@ -60,6 +60,8 @@ class Contest {
     /// Asks every node for every key, as the last deeds.
     void read_all(const Scene& scene);
     void check_collected(const Scene& scene);
+    void check_expiry(const Scene& scene);
+    void await_removal(const Scene& scene, const Bytes& key);
     [[nodiscard]] std::uint64_t round_of(const Bytes& key, const Bytes& token) const;
     void compare(const Deed& before, const Deed& after) const;
     void check_winner(const Deed& winner) const;

@@ -533,6 +533,9 @@ Result<bool> LocalStore::reduce(const RecordLocation& slot, const Digest& expect
     if (changing->is_new || record.partial || reserved_.find(slot.row)) return false;
     const auto held = object_bytes(slot.row, changing->before);
     if (!held || digest(*held) != expected) return false;
+    // The sweeper would find no record any more.
+    if (first_value_end(record.object) != 0 && runtime_.is_consistent(slot.key()))
+        expired_registers_.emplace_back(slot.key());
     const WallMs last_call_ms = calls_of(record.object).last_ms();
     record.object = purged(runtime_, slot.key(), record.object, ended_by);
     record.object.replaced.forget_until(last_call_ms);
@@ -577,7 +580,8 @@ Result<LocalStore::Swept> LocalStore::drop_expired(const RecordLocation& slot, W
         return swept;
     }
     const bool goes = !record.partial && leaves_no_trace(runtime_, slot.key(), record.object, by);
-    swept.has_dropped = drop_values(record.object, by);
+    if (drop_values(record.object, by) && runtime_.is_consistent(slot.key()))
+        expired_registers_.emplace_back(slot.key());
     swept.next_end = first_value_end(record.object);
     Result<void> done;
     if (!goes)

@@ -115,12 +115,16 @@ class LocalStore {
     [[nodiscard]] WallMs purged_calls_ms() const { return purged_calls_ms_; }
     [[nodiscard]] const Reducible& reducible() const { return reducible_; }
     struct Swept {
-        bool has_dropped = false;
         WallMs next_end = 0;  ///< when the record needs the next sweep; 0: never
         std::size_t bytes_read = 0;
     };
     /// Drops what has expired by that time from a record or a hint (daemon/node/expiry/expired.h).
     [[nodiscard]] Result<Swept> drop_expired(const RecordLocation& slot, WallMs by);
+    /// Returns the consistent keys from whose records that, or reduce(), has removed an expired
+    /// value. Their registers hold it too.
+    [[nodiscard]] std::vector<Bytes> take_expired_registers() {
+        return std::exchange(expired_registers_, {});
+    }
     /// Each record and hint has one that is no later than its first expiry, unless it is missing.
     [[nodiscard]] ExpiryTimers& timers() { return timers_; }
     /// Returns whether compact() would change a counter that this run has added to.
@@ -281,6 +285,7 @@ class LocalStore {
     ExpiryTimers timers_;
     StateDigests digests_;
     std::vector<KeyChange> changes_;
+    std::vector<Bytes> expired_registers_;
     WallMs purged_calls_ms_ = 0;
 };
 

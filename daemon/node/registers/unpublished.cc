@@ -73,7 +73,8 @@ std::vector<Bytes> UnpublishedRegisters::take_due() {
         ++read;
         const bool is_published = voter_.is_published(key);
         const WallMs end = is_published ? voter_.value_end(key) : 0;
-        if (is_published && (end == 0 || end > runtime_.time())) {
+        // Tombstone GC goes by the time of another member.
+        if (is_published && (end == 0 || end > runtime_.time() + ClusterTime::tolerance_ms)) {
             at = erase(at);
             continue;
         }

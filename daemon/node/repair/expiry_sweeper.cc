@@ -95,8 +95,6 @@ Result<std::size_t> ExpirySweeper::sweep(std::uint64_t position, WallMs by) {
         bytes += swept->bytes_read;
         if (swept->next_end == by + 1) postponed_by_ = std::max(postponed_by_, by);
         if (swept->next_end != 0) store_.timers().add(position, swept->next_end);
-        if (swept->has_dropped && runtime_.is_consistent(slot.key()))
-            registers_.emplace_back(slot.key());
     }
     return bytes;
 }

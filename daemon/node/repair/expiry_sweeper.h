@@ -15,7 +15,6 @@
 #include <cstdint>
 #include <deque>
 #include <optional>
-#include <utility>
 #include <vector>
 
 #include "daemon/node/local/local_store.h"
@@ -33,9 +32,6 @@ class ExpirySweeper final : public BackgroundPart {
         return has_work_ ? next_step_ : Instant::max();
     }
     void rolled_back() override;
-
-    /// Returns consistent keys whose values have expired: their registers hold them too.
-    [[nodiscard]] std::vector<Bytes> take_registers() { return std::exchange(registers_, {}); }
 
   private:
     struct Scan {
@@ -57,7 +53,6 @@ class ExpirySweeper final : public BackgroundPart {
     /// seeks.
     std::deque<std::uint64_t> due_;
     std::optional<Scan> scan_;
-    std::vector<Bytes> registers_;
     Instant next_step_;
     WallMs postponed_by_ = 0;  ///< the latest time from which a retry was counted
     bool has_work_ = false;

@@ -3,9 +3,8 @@
 // It loads numbered states of its own keys, old ones too; a higher number replaces a lower one.
 //
 //     a record is done       in the end every owner holds it; after a run, at once
-//     a run of a dump        has each state that W owners held before the dump began, and no value
-//     of
-//                            a consistent key that an acknowledged put had replaced
+//     a run of a dump        has each state that W owners held before the dump began, and no
+//                            value of a consistent key that an acknowledged put had replaced
 //
 // Threads: one
 #pragma once
