@@ -71,8 +71,14 @@ bool are_published(const NodeView& node, std::uint16_t partition, const RowRange
     };
     if (!open.empty() && !store.scan_objects(partition, page->rows.front().row, visit))
         return false;
-    for (const auto& [row, value] : open)
-        if (!voter.is_published(Bytes(row.substr(position_bytes)), *value)) return false;
+    // A late write from the time before the key became consistent is no part of its value.
+    const auto is_ordinary = [](const Sibling& one) { return one.dot.actor != register_actor; };
+    for (const auto& [row, value] : open) {
+        const auto record = store.read({partition, {}, Bytes(row)});
+        if (!record || std::ranges::any_of((*record)->object.siblings, is_ordinary) ||
+            !voter.is_published(Bytes(row.substr(position_bytes)), *value))
+            return false;
+    }
     return store.may(CopyUse::vote, partition);
 }
 

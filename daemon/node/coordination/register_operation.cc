@@ -22,6 +22,8 @@ namespace {
 /// and up to twice as long each time.
 constexpr Duration shortest_rest = std::chrono::milliseconds(1);
 constexpr int most_doublings = 6;
+/// By then a voter with an older ring has usually got this node's.
+constexpr Duration ring_update_time = std::chrono::milliseconds(15);
 
 /// To clients it is the same value, so it keeps its ballot.
 RegisterValue without_expired(RegisterValue value, WallMs by) {
@@ -146,6 +148,7 @@ void RegisterOperation::prepare() {
 void RegisterOperation::ask_all(RegisterAsk::Kind kind) {
     const NodeRuntime& runtime = services_.runtime;
     asked_at_ = runtime.now.instant;
+    behind_.clear();
     const auto ask_one = [&](const NodeId& node) {
         // Who has promised nothing yet is asked for that first, and then stores the value as well.
         const bool must_promise = kind == RegisterAsk::Kind::accept && !promised_.contains(node);
@@ -233,8 +236,9 @@ void RegisterOperation::take(const NodeId& from, const RegisterReply& reply) {
     if (reply.kind == RegisterAsk::Kind::remove) return;
     const bool proposes = phase_ == Phase::accepting || phase_ == Phase::forgetting;
     if (!proposes && (accepts || (phase_ != Phase::looking && phase_ != Phase::promising))) return;
-    // Its ring is older, and it has been sent ours; or ours is, and the next one begins again.
-    if (reply.status == PeerStatusCode::behind || reply.status == PeerStatusCode::not_owner) return;
+    // This node's ring is older, and the next one begins the attempt again.
+    if (reply.status == PeerStatusCode::not_owner) return;
+    if (reply.status == PeerStatusCode::behind) return on_behind(from);
     if (reply.status != PeerStatusCode::ok)
         unready_.insert(from);
     else if (!reply.granted)
@@ -280,6 +284,11 @@ const RegisterReply* RegisterOperation::agreed() const {
         if (is_majority(services_.runtime.routes, partition_, is_same)) return &reply;
     }
     return nullptr;
+}
+
+void RegisterOperation::on_behind(const NodeId& from) {
+    if (behind_.empty()) asks_behind_at_ = services_.runtime.now.instant + ring_update_time;
+    behind_.insert(from);
 }
 
 void RegisterOperation::on_refusal(const NodeId& from) {
@@ -480,9 +489,10 @@ void RegisterOperation::on_timer() {
         if (now >= rests_until_) begin();
         return;
     }
-    if (phase_ == Phase::waiting || now < asked_at_ + services_.runtime.options.replica_timeout)
-        return;
-    ask_again();
+    if (phase_ == Phase::waiting) return;
+    if (now >= asks_behind_at_)
+        for (const NodeId& node : std::exchange(behind_, {})) repeat_question(node);
+    if (now >= asked_at_ + services_.runtime.options.replica_timeout) ask_again();
 }
 
 /// Whoever is silent may not have got the question, or is slow.
@@ -498,10 +508,14 @@ void RegisterOperation::ask_again() {
             (!accepts && promised_.contains(node)))
             continue;
         (void)services_.failure_detector.silent_since(node, since);
-        ask(node, accepts                    ? RegisterAsk::Kind::accept
-                  : phase_ == Phase::looking ? RegisterAsk::Kind::look
-                                             : RegisterAsk::Kind::promise);
+        repeat_question(node);
     }
+}
+
+void RegisterOperation::repeat_question(const NodeId& node) {
+    if (phase_ == Phase::looking) return ask(node, RegisterAsk::Kind::look);
+    const bool accepts = phase_ == Phase::accepting && promised_.contains(node);
+    ask(node, accepts ? RegisterAsk::Kind::accept : RegisterAsk::Kind::promise);
 }
 
 /// This node's own vote is gone. What the others accepted is looked for by the next attempt.
@@ -523,7 +537,8 @@ Instant RegisterOperation::wake_at() const {
     if (is_own_vote_due()) return services_.runtime.now.instant;
     if (phase_ == Phase::forgetting) return forgets_until_;
     if (phase_ == Phase::resting) return std::min(batch_.deadline(), rests_until_);
-    return std::min(batch_.deadline(), asked_at_ + services_.runtime.options.replica_timeout);
+    return std::min({batch_.deadline(), asked_at_ + services_.runtime.options.replica_timeout,
+                     behind_.empty() ? Instant::max() : asks_behind_at_});
 }
 
 }  // namespace dynamo

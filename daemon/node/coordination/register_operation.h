@@ -81,9 +81,11 @@ class RegisterOperation final : public Operation {
     /// that rests on it is held until the sync.
     [[nodiscard]] bool decides_alone() const;
     void take(const NodeId& from, const wire::RegisterReply& reply);
+    void on_behind(const NodeId& from);
     void on_refusal(const NodeId& from);
     void rest();
     void ask_again();
+    void repeat_question(const NodeId& node);
     [[nodiscard]] bool is_met(const auto& answers) const;
     /// Returns the value that a majority holds under one ballot; none if they differ.
     [[nodiscard]] const wire::RegisterReply* agreed() const;
@@ -105,6 +107,7 @@ class RegisterOperation final : public Operation {
     int attempts_ = 0;
     Instant began_;  ///< the present attempt
     Instant asked_at_;
+    Instant asks_behind_at_;
     Instant rests_until_;
     Instant forgets_until_;
     wire::RegisterBallot ballot_;
@@ -112,6 +115,7 @@ class RegisterOperation final : public Operation {
     std::map<NodeId, wire::RegisterReply> answers_;  ///< to `look` or `promise`
     std::map<NodeId, std::uint64_t> promised_;       ///< the voters' runs
     std::set<NodeId> accepted_;
+    std::set<NodeId> behind_;  ///< they have answered that their ring is older
     std::set<NodeId> refused_;
     std::set<NodeId> unready_;                     ///< of those, the ones that cannot vote now
     wire::RegisterValue value_;                    ///< that is being accepted

@@ -42,7 +42,9 @@ std::map<std::uint16_t, RegisterCopies::Job> RegisterCopies::wanted() const {
     std::map<std::uint16_t, Job> jobs;
     const auto add = [&](std::uint16_t partition, bool lost) {
         Job job;
-        if (!lost) job.move = std::make_unique<RegisterMove>(runtime_, voter_, partition);
+        if (!lost)
+            job.move =
+                std::make_unique<RegisterMove>(runtime_, voter_, failure_detector_, partition);
         job.version = routes.version(partition);
         job.base = routes.base(partition);
         jobs.emplace(partition, std::move(job));

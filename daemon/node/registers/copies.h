@@ -29,11 +29,12 @@ namespace dynamo {
 class RegisterCopies final : public BackgroundPart {
   public:
     RegisterCopies(NodeRuntime& runtime, LocalStore& objects, RegisterVoter& voter,
-                   RegisterTurns& turns)
+                   RegisterTurns& turns, const FailureDetector& failure_detector)
         : runtime_(runtime),
           objects_(objects),
           lost_(objects.lost_registers()),
           voter_(voter),
+          failure_detector_(failure_detector),
           turns_(turns) {}
 
     /// The ring has changed, or the lists in force have.
@@ -88,6 +89,7 @@ class RegisterCopies final : public BackgroundPart {
     LocalStore& objects_;
     LostRegisters& lost_;
     RegisterVoter& voter_;
+    const FailureDetector& failure_detector_;
     RegisterTurns& turns_;
     std::map<std::uint16_t, Job> jobs_;
     /// Moving partitions whose registers were carried, with the version of the list.

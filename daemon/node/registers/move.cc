@@ -18,13 +18,18 @@ constexpr Duration floor_retry_interval = std::chrono::milliseconds(20);
 
 }  // namespace
 
-RegisterMove::RegisterMove(NodeRuntime& runtime, RegisterVoter& voter, std::uint16_t partition)
-    : runtime_(runtime), voter_(voter), partition_(partition) {}
+RegisterMove::RegisterMove(NodeRuntime& runtime, RegisterVoter& voter,
+                           const FailureDetector& failure_detector, std::uint16_t partition)
+    : runtime_(runtime),
+      voter_(voter),
+      failure_detector_(failure_detector),
+      partition_(partition) {}
 
 void RegisterMove::enter(Stage stage) {
     stage_ = stage;
     asked_.clear();
     answers_.clear();
+    unable_.clear();
     begun_.clear();
     failed_.clear();
     awaits_until_.reset();
@@ -140,10 +145,13 @@ bool RegisterMove::on(const NodeId& from, const wire::RegisterRowsReply& reply) 
 
 void RegisterMove::take(const NodeId& from, const wire::RegisterRowsReply& reply) {
     DYN_CHECK(stage_ == Stage::reading || stage_ == Stage::storing);
+    const Instant now = runtime_.now.instant;
     // An owner that has lost its registers restores them, or reports the loss. If the partition
     // moved on before that, nobody would.
-    if (reply.status != wire::PeerStatusCode::ok) return;
-    const Instant now = runtime_.now.instant;
+    if (reply.status != wire::PeerStatusCode::ok) {
+        if (unable_.insert(from).second && awaits_until_) wake_at_ = now;
+        return;
+    }
     has_rows_ = has_rows_ || !reply.rows.empty() || !reply.next.empty();
     if (has_rows_) wake_at_ = now;
     asked_.erase(from);
@@ -173,7 +181,8 @@ bool RegisterMove::awaits_others(std::span<const NodeId> nodes) {
     const Instant now = runtime_.now.instant;
     if (!awaits_until_) awaits_until_ = now + runtime_.options.replica_timeout / 4;
     const auto is_missing = [&](const NodeId& node) {
-        return !answers_.contains(node) && !runtime_.routes.is_lost(node);
+        return !answers_.contains(node) && !unable_.contains(node) &&
+               failure_detector_.healthy(node) && !runtime_.routes.is_lost(node);
     };
     if (now >= *awaits_until_ || std::ranges::none_of(nodes, is_missing)) return false;
     wake_at_ = std::min(wake_at_, *awaits_until_);

@@ -31,7 +31,8 @@ namespace dynamo {
 class RegisterMove {
   public:
     /// It is valid while the partition has the same lists.
-    RegisterMove(NodeRuntime& runtime, RegisterVoter& voter, std::uint16_t partition);
+    RegisterMove(NodeRuntime& runtime, RegisterVoter& voter,
+                 const FailureDetector& failure_detector, std::uint16_t partition);
 
     /// Adds the registers that need a round of their own to `rounds`.
     void advance(std::vector<Bytes>& rounds);
@@ -71,6 +72,7 @@ class RegisterMove {
 
     NodeRuntime& runtime_;
     RegisterVoter& voter_;
+    const FailureDetector& failure_detector_;
     std::uint16_t partition_;
     Stage stage_ = Stage::waiting;
     Bytes first_;  ///< all rows before it have moved
@@ -79,6 +81,7 @@ class RegisterMove {
     bool has_waited_ = false;                ///< for another owner, at this page
     std::map<NodeId, std::uint64_t> asked_;  ///< ids of open questions
     std::map<NodeId, wire::RegisterRowsReply> answers_;
+    std::set<NodeId> unable_;        ///< they have answered with an error
     std::uint64_t answered_in_ = 0;  ///< the commit with this node's own answer
     Page page_;
     std::set<Bytes> begun_;   ///< unsettled keys whose round runs

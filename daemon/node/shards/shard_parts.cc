@@ -28,7 +28,7 @@ ShardParts::ShardParts(NodeRuntime& its_runtime, FailureDetector& failure_detect
       register_turns(runtime),
       read_turns(shards),
       removals(runtime, registers),
-      register_copies(runtime, store, registers, register_turns),
+      register_copies(runtime, store, registers, register_turns, failure_detector),
       services{runtime, store, failure_detector, registers, register_turns, read_turns, removals},
       coordinator(services),
       replica(services) {}
@@ -75,8 +75,11 @@ void ShardParts::on_peer(const Sender& from, const wire::PeerMessage& message, N
                 if (!coordinator.on(from.node, body)) handoff.on(from.node, body);
             } else if constexpr (std::is_same_v<Message, wire::RegisterRowsReply>) {
                 register_copies.on(from.node, body);
-            } else if constexpr (is_one_of<Message, wire::ForwardReply, wire::RegisterReply,
-                                           wire::ConditionalReply>) {
+            } else if constexpr (std::is_same_v<Message, wire::RegisterReply>) {
+                // No envelope shows that a partition has finished its move.
+                if (body.status == wire::PeerStatusCode::behind) outdated_peers.insert(from.node);
+                coordinator.on(from.node, body);
+            } else if constexpr (is_one_of<Message, wire::ForwardReply, wire::ConditionalReply>) {
                 coordinator.on(from.node, body);
             } else if constexpr (std::is_same_v<Message, wire::ForwardRequest>) {
                 coordinator.on(from.node, from.run, body);

@@ -7,6 +7,7 @@
 
 #include "daemon/node/local/local_store.h"
 #include "libdynamo/base/hash.h"
+#include "libdynamo/wire/state_codec.h"
 #include "tests/daemon/node/test_cluster.h"
 
 namespace dynamo {
@@ -34,6 +35,12 @@ class RegisterMoves : public testing::Test {
     void expect_all_at(std::size_t node) {
         for (int number = 0; number < keys; ++number)
             ASSERT_EQ(rig.get(node, key(number)), value(number)) << number;
+    }
+    bool is_current() {
+        const auto reply = std::get<wire::TreeNodesReply>(
+            rig.call(stays, wire::TreeRequest{.nodes = {0}, .consistent = true}));
+        EXPECT_EQ(reply.sums.size(), 16U);
+        return reply.sums == reply.consistent_sum;
     }
 
     test::TestCluster rig{{.nodes = 4, .cluster = {.partitions = 1}}};
@@ -126,12 +133,6 @@ TEST_F(RegisterMoves, each_question_has_an_id) {
 }
 
 TEST_F(RegisterMoves, votes_show_that_a_record_is_outdated) {
-    const auto is_current = [&] {
-        const auto reply = std::get<wire::TreeNodesReply>(
-            rig.call(stays, wire::TreeRequest{.nodes = {0}, .consistent = true}));
-        EXPECT_EQ(reply.sums.size(), 16U);
-        return reply.sums == reply.consistent_sum;
-    };
     put_all();
     EXPECT_TRUE(is_current());
     rig.filter = [&](std::size_t, std::size_t to, const wire::PeerMessage& message) {
@@ -146,6 +147,49 @@ TEST_F(RegisterMoves, votes_show_that_a_record_is_outdated) {
     static_cast<void>(rig.put(leaves, key(0), "new"));
     rig.settle();
     EXPECT_FALSE(is_current());
+}
+
+TEST_F(RegisterMoves, no_vote_confirms_a_record_with_an_ordinary_sibling) {
+    put_all();
+    ASSERT_TRUE(is_current());
+    Object late;
+    add_version(late, {}, {{{rig.id(leaves), 7}, 1}, false, 1000, "late"});
+    const std::uint64_t fence = rig.node(leaves).envelope().fence;
+    rig.deliver(leaves, stays, wire::WriteRequest{0, {}, key(0), wire::encode(late), fence, true});
+    ASSERT_EQ(rig.stored(stays, key(0)).siblings.size(), 2U);
+    EXPECT_FALSE(is_current());
+}
+
+TEST_F(RegisterMoves, no_request_waits_for_gossip) {
+    put_all();
+    std::size_t behind = 0;
+    rig.filter = [&](std::size_t, std::size_t, const wire::PeerMessage& message) {
+        const auto* reply = std::get_if<wire::RegisterReply>(&message);
+        if (reply != nullptr && reply->status == wire::PeerStatusCode::behind) ++behind;
+        return true;
+    };
+    rig.leave(leaves);
+    for (int step = 0; step < 100; ++step) {
+        std::vector<std::size_t> requests;
+        for (const std::size_t node : rig.owners(key(0)))
+            requests.push_back(rig.ask(node, wire::GetRequest{key(0)}));
+        rig.pass(100ms);
+        for (const std::size_t request : requests) ASSERT_NE(rig.answer(request), nullptr) << step;
+    }
+    EXPECT_TRUE(rig.routes().moving().empty());
+    EXPECT_GT(behind, 0U);
+}
+
+TEST_F(RegisterMoves, pages_wait_for_no_owner_that_is_down) {
+    for (int number = 0; number < keys; ++number)
+        static_cast<void>(rig.put(leaves, key(number), Bytes(32U << 10, 'v')));
+    std::vector<std::size_t> others = rig.owners(key(0));
+    std::erase(others, leaves);
+    std::erase(others, stays);
+    rig.leave(leaves);
+    rig.stop(others.front());
+    rig.pass(12s);
+    EXPECT_GE(rig.stat(stays, "registers.moved") + rig.stat(comes, "registers.moved"), keys - 5);
 }
 
 }  // namespace
