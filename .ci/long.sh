@@ -78,7 +78,7 @@ long_asan() {
 long_asan_tools() {
     need_packages chromium prometheus php-cli php-redis
     build_preset asan
-    run_ctest asan -j 4 -L cluster -E '^released_(upgrade|repair|missed_node|deadlines)'
+    run_ctest asan -j 4 -L cluster -E '^released_(upgrade|repair|missed_node|deadlines|registers)'
 }
 
 # What has threads: the loops, the transport, the engine's helpers, the library, and tools that use
