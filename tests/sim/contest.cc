@@ -160,8 +160,10 @@ void Contest::check_collected(const Scene& scene) {
     for (const auto& [number, deed] : deeds_) has_value[deed.key] = deed.live;
     for (const auto& [key, is_live] : has_value)
         if (!is_live) await_removal(scene, key);
-    // Tombstone GC then races with the sweeper.
-    if (world_.setup.purge_every < std::chrono::minutes(1)) check_expiry(scene);
+    // Tombstone GC then races with the sweeper. Wrong clocks are not healed, and a dispute among
+    // them delays an expiry by up to hours.
+    if (world_.setup.purge_every < std::chrono::minutes(1) && !world_.setup.has(Fault::clock))
+        check_expiry(scene);
 }
 
 void Contest::check_expiry(const Scene& scene) {
