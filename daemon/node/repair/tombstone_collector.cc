@@ -22,6 +22,14 @@ Digest digest_from(BytesView bytes) {
     return digest;
 }
 
+/// An owner that has lost its registers may have to restore them from the records. Without the
+/// tombstone it would take the older value of an owner that has missed the delete.
+bool stands_for_register(const NodeRuntime& runtime, const LocalStore& store,
+                         std::uint16_t partition, BytesView row) {
+    return !store.may(CopyUse::vote, partition) && row.size() > position_bytes &&
+           runtime.is_consistent(row.substr(position_bytes));
+}
+
 }  // namespace
 
 TombstoneCollector::TombstoneCollector(NodeRuntime& runtime, LocalStores& stores,
@@ -157,6 +165,8 @@ Result<void> TombstoneCollector::collect(Batch& batch) {
             next_row_ = std::move(row);
             break;
         }
+        if (stands_for_register(runtime_, stores_.of(batch.partition), batch.partition, row))
+            continue;
         const auto object = stores_.of(batch.partition).read_bytes({batch.partition, {}, row});
         if (!object) ++unreadable_;
         if (!object || object->empty()) continue;
@@ -195,6 +205,9 @@ void TombstoneCollector::on(const NodeId& from, const wire::PurgeOffer& offer) {
     } else {
         for (std::size_t i = 0; i < offer.items.size(); ++i) {
             const wire::ExchangeItem& item = offer.items[i];
+            if (stands_for_register(runtime_, stores_.of(offer.partition), offer.partition,
+                                    item.row))
+                continue;
             const auto entry =
                 stores_.of(offer.partition).reducible().find(offer.partition, item.row);
             if (!entry || !*entry || fence_.needed((*entry)->since) > offer.fence) continue;

@@ -220,6 +220,29 @@ TEST(registers, who_finds_one_damaged_copies_them_and_votes_again) {
     EXPECT_EQ(rig.get(1, lock), "a");
 }
 
+TEST(registers, a_tombstone_stays_until_lost_ones_are_restored) {
+    // The first owner leads tombstone GC.
+    for (const std::size_t rank : {0U, 1U}) {
+        TestCluster rig;
+        const std::size_t node = rig.owners(lock).at(rank);
+        context_of(create(rig, 0, "a"));
+        ASSERT_TRUE(std::holds_alternative<wire::DelReply>(rig.call(0, DelRequest{.key = lock})));
+        rig.pass(5s);
+        rig.filter = [](std::size_t, std::size_t, const wire::PeerMessage& message) {
+            return !std::holds_alternative<wire::RegisterRowsReply>(message);
+        };
+        const auto slot = RecordLocation::of(rig.routes(), lock);
+        ASSERT_TRUE(
+            rig.storage(node).put(Table::notes(), register_key(slot.partition, slot.row), "bad"));
+        EXPECT_EQ(rig.get(node, lock), "");
+        rig.pass(8min);
+        EXPECT_EQ(rig.copies(lock), 3U);
+        rig.filter = nullptr;
+        rig.pass(3min);
+        EXPECT_EQ(rig.copies(lock), 0U);
+    }
+}
+
 TEST(registers, follow_the_ring) {
     TestCluster rig({.nodes = 5});
     context_of(create(rig, 0, "a"));
