@@ -435,8 +435,11 @@ wire::RegisterRowsReply RegisterVoter::rows(const wire::RegisterRowsAsk& ask) {
     if (const auto floor = this->floor(ask.partition); floor) {
         reply.floor = floor->ballot;
         reply.forgotten_ms = floor->forgotten_ms;
-    } else {
+    } else if (floor.error().code == Code::corrupt) {
         damaged = true;
+    } else {
+        // A read error may pass, and is no reason to give the registers up.
+        page = std::unexpected(floor.error());
     }
     // No round may ever read that row, and a move would wait for this node.
     if (damaged && ask.version != 0 && may_vote(ask.partition))
