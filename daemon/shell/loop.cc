@@ -515,29 +515,38 @@ void Loop::sample_load(Instant now) {
             log_.write_rarely(
                 "slow sync", Severity::warning,
                 fmt::format("the disk takes {} ms for a sync", in_milliseconds(usage->sync_time)));
-        const bool was_full = is_full_;
-        // Writes are accepted again only above a slightly higher mark, so that the state does not
-        // change with every file.
-        const auto least = options_.min_free_bytes + (was_full ? options_.min_free_bytes / 8 : 0);
-        is_full_ = usage->free_bytes < least;
-        if (usage->free_bytes < options_.min_free_bytes * nearly_full)
-            next_load_ = now + load_interval_if_nearly_full;
-        if (is_full_ && !was_full)
-            log_.write(Severity::error,
-                       fmt::format("refuses writes: {} bytes are free at {}, and --min-free is "
-                                   "{}; delete keys, or free other space",
-                                   usage->free_bytes, directory_.path().string(),
-                                   options_.min_free_bytes));
-        if (!is_full_ && was_full)
-            log_.write(Severity::info,
-                       fmt::format("accepts writes again: {} bytes are free", usage->free_bytes));
+        sample.reserved_bytes = usage->reserved_bytes;
+        sample.storage_trouble = usage->trouble;
+        check_room(now);
     } else {
         log_.write_rarely("usage", Severity::warning, usage.error().message);
     }
-    sample.refuse_writes = is_full_;
-    sample.refuse_deletes = is_full_ && sample.free_bytes < options_.min_free_bytes / 2;
+    sample.refuse_writes = is_full_ || usage_.is_stopped;
+    sample.refuse_deletes =
+        usage_.is_stopped || (is_full_ && sample.free_bytes < options_.min_free_bytes / 2);
     sample.gauges = gauges();
     node_.on_load(sample);
+}
+
+void Loop::check_room(Instant now) {
+    const std::uint64_t min_free = options_.min_free_bytes;
+    const bool was_full = is_full_;
+    // Writes are accepted again only above a slightly higher mark, so that the state does not
+    // change with every file.
+    is_full_ = usage_.free_bytes < usage_.reserved_bytes + min_free + (was_full ? min_free / 8 : 0);
+    if (usage_.free_bytes < usage_.reserved_bytes + min_free * nearly_full)
+        next_load_ = now + load_interval_if_nearly_full;
+    if (is_full_ == was_full) return;
+    if (!is_full_)
+        return log_.write(Severity::info, fmt::format("accepts writes again: {} bytes are free",
+                                                      usage_.free_bytes));
+    std::string reserve;
+    if (usage_.reserved_bytes > 0)
+        reserve = fmt::format(", compaction needs {}", usage_.reserved_bytes);
+    log_.write(Severity::error,
+               fmt::format("refuses writes: {} bytes are free at {}{}, and --min-free is {}; "
+                           "delete keys, or free other space",
+                           usage_.free_bytes, directory_.path().string(), reserve, min_free));
 }
 
 void Loop::scrub_directory(Instant now) {

@@ -113,6 +113,8 @@ class Loop final : private NodeRoundIo {
     /// Sets `fatal_` if the loop has to end.
     void note_failed_commit(const Error& error, Instant began);
     /// Gives the storage engine a small share of the time for its own work.
+    /// Decides from `usage_` whether the disk is full.
+    void check_room(Instant now);
     void tidy();
     void send_to_peers(const std::vector<Outbox::ToPeer>& messages);
 

@@ -50,11 +50,11 @@ Result<void> MemoryStorage::erase(Table table, BytesView key) {
     return {};
 }
 
-Result<void> MemoryStorage::scan(Table table, BytesView first, const Visit& visit) {
+Result<void> MemoryStorage::scan(Table table, BytesView first, BytesView end, const Visit& visit) {
     const auto rows = tables_.find(table);
     if (rows == tables_.end()) return {};
     for (auto row = rows->second.lower_bound(first); row != rows->second.end(); ++row)
-        if (!visit(row->first, row->second)) break;
+        if (!is_before_end(row->first, end) || !visit(row->first, row->second)) break;
     return {};
 }
 

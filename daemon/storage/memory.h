@@ -17,7 +17,8 @@ class MemoryStorage final : public Storage {
     [[nodiscard]] Result<std::optional<Bytes>> get(Table table, BytesView key) override;
     [[nodiscard]] Result<void> put(Table table, BytesView key, BytesView value) override;
     [[nodiscard]] Result<void> erase(Table table, BytesView key) override;
-    [[nodiscard]] Result<void> scan(Table table, BytesView first, const Visit& visit) override;
+    [[nodiscard]] Result<void> scan(Table table, BytesView first, BytesView end,
+                                    const Visit& visit) override;
     [[nodiscard]] Result<void> scan_reverse(Table table, BytesView first, BytesView end,
                                             const Visit& visit) override;
     [[nodiscard]] Result<void> drop(Table table) override;

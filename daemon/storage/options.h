@@ -28,6 +28,8 @@ struct Rebuilt {
     std::size_t rewritten_tables = 0;
     std::size_t incomplete_tables = 0;
     std::size_t damaged_rows = 0;
+    /// It may hold rows that were erased, so the node may drop all (RowRules::outdated).
+    bool is_outdated = false;
 };
 
 struct StorageOptions {

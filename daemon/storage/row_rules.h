@@ -30,6 +30,10 @@ class RowRules {
     /// Returns the row to keep if changes between these two values may be lost.
     [[nodiscard]] virtual Bytes merge(Table table, BytesView key, BytesView earlier,
                                       BytesView later) const = 0;
+    /// Returns what a vital note becomes if erased rows may have come back.
+    [[nodiscard]] virtual Bytes outdated(BytesView /*note*/, BytesView value) const {
+        return Bytes(value);
+    }
     /// Returns the prefixes of the notes of which there may be many, in ascending order. All others
     /// are *vital*: small, few, and kept twice.
     [[nodiscard]] virtual std::span<const BytesView> bulk_notes() const = 0;

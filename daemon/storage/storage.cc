@@ -36,10 +36,11 @@ std::optional<Table> salvaged_table(BytesView key) {
 
 Result<void> Storage::scan_reverse(Table table, BytesView first, BytesView end,
                                    const Visit& visit) {
+    if (end <= first) return {};
     std::vector<std::pair<Bytes, Bytes>> rows;
-    auto scanned = scan(table, first, [&](BytesView key, BytesView value) {
-        if (key < end) rows.emplace_back(key, value);
-        return key < end;
+    auto scanned = scan(table, first, end, [&](BytesView key, BytesView value) {
+        rows.emplace_back(key, value);
+        return true;
     });
     for (const auto& [key, value] : std::views::reverse(rows))
         if (!scanned || !visit(key, value)) break;

@@ -22,6 +22,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <string>
 #include <string_view>
 
 #include "dynamo/error.h"
@@ -114,6 +115,10 @@ struct Usage {
     std::uint64_t checkpoints = 0;
     /// What a sync of the log takes now; 0 if there was none lately.
     std::chrono::microseconds sync_time{0};
+    /// Of the free space, the engine needs so much to give the space of erased rows back.
+    std::uint64_t reserved_bytes = 0;
+    bool is_stopped = false;   ///< every commit would fail for now
+    std::string trouble = {};  ///< what fails or stalls, for an operator; mostly empty
 };
 
 /// What an engine may do in its upkeep.
@@ -121,6 +126,11 @@ struct Upkeep {
     bool is_short = false;         ///< the disk is nearly full: a small gain is worth the work
     std::uint64_t least_free = 0;  ///< so many bytes stay free
 };
+
+/// Returns whether a scan up to `end` reaches the key.
+[[nodiscard]] inline bool is_before_end(BytesView key, BytesView end) {
+    return end.empty() || key < end;
+}
 
 class Storage {
   public:
@@ -131,8 +141,9 @@ class Storage {
 
     [[nodiscard]] virtual Result<std::optional<Bytes>> get(Table table, BytesView key) = 0;
     /// A row whose key begins with this number, highest byte first, will soon be read: an engine
-    /// that has it in memory may begin to load it into the processor's cache.
-    virtual void expect(Table /*table*/, std::uint64_t /*position*/) {}
+    /// that has it in memory may begin to load it into the processor's cache. `rest` is the rest
+    /// of its key, or empty if that is not known.
+    virtual void expect(Table /*table*/, std::uint64_t /*position*/, BytesView /*rest*/) {}
     /// All rows are named that are expected: an engine may now read those from its disk at the same
     /// time that would wait for it one after the other.
     virtual void read_expected() {}
@@ -146,13 +157,16 @@ class Storage {
     /// Succeeds if the row does not exist.
     [[nodiscard]] virtual Result<void> erase(Table table, BytesView key) = 0;
 
-    /// Visits rows from `first` on, in key order, until `visit` returns false or the table ends.
+    /// Visits the rows from `first` up to `end`, which is left out, in key order, until `visit`
+    /// returns false. An empty `end` is the table's. Give the closest one: to find the next row,
+    /// an engine may have to pass any number of erased ones.
     /// `visit` must not write. The views are valid until it returns.
     using Visit = std::function<bool(BytesView key, BytesView value)>;
-    [[nodiscard]] virtual Result<void> scan(Table table, BytesView first, const Visit& visit) = 0;
+    [[nodiscard]] virtual Result<void> scan(Table table, BytesView first, BytesView end,
+                                            const Visit& visit) = 0;
 
-    /// The same for the rows from `first` up to `end`, which is left out, the last row first. An
-    /// engine need not be quick at that with objects.
+    /// The same, the last row first; here an empty `end` leaves no row. An engine need not be quick
+    /// at that with objects.
     [[nodiscard]] virtual Result<void> scan_reverse(Table table, BytesView first, BytesView end,
                                                     const Visit& visit);
 

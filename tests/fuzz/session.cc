@@ -209,7 +209,7 @@ void Session::check_rows() {
     const std::uint16_t partitions = first_ring().settings.partitions;
     for (std::uint16_t partition = 0; partition < partitions; ++partition) {
         const auto scanned =
-            storage_.scan(Table::objects(partition), {}, [&](BytesView row, BytesView bytes) {
+            storage_.scan(Table::objects(partition), {}, {}, [&](BytesView row, BytesView bytes) {
                 const auto record = decode_record(row, bytes);
                 expect(record.has_value(), "a record is stored that cannot be read");
                 if (record)

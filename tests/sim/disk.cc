@@ -46,9 +46,9 @@ class Disk::Shard final : public Storage {
         DYN_CHECK(holds(table, row));
         return disk_.erase(table, row);
     }
-    Result<void> scan(Table table, BytesView first, const Visit& visit) override {
+    Result<void> scan(Table table, BytesView first, BytesView end, const Visit& visit) override {
         return disk_.scan(number_, table, disk_.row_for(number_, table, first),
-                          [&](BytesView row, BytesView value) {
+                          disk_.row_for(number_, table, end), [&](BytesView row, BytesView value) {
                               return is_of_index(table, row)
                                          ? visit(Bytes(row).erase(index_row.size(), 1), value)
                                          : visit(row, value);
@@ -199,17 +199,19 @@ Result<void> Disk::erase(Table table, BytesView key) {
     return {};
 }
 
-Result<void> Disk::scan(Table table, BytesView first, const Visit& visit) {
-    return scan(0, table, first, visit);
+Result<void> Disk::scan(Table table, BytesView first, BytesView end, const Visit& visit) {
+    return scan(0, table, first, end, visit);
 }
 
-Result<void> Disk::scan(unsigned shard, Table table, BytesView first, const Visit& visit) {
+Result<void> Disk::scan(unsigned shard, Table table, BytesView first, BytesView end,
+                        const Visit& visit) {
     if (auto read = check_read(); !read) return read;
     if (meet([&](const Damage& one) { return one.shard == shard && one.table == table; }) > 0)
         return fail(Code::storage, "the simulated table was damaged, and is salvaged");
     const auto rows = image_.find(table);
     if (rows == image_.end()) return {};
-    for (auto row = rows->second.lower_bound(first); row != rows->second.end(); ++row)
+    for (auto row = rows->second.lower_bound(first);
+         row != rows->second.end() && is_before_end(row->first, end); ++row)
         if (shard_of(table, row->first) == shard && !visit(row->first, row->second)) break;
     return {};
 }

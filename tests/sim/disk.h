@@ -73,7 +73,8 @@ class Disk final : public Storage {
     [[nodiscard]] Result<std::optional<Bytes>> get(Table table, BytesView key) override;
     [[nodiscard]] Result<void> put(Table table, BytesView key, BytesView value) override;
     [[nodiscard]] Result<void> erase(Table table, BytesView key) override;
-    [[nodiscard]] Result<void> scan(Table table, BytesView first, const Visit& visit) override;
+    [[nodiscard]] Result<void> scan(Table table, BytesView first, BytesView end,
+                                    const Visit& visit) override;
     [[nodiscard]] Result<void> drop(Table table) override;
     [[nodiscard]] Result<void> commit(Durability durability) override;
     [[nodiscard]] std::uint64_t begin_sync() override { return begin_sync(0); }
@@ -186,7 +187,7 @@ class Disk final : public Storage {
     void note_salvage(Table table, unsigned shard, Salvage salvage);
     [[nodiscard]] Result<Scrubbed> scrub_shard(unsigned shard);
     [[nodiscard]] const std::map<Table, Salvage>& salvaged_in(unsigned shard) const;
-    [[nodiscard]] Result<void> scan(unsigned shard, Table table, BytesView first,
+    [[nodiscard]] Result<void> scan(unsigned shard, Table table, BytesView first, BytesView end,
                                     const Visit& visit);
     void drop(unsigned shard, Table table);
     /// Undoes changes of the present transaction; what they have salvaged is damaged again.

@@ -70,7 +70,7 @@ TEST(simulated_disk, a_failing_read_is_an_error_and_never_absence) {
     store(disk, "a", "1", Durability::sync);
     disk.fail_reads(1, Random(1));
     EXPECT_EQ(at(disk, "a"), "error");
-    EXPECT_FALSE(disk.scan(table, "", [](BytesView, BytesView) { return true; }));
+    EXPECT_FALSE(disk.scan(table, "", {}, [](BytesView, BytesView) { return true; }));
     disk.fail_reads(0, Random(1));
     EXPECT_EQ(at(disk, "a"), "1");
 }

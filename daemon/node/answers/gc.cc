@@ -52,7 +52,8 @@ Result<void> count_page(const NodeView& node, Place place, std::uint64_t number,
             return true;
         };
         const Reducible& reducible = stores.of(**partition).reducible();
-        if (auto scanned = reducible.scan(**partition, place.row, visit); !scanned) return scanned;
+        if (auto scanned = reducible.scan(**partition, place.row, {}, visit); !scanned)
+            return scanned;
         place = {place.partition + 1, {}};
     }
     return {};

@@ -32,7 +32,7 @@ Result<void> scan_for(const NodeView& node, const wire::KeysRequest& request, co
     const auto rows = request.prefix.empty()
                           ? std::nullopt
                           : store.index().rows_with(request.prefix, max_rows_from_index);
-    if (!rows) return store.scan_objects(request.partition, first, visit);
+    if (!rows) return store.scan_objects(request.partition, first, range.last, visit);
     for (auto row = std::ranges::lower_bound(*rows, first); row != rows->end(); ++row) {
         if (node.runtime.routes.partition_of({big_endian_at(*row, 0)}) != request.partition) break;
         const auto record = store.storage().get(Table::objects(request.partition), *row);
@@ -69,7 +69,7 @@ bool are_published(const NodeView& node, std::uint16_t partition, const RowRange
         examined += record.size();
         return row < page->rows.back().row && examined < bytes_examined;
     };
-    if (!open.empty() && !store.scan_objects(partition, page->rows.front().row, visit))
+    if (!open.empty() && !store.scan_objects(partition, page->rows.front().row, range.last, visit))
         return false;
     // A late write from the time before the key became consistent is no part of its value.
     const auto is_ordinary = [](const Sibling& one) { return one.dot.actor != register_actor; };

@@ -2,6 +2,7 @@
 
 #include "daemon/node/local/local_stores.h"
 #include "daemon/node/local/notes.h"
+#include "libdynamo/text/prefix_end.h"
 
 namespace dynamo {
 namespace {
@@ -17,15 +18,15 @@ Result<wire::LostReply> answer(const NodeView& node, const wire::LostRequest& re
         LocalStore& store = node.stores.of(lost.partition);
         const Bytes prefix = partition_note(lost_key_prefix, lost.partition);
         std::vector<Bytes> rows;
-        const auto scanned = store.storage().scan(
-            Table::notes(), std::max(prefix, request.first), [&](BytesView key, BytesView) {
-                if (!key.starts_with(prefix)) return false;
-                if (++examined > max_names_per_page)
-                    reply.next = key;
-                else if (key.size() > prefix.size() + position_bytes)
-                    rows.emplace_back(key.substr(prefix.size()));
-                return reply.next.empty();
-            });
+        const auto scanned =
+            store.storage().scan(Table::notes(), std::max(prefix, request.first),
+                                 prefix_end(prefix), [&](BytesView key, BytesView) {
+                                     if (++examined > max_names_per_page)
+                                         reply.next = key;
+                                     else if (key.size() > prefix.size() + position_bytes)
+                                         rows.emplace_back(key.substr(prefix.size()));
+                                     return reply.next.empty();
+                                 });
         if (!scanned) return std::unexpected(scanned.error());
         for (const Bytes& row : rows) {
             // It may have been written or loaded again since.

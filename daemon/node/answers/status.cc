@@ -199,6 +199,10 @@ Result<wire::StatusReply> answer(const NodeView& node, const wire::StatusRequest
     reply.announcing = node.announcer.is_announcing();
     reply.warnings = node.membership.warnings();
     if (auto warning = clock_warning(node.runtime)) reply.warnings.push_back(std::move(*warning));
+    if (const std::string& trouble = node.runtime.load.storage_trouble; !trouble.empty())
+        reply.warnings.push_back(
+            {"the storage engine of " + node.runtime.options.self.name + " " + trouble,
+             "read that node's log, and check its disk"});
     // It may have been down while the others were upgraded and took such writes.
     for (const Member& member : node.runtime.routes.peers())
         if (node.runtime.lacks(member.id, wire::Stores::ends) &&
@@ -207,7 +211,7 @@ Result<wire::StatusReply> answer(const NodeView& node, const wire::StatusRequest
                                           " runs an older release, which cannot store counters and "
                                           "values with a time to live",
                                       "if hints for it stay, upgrade it"});
-    reply.kept_free = node.runtime.options.kept_free;
+    reply.kept_free = node.runtime.options.kept_free + node.runtime.load.reserved_bytes;
     reply.release = node.runtime.options.version;
     reply.engine = node.runtime.options.engine;
     return reply;

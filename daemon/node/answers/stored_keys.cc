@@ -71,7 +71,7 @@ Result<void> list_records(const NodeView& node, BytesView place, Page& page) {
         const Bytes table = partition_key(at);
         const auto partition = static_cast<std::uint16_t>(at);
         const auto read = node.stores.of(partition).scan_objects(
-            partition, row,
+            partition, row, {},
             [&](BytesView found, BytesView record) { return page.take(table, found, record); });
         if (!read || page.is_full()) return read;
     }

@@ -165,7 +165,7 @@ Result<wire::ScrubReply> answer(const NodeView& node, const wire::ScrubRequest& 
         if (const auto owned = owns(node.runtime, request.partition); !owned)
             return std::unexpected(owned.error());
         if (const auto read = node.stores.of(request.partition)
-                                  .scan_objects(request.partition, request.first, visit);
+                                  .scan_objects(request.partition, request.first, {}, visit);
             !read)
             return std::unexpected(read.error());
     } else {

@@ -86,7 +86,6 @@ class Comparison {
 };
 
 bool Comparison::take(BytesView row, BytesView record) {
-    if (!offer_.last.empty() && row >= offer_.last) return false;
     // Also if it stops here: the next offer begins with this row.
     while (item_ != offer_.items.end() && item_->row < row) want_item();
     if (rows_++ == factor_ * offers_read * runtime_.options.exchange_rows ||
@@ -144,7 +143,7 @@ void Comparison::want_item() {
 
 Result<void> Comparison::run() {
     const auto scanned =
-        store_.scan_objects(offer_.partition, offer_.first,
+        store_.scan_objects(offer_.partition, offer_.first, offer_.last,
                             [this](BytesView row, BytesView record) { return take(row, record); });
     const Instant now = runtime_.now.instant;
     runtime_.throttle.spend(kind_, rows_, bytes_read_, now);

@@ -85,9 +85,8 @@ Result<void> Jobs::start() {
 
 Result<void> Jobs::read_notes() {
     std::vector<Note> notes;
-    const auto scanned =
-        runtime_.storage.scan(Table::notes(), first_row, [&](BytesView row, BytesView value) {
-            if (row >= row_past_last) return false;
+    const auto scanned = runtime_.storage.scan(
+        Table::notes(), first_row, row_past_last, [&](BytesView row, BytesView value) {
             auto note = wire::decode_message<Note>(value, wire::Style::array);
             if (note && row == row_of(note->share.id) &&
                 note->left.size() == set_bytes(runtime_.routes.partitions()))

@@ -221,7 +221,6 @@ Result<wire::ExchangeOffer> Pass::make_offer() {
     std::size_t rows = 0;
     std::size_t bytes = 0;
     const auto visit = [&](BytesView row, BytesView record) {
-        if (!end_.empty() && row >= end_) return false;
         bytes += row.size() + record.size();
         if (rows++ > 0 && (offer.items.size() == factor * runtime_.options.exchange_rows ||
                            bytes > factor * max_bytes_offered)) {
@@ -235,7 +234,7 @@ Result<wire::ExchangeOffer> Pass::make_offer() {
             store_.note_damage({offer.partition, {}, Bytes(row)});
         return true;
     };
-    const auto scanned = store_.scan_objects(offer.partition, offer.first, visit);
+    const auto scanned = store_.scan_objects(offer.partition, offer.first, end_, visit);
     runtime_.throttle.spend(kind_, offer.items.size(), bytes, runtime_.now.instant);
     if (!scanned) return std::unexpected(scanned.error());
     if (offer.last.empty()) offer.last = end_;

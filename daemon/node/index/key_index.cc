@@ -72,10 +72,10 @@ Result<void> KeyIndex::scan(BytesView first, BytesView end, bool is_reversed,
     const Bytes low = index_entry(first);
     const Bytes high = end.empty() ? prefix_end(index_keys) : index_entry(end);
     const auto take = [&](BytesView row, BytesView) {
-        return row < high && visit(row.substr(index_keys.size()));
+        return visit(row.substr(index_keys.size()));
     };
     auto scanned = is_reversed ? runtime_.storage.scan_reverse(Table::trees(), low, high, take)
-                               : runtime_.storage.scan(Table::trees(), low, take);
+                               : runtime_.storage.scan(Table::trees(), low, high, take);
     if (scanned && is_damaged())
         return fail(Code::busy, "the index of keys was damaged, and is built again");
     return scanned;
@@ -136,7 +136,8 @@ Result<void> KeyIndex::read_slice() {
     };
     while (run_.partition < runtime_.routes.partitions()) {
         const Table table = Table::objects(static_cast<std::uint16_t>(run_.partition));
-        if (auto read = runtime_.storage.scan(table, Bytes(run_.row), visit); !read) return read;
+        if (auto read = runtime_.storage.scan(table, Bytes(run_.row), {}, visit); !read)
+            return read;
         if (is_full) break;
         ++run_.partition;
         run_.row.clear();

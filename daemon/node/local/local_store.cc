@@ -10,6 +10,7 @@
 #include "daemon/node/local/subtotals.h"
 #include "libdynamo/base/check.h"
 #include "libdynamo/base/numbers.h"
+#include "libdynamo/text/prefix_end.h"
 #include "libdynamo/text/rule_commands.h"
 #include "libdynamo/version/counter.h"
 #include "libdynamo/wire/state_codec.h"
@@ -567,8 +568,8 @@ Result<void> LocalStore::repair(const RecordLocation& slot, const Object& object
 }
 
 Result<void> LocalStore::scan_objects(std::uint16_t partition, BytesView first_row,
-                                      const VisitRow& visit) {
-    return runtime_.storage.scan(Table::objects(partition), first_row, visit);
+                                      BytesView end_row, const VisitRow& visit) {
+    return runtime_.storage.scan(Table::objects(partition), first_row, end_row, visit);
 }
 
 Result<StoredState> LocalStore::state_of(const RecordLocation& own) {
@@ -610,7 +611,7 @@ Result<bool> LocalStore::holds_data() {
     bool found = hints_held() > 0;
     for (std::uint32_t partition = 0; partition < runtime_.routes.partitions() && !found;
          ++partition) {
-        const auto scanned = scan_objects(static_cast<std::uint16_t>(partition), {},
+        const auto scanned = scan_objects(static_cast<std::uint16_t>(partition), {}, {},
                                           [&](BytesView, BytesView) { return !(found = true); });
         if (!scanned) return std::unexpected(scanned.error());
     }
@@ -654,18 +655,18 @@ std::vector<NodeId> LocalStore::hint_owners() const {
     return owners;
 }
 
-Result<void> LocalStore::scan_hints(const NodeId& owner, BytesView first_row,
+Result<void> LocalStore::scan_hints(const NodeId& owner, BytesView first_row, BytesView end_row,
                                     const VisitRow& visit) {
     const Bytes prefix(owner.bytes());
+    const Bytes end = end_row.empty() ? prefix_end(prefix) : prefix + Bytes(end_row);
     return runtime_.storage.scan(
-        Table::hints(), prefix + Bytes(first_row), [&](BytesView key, BytesView value) {
-            return key.starts_with(prefix) && visit(key.substr(owner_bytes), value);
-        });
+        Table::hints(), prefix + Bytes(first_row), end,
+        [&](BytesView key, BytesView value) { return visit(key.substr(owner_bytes), value); });
 }
 
 Result<void> LocalStore::count_hints() {
     hints_.clear();
-    auto counted = runtime_.storage.scan(Table::hints(), {}, [&](BytesView key, BytesView) {
+    auto counted = runtime_.storage.scan(Table::hints(), {}, {}, [&](BytesView key, BytesView) {
         if (key.size() > owner_bytes + position_bytes)
             ++hints_[NodeId::from(key.substr(0, owner_bytes))];
         return true;
@@ -684,7 +685,7 @@ Result<void> LocalStore::review(std::uint16_t partition) {
     std::vector<Bytes> keys;
     std::vector<RecordLocation> damaged;
     std::vector<std::pair<RecordLocation, Changing>> reducibles;
-    const auto scanned = scan_objects(partition, {}, [&](BytesView row, BytesView bytes) {
+    const auto scanned = scan_objects(partition, {}, {}, [&](BytesView row, BytesView bytes) {
         if (row.size() > position_bytes) keys.emplace_back(row.substr(position_bytes));
         auto record = decode_record(row, bytes);
         if (!record || record->partial) damaged.push_back({partition, {}, Bytes(row)});

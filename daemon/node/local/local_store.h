@@ -159,14 +159,13 @@ class LocalStore {
     [[nodiscard]] std::uint64_t hints_held_for(const NodeId& owner) const;
     /// Returns the owners with hints here, ascending.
     [[nodiscard]] std::vector<NodeId> hint_owners() const;
-    /// Visits the hints for `owner` from `first_row` on (rows as in RecordLocation), in order,
-    /// until `visit` returns false. `visit` must not write.
+    /// Visits the hints for `owner` as Storage::scan() does; rows are as in RecordLocation.
     using VisitRow = std::function<bool(BytesView row, BytesView record_bytes)>;
     [[nodiscard]] Result<void> scan_hints(const NodeId& owner, BytesView first_row,
-                                          const VisitRow& visit);
+                                          BytesView end_row, const VisitRow& visit);
     /// Visits the rows of a partition's main table in the same way.
     [[nodiscard]] Result<void> scan_objects(std::uint16_t partition, BytesView first_row,
-                                            const VisitRow& visit);
+                                            BytesView end_row, const VisitRow& visit);
 
     /// Returns what this node knows of a key; `own` is the key's location in the main table. An
     /// owner returns its own copy. Other nodes return what they keep for the owners or have not

@@ -38,9 +38,9 @@ Result<void> LocalStores::scan_hints(const NodeId& owner, BytesView first_row,
                                      const LocalStore::VisitRow& visit) const {
     bool goes_on = true;
     for (LocalStore* store : stores_) {
-        auto scanned = store->scan_hints(owner, first_row, [&](BytesView row, BytesView record) {
-            return goes_on = visit(row, record);
-        });
+        auto scanned = store->scan_hints(
+            owner, first_row, {},
+            [&](BytesView row, BytesView record) { return goes_on = visit(row, record); });
         if (!scanned || !goes_on) return scanned;
     }
     return {};

@@ -1,6 +1,7 @@
 #include "daemon/node/local/notes.h"
 
 #include "daemon/node/local/partition_key.h"
+#include "libdynamo/text/prefix_end.h"
 
 namespace dynamo {
 
@@ -10,11 +11,11 @@ Bytes partition_note(BytesView prefix, std::uint16_t partition) {
 
 Result<std::vector<Bytes>> notes_with(Storage& storage, BytesView prefix) {
     std::vector<Bytes> keys;
-    const auto scanned = storage.scan(Table::notes(), prefix, [&](BytesView key, BytesView) {
-        if (!key.starts_with(prefix)) return false;
-        keys.emplace_back(key);
-        return true;
-    });
+    const auto scanned =
+        storage.scan(Table::notes(), prefix, prefix_end(prefix), [&](BytesView key, BytesView) {
+            keys.emplace_back(key);
+            return true;
+        });
     if (!scanned) return std::unexpected(scanned.error());
     return keys;
 }

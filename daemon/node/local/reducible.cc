@@ -3,6 +3,7 @@
 #include <vector>
 
 #include "daemon/node/local/partition_key.h"
+#include "libdynamo/text/prefix_end.h"
 
 namespace dynamo {
 namespace {
@@ -34,11 +35,12 @@ Result<std::optional<Reducible::Entry>> Reducible::find(std::uint16_t partition,
     return stored->has_value() ? entry_from(**stored) : std::nullopt;
 }
 
-Result<void> Reducible::scan(std::uint16_t partition, BytesView first, const Visit& visit) const {
+Result<void> Reducible::scan(std::uint16_t partition, BytesView first, BytesView end,
+                             const Visit& visit) const {
     const Bytes prefix = partition_key(partition);
-    return storage_.scan(Table::reducible(), prefix + Bytes(first),
+    const Bytes high = end.empty() ? prefix_end(prefix) : prefix + Bytes(end);
+    return storage_.scan(Table::reducible(), prefix + Bytes(first), high,
                          [&](BytesView key, BytesView value) {
-                             if (!key.starts_with(prefix)) return false;
                              const auto entry = entry_from(value);
                              return !entry || visit(key.substr(partition_bytes), *entry);
                          });
@@ -47,11 +49,11 @@ Result<void> Reducible::scan(std::uint16_t partition, BytesView first, const Vis
 Result<void> Reducible::drop(std::uint16_t partition) {
     std::vector<Bytes> keys;
     const Bytes prefix = partition_key(partition);
-    const auto scanned = storage_.scan(Table::reducible(), prefix, [&](BytesView key, BytesView) {
-        if (!key.starts_with(prefix)) return false;
-        keys.emplace_back(key);
-        return true;
-    });
+    const auto scanned = storage_.scan(Table::reducible(), prefix, prefix_end(prefix),
+                                       [&](BytesView key, BytesView) {
+                                           keys.emplace_back(key);
+                                           return true;
+                                       });
     if (!scanned) return scanned;
     for (const Bytes& key : keys)
         if (auto erased = storage_.erase(Table::reducible(), key); !erased) return erased;
@@ -62,7 +64,7 @@ Result<std::optional<std::uint16_t>> Reducible::next(std::uint32_t from) const {
     std::optional<std::uint16_t> found;
     if (from > UINT16_MAX) return found;
     const auto scanned =
-        storage_.scan(Table::reducible(), partition_key(from), [&](BytesView key, BytesView) {
+        storage_.scan(Table::reducible(), partition_key(from), {}, [&](BytesView key, BytesView) {
             if (key.size() > partition_bytes) found = partition_in(key);
             return !found;
         });

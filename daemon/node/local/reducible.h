@@ -39,7 +39,7 @@ class Reducible {
     /// Visits the rows of one partition from `first` on, in order, until `visit` returns false; it
     /// must not write.
     using Visit = std::function<bool(BytesView row, const Entry& entry)>;
-    [[nodiscard]] Result<void> scan(std::uint16_t partition, BytesView first,
+    [[nodiscard]] Result<void> scan(std::uint16_t partition, BytesView first, BytesView end,
                                     const Visit& visit) const;
     /// Returns the first partition from `from` on that has entries; none if there is none.
     [[nodiscard]] Result<std::optional<std::uint16_t>> next(std::uint32_t from) const;

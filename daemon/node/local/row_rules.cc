@@ -16,6 +16,10 @@ bool holds_records(Table table) {
     return table.kind == Table::Kind::objects || table == Table::hints();
 }
 
+bool holds_fence(BytesView note) {
+    return note == fence_row || note.starts_with(shard_fence_prefix);
+}
+
 }  // namespace
 
 BytesView record_row(Table table, BytesView key) {
@@ -64,11 +68,15 @@ Bytes NodeRowRules::merge(Table table, BytesView key, BytesView earlier, BytesVi
     // If the fence has risen further in the lost changes, they may have had a delete and the
     // removal of its tombstone. The node then has to take itself for a backup that was restored.
     constexpr std::uint64_t max_rise = 2;
-    const bool is_fence = table == Table::notes() &&
-                          (key == fence_row || key.starts_with(shard_fence_prefix)) &&
+    const bool is_fence = table == Table::notes() && holds_fence(key) &&
                           earlier.size() == sizeof(std::uint64_t) && later.size() == earlier.size();
     return Bytes(is_fence && number_at(later, 0) > number_at(earlier, 0) + max_rise ? earlier
                                                                                     : later);
+}
+
+/// At fence 0 the node takes itself for a restored backup, unless tombstone GC has never run.
+Bytes NodeRowRules::outdated(BytesView note, BytesView value) const {
+    return holds_fence(note) ? Bytes(value.size(), '\0') : Bytes(value);
 }
 
 std::span<const BytesView> NodeRowRules::bulk_notes() const { return bulk_notes_; }

@@ -19,6 +19,7 @@ class NodeRowRules final : public RowRules {
     [[nodiscard]] Verdict check(Table table, BytesView key, BytesView value) const override;
     [[nodiscard]] Bytes merge(Table table, BytesView key, BytesView earlier,
                               BytesView later) const override;
+    [[nodiscard]] Bytes outdated(BytesView note, BytesView value) const override;
     [[nodiscard]] std::span<const BytesView> bulk_notes() const override;
 
   private:

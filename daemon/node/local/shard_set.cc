@@ -176,6 +176,9 @@ Result<Usage> ShardSet::usage() const {
         all->stored_bytes += one->stored_bytes;
         all->free_bytes -= std::min(all->free_bytes, one->pending_bytes);
         all->pending_bytes += one->pending_bytes;
+        all->reserved_bytes += one->reserved_bytes;
+        all->is_stopped = all->is_stopped || one->is_stopped;
+        if (all->trouble.empty()) all->trouble = one->trouble;
         all->merged_rows += one->merged_rows;
         all->checkpoints += one->checkpoints;
         all->sync_time = std::max(all->sync_time, one->sync_time);

@@ -42,8 +42,9 @@ std::vector<Table> all_tables(std::uint16_t partitions) {
 /// same; the note of the salvage moves too. Rows may be visited twice.
 Result<void> scan_salvaged(Storage& storage, Table table, BytesView first,
                            const Storage::Visit& visit) {
-    auto scanned = storage.scan(table, first, visit);
-    return scanned || !storage.is_incomplete(table) ? scanned : storage.scan(table, first, visit);
+    auto scanned = storage.scan(table, first, {}, visit);
+    return scanned || !storage.is_incomplete(table) ? scanned
+                                                    : storage.scan(table, first, {}, visit);
 }
 
 struct Moved {

@@ -5,6 +5,7 @@
 #include "daemon/node/local/partition_key.h"
 #include "libdynamo/base/check.h"
 #include "libdynamo/base/hash.h"
+#include "libdynamo/text/prefix_end.h"
 
 namespace dynamo {
 namespace {
@@ -111,17 +112,16 @@ Result<void> StoredTrees::scan(std::uint16_t partition, std::uint32_t first, con
     if (!known) return std::unexpected(known.error());
     std::vector<Place>& places = (*known)->places;
     const Bytes prefix = partition_key(partition);
-    return storage_.scan(
-        Table::trees(), part_row(partition, first), [&](BytesView row, BytesView value) {
-            if (!row.starts_with(prefix) || row.size() != partition_bytes + number_bytes)
-                return false;
-            const std::uint32_t number = number_of(row);
-            if (number >= places.size()) return false;
-            const auto part = part_in(row, value);
-            if (!part || places[number] == Place::doubtful) return true;
-            places[number] = Place::stored;
-            return visit(number, *part);
-        });
+    return storage_.scan(Table::trees(), part_row(partition, first), prefix_end(prefix),
+                         [&](BytesView row, BytesView value) {
+                             if (row.size() != partition_bytes + number_bytes) return false;
+                             const std::uint32_t number = number_of(row);
+                             if (number >= places.size()) return false;
+                             const auto part = part_in(row, value);
+                             if (!part || places[number] == Place::doubtful) return true;
+                             places[number] = Place::stored;
+                             return visit(number, *part);
+                         });
 }
 
 Result<void> StoredTrees::store(std::uint16_t partition, std::uint32_t number, const Part& part) {
@@ -147,11 +147,11 @@ Result<void> StoredTrees::drop(std::uint16_t partition) {
     place_of(partition).reset();
     std::vector<Bytes> rows;
     const Bytes row = partition_key(partition);
-    const auto scanned = storage_.scan(Table::trees(), row, [&](BytesView stored, BytesView) {
-        if (!stored.starts_with(row)) return false;
-        rows.emplace_back(stored);
-        return true;
-    });
+    const auto scanned =
+        storage_.scan(Table::trees(), row, prefix_end(row), [&](BytesView stored, BytesView) {
+            rows.emplace_back(stored);
+            return true;
+        });
     if (!scanned) return scanned;
     for (const Bytes& stored : rows)
         if (auto erased = storage_.erase(Table::trees(), stored); !erased) return erased;

@@ -82,7 +82,7 @@ bool Trees::begin_if_empty(std::uint16_t partition) {
     if (trees_.contains(partition)) return false;
     bool is_empty = true;
     const auto scanned = runtime_.storage.scan(
-        Table::objects(partition), {}, [&](BytesView, BytesView) { return is_empty = false; });
+        Table::objects(partition), {}, {}, [&](BytesView, BytesView) { return is_empty = false; });
     if (!scanned || !is_empty) return false;
     trees_.emplace(partition, growing_of(usual_depth())).first->second.complete = true;
     return true;
@@ -291,7 +291,7 @@ bool Trees::read_into(std::uint16_t partition, Growing& growing, BytesView limit
     bool ended = true;
     bool whole = true;
     const auto visit = [&](BytesView row, BytesView record) {
-        if ((!limit.empty() && row >= limit) || (rows > 0 && rows + octets / 1024 >= left)) {
+        if (rows > 0 && rows + octets / 1024 >= left) {
             growing.cursor = Bytes(row);
             return ended = false;
         }
@@ -308,12 +308,11 @@ bool Trees::read_into(std::uint16_t partition, Growing& growing, BytesView limit
         return true;
     };
     const auto scanned =
-        runtime_.storage.scan(Table::objects(partition), Bytes(growing.cursor), visit);
+        runtime_.storage.scan(Table::objects(partition), Bytes(growing.cursor), limit, visit);
     pay(rows, octets);
     cost += rows + octets / 1024;
     growing.records += rows;
-    // There are no rows between the last one and the one where the scan stopped.
-    if (!limit.empty() && (ended || growing.cursor > limit)) growing.cursor = Bytes(limit);
+    if (!limit.empty() && ended) growing.cursor = Bytes(limit);
     growing.complete = ended && whole && limit.empty();
     return scanned.has_value() && whole;
 }
@@ -460,15 +459,15 @@ Result<bool> Trees::is_right(std::uint16_t partition) const {
     bool whole = true;
     std::size_t rows = 0;
     std::uint64_t content = 0;
-    const auto scanned =
-        runtime_.storage.scan(Table::objects(partition), {}, [&](BytesView row, BytesView record) {
-            const auto sum = worth(row, record);
-            if (!sum) return whole = false;
-            made.add(row, *sum);
-            ++rows;
-            content += content_bytes(row, record);
-            return true;
-        });
+    const auto scanned = runtime_.storage.scan(Table::objects(partition), {}, {},
+                                               [&](BytesView row, BytesView record) {
+                                                   const auto sum = worth(row, record);
+                                                   if (!sum) return whole = false;
+                                                   made.add(row, *sum);
+                                                   ++rows;
+                                                   content += content_bytes(row, record);
+                                                   return true;
+                                               });
     if (!scanned) return std::unexpected(scanned.error());
     const Growing& present = at->second;
     return !whole || (made == present.tree && rows == present.records && content == present.bytes);

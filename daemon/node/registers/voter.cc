@@ -10,6 +10,7 @@
 #include "libdynamo/base/check.h"
 #include "libdynamo/base/hash.h"
 #include "libdynamo/base/numbers.h"
+#include "libdynamo/text/prefix_end.h"
 
 namespace dynamo {
 
@@ -86,12 +87,11 @@ bool has_value(const wire::RegisterValue& value) {
 Result<RegisterVoter::Page> RegisterVoter::read_page(std::uint16_t partition, const RowRange& range,
                                                      std::size_t max_bytes) {
     const Bytes prefix = register_key(partition);
+    const Bytes end = range.last.empty() ? prefix_end(prefix) : prefix + range.last;
     Page page;
     const auto visit = [&](BytesView key, BytesView stored) {
-        if (!key.starts_with(prefix)) return false;
         const BytesView row = key.substr(prefix.size());
         if (row.empty()) return true;  // the floor
-        if (!range.last.empty() && row >= range.last) return false;
         if (page.bytes >= max_bytes) {
             page.next = Bytes(row);
             return false;
@@ -104,7 +104,7 @@ Result<RegisterVoter::Page> RegisterVoter::read_page(std::uint16_t partition, co
         return true;
     };
     const auto scanned =
-        runtime_.storage.scan(Table::notes(), register_key(partition, range.first), visit);
+        runtime_.storage.scan(Table::notes(), register_key(partition, range.first), end, visit);
     if (!scanned) return std::unexpected(scanned.error());
     return page;
 }
@@ -456,24 +456,28 @@ wire::RegisterRowsReply RegisterVoter::rows(const wire::RegisterRowsAsk& ask) {
 Result<RegisterVoter::Restored> RegisterVoter::restore(std::uint16_t partition) {
     Restored restored;
     std::vector<wire::RegisterRow> rows;
-    const auto scanned = objects_.scan_objects(partition, {}, [&](BytesView row, BytesView bytes) {
-        restored.bytes += bytes.size();
-        const auto record = decode_record(row, bytes);
-        if (!record) return true;
-        const auto chosen = std::ranges::find(record->object.siblings, register_actor,
-                                              [](const Sibling& one) { return one.dot.actor; });
-        if (chosen == record->object.siblings.end()) return true;
-        restored.has_values = restored.has_values || !chosen->tombstone;
-        const RegisterBallot made{first_version(partition), chosen->dot.counter, 0};
-        // A record does not say which calls have changed it.
-        const WallMs forgotten_ms =
-            runtime_.who_lacks(wire::Stores::attempts) ? 0 : runtime_.time();
-        rows.push_back(
-            {Bytes(row),
-             made,
-             {made, {}, wire::encode(Object{record->object.clock, {*chosen}}), {}, forgotten_ms}});
-        return true;
-    });
+    const auto scanned =
+        objects_.scan_objects(partition, {}, {}, [&](BytesView row, BytesView bytes) {
+            restored.bytes += bytes.size();
+            const auto record = decode_record(row, bytes);
+            if (!record) return true;
+            const auto chosen = std::ranges::find(record->object.siblings, register_actor,
+                                                  [](const Sibling& one) { return one.dot.actor; });
+            if (chosen == record->object.siblings.end()) return true;
+            restored.has_values = restored.has_values || !chosen->tombstone;
+            const RegisterBallot made{first_version(partition), chosen->dot.counter, 0};
+            // A record does not say which calls have changed it.
+            const WallMs forgotten_ms =
+                runtime_.who_lacks(wire::Stores::attempts) ? 0 : runtime_.time();
+            rows.push_back({Bytes(row),
+                            made,
+                            {made,
+                             {},
+                             wire::encode(Object{record->object.clock, {*chosen}}),
+                             {},
+                             forgotten_ms}});
+            return true;
+        });
     if (!scanned) return std::unexpected(scanned.error());
     for (const wire::RegisterRow& row : rows) {
         const auto held = read(partition, row.row);

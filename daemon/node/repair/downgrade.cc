@@ -18,7 +18,7 @@ Result<std::uint64_t> remove_calls_in(Storage& storage, Table table) {
         std::vector<std::pair<Bytes, Bytes>> batch;
         std::size_t bytes = 0;
         const Bytes first = *std::exchange(next, std::nullopt);
-        auto done = storage.scan(table, first, [&](BytesView key, BytesView value) {
+        auto done = storage.scan(table, first, {}, [&](BytesView key, BytesView value) {
             if (bytes >= max_downgrade_batch_bytes) {
                 next = Bytes(key);
                 return false;

@@ -5,6 +5,7 @@
 
 #include "daemon/node/local/partition_key.h"
 #include "libdynamo/base/numbers.h"
+#include "libdynamo/text/prefix_end.h"
 
 namespace dynamo {
 namespace {
@@ -64,10 +65,10 @@ Result<std::vector<RecordLocation>> ExpirySweeper::find(std::uint64_t position, 
     const std::uint16_t partition = runtime_.routes.partition_of({position});
     Bytes prefix;
     append_big_endian(prefix, position);
+    const Bytes end = prefix_end(prefix);
     std::vector<RecordLocation> found;
-    auto scanned = store_.reducible().scan(partition, prefix,
+    auto scanned = store_.reducible().scan(partition, prefix, end,
                                            [&](BytesView row, const Reducible::Entry& entry) {
-                                               if (!row.starts_with(prefix)) return false;
                                                if (entry.due > by)
                                                    store_.timers().add(position, entry.due);
                                                else
@@ -76,9 +77,9 @@ Result<std::vector<RecordLocation>> ExpirySweeper::find(std::uint64_t position, 
                                            });
     for (const NodeId& owner : store_.hint_owners()) {
         if (!scanned) break;
-        scanned = store_.scan_hints(owner, prefix, [&](BytesView row, BytesView) {
-            if (row.starts_with(prefix)) found.push_back({partition, owner, Bytes(row)});
-            return row.starts_with(prefix);
+        scanned = store_.scan_hints(owner, prefix, end, [&](BytesView row, BytesView) {
+            found.push_back({partition, owner, Bytes(row)});
+            return true;
         });
     }
     if (!scanned) return std::unexpected(scanned.error());
@@ -132,7 +133,8 @@ Result<void> ExpirySweeper::scan_records(Scan& scan, WallMs by) {
             due_.push_back(big_endian_at(row, 0));
         return true;
     };
-    if (auto scanned = store_.reducible().scan(**next, scan.next, visit); !scanned) return scanned;
+    if (auto scanned = store_.reducible().scan(**next, scan.next, {}, visit); !scanned)
+        return scanned;
     // An entry is about as long as a key, and costs less than a record.
     constexpr std::size_t bytes_per_entry = 64;
     runtime_.throttle.spend(BackgroundThrottle::Kind::trees, due_.size(), rows * bytes_per_entry,
@@ -154,7 +156,7 @@ Result<void> ExpirySweeper::scan_hints(Scan& scan) {
             due_.push_back(big_endian_at(key, owner_bytes));
         return true;
     };
-    if (auto scanned = store_.storage().scan(Table::hints(), scan.next, visit); !scanned)
+    if (auto scanned = store_.storage().scan(Table::hints(), scan.next, {}, visit); !scanned)
         return scanned;
     runtime_.throttle.spend(BackgroundThrottle::Kind::trees, due_.size(), bytes,
                             runtime_.now.instant);

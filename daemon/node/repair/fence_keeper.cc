@@ -308,7 +308,7 @@ Result<bool> FenceKeeper::is_stray(std::uint16_t partition) const {
     if (runtime_.routes.is_owner(runtime_.self(), partition)) return false;
     bool found = false;
     const auto scanned = stores_.of(partition).scan_objects(
-        partition, {}, [&](BytesView, BytesView) { return !(found = true); });
+        partition, {}, {}, [&](BytesView, BytesView) { return !(found = true); });
     if (!scanned) return std::unexpected(scanned.error());
     return found;
 }

@@ -174,7 +174,7 @@ Result<std::vector<HintedHandoff::Found>> HintedHandoff::find(const NodeId& owne
         found.push_back({std::move(slot), Bytes(record)});
         return true;
     };
-    const auto scanned = store_.scan_hints(owner, first, visit);
+    const auto scanned = store_.scan_hints(owner, first, {}, visit);
     runtime_.throttle.spend(BackgroundThrottle::Kind::handback, looked_at, octets,
                             runtime_.now.instant);
     if (!scanned) return std::unexpected(scanned.error());

@@ -155,8 +155,9 @@ Result<void> TombstoneCollector::collect(Batch& batch) {
             rows.emplace_back(row);
         return ++looked_ < max_looked && rows.size() < max_rows_sent;
     };
-    if (auto scanned =
-            stores_.of(batch.partition).reducible().scan(batch.partition, Bytes(next_row_), visit);
+    if (auto scanned = stores_.of(batch.partition)
+                           .reducible()
+                           .scan(batch.partition, Bytes(next_row_), {}, visit);
         !scanned)
         return scanned;
     std::size_t bytes = 0;

@@ -17,7 +17,7 @@ std::uint64_t TombstoneCount::look(const LocalStores& stores, WallMs now) {
         const Bytes first = *next == partition_ ? row_ : Bytes{};
         partition_ = *next + 1U;
         row_.clear();
-        (void)stores.of(*next).reducible().scan(*next, first,
+        (void)stores.of(*next).reducible().scan(*next, first, {},
                                                 [&](BytesView row, const Reducible::Entry& entry) {
                                                     if (left == 0) {
                                                         partition_ = *next;

@@ -146,7 +146,7 @@ void Transfer::follow_leaves() {
 bool Transfer::has_records(std::uint16_t partition) {
     bool found = false;
     const auto scanned = stores_.of(partition).scan_objects(
-        partition, {}, [&](BytesView, BytesView) { return !(found = true); });
+        partition, {}, {}, [&](BytesView, BytesView) { return !(found = true); });
     if (!scanned) looks_again_ = true;
     return found;
 }

@@ -32,6 +32,7 @@ Gaps::Gaps(LocalStore& store, std::span<const RecordLocation> run)
     : store_(store),
       is_sorted_(std::ranges::adjacent_find(run, std::greater_equal(), &RecordLocation::row) ==
                  run.end()) {
+    if (!run.empty()) end_ = run.back().row + '\0';
     if (is_sorted_) expect_records(store.trees(), run);
 }
 
@@ -49,7 +50,7 @@ void Gaps::seek(const RecordLocation& slot) {
     ++seeks_;
     next_record_.clear();
     const auto scanned =
-        store_.scan_objects(slot.partition, slot.row, [this](BytesView row, BytesView) {
+        store_.scan_objects(slot.partition, slot.row, end_, [this](BytesView row, BytesView) {
             next_record_ = row;
             return false;
         });

@@ -31,6 +31,7 @@ class Gaps {
     LocalStore& store_;
     bool is_sorted_ = true;
     bool is_last_gap_ = false;  ///< no record follows
+    Bytes end_;                 ///< of the run
     Bytes next_record_;         ///< the row that ends the present gap
     std::size_t seeks_ = 0;
     std::size_t found_ = 0;

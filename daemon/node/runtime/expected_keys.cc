@@ -17,7 +17,7 @@ void ExpectedKeys::expect(std::span<const BytesView> keys, const Routes& routes,
     for (std::size_t at = 0; at < count_; ++at) {
         expected_[at].key = keys[at];
         const Position& position = expected_[at].position = dynamo::position_of(keys[at]);
-        storage.expect(Table::objects(routes.partition_of(position)), position.high);
+        storage.expect(Table::objects(routes.partition_of(position)), position.high, keys[at]);
     }
     storage.read_expected();
 }

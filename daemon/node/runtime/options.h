@@ -87,6 +87,9 @@ struct LoadSample {
     Duration sync_time{0};        ///< of the last syncs, or of one that hangs
     /// What only the loop can count, by dotted name; added to `stats` unchanged.
     std::vector<std::pair<std::string, double>> gauges;
+    // As in Usage (daemon/storage/storage.h).
+    std::uint64_t reserved_bytes = 0;
+    std::string storage_trouble = {};
 };
 
 }  // namespace dynamo

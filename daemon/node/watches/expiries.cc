@@ -66,7 +66,7 @@ Result<void> Expiries::scan_some() {
     const auto scanned =
         stores_.of(**partition)
             .reducible()
-            .scan(**partition, scan_->row, [&](BytesView row, const Reducible::Entry& entry) {
+            .scan(**partition, scan_->row, {}, [&](BytesView row, const Reducible::Entry& entry) {
                 rows.emplace_back(row, entry.due);
                 return rows.size() < max_keys_per_step;
             });

@@ -334,7 +334,8 @@ Result<void> ShardDirectories::replace(const StorageOptions& options, const Erro
         log_.write(Severity::warning, shard + " is rebuilt; the rebuild has lost nothing");
         return {};
     }
-    remove_shared_files(aside);
+    // The node may drop its outdated data, and the other owners may turn out to lack it.
+    if (!rebuilt->is_outdated) remove_shared_files(aside);
     has_set_aside_ = true;
     log_.write(Severity::error,
                fmt::format("{} is rebuilt; tables that may lack rows: {}, damaged rows: {}. Other "

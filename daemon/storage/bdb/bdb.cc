@@ -82,7 +82,7 @@ std::unexpected<Error> BdbStorage::poison(Error error) {
     return std::unexpected(std::move(error));
 }
 
-void BdbStorage::expect(Table table, std::uint64_t position) {
+void BdbStorage::expect(Table table, std::uint64_t position, BytesView /*rest*/) {
     const auto db = tables_.to_read(table);
     if (db && *db != nullptr) read_ahead_.add(**db, position);
 }
@@ -213,7 +213,7 @@ Result<void> BdbStorage::erase_once(Table table, BytesView key) {
     return copied ? copied : poison(copied.error());
 }
 
-Result<void> BdbStorage::scan(Table table, BytesView first, const Visit& visit) {
+Result<void> BdbStorage::scan(Table table, BytesView first, BytesView end, const Visit& visit) {
     if (table.kind != Table::Kind::journal) {
         bool is_repeated = false;
         Bytes next(first);
@@ -224,6 +224,7 @@ Result<void> BdbStorage::scan(Table table, BytesView first, const Visit& visit) 
                             name_of(table) + " was damaged, and has just been salvaged; try again");
             ++scans_;
             auto scanned = scan_file(table, Bytes(next), [&](BytesView key, BytesView value) {
+                if (!is_before_end(key, end)) return false;
                 next.assign(key).push_back('\0');
                 return visit(key, value);
             });
@@ -233,10 +234,13 @@ Result<void> BdbStorage::scan(Table table, BytesView first, const Visit& visit) 
     }
     // What format 1 wrote is older.
     bool goes_on = true;
-    auto scanned = scan_file(
-        table, first, [&](BytesView key, BytesView value) { return goes_on = visit(key, value); });
+    const auto take = [&](BytesView key, BytesView value) {
+        goes_on = is_before_end(key, end) && visit(key, value);
+        return goes_on;
+    };
+    auto scanned = scan_file(table, first, take);
     if (!scanned || !goes_on) return scanned;
-    return journal_.scan(table.partition, first, commits_, visit);
+    return journal_.scan(table.partition, first, commits_, take);
 }
 
 Result<void> BdbStorage::scan_file(Table table, BytesView first, const Visit& visit) {

@@ -59,7 +59,7 @@ Buffer::~Buffer() {
 Result<void> Buffer::recover() {
     std::vector<std::pair<std::uint64_t, std::uint16_t>> found;  // the older journal first
     for (const std::uint16_t journal : journals)
-        if (auto scanned = engine_->scan(Table::journal(journal), {},
+        if (auto scanned = engine_->scan(Table::journal(journal), {}, {},
                                          [&](BytesView key, BytesView) {
                                              found.emplace_back(big_endian_at(key, 0), journal);
                                              return false;
@@ -73,7 +73,7 @@ Result<void> Buffer::recover() {
         progress_.octets = progress_.unbuffered = 0;
         progress_.number = first - 1;
         const auto scanned =
-            engine_->scan(Table::journal(journal), {}, [&](BytesView key, BytesView entries) {
+            engine_->scan(Table::journal(journal), {}, {}, [&](BytesView key, BytesView entries) {
                 progress_.unbuffered += big_endian_at(key, 0) - progress_.number - 1;
                 progress_.number = big_endian_at(key, 0);
                 replayed = replay(entries);
@@ -235,8 +235,8 @@ Result<std::optional<Bytes>> Buffer::get(Table table, BytesView key) {
     return stored;
 }
 
-void Buffer::expect(Table table, std::uint64_t position) {
-    if (table.kind != Table::Kind::objects) return engine_->expect(table, position);
+void Buffer::expect(Table table, std::uint64_t position, BytesView rest) {
+    if (table.kind != Table::Kind::objects) return engine_->expect(table, position, rest);
     rows_of(table.partition).expect_slot(position);
     expected_.emplace_back(table, position);
 }
@@ -244,7 +244,7 @@ void Buffer::expect(Table table, std::uint64_t position) {
 void Buffer::read_expected() {
     for (const auto& [table, position] : expected_)
         if (!rows_of(table.partition).expect(position) && engine_->waits_for_disk())
-            engine_->expect(table, position);
+            engine_->expect(table, position, {});
     expected_.clear();
     engine_->read_expected();
 }
@@ -302,8 +302,8 @@ Result<void> Buffer::erase(Table table, BytesView key) {
     return {};
 }
 
-Result<void> Buffer::scan(Table table, BytesView first, const Visit& visit) {
-    if (table.kind != Table::Kind::objects) return engine_->scan(table, first, visit);
+Result<void> Buffer::scan(Table table, BytesView first, BytesView end, const Visit& visit) {
+    if (table.kind != Table::Kind::objects) return engine_->scan(table, first, end, visit);
     auto rows = rows_of(table.partition).from(first);
     // Unchanged rows are read from the engine, so that damage is found.
     const auto next_changed = [&rows] {
@@ -317,7 +317,7 @@ Result<void> Buffer::scan(Table table, BytesView first, const Visit& visit) {
         const Row& row = *std::exchange(next, next_changed());
         if (!row.is_erased) going = visit(row.key(), row.value());
     };
-    auto scanned = engine_->scan(table, first, [&](BytesView key, BytesView value) {
+    auto scanned = engine_->scan(table, first, end, [&](BytesView key, BytesView value) {
         while (going && next != nullptr && next->key() < key) show_next();
         if (!going) return false;
         if (next != nullptr && next->key() == key)
@@ -326,7 +326,7 @@ Result<void> Buffer::scan(Table table, BytesView first, const Visit& visit) {
             going = visit(key, value);
         return going;
     });
-    while (scanned && going && next != nullptr) show_next();
+    while (scanned && going && next != nullptr && is_before_end(next->key(), end)) show_next();
     return scanned;
 }
 
@@ -456,7 +456,7 @@ void Buffer::expect_write_back(Step left) {
             if (!left.take(row->journal == journal)) return engine_->read_expected();
             if (row->journal != journal) continue;
             engine_->expect(Table::objects(static_cast<std::uint16_t>(partition)),
-                            position_in(row->key()));
+                            position_in(row->key()), {});
         }
     }
     engine_->read_expected();

@@ -54,12 +54,13 @@ class Buffer final : public Storage {
     ~Buffer() override;
 
     [[nodiscard]] Result<std::optional<Bytes>> get(Table table, BytesView key) override;
-    void expect(Table table, std::uint64_t position) override;
+    void expect(Table table, std::uint64_t position, BytesView rest) override;
     void read_expected() override;
     [[nodiscard]] Result<void> put(Table table, BytesView key, BytesView value) override;
     [[nodiscard]] Result<void> append(Table table, BytesView key, BytesView value) override;
     [[nodiscard]] Result<void> erase(Table table, BytesView key) override;
-    [[nodiscard]] Result<void> scan(Table table, BytesView first, const Visit& visit) override;
+    [[nodiscard]] Result<void> scan(Table table, BytesView first, BytesView end,
+                                    const Visit& visit) override;
     [[nodiscard]] Result<void> scan_reverse(Table table, BytesView first, BytesView end,
                                             const Visit& visit) override;
     [[nodiscard]] Result<void> drop(Table table) override;

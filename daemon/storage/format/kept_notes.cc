@@ -2,24 +2,23 @@
 
 #include <utility>
 
+#include "libdynamo/text/prefix_end.h"
+
 namespace dynamo {
 
 Result<void> KeptNotes::load(Storage& storage, std::uint64_t commits) {
     present_ = {};
-    for (std::optional<Bytes> first = Bytes{}; first;) {
-        const Bytes from = *std::exchange(first, std::nullopt);
-        auto scanned = storage.scan(Table::notes(), from, [&](BytesView key, BytesView value) {
-            for (const BytesView bulk : rules_.bulk_notes()) {
-                if (!key.starts_with(bulk)) continue;
-                // The first key behind all with that prefix.
-                ++first.emplace(bulk).back();
-                return false;
-            }
-            present_.rows.emplace(key, value);
-            return true;
-        });
-        if (!scanned) return scanned;
+    const auto keep = [this](BytesView key, BytesView value) {
+        present_.rows.emplace(key, value);
+        return true;
+    };
+    Bytes first;
+    for (const BytesView bulk : rules_.bulk_notes()) {
+        if (auto scanned = storage.scan(Table::notes(), first, bulk, keep); !scanned)
+            return scanned;
+        first = prefix_end(bulk);
     }
+    if (auto scanned = storage.scan(Table::notes(), first, {}, keep); !scanned) return scanned;
     find_salvaged();
     is_loaded_ = is_changed_ = true;
     commit(commits);

@@ -29,8 +29,11 @@ class RocksStorage final : public Storage {
     [[nodiscard]] Result<std::optional<Bytes>> get(Table table, BytesView key) override;
     [[nodiscard]] Result<void> put(Table table, BytesView key, BytesView value) override;
     [[nodiscard]] Result<void> erase(Table table, BytesView key) override;
-    [[nodiscard]] Result<void> scan(Table table, BytesView first, const Visit& visit) override {
-        return walk<false>(table, key_of(table, first), end_of(table), visit);
+    [[nodiscard]] Result<void> scan(Table table, BytesView first, BytesView end,
+                                    const Visit& visit) override {
+        if (!is_before_end(first, end)) return {};
+        return walk<false>(table, key_of(table, first),
+                           end.empty() ? end_of(table) : key_of(table, end), visit);
     }
     [[nodiscard]] Result<void> scan_reverse(Table table, BytesView first, BytesView end,
                                             const Visit& visit) override {

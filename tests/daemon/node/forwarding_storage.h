@@ -15,8 +15,8 @@ class ForwardingStorage : public Storage {
         return under_.put(table, key, value);
     }
     Result<void> erase(Table table, BytesView key) override { return under_.erase(table, key); }
-    Result<void> scan(Table table, BytesView first, const Visit& visit) override {
-        return under_.scan(table, first, visit);
+    Result<void> scan(Table table, BytesView first, BytesView end, const Visit& visit) override {
+        return under_.scan(table, first, end, visit);
     }
     Result<void> drop(Table table) override { return under_.drop(table); }
     Result<void> commit(Durability durability) override { return under_.commit(durability); }

@@ -48,8 +48,8 @@ class FailingStorage final : public Storage {
         return memory_.put(table, key, value);
     }
     Result<void> erase(Table table, BytesView key) override { return memory_.erase(table, key); }
-    Result<void> scan(Table table, BytesView first, const Visit& visit) override {
-        return memory_.scan(table, first, visit);
+    Result<void> scan(Table table, BytesView first, BytesView end, const Visit& visit) override {
+        return memory_.scan(table, first, end, visit);
     }
     Result<void> drop(Table table) override { return memory_.drop(table); }
     Result<void> commit(Durability durability) override {

@@ -56,7 +56,7 @@ class storage_contract : public testing::TestWithParam<std::string> {
     }
     Rows rows(Table table, BytesView first = {}, std::size_t most = SIZE_MAX) {
         Rows rows;
-        const auto scanned = storage_->scan(table, first, [&](BytesView key, BytesView value) {
+        const auto scanned = storage_->scan(table, first, {}, [&](BytesView key, BytesView value) {
             rows.emplace_back(key, value);
             return rows.size() < most;
         });
@@ -166,11 +166,33 @@ TEST_P(storage_contract, a_scan_stops_when_the_visitor_has_enough) {
     EXPECT_EQ(rows(objects_, "", 2), (Rows{{"a", "a"}, {"b", "b"}}));
 }
 
+TEST_P(storage_contract, a_scan_leaves_out_its_end) {
+    for (const Table table : {objects_, hints_}) {
+        const auto keys = [&](BytesView first, BytesView end) {
+            Bytes seen;
+            EXPECT_TRUE(storage_->scan(table, first, end, [&](BytesView key, BytesView) {
+                seen += key;
+                return true;
+            }));
+            return seen;
+        };
+        for (const BytesView key : {"a", "c", "e"}) put(table, key, "committed");
+        commit();
+        for (const BytesView key : {"b", "d", "f"}) put(table, key, "changed");
+        EXPECT_EQ(keys("", "c"), "ab");
+        EXPECT_EQ(keys("b", "d"), "bc");
+        EXPECT_EQ(keys("e", "ee"), "e");
+        EXPECT_EQ(keys("c", "c"), "");
+        EXPECT_EQ(keys("e", "b"), "");
+        EXPECT_EQ(keys("d", ""), "def");
+    }
+}
+
 TEST_P(storage_contract, a_visitor_may_read) {
     for (const BytesView key : {"a", "b", "c"}) put(objects_, key, key);
     put(hints_, "h", "hint");
     std::vector<std::optional<Bytes>> seen;
-    const auto scanned = storage_->scan(objects_, "", [&](BytesView key, BytesView value) {
+    const auto scanned = storage_->scan(objects_, "", {}, [&](BytesView key, BytesView value) {
         seen.push_back(get(objects_, key));
         EXPECT_EQ(seen.back(), value);
         seen.push_back(get(hints_, "h"));

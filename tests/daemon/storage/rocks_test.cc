@@ -77,7 +77,7 @@ class Rocks : public testing::Test {
     }
     Rows all_rows() {
         Rows rows;
-        EXPECT_TRUE(storage_->scan(table, {}, [&](BytesView key, BytesView value) {
+        EXPECT_TRUE(storage_->scan(table, {}, {}, [&](BytesView key, BytesView value) {
             return rows.emplace(key, value).second;
         }));
         return rows;
@@ -167,7 +167,7 @@ TEST_F(Rocks, rows_between_bad_blocks_are_found) {
     storage_.reset();
     for (const unsigned percent : {10U, 40U, 80U}) damage(newest(".sst"), percent);
     open();
-    EXPECT_FALSE(storage_->scan(table, {}, [](BytesView, BytesView) { return true; }));
+    EXPECT_FALSE(storage_->scan(table, {}, {}, [](BytesView, BytesView) { return true; }));
     ASSERT_NO_FATAL_FAILURE(rebuild());
     EXPECT_GT(all_rows().size(), 1850U);
 }

@@ -52,7 +52,7 @@ std::uint64_t round_at(TestCluster& rig, std::size_t node) {
 
 std::size_t register_rows(TestCluster& rig, std::size_t node) {
     std::size_t rows = 0;
-    (void)rig.storage(node).scan(Table::notes(), "register/", [&](BytesView key, BytesView) {
+    (void)rig.storage(node).scan(Table::notes(), "register/", {}, [&](BytesView key, BytesView) {
         rows += key.starts_with("register/") && key.find(lock) != BytesView::npos ? 1 : 0;
         return true;
     });

@@ -17,8 +17,8 @@ class LateDisk final : public Storage {
         return rows_.put(table, key, value);
     }
     Result<void> erase(Table table, BytesView key) override { return rows_.erase(table, key); }
-    Result<void> scan(Table table, BytesView first, const Visit& visit) override {
-        return rows_.scan(table, first, visit);
+    Result<void> scan(Table table, BytesView first, BytesView end, const Visit& visit) override {
+        return rows_.scan(table, first, end, visit);
     }
     Result<void> drop(Table table) override { return rows_.drop(table); }
     Result<void> commit(Durability durability) override {

@@ -190,7 +190,7 @@ TEST(ttl, the_register_of_an_expired_value_goes_too) {
     rig.pass(5s);
     const auto registers_at = [&](std::size_t node) {
         std::size_t found = 0;
-        (void)rig.storage(node).scan(Table::notes(), {}, [&](BytesView key, BytesView) {
+        (void)rig.storage(node).scan(Table::notes(), {}, {}, [&](BytesView key, BytesView) {
             found += key.ends_with(".lock/k") ? 1U : 0U;
             return true;
         });

@@ -16,7 +16,7 @@ std::vector<std::string> rows_of(const Reducible& reducible, std::uint16_t parti
                                  BytesView first = {}) {
     std::vector<std::string> rows;
     const auto scanned =
-        reducible.scan(partition, first, [&](BytesView row, const Reducible::Entry& entry) {
+        reducible.scan(partition, first, {}, [&](BytesView row, const Reducible::Entry& entry) {
             rows.push_back(Bytes(row) + "@" + std::to_string(entry.since));
             return true;
         });

@@ -28,8 +28,8 @@ class Disk final : public Storage {
         return memory_.put(table, key, value);
     }
     Result<void> erase(Table table, BytesView key) override { return memory_.erase(table, key); }
-    Result<void> scan(Table table, BytesView first, const Visit& visit) override {
-        return memory_.scan(table, first, visit);
+    Result<void> scan(Table table, BytesView first, BytesView end, const Visit& visit) override {
+        return memory_.scan(table, first, end, visit);
     }
     Result<void> drop(Table table) override { return memory_.drop(table); }
     Result<void> commit(Durability durability) override {
@@ -117,7 +117,7 @@ class Machine {
         for (const auto& [place, value] : sample(0)) tables.insert(place.first);
         for (unsigned shard = 0; shard < count; ++shard)
             for (const Table table : tables)
-                EXPECT_TRUE(disk(shard).scan(table, {}, [&](BytesView key, BytesView value) {
+                EXPECT_TRUE(disk(shard).scan(table, {}, {}, [&](BytesView key, BytesView value) {
                     EXPECT_EQ(home_of(table, key, partitions, count), shard);
                     if (!key.starts_with(shard_note_prefix)) rows[{table, Bytes(key)}] = value;
                     return true;

@@ -11,9 +11,9 @@ namespace {
 
 struct CountedScans final : ForwardingStorage {
     using ForwardingStorage::ForwardingStorage;
-    Result<void> scan(Table table, BytesView first, const Visit& visit) override {
+    Result<void> scan(Table table, BytesView first, BytesView end, const Visit& visit) override {
         ++count;
-        return ForwardingStorage::scan(table, first, visit);
+        return ForwardingStorage::scan(table, first, end, visit);
     }
     int count = 0;
 };

@@ -45,7 +45,7 @@ struct Replica : NodeFixture {
         std::map<Bytes, Bytes> rows;
         for (std::uint16_t p = 0; p < runtime.routes.partitions(); ++p)
             EXPECT_TRUE(objects
-                            .scan_objects(p, {},
+                            .scan_objects(p, {}, {},
                                           [&](BytesView row, BytesView record) {
                                               const auto object = object_bytes(row, record);
                                               rows[Bytes(row)] =

@@ -11,13 +11,13 @@ namespace {
 /// Notes what it is told to expect.
 class Listening final : public Storage {
   public:
-    void expect(Table table, std::uint64_t position) override {
+    void expect(Table table, std::uint64_t position, BytesView /*rest*/) override {
         expected.emplace_back(table, position);
     }
     Result<std::optional<Bytes>> get(Table, BytesView) override { return std::nullopt; }
     Result<void> put(Table, BytesView, BytesView) override { return {}; }
     Result<void> erase(Table, BytesView) override { return {}; }
-    Result<void> scan(Table, BytesView, const Visit&) override { return {}; }
+    Result<void> scan(Table, BytesView, BytesView, const Visit&) override { return {}; }
     Result<void> drop(Table) override { return {}; }
     Result<void> commit(Durability) override { return {}; }
     bool has_changes() const override { return false; }

@@ -96,7 +96,7 @@ class BdbTest : public testing::Test {
     }
     std::size_t count(Table table) {
         std::size_t rows = 0;
-        const auto scanned = storage_->scan(table, {}, [&](BytesView, BytesView) {
+        const auto scanned = storage_->scan(table, {}, {}, [&](BytesView, BytesView) {
             ++rows;
             return true;
         });

@@ -18,7 +18,7 @@ class bdb_journal : public BdbTest {
     Rows rows(std::uint16_t journal, BytesView first = {}, std::size_t most = SIZE_MAX) {
         Rows rows;
         const auto scanned =
-            storage_->scan(Table::journal(journal), first, [&](BytesView key, BytesView value) {
+            storage_->scan(Table::journal(journal), first, {}, [&](BytesView key, BytesView value) {
                 rows.emplace_back(key, value);
                 return rows.size() < most;
             });

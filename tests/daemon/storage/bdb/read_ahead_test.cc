@@ -52,7 +52,7 @@ TEST(bdb_read_ahead, ends_when_reads_are_slow_without_the_disk) {
     ASSERT_TRUE((*storage)->put(table, "key", Bytes(50'000, 'v')));
     for (int batch = 0; batch < 1000; ++batch) {
         for (std::uint64_t position = 0; position < 8; ++position)
-            (*storage)->expect(table, position);
+            (*storage)->expect(table, position, {});
         (*storage)->read_expected();
         ASSERT_TRUE((*storage)->get(table, "key"));
     }
@@ -83,7 +83,7 @@ TEST(bdb_read_ahead, a_long_scan_prefetches_its_file_and_a_short_one_does_not) {
 
     const std::uint64_t before = bytes_read_from_disk();
     const auto read_after = [&](int rows) {
-        EXPECT_TRUE(storage->scan(table, {}, [&](BytesView, BytesView) { return --rows > 0; }));
+        EXPECT_TRUE(storage->scan(table, {}, {}, [&](BytesView, BytesView) { return --rows > 0; }));
         return bytes_read_from_disk() - before;
     };
     const std::uint64_t few = read_after(10);
@@ -102,7 +102,7 @@ class Story {
             std::vector<Row> rows;
             for (int at = 0; at < 40; ++at) rows.push_back(some_row());
             for (const auto& [partition, key] : rows)
-                storage_.expect(Table::objects(partition), big_endian_at(key, 0));
+                storage_.expect(Table::objects(partition), big_endian_at(key, 0), {});
             storage_.read_expected();
             for (const Row& row : rows) {
                 EXPECT_EQ(read(row),

@@ -61,7 +61,7 @@ class bdb_repack : public BdbTest {
     }
     Model stored() {
         Model rows;
-        const auto scanned = storage_->scan(table, {}, [&](BytesView key, BytesView value) {
+        const auto scanned = storage_->scan(table, {}, {}, [&](BytesView key, BytesView value) {
             rows.emplace(key, value);
             return true;
         });

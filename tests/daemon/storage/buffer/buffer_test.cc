@@ -29,8 +29,8 @@ class Borrowed final : public Storage {
         return disk_.put(table, key, value);
     }
     Result<void> erase(Table table, BytesView key) override { return disk_.erase(table, key); }
-    Result<void> scan(Table table, BytesView first, const Visit& visit) override {
-        return disk_.scan(table, first, visit);
+    Result<void> scan(Table table, BytesView first, BytesView end, const Visit& visit) override {
+        return disk_.scan(table, first, end, visit);
     }
     Result<void> drop(Table table) override { return disk_.drop(table); }
     Result<void> commit(Durability durability) override { return disk_.commit(durability); }
@@ -84,7 +84,7 @@ class buffer : public testing::Test {
     }
     Rows scan(Table table, const Bytes& first = {}, std::size_t most = SIZE_MAX) {
         Rows rows;
-        const auto scanned = buffer_->scan(table, first, [&](BytesView key, BytesView value) {
+        const auto scanned = buffer_->scan(table, first, {}, [&](BytesView key, BytesView value) {
             EXPECT_TRUE(rows.empty() || rows.rbegin()->first < key) << "rows come in order";
             rows.emplace(key, value);
             return rows.size() < most;
