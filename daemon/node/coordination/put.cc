@@ -335,6 +335,8 @@ Result<WriteRound::State> Put::mint(const Clock& given, std::uint64_t stamp, Wri
     Sibling sibling = new_version();
     const Sibling* seen_last =
         runtime.last_write_wins(intent_.key) && round_ ? newest(round_->merged()) : nullptr;
+    // A resend also reads versions that it does not replace. Their time may be later than its call.
+    if (seen_last && is_resend() && !context.covers(seen_last->dot)) seen_last = nullptr;
     if (seen_last) sibling.wall_ms = std::max(sibling.wall_ms, seen_last->wall_ms + 1);
     auto stored = services_.objects.write(slot(), context, std::move(sibling), given_.replaced);
     if (!stored) return std::unexpected(stored.error());
