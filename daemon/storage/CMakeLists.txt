@@ -20,10 +20,11 @@ set_target_properties(dynamo_storage_memory dynamo_storage_salvage PROPERTIES PO
 find_path(ROCKSDB_INCLUDE_DIR rocksdb/db.h)
 find_library(ROCKSDB_LIBRARY rocksdb)
 if(ROCKSDB_INCLUDE_DIR AND ROCKSDB_LIBRARY)
-    file(GLOB rocks_sources CONFIGURE_DEPENDS rocks/*.cc)
+    find_library(LZ4_LIBRARY lz4 REQUIRED)
+    file(GLOB_RECURSE rocks_sources CONFIGURE_DEPENDS rocks/*.cc)
     add_library(dynamo_rocks MODULE ${rocks_sources})
     target_include_directories(dynamo_rocks SYSTEM PRIVATE ${ROCKSDB_INCLUDE_DIR})
-    target_link_libraries(dynamo_rocks PRIVATE dynamo_storage_salvage ${ROCKSDB_LIBRARY})
+    target_link_libraries(dynamo_rocks PRIVATE dynamo_storage_salvage ${ROCKSDB_LIBRARY} ${LZ4_LIBRARY})
     target_link_options(dynamo_rocks PRIVATE LINKER:--exclude-libs,ALL)
     set_target_properties(dynamo_rocks PROPERTIES PREFIX "" OUTPUT_NAME ${rocks_name} UNITY_BUILD_BATCH_SIZE 0
                           CXX_VISIBILITY_PRESET hidden

@@ -75,7 +75,7 @@ Result<Rebuilt> rebuild_storage(const StorageOptions& options, const std::filesy
     if (auto own = refuse_other_engine(options); !own) return std::unexpected(own.error());
     if (options.engine != "rocksdb") return rebuild_bdb(options, target, how);
     const auto loaded = load_rocks_module();
-    return loaded ? (*loaded)->rebuild(options, target) : std::unexpected(loaded.error());
+    return loaded ? (*loaded)->rebuild(options, target, how) : std::unexpected(loaded.error());
 }
 
 }  // namespace dynamo

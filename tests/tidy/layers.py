@@ -47,7 +47,9 @@ LAYERS = {
     "daemon/storage/salvage": ["daemon/storage/format"],
     "daemon/storage/bdb/hooks": ["daemon/storage/salvage"],
     "daemon/storage/bdb": ["daemon/storage/bdb/hooks"],
-    "daemon/storage/rocks": ["daemon/storage/salvage"],
+    "daemon/storage/rocks/files": ["daemon/storage/salvage"],
+    "daemon/storage/rocks": ["daemon/storage/rocks/files"],
+    "daemon/storage/rocks/salvage": ["daemon/storage/rocks"],
     "daemon/node/runtime": ["daemon/storage", "libdynamo/wire"],
     "daemon/node/index": ["daemon/node/runtime"],
     "daemon/node/expiry": ["daemon/node/runtime"],
@@ -95,6 +97,7 @@ LAYERS["cli"] = [*TOOLS, "cli/http", "cli/redis"]
 # Single files that see more than their folder: the one that chooses an engine, and the one that
 # reads a data directory through a header that shows nothing of the daemon.
 DOORS = {
+    "daemon/storage/rocks/module.cc": ["daemon/storage/rocks/salvage/rebuild.h"],
     "daemon/storage/open.cc": ["daemon/storage/buffer/*", "daemon/storage/bdb/*", "daemon/fs/*",
                                "daemon/storage/format/format.h", "daemon/storage/salvage/rocks_module.h"],
     "cli/repair/salvage.cc": ["daemon/salvage/directory.h"],
@@ -116,6 +119,7 @@ LIBRARIES = {
     "db": ["daemon/storage/bdb/*", "daemon/storage/format/*"],
     "db_cxx": ["daemon/storage/bdb/*"],
     "rocksdb": ["daemon/storage/rocks/*"],
+    "lz4": ["daemon/storage/rocks/files/*"],
     "CLI": ["cli/common/args/*"],
     "toml++": ["daemon/config/*"],
     "nlohmann": ["cli/*", "libdynamo/recipes/holder.*"],

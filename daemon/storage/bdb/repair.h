@@ -47,9 +47,4 @@ class BdbRepair {
     std::map<Table, std::filesystem::path> hidden_;
 };
 
-/// Returns whether the node can make the table's rows again.
-[[nodiscard]] inline bool is_derived(Table table) {
-    return table == Table::trees() || table == Table::reducible();
-}
-
 }  // namespace dynamo

@@ -35,6 +35,11 @@ using Lsn = std::uint64_t;
 /// "objects-0017.2.db"
 [[nodiscard]] std::string file_name(Table table, std::uint32_t generation);
 
+/// Returns whether the node can make the table's rows again.
+[[nodiscard]] inline bool is_derived(Table table) {
+    return table == Table::trees() || table == Table::reducible();
+}
+
 struct TableFile {
     Table table;
     std::uint32_t generation = 0;

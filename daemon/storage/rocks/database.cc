@@ -17,17 +17,16 @@
 #include "daemon/fs/hidden_cause.h"
 #include "daemon/storage/format/checkpoint_note.h"
 #include "daemon/storage/format/high_water.h"
-#include "daemon/storage/rocks/log_files.h"
-#include "libdynamo/base/numbers.h"
+#include "daemon/storage/rocks/file_system.h"
 
 namespace dynamo::rocks {
 namespace {
 
 constexpr std::uint64_t mebibyte = 1U << 20;
 
-Commits commits_in(BytesView value) {
-    if (value.size() != sizeof(Commits)) return {.count = 1};
-    return {number_at(value, 0), number_at(value, sizeof(std::uint64_t))};
+/// The library wraps errors of the system in others, also in "Corruption", and keeps only the text.
+bool mentions(const rocksdb::Status& status, int number) {
+    return status.ToString().contains(std::generic_category().message(number));
 }
 
 class CommitCounter final : public rocksdb::AssociativeMergeOperator {
@@ -35,15 +34,15 @@ class CommitCounter final : public rocksdb::AssociativeMergeOperator {
     bool Merge(const rocksdb::Slice& /*key*/, const rocksdb::Slice* before,
                const rocksdb::Slice& added, std::string* sum,
                rocksdb::Logger* /*log*/) const override {
-        Commits commits = commits_in(view_of(added));
-        if (before != nullptr) commits.count += commits_in(view_of(*before)).count;
+        Commits commits = Commits::decode(view_of(added));
+        if (before != nullptr) commits.count += Commits::decode(view_of(*before)).count;
         *sum = commits.encode();
         return true;
     }
     [[nodiscard]] const char* Name() const override { return "DynamoCommits"; }
 };
 
-/// Errors come as results and events. Without this the library would keep a log file without limit.
+/// Without this the library would keep a log file without limit.
 class NoLog final : public rocksdb::Logger {
   public:
     NoLog() : Logger(rocksdb::InfoLogLevel::NUM_INFO_LOG_LEVELS) {}
@@ -60,7 +59,12 @@ void set_memory(rocksdb::Options& settings, std::uint64_t cache_bytes) {
     rocksdb::BlockBasedTableOptions tables;
     tables.block_cache = rocksdb::NewLRUCache(cache_bytes, 1, false, share_for_indexes);
     tables.cache_index_and_filter_blocks = true;
+    // files/sorted_table.cc reads only this variant.
+    tables.format_version = 5;
+    tables.checksum = rocksdb::kXXH3;
     tables.index_type = rocksdb::BlockBasedTableOptions::kTwoLevelIndexSearch;
+    tables.index_block_restart_interval = 1;
+    settings.compression = rocksdb::kLZ4Compression;
     tables.partition_filters = true;
     // A read may ask each of these files.
     tables.pin_l0_filter_and_index_blocks_in_cache = true;
@@ -69,26 +73,34 @@ void set_memory(rocksdb::Options& settings, std::uint64_t cache_bytes) {
     settings.table_factory.reset(rocksdb::NewBlockBasedTableFactory(tables));
     settings.write_buffer_manager =
         std::make_shared<rocksdb::WriteBufferManager>(0, tables.block_cache);
-    settings.write_buffer_size = std::clamp(cache_bytes / 3, mebibyte, 128 * mebibyte);
     settings.memtable_whole_key_filtering = true;
     settings.memtable_prefix_bloom_size_ratio = share_for_memtable_filter;
     settings.allow_concurrent_memtable_write = false;
 }
 
+/// A compaction needs room for its output. On a small disk, small files keep that at an eighth.
+void set_sizes(rocksdb::Options& settings, const StorageOptions& options) {
+    constexpr std::uint64_t files_per_compaction = 12;
+    const std::uint64_t room =
+        disk_bytes_at(options.directory).value_or(UINT64_MAX) / options.stores / 8;
+    const std::uint64_t max_file_bytes =
+        std::clamp(room / files_per_compaction, mebibyte, 128 * mebibyte);
+    settings.write_buffer_size = std::clamp(options.cache_bytes / 3, mebibyte, max_file_bytes);
+    settings.target_file_size_base = std::min(
+        std::clamp(settings.write_buffer_size, 8 * mebibyte, 32 * mebibyte), max_file_bytes);
+    settings.max_compaction_bytes = files_per_compaction * settings.target_file_size_base;
+    settings.max_bytes_for_level_base = 4 * settings.write_buffer_size;
+}
+
 void set_compaction(rocksdb::Options& settings) {
     constexpr int never = 1 << 20;
-    constexpr std::size_t deletion_window = 4096;
-    constexpr double deleted_share = 0.4;
-    settings.compression = rocksdb::kLZ4Compression;
+    constexpr std::size_t max_erased_in_a_row = 4096;
     settings.level_compaction_dynamic_level_bytes = true;
-
-    settings.max_bytes_for_level_base = 4 * settings.write_buffer_size;
-    // A compaction needs free space for about eleven files.
-    settings.target_file_size_base =
-        std::clamp(settings.write_buffer_size, 8 * mebibyte, 32 * mebibyte);
+    // Some files of level 0 are small ones that wait for a merge (compactor.h).
+    settings.level0_file_num_compaction_trigger = 8;
+    // Each scan has to pass them.
     settings.table_properties_collector_factories.push_back(
-        rocksdb::NewCompactOnDeletionCollectorFactory(deletion_window, deletion_window,
-                                                      deleted_share));
+        rocksdb::NewCompactOnDeletionCollectorFactory(max_erased_in_a_row, max_erased_in_a_row));
     // The library would stall the writing thread, which is the loop. Backlog slows the writers.
     settings.level0_slowdown_writes_trigger = settings.level0_stop_writes_trigger = never;
     settings.soft_pending_compaction_bytes_limit = settings.hard_pending_compaction_bytes_limit = 0;
@@ -97,25 +109,11 @@ void set_compaction(rocksdb::Options& settings) {
 
 }  // namespace
 
-Bytes key_of(Table table, BytesView key) {
-    Bytes whole;
-    whole.reserve(table_prefix_bytes + key.size());
-    whole += static_cast<char>(table.kind);
-    append_big_endian(whole, table.partition, sizeof table.partition);
-    return whole.append(key);
-}
-
-Bytes end_of(Table table) {
-    Bytes end;
-    append_big_endian(end, big_endian(key_of(table)) + 1, table_prefix_bytes);
-    return end;
-}
-
-Bytes Commits::encode() const {
-    Bytes value;
-    append_number(value, count);
-    append_number(value, last);
-    return value;
+std::optional<std::uint64_t> acknowledged_commits(const std::filesystem::path& directory) {
+    const CheckpointNote note = CheckpointNote::load(directory).value_or(CheckpointNote{});
+    const auto mark = HighWater::read(directory / high_water_file, boot_name());
+    if (!mark && note.horizon != closed_horizon) return std::nullopt;
+    return std::max(mark.value_or(0), note.commits);
 }
 
 Result<std::uint64_t> check_commits(rocksdb::DB& database, const std::filesystem::path& directory) {
@@ -123,16 +121,15 @@ Result<std::uint64_t> check_commits(rocksdb::DB& database, const std::filesystem
     const rocksdb::Status status = database.Get({}, commits_key, &value);
     if (!status.ok() && !status.IsNotFound())
         return std::unexpected(error_of(status, "read", directory));
-    const Commits found = status.ok() ? commits_in(value) : Commits{};
-    const auto note = CheckpointNote::load(directory);
-    const auto mark = HighWater::read(directory / high_water_file, boot_name());
-    const std::uint64_t least = std::max(mark.value_or(0), note ? note->commits : 0);
+    const Commits found = status.ok() ? Commits::decode(value) : Commits{};
+    const auto acknowledged = acknowledged_commits(directory);
+    const std::uint64_t least = acknowledged.value_or(0);
     if (found.count != found.last || found.last < least)
         return fail(Code::corrupt, "data was lost: " + directory.string() + " has " +
                                        std::to_string(found.count) + " commits, but " +
                                        std::to_string(std::max(least, found.last)) +
                                        " were acknowledged");
-    if (!mark && !(note && note->horizon == closed_horizon))
+    if (!acknowledged)
         return fail(Code::corrupt, (directory / high_water_file).string() +
                                        " is damaged, so it is unknown whether the log is complete");
     return found.last;
@@ -142,8 +139,9 @@ rocksdb::Options settings_for(const StorageOptions& options) {
     constexpr rlim_t max_open_tables = 8192;
     rocksdb::Options settings;
     set_memory(settings, options.cache_bytes);
+    set_sizes(settings, options);
     set_compaction(settings);
-    settings.env = environment_with_strict_logs();
+    settings.env = guarded_environment();
     settings.merge_operator = std::make_shared<CommitCounter>();
     settings.info_log = std::make_shared<NoLog>();
     settings.stats_dump_period_sec = settings.stats_persist_period_sec = 0;
@@ -169,35 +167,34 @@ Result<std::unique_ptr<rocksdb::DB>> open_to_read(const rocksdb::Options& settin
     if (status.ok()) return std::unique_ptr<rocksdb::DB>(opened);
     Error error = error_of(status, "open", directory);
     // What it says of a manifest or a footer that makes no sense.
-    if (!status.IsIOError()) error.code = Code::corrupt;
+    if (!status.IsIOError() && !mentions(status, EIO)) error.code = Code::corrupt;
     return std::unexpected(std::move(error));
 }
 
-std::vector<std::string> files_named(const std::filesystem::path& directory,
-                                     std::string_view beginning, std::string_view end) {
-    auto names = names_in(directory).value_or(std::vector<std::string>{});
-    std::erase_if(names, [&](const std::string& name) {
-        return !name.starts_with(beginning) || !name.ends_with(end);
-    });
-    std::ranges::sort(names);
-    return names;
+std::uint64_t property(rocksdb::DB& database, const std::string& name) {
+    std::uint64_t number = 0;
+    database.GetIntProperty(name, &number);
+    return number;
+}
+
+rocksdb::Status flush_memtables(rocksdb::DB& database) {
+    rocksdb::FlushOptions how;
+    how.allow_write_stall = true;
+    return database.Flush(how);
 }
 
 Error error_of(const rocksdb::Status& status, std::string_view doing,
                const std::filesystem::path& directory) {
-    const std::string text = status.ToString();
-    const auto is = [&](int number) {
-        return text.contains(std::generic_category().message(number));
-    };
+    const bool is_missing = status.IsPathNotFound() || mentions(status, ENOENT);
     Code code = Code::storage;
-    if (status.IsNoSpace() || is(EDQUOT))
+    if (status.IsNoSpace() || mentions(status, EDQUOT))
         code = Code::storage_full;
-    else if (status.IsCorruption() || status.IsPathNotFound() || is(ENOENT) ||
-             (is(EIO) && text.contains("read")))
+    else if ((status.IsCorruption() || is_missing) && !mentions(status, EIO))
         code = Code::corrupt;
-    std::string message = "cannot " + std::string(doing) + " " + directory.string() + ": " + text;
+    std::string message =
+        "cannot " + std::string(doing) + " " + directory.string() + ": " + status.ToString();
     for (const int number : {ENOSPC, EDQUOT, EACCES})
-        if (is(number)) message += hidden_cause(directory, number);
+        if (mentions(status, number)) message += hidden_cause(directory, number);
     return {code, std::move(message)};
 }
 

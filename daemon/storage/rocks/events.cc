@@ -3,17 +3,22 @@
 #include <fcntl.h>
 
 #include <algorithm>
+#include <array>
+#include <cstdio>
 
 #include "daemon/fs/descriptors.h"
 #include "daemon/fs/files.h"
 #include "daemon/storage/format/table_files.h"
+#include "libdynamo/base/check.h"
 
 namespace dynamo::rocks {
 namespace {
 
 /// Much shorter than --replica-timeout.
 constexpr std::chrono::microseconds max_delay = std::chrono::milliseconds(50);
-constexpr auto backlog_told_every = std::chrono::minutes(10);
+constexpr auto warning_interval = std::chrono::minutes(10);
+/// An error counts as trouble for so long, and the max delay when it has lasted so long.
+constexpr auto trouble_time = std::chrono::seconds(10);
 
 /// Returns 0 up to `usual`, and 1 from `worst` on.
 double excess(std::uint64_t amount, std::uint64_t usual, std::uint64_t worst) {
@@ -21,11 +26,41 @@ double excess(std::uint64_t amount, std::uint64_t usual, std::uint64_t worst) {
            static_cast<double>(worst - usual);
 }
 
+class WarningLog final : public rocksdb::Logger {
+  public:
+    explicit WarningLog(std::shared_ptr<Events> events)
+        : Logger(rocksdb::WARN_LEVEL), events_(std::move(events)) {}
+
+    void Logv(const char* /*format*/, va_list /*arguments*/) override {}
+    [[gnu::format(printf, 3, 0)]] void Logv(rocksdb::InfoLogLevel level, const char* format,
+                                            va_list arguments) override {
+        constexpr std::size_t max_line_bytes = 1024;
+        if (level < rocksdb::WARN_LEVEL || level > rocksdb::FATAL_LEVEL) return;
+        std::array<char, max_line_bytes> line{};
+        (void)std::vsnprintf(line.data(), line.size(), format, arguments);
+        const std::string text = line.data();
+        // That is how each close ends a compaction.
+        if (text.contains("Shutdown in progress") || text.contains("Manual compaction paused"))
+            return;
+        events_->warn_rarely(format, "RocksDB: " + text.substr(0, text.find('\n')));
+    }
+
+  private:
+    std::shared_ptr<Events> events_;
+};
+
 }  // namespace
+
+std::shared_ptr<rocksdb::Logger> log_into(std::shared_ptr<Events> events) {
+    return std::make_shared<WarningLog>(std::move(events));
+}
 
 std::unexpected<Error> Events::failed(const rocksdb::Status& status, std::string_view doing) {
     Error error = error_of(status, doing, options_.directory);
     if (error.code == Code::corrupt) give_up(error);
+    const std::lock_guard hold(lock_);
+    last_error_ = error.message;
+    last_error_at_ = Clock::now();
     return std::unexpected(std::move(error));
 }
 
@@ -46,41 +81,87 @@ std::optional<Error> Events::broken() const {
     return broken_;
 }
 
-void Events::notice(StorageNotice severity, const std::string& text) {
+std::string Events::trouble() const {
     const std::lock_guard hold(lock_);
-    if (options_.log) options_.log(severity, text);
+    const auto now = Clock::now();
+    if (!last_error_.empty() && (is_stopped_ || now < last_error_at_ + trouble_time))
+        return last_error_;
+    if (stalled_since_ && now >= *stalled_since_ + trouble_time)
+        return "stalls writes, because its flushes or compactions are far behind";
+    return {};
 }
 
-void Events::OnBackgroundError(rocksdb::BackgroundErrorReason /*reason*/, rocksdb::Status* status) {
-    const Error error = error_of(*status, "write to", options_.directory);
-    // The library goes on by itself when there is room again.
+void Events::warn_rarely(const std::string& kind, const std::string& text) {
+    const std::lock_guard hold(lock_);
+    const auto [last, is_first] = warned_at_.try_emplace(kind);
+    if (!is_first && Clock::now() < last->second + warning_interval) return;
+    last->second = Clock::now();
+    if (options_.log) options_.log(StorageNotice::warning, text);
+}
+
+void Events::OnBackgroundError(rocksdb::BackgroundErrorReason reason, rocksdb::Status* status) {
+    const bool is_compaction = reason == rocksdb::BackgroundErrorReason::kCompaction;
+    const std::string doing = is_compaction ? "compact" : "write to";
+    const Error error = failed(*status, doing).error();
     if (!status->IsNoSpace()) return give_up(error);
-    notice(StorageNotice::warning, error.message);
+    warn_rarely(doing, error.message);
+    // The library would wait until the input fits once more, though deletes shrink the output.
+    if (is_compaction)
+        *status = rocksdb::Status::OK();
+    else
+        is_stopped_ = true;
 }
 
-void Events::look(rocksdb::DB& database) {
+void Events::OnErrorRecoveryEnd(const rocksdb::BackgroundErrorRecoveryInfo& recovery) {
+    if (!recovery.new_bg_error.ok()) return;
+    const std::lock_guard hold(lock_);
+    is_stopped_ = false;
+    last_error_.clear();
+}
+
+void Events::OnFlushCompleted(rocksdb::DB* database, const rocksdb::FlushJobInfo& /*job*/) {
+    ++flushes_;
+    measure_levels(*database);
+}
+
+void Events::OnCompactionCompleted(rocksdb::DB* database,
+                                   const rocksdb::CompactionJobInfo& /*job*/) {
+    measure_levels(*database);
+}
+
+/// The files of level 0 overlap, so they are compacted together, and with all of the next level.
+void Events::measure_levels(rocksdb::DB& database) {
+    rocksdb::ColumnFamilyMetaData store;
+    database.GetColumnFamilyMetaData(&store);
+    const rocksdb::Options settings = database.GetOptions();
+    const std::uint64_t next = property(database, rocksdb::DB::Properties::kBaseLevel);
+    DYN_CHECK(next < store.levels.size());
+    const std::uint64_t top_bytes =
+        settings.write_buffer_size + store.levels[0].size + store.levels[next].size;
+    compaction_bytes_ = std::max(top_bytes, settings.max_compaction_bytes);
+}
+
+void Events::measure_backlog(rocksdb::DB& database) {
+    using Properties = rocksdb::DB::Properties;
     constexpr std::uint64_t usual_pending_bytes = std::uint64_t{16} << 30;
-    std::uint64_t memtables = 0;
-    std::uint64_t pending_bytes = 0;
+    const std::uint64_t memtables = property(database, Properties::kNumImmutableMemTable);
+    const std::uint64_t pending_bytes =
+        property(database, Properties::kEstimatePendingCompactionBytes);
     std::string files;
-    database.GetIntProperty(rocksdb::DB::Properties::kNumImmutableMemTable, &memtables);
-    database.GetIntProperty(rocksdb::DB::Properties::kEstimatePendingCompactionBytes,
-                            &pending_bytes);
-    database.GetProperty(rocksdb::DB::Properties::kNumFilesAtLevelPrefix + "0", &files);
+    database.GetProperty(Properties::kNumFilesAtLevelPrefix + "0", &files);
     const double backlog = std::max(
         {excess(memtables, 1, 3), excess(number_from<std::uint64_t>(files).value_or(0), 20, 40),
          excess(pending_bytes, usual_pending_bytes, 4 * usual_pending_bytes)});
     delay_ = std::chrono::duration_cast<std::chrono::microseconds>(max_delay * backlog);
-    if (backlog == 0) return;
-    const auto now = std::chrono::steady_clock::now();
-    {
-        const std::lock_guard hold(lock_);
-        if (told_at_ && now - *told_at_ < backlog_told_every) return;
-        told_at_ = now;
-    }
-    notice(StorageNotice::warning, "compaction in " + options_.directory.string() +
-                                       " is behind, so writes are slowed; if this lasts, the node "
-                                       "needs a faster disk, more cores or a larger --cache-size");
+    if (backlog > 0)
+        warn_rarely("backlog", "compaction in " + options_.directory.string() +
+                                   " is behind, so writes are slowed; if this lasts, the node "
+                                   "needs a faster disk, more cores or a larger --cache-size");
+    const std::lock_guard hold(lock_);
+    if (backlog < 1)
+        stalled_since_.reset();
+    else if (!stalled_since_)
+        stalled_since_ = Clock::now();
 }
 
 }  // namespace dynamo::rocks

@@ -1,7 +1,11 @@
-// What the library's threads report: errors, and how far its compactions are behind.
+// What the library reports: errors, warnings, and how far its compactions are behind.
 //
-// Damage is not repaired in place. It leaves a file that keeps the store from opening, and breaks
-// the engine; the daemon starts again and rebuilds the store (remains.h).
+//     damage                   leaves a file that keeps the store from opening, and breaks the
+//                              engine. The daemon starts again and rebuilds the store (salvage/)
+//     no room for a flush      stops all writes, until the library finds room again
+//     no room to compact       is tried again
+//     an I/O error             fails its call; in a flush or a compaction it breaks the engine.
+//                              It is no proof of damage, so the files stay as they are
 //
 // Threads: thread-safe
 #pragma once
@@ -10,6 +14,7 @@
 
 #include <atomic>
 #include <chrono>
+#include <map>
 #include <mutex>
 
 #include "daemon/storage/rocks/database.h"
@@ -24,30 +29,47 @@ class Events final : public rocksdb::EventListener {
     [[nodiscard]] std::unexpected<Error> failed(const rocksdb::Status& status,
                                                 std::string_view doing);
     [[nodiscard]] std::optional<Error> broken() const;
-    void notice(StorageNotice severity, const std::string& text);
+    // As in Usage.
+    [[nodiscard]] bool is_stopped() const { return is_stopped_; }
+    [[nodiscard]] std::string trouble() const;
+    /// Logs the text, unless one of that kind was logged lately.
+    void warn_rarely(const std::string& kind, const std::string& text);
 
     /// Measures the backlog of flushes and compactions.
-    void look(rocksdb::DB& database);
+    void measure_backlog(rocksdb::DB& database);
     /// Returns how long each sync has to wait, so that writers slow down; 0 if there is no backlog.
     [[nodiscard]] std::chrono::microseconds delay() const { return delay_; }
     [[nodiscard]] std::uint64_t flushes() const { return flushes_; }
 
+    void measure_levels(rocksdb::DB& database);
+    /// Returns the most that one compaction writes before it deletes its input.
+    [[nodiscard]] std::uint64_t compaction_bytes() const { return compaction_bytes_; }
+
     void OnBackgroundError(rocksdb::BackgroundErrorReason reason, rocksdb::Status* status) override;
-    void OnFlushCompleted(rocksdb::DB* /*database*/,
-                          const rocksdb::FlushJobInfo& /*job*/) override {
-        ++flushes_;
-    }
+    void OnErrorRecoveryEnd(const rocksdb::BackgroundErrorRecoveryInfo& recovery) override;
+    void OnFlushCompleted(rocksdb::DB* database, const rocksdb::FlushJobInfo& job) override;
+    void OnCompactionCompleted(rocksdb::DB* database,
+                               const rocksdb::CompactionJobInfo& job) override;
 
   private:
+    using Clock = std::chrono::steady_clock;
     void give_up(const Error& error);
 
     StorageOptions options_;
     std::atomic<std::chrono::microseconds> delay_;
     std::atomic<std::uint64_t> flushes_ = 0;
+    std::atomic<std::uint64_t> compaction_bytes_ = 0;
     std::atomic<bool> is_broken_ = false;
+    std::atomic<bool> is_stopped_ = false;
     mutable std::mutex lock_;  // guards what follows, and the log
     std::optional<Error> broken_;
-    std::optional<std::chrono::steady_clock::time_point> told_at_;  ///< of a backlog
+    std::string last_error_;
+    Clock::time_point last_error_at_;
+    std::optional<Clock::time_point> stalled_since_;
+    std::map<std::string, Clock::time_point> warned_at_;  ///< by kind
 };
+
+/// Returns a log for the library that passes its warnings on.
+[[nodiscard]] std::shared_ptr<rocksdb::Logger> log_into(std::shared_ptr<Events> events);
 
 }  // namespace dynamo::rocks

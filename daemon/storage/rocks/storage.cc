@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <rocksdb/write_batch.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <ranges>
 #include <thread>
@@ -11,6 +12,8 @@
 #include "daemon/fs/descriptors.h"
 #include "daemon/fs/durable.h"
 #include "daemon/fs/raise.h"
+#include "libdynamo/base/check.h"
+#include "libdynamo/base/numbers.h"
 
 namespace dynamo::rocks {
 namespace {
@@ -25,6 +28,7 @@ Result<std::optional<Bytes>> RocksStorage::get(Table table, BytesView key) {
         return changed->second;
     if (dropped_.contains(table) || whole == absent_) return std::nullopt;
     Bytes value;
+    const ReadAhead::Watch watch(read_ahead_);
     const rocksdb::Status status = database_->Get({}, whole, &value);
     if (status.IsNotFound()) {
         absent_ = whole;
@@ -32,6 +36,25 @@ Result<std::optional<Bytes>> RocksStorage::get(Table table, BytesView key) {
     }
     if (!status.ok()) return events_->failed(status, "read");
     return value;
+}
+
+void RocksStorage::expect(Table table, std::uint64_t position, BytesView rest) {
+    if (rest.empty() || !read_ahead_.take_row()) return;
+    Bytes& key = expected_.emplace_back(key_of(table));
+    append_big_endian(key, position);
+    key += rest;
+}
+
+/// MultiGet would read one after the other: Debian builds the library without io_uring.
+void RocksStorage::read_expected() {
+    // Many clients may want the same row.
+    std::ranges::sort(expected_);
+    expected_.erase(std::ranges::unique(expected_).begin(), expected_.end());
+    read_ahead_.read_rows(expected_.size(), [this](std::size_t at) {
+        rocksdb::PinnableSlice value;
+        (void)database_->Get({}, database_->DefaultColumnFamily(), expected_[at], &value);
+    });
+    expected_.clear();
 }
 
 Result<void> RocksStorage::put(Table table, BytesView key, BytesView value) {
@@ -57,6 +80,7 @@ Result<void> RocksStorage::drop(Table table) {
 template <bool IsReversed>
 Result<void> RocksStorage::walk(Table table, const Bytes& first, const Bytes& end,
                                 const Visit& visit) {
+    DYN_CHECK(first < end);
     const auto changed =
         [forwards = std::ranges::subrange(changes_.lower_bound(first), changes_.lower_bound(end))] {
             if constexpr (IsReversed)
@@ -98,17 +122,13 @@ template Result<void> RocksStorage::walk<true>(Table, const Bytes&, const Bytes&
 
 Result<void> RocksStorage::write(Durability durability) {
     rocksdb::WriteBatch batch;
-    std::uint64_t dropped_bytes = 0;
-    for (const Table table : dropped_) {
-        const Bytes first = key_of(table);
-        const Bytes end = end_of(table);
-        const rocksdb::Range range(first, end);
-        std::uint64_t bytes = 0;
-        database_->GetApproximateSizes(&range, 1, &bytes);
-        dropped_bytes += bytes;
-        batch.DeleteRange(first, end);
+    for (const Table table : dropped_) batch.DeleteRange(key_of(table), end_of(table));
+    for (const auto& [key, value] : changes_) {
+        if (value)
+            batch.Put(key, *value);
+        else
+            batch.Delete(key);
     }
-    for (const auto& [key, value] : changes_) value ? batch.Put(key, *value) : batch.Delete(key);
     batch.Merge(commits_key, Commits{1, commits_ + 1}.encode());
     rocksdb::WriteOptions how;
     how.no_slowdown = durability != Durability::sync;
@@ -119,7 +139,7 @@ Result<void> RocksStorage::write(Durability durability) {
     if (status.IsNoSpace()) ballast_.release();
     if (!status.ok()) return events_->failed(status, "write to");
     logged_bytes_ += batch.GetDataSize();
-    dropped_bytes_ += dropped_bytes;
+    compactor_->note_commit(changes_.size(), batch.GetDataSize(), !dropped_.empty());
     return {};
 }
 
@@ -137,7 +157,7 @@ Result<void> RocksStorage::commit(Durability durability) {
     if (secures_notes && !save_notes(notes_.committed(), false)) flush();
     if (logged_bytes_ - looked_at_bytes_ >= bytes_between_looks) {
         looked_at_bytes_ = logged_bytes_;
-        events_->look(*database_);
+        events_->measure_backlog(*database_);
     }
     return {};
 }
@@ -155,7 +175,7 @@ Result<void> RocksStorage::sync_log() {
     if (logged == synced_bytes_) return {};
     if (is_behind()) {
         std::this_thread::sleep_for(events_->delay());
-        events_->look(*database_);
+        events_->measure_backlog(*database_);
     }
     const rocksdb::Status status = database_->SyncWAL();
     // Only the directory is left that can have failed.

@@ -2,7 +2,7 @@
 //
 // A transaction is a map of changes, which reads look at first, and one write batch at its commit.
 //
-// Threads: one owner at a time; the syncer, a flush and a compaction run beside it
+// Threads: one owner at a time; syncs, flushes, compactions and reads ahead have their own
 // Errors:  as daemon/storage/storage.h
 #pragma once
 
@@ -13,7 +13,9 @@
 #include "daemon/fs/ballast.h"
 #include "daemon/storage/format/kept_notes.h"
 #include "daemon/storage/format/log_syncer.h"
-#include "daemon/storage/rocks/events.h"
+#include "daemon/storage/format/read_ahead.h"
+#include "daemon/storage/rocks/compactor.h"
+#include "daemon/storage/rocks/key_lists.h"
 #include "daemon/storage/rocks/scrub.h"
 
 namespace dynamo::rocks {
@@ -27,6 +29,9 @@ class RocksStorage final : public Storage {
     ~RocksStorage() override;
 
     [[nodiscard]] Result<std::optional<Bytes>> get(Table table, BytesView key) override;
+    void expect(Table table, std::uint64_t position, BytesView rest) override;
+    void read_expected() override;
+    [[nodiscard]] bool waits_for_disk() const override { return read_ahead_.is_useful(); }
     [[nodiscard]] Result<void> put(Table table, BytesView key, BytesView value) override;
     [[nodiscard]] Result<void> erase(Table table, BytesView key) override;
     [[nodiscard]] Result<void> scan(Table table, BytesView first, BytesView end,
@@ -77,16 +82,18 @@ class RocksStorage final : public Storage {
     [[nodiscard]] Result<void> write_tables(bool closes);
     /// Their commit must be on the disk.
     [[nodiscard]] Result<void> save_notes(VitalNotes vital, bool closes);
-    [[nodiscard]] std::uint64_t property(const std::string& name) const;
-    void reclaim_space(bool is_short);
+    void renew_key_lists(KeyLists::Renew which);
 
     StorageOptions options_;
     Ballast ballast_;
     std::shared_ptr<Events> events_;
+    std::shared_ptr<KeyLists> key_lists_;
     std::unique_ptr<rocksdb::DB> database_;
     std::unique_ptr<HighWater> high_water_;
     KeptNotes notes_;
     Scrub scrub_;
+    ReadAhead read_ahead_;
+    std::vector<Bytes> expected_;
     std::uint64_t commits_ = 0;
 
     // The present transaction.
@@ -97,18 +104,14 @@ class RocksStorage final : public Storage {
 
     std::atomic<std::uint64_t> logged_bytes_ = 0;
     std::atomic<std::uint64_t> synced_bytes_ = 0;
-    std::uint64_t looked_at_bytes_ = 0;     ///< logged when the backlog was measured
-    std::uint64_t tidied_at_bytes_ = 0;     ///< logged at the last call of tidy()
-    std::uint64_t compacted_at_bytes_ = 0;  ///< logged when all tables were compacted
-    std::uint64_t dropped_bytes_ = 0;       ///< since then
-    std::chrono::steady_clock::time_point busy_at_ = std::chrono::steady_clock::now();
-    std::mutex note_lock_;  // guards the file of the note, and what follows
+    std::uint64_t looked_at_bytes_ = 0;  ///< logged when the backlog was measured
+    std::mutex note_lock_;               // guards the file of the note, and what follows
     std::uint64_t noted_commits_ = 0;
     bool is_flush_due_ = false;
     bool has_named_calls_ = false;
-    std::atomic<bool> is_closing_ = false;
     std::future<Result<void>> flush_;
-    std::future<rocksdb::Status> compaction_;
+    std::future<void> renewal_;  ///< of key lists
+    std::unique_ptr<Compactor> compactor_;
     std::optional<LogSyncer> syncer_;
 };
 

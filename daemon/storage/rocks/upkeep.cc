@@ -8,15 +8,7 @@
 namespace dynamo::rocks {
 namespace {
 
-/// Writes have paused if there is less than this in each call of tidy() for so long.
-constexpr std::uint64_t calm_bytes = 64U << 10;
-constexpr auto calm_time = std::chrono::seconds(5);
-constexpr std::uint64_t min_reclaimed_bytes = 1U << 20;
-
-template <typename Value>
-bool has_ended(const std::future<Value>& work) {
-    return work.valid() && work.wait_for(std::chrono::seconds(0)) == std::future_status::ready;
-}
+constexpr std::size_t max_reads_at_once = 16;
 
 Result<void> create(const StorageOptions& options) {
     if (auto begun = begin_making(options.directory); !begun) return begun;
@@ -45,7 +37,9 @@ RocksStorage::RocksStorage(const StorageOptions& options)
     : options_(options),
       ballast_(options.directory, options.ballast_bytes),
       events_(std::make_shared<Events>(options)),
-      notes_(*options.rules) {}
+      key_lists_(std::make_shared<KeyLists>(options, events_)),
+      notes_(*options.rules),
+      read_ahead_(options.slow_read, max_reads_at_once) {}
 
 /// Looks before anything is written: a recovery would delete the log behind a damaged place.
 Result<void> RocksStorage::prepare() {
@@ -77,7 +71,8 @@ Result<void> RocksStorage::start() {
     high_water_ = std::move(*mark);
     if (auto begun = high_water_->begin(commits_); !begun) return begun;
     rocksdb::Options settings = settings_for(options_);
-    settings.listeners.push_back(events_);
+    settings.listeners = {events_, key_lists_};
+    settings.info_log = log_into(events_);
     rocksdb::DB* opened = nullptr;
     const rocksdb::Status status = rocksdb::DB::Open(settings, options_.directory, &opened);
     database_.reset(opened);
@@ -85,6 +80,9 @@ Result<void> RocksStorage::start() {
     if (auto loaded = notes_.load(*this, commits_); !loaded) return loaded;
     if (auto saved = save_notes(notes_.committed(), false); !saved) return saved;
     ballast_.lay();
+    events_->measure_levels(*database_);
+    renew_key_lists(KeyLists::Renew::missing);
+    compactor_ = std::make_unique<Compactor>(*database_, *events_);
     syncer_.emplace(LogSyncer::EngineLog{[this] { return logged_bytes_.load(); },
                                          [this] { return sync_log(); }, [] { return false; }},
                     *high_water_, commits_);
@@ -93,23 +91,22 @@ Result<void> RocksStorage::start() {
 
 RocksStorage::~RocksStorage() {
     if (!syncer_) return;
-    is_closing_ = true;
     syncer_.reset();
     flush_ = {};
-    compaction_ = {};
+    compactor_.reset();
+    key_lists_->stop();
+    renewal_ = {};
     auto closed = sync_log();
     // Also if the tables take nothing any more: a rebuild needs the notes.
     if (closed) closed = save_notes(notes_.committed(), false);
     if (closed) closed = write_tables(true);
-    if (!closed && !broken()) events_->notice(StorageNotice::warning, closed.error().message);
+    if (!closed && !broken()) events_->warn_rarely("close", closed.error().message);
     database_.reset();
 }
 
 Result<void> RocksStorage::write_tables(bool closes) {
     VitalNotes vital = notes_.committed();
-    rocksdb::FlushOptions how;
-    how.allow_write_stall = true;
-    if (const rocksdb::Status status = database_->Flush(how); !status.ok())
+    if (const rocksdb::Status status = flush_memtables(*database_); !status.ok())
         return events_->failed(status, "write to");
     if (auto saved = high_water_->save(vital.commits); !saved) return saved;
     return save_notes(std::move(vital), closes);
@@ -125,25 +122,31 @@ Result<void> RocksStorage::save_notes(VitalNotes vital, bool closes) {
         .save(options_.directory);
 }
 
-std::uint64_t RocksStorage::property(const std::string& name) const {
-    std::uint64_t number = 0;
-    database_->GetIntProperty(name, &number);
-    return number;
+void RocksStorage::renew_key_lists(KeyLists::Renew which) {
+    if (renewal_.valid() && !has_ended(renewal_)) return;
+    renewal_ =
+        std::async(std::launch::async, [this, which] { key_lists_->renew(*database_, which); });
 }
 
 Result<Usage> RocksStorage::usage() {
     const auto free = free_bytes_at(options_.directory);
     if (!free) return std::unexpected(free.error());
-    const std::uint64_t pending = property(rocksdb::DB::Properties::kCurSizeAllMemTables);
-    return Usage{.stored_bytes = property(rocksdb::DB::Properties::kTotalSstFilesSize) + pending,
+    const std::uint64_t pending =
+        property(*database_, rocksdb::DB::Properties::kCurSizeAllMemTables);
+    const std::uint64_t stored =
+        property(*database_, rocksdb::DB::Properties::kTotalSstFilesSize) + pending;
+    return Usage{.stored_bytes = stored,
                  .free_bytes = *free - std::min(*free, pending),
                  .pending_bytes = pending,
                  .checkpoints = events_->flushes(),
-                 .sync_time = syncer_->sync_time()};
+                 .sync_time = syncer_->sync_time(),
+                 .reserved_bytes = std::min(stored, events_->compaction_bytes()),
+                 .is_stopped = events_->is_stopped(),
+                 .trouble = events_->trouble()};
 }
 
 Result<bool> RocksStorage::tidy(const Upkeep& upkeep) {
-    events_->look(*database_);
+    events_->measure_backlog(*database_);
     if (!upkeep.is_short) ballast_.lay();
     if (has_ended(flush_))
         if (auto flushed = flush_.get(); !flushed) {
@@ -152,35 +155,8 @@ Result<bool> RocksStorage::tidy(const Upkeep& upkeep) {
         }
     if (!flush_.valid() && std::exchange(is_flush_due_, false))
         flush_ = std::async(std::launch::async, [this] { return write_tables(false); });
-    reclaim_space(upkeep.is_short);
+    compactor_->tidy(upkeep.is_short);
     return false;
-}
-
-/// Only further writes would compact what was replaced or erased last. To compact everything costs
-/// a fixed multiple of the writes and drops since the last time, unless the disk is full.
-void RocksStorage::reclaim_space(bool is_short) {
-    const auto now = std::chrono::steady_clock::now();
-    const std::uint64_t logged = logged_bytes_;
-    if (logged - std::exchange(tidied_at_bytes_, logged) >= calm_bytes || compaction_.valid())
-        busy_at_ = now;
-    if (has_ended(compaction_)) (void)compaction_.get();
-    if (compaction_.valid()) return;
-    const std::uint64_t stored = property(rocksdb::DB::Properties::kTotalSstFilesSize);
-    const std::uint64_t written = logged - compacted_at_bytes_;
-    const bool is_worth_it =
-        is_short ? written > 0 : written >= std::max(stored / 2, min_reclaimed_bytes);
-    if (dropped_bytes_ < std::max(stored / 8, min_reclaimed_bytes) &&
-        !(is_worth_it && now - busy_at_ >= calm_time))
-        return;
-    compacted_at_bytes_ = logged;
-    dropped_bytes_ = 0;
-    compaction_ = std::async(std::launch::async, [this] {
-        rocksdb::CompactRangeOptions how;
-        how.exclusive_manual_compaction = false;
-        how.allow_write_stall = true;
-        how.canceled = &is_closing_;
-        return database_->CompactRange(how, nullptr, nullptr);
-    });
 }
 
 /// A release that reads RocksDB knows all other formats.
@@ -205,6 +181,7 @@ Result<Scrubbed> RocksStorage::scrub(BytesView first) {
         how.no_slowdown = true;
         (void)database_->Merge(how, commits_key, Commits{0, commits_}.encode());
         flush();
+        renew_key_lists(KeyLists::Renew::missing_or_damaged);
     }
     Scrubbed read;
     const rocksdb::Status status = scrub_.step(*database_, first, read);

@@ -17,7 +17,8 @@ namespace dynamo {
 struct RocksModule {
     // As in daemon/storage/open.h.
     Result<std::unique_ptr<Storage>> (*open)(const StorageOptions& options);
-    Result<Rebuilt> (*rebuild)(const StorageOptions& options, const std::filesystem::path& target);
+    Result<Rebuilt> (*rebuild)(const StorageOptions& options, const std::filesystem::path& target,
+                               Rebuild how);
     /// Reads a store that is not open, and changes no file. The rules must live longer.
     Result<Remains> (*remains)(const StorageOptions& options);
 };

@@ -4,7 +4,7 @@ endif()
 
 set(test_program storage_tests)
 dynamo_test(storage_contract_test contract_test.cc LINKS dynamo_storage LOADS ${engines})
-dynamo_test(storage_rocks_test rocks_test.cc LINKS dynamo_storage LOADS ${engines})
+dynamo_test(storage_rocks_test rocks/damage_test.cc rocks/space_test.cc LINKS dynamo_storage LOADS ${engines})
 dynamo_test(storage_rows_test APART buffer/rows_test.cc LINKS dynamo_storage_buffer)
 dynamo_test(storage_high_water_test format/high_water_test.cc LINKS dynamo_storage)
 dynamo_test(storage_page_guard_test bdb/hooks/page_guard_test.cc LINKS dynamo_storage)

@@ -1,0 +1,18 @@
+// What this engine adds to RocksDB's writes to its files.
+//
+//     the log         A write or sync that fails ends the process (daemon/fs/durable.h). Debian
+//                     builds the library with assertions, and the next write would fail one.
+//     a compaction    fails before it has taken the room of the log. Later ones then fail at once
+//                     for a while, so that the disk is not filled every second.
+//     the manifest    is copied whenever a new one takes effect.
+//
+// Threads: thread-safe
+#pragma once
+
+#include <rocksdb/env.h>
+
+namespace dynamo::rocks {
+
+[[nodiscard]] rocksdb::Env* guarded_environment();
+
+}  // namespace dynamo::rocks

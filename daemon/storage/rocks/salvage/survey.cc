@@ -1,0 +1,130 @@
+#include "daemon/storage/rocks/salvage/survey.h"
+
+#include <algorithm>
+
+#include "daemon/storage/format/high_water.h"
+#include "daemon/storage/rocks/database.h"
+#include "libdynamo/base/check.h"
+
+namespace dynamo::rocks {
+
+Result<StoreSurvey> StoreSurvey::open(const StorageOptions& options,
+                                      StoreDirectory::OnIoError on_io_error) {
+    StoreSurvey survey(options, on_io_error);
+    // Their own readers do not tell a read error from damage. This also brings them into the cache.
+    for (const std::string_view name : {checkpoint_note_file, high_water_file})
+        (void)survey.directory_.read_whole(name);
+    survey.note_ = CheckpointNote::load(options.directory);
+    survey.acknowledged_ = acknowledged_commits(options.directory);
+    survey.manifest_ = Manifest::load(survey.directory_);
+    survey.read_sources();
+    if (survey.manifest_ && survey.has_needed_unlisted_file(*survey.manifest_)) {
+        survey.manifest_.reset();
+        survey.read_sources();
+    }
+    if (const auto& error = survey.directory_.error()) return std::unexpected(*error);
+    return survey;
+}
+
+void StoreSurvey::read_sources() {
+    sources_.clear();
+    if (manifest_) {
+        for (const ListedFile& file : manifest_->files())
+            sources_.push_back(Source::of_file(directory_, file));
+        sources_.push_back(Source::of_logs(directory_, manifest_->first_log()));
+    } else {
+        for (const std::uint64_t number : directory_.numbers(table_suffix))
+            sources_.push_back(Source::of_file(directory_, {.number = number}));
+        sources_.push_back(Source::of_logs(directory_, 0));
+        // It stands for the files that are missing.
+        sources_.back().holes.emplace_back();
+    }
+    count_commits();
+    // A lost note may have said of any partition that it is incomplete.
+    const bool knows_notes = !has_hole_in_notes() || (note_ && note_->commits == last_commit_);
+    has_gap_ = !acknowledged_ || whole_commits_ < last_commit_ || !knows_notes;
+}
+
+/// Each source counts the commits that it has, and those follow each other.
+void StoreSurvey::count_commits() {
+    std::vector<Commits> runs;
+    for (const Source& source : sources_)
+        for (const auto& [sequence, run] : source.commits) runs.push_back(run);
+    const auto commits_before = [](const Commits& run) { return run.last - run.count; };
+    std::ranges::sort(runs, {}, commits_before);
+    whole_commits_ = 0;
+    last_commit_ = acknowledged_.value_or(0);
+    for (const Commits& run : runs) {
+        if (commits_before(run) <= whole_commits_)
+            whole_commits_ = std::max(whole_commits_, run.last);
+        last_commit_ = std::max(last_commit_, run.last);
+    }
+    DYN_CHECK(whole_commits_ <= last_commit_);
+}
+
+/// A crash leaves files that the manifest does not list yet, or not any more, and nothing needs
+/// them. But in a copy of a running store they may have taken the place of one that is missing.
+bool StoreSurvey::has_needed_unlisted_file(const Manifest& manifest) {
+    const std::vector<std::uint64_t> numbers = directory_.numbers(table_suffix);
+    const bool lacks_file = std::ranges::any_of(manifest.files(), [&](const ListedFile& file) {
+        return !std::ranges::binary_search(numbers, file.number);
+    });
+    if (!lacks_file && !has_gap_) return false;
+    for (const std::uint64_t number : numbers) {
+        if (manifest.lists(number)) continue;
+        const Source source = Source::of_file(directory_, {.number = number});
+        if (lacks_file && !source.tables.empty()) return true;
+        for (const auto& [sequence, run] : source.commits)
+            if (run.last > whole_commits_) return true;
+    }
+    return false;
+}
+
+bool StoreSurvey::has_hole_in_notes() const {
+    return std::ranges::any_of(sources_,
+                               [](const Source& one) { return one.has_hole_in(Table::notes()); });
+}
+
+std::set<Table> StoreSurvey::tables() const {
+    std::set<Table> found{Table::hints(), Table::notes(), Table::reducible(), Table::trees()};
+    for (std::uint16_t partition = options_.first_partition; partition < options_.partitions;
+         ++partition)
+        found.insert(Table::objects(partition));
+    for (const Source& source : sources_)
+        for (const auto& [table, part] : source.tables) found.insert(table);
+    return found;
+}
+
+Result<MergedTable> StoreSurvey::read(Table table) {
+    const auto order =
+        manifest_ ? SourceOrder::older_updates_first : SourceOrder::older_files_first;
+    MergedTable merged = merge_table(table, sources_, order, directory_, *options_.rules);
+    if (const auto& error = directory_.error()) return std::unexpected(*error);
+    if (table != Table::notes()) return merged;
+    // Nobody repairs a single note.
+    for (auto& [key, row] : merged.rows)
+        if (row.state == MergedRow::State::lost) row = {};
+    if (note_ && (note_->commits > whole_commits_ || has_hole_in_notes()))
+        add_vital_notes(note_->vital, merged);
+    return merged;
+}
+
+/// The file `checkpoint` has a copy of them, which is newer than some rows and older than others.
+void StoreSurvey::add_vital_notes(const VitalNotes& copy, MergedTable& notes) const {
+    std::uint64_t copied_sequence = 0;
+    for (const Source& source : sources_)
+        for (const auto& [sequence, run] : source.commits)
+            if (run.last <= copy.commits) copied_sequence = std::max(copied_sequence, sequence);
+    for (const auto& [key, value] : copy.rows) {
+        MergedRow& row = notes.rows[key_of(Table::notes(), key)];
+        if (row.sequence > copied_sequence && copy.commits < last_commit_) continue;
+        if (row.has_value() && has_gap_)
+            row.value = options_.rules->merge(Table::notes(), key, row.value, value);
+        else
+            row.value = value;
+        row.state = MergedRow::State::present;
+        row.is_in_intact_file = false;
+    }
+}
+
+}  // namespace dynamo::rocks
