@@ -179,6 +179,8 @@ class Outputs(Tools):
             done = self.shell(" -- ".join([f"{before} --format {form}", *after]))
             out = done.stdout.decode("utf-8", "replace")
             found.setdefault("exit", done.returncode)
+            if done.returncode:
+                print(command, out, done.stderr.decode(), sep="\n")
             # A form that the command does not have.
             if done.returncode == 2 and b"--format" in done.stderr:
                 continue
