@@ -12,6 +12,8 @@ namespace {
 constexpr std::uint64_t busy_bytes = 64U << 10;
 constexpr auto idle_after = std::chrono::seconds(5);
 constexpr std::uint64_t min_freed_bytes = 1U << 20;
+/// No compaction rewrites more than so many times what it frees.
+constexpr std::uint64_t min_freed_share = 1024;
 /// The files are sampled again when one part in so many of the store may have died.
 constexpr std::uint64_t share_for_a_pass = 128;
 /// In each step. There is one in a second, unless the disk is full.
@@ -36,27 +38,24 @@ void Compactor::note_commit(std::uint64_t rows, std::uint64_t bytes, bool has_dr
     has_drop_ = has_drop_ || has_drop;
 }
 
-Compactor::Load Compactor::load_now(bool is_disk_full) {
+void Compactor::tidy(Room room) {
     if (std::exchange(recent_bytes_, 0) >= busy_bytes) busy_at_ = Clock::now();
-    if (is_disk_full) return Load::disk_full;
-    return Clock::now() < busy_at_ + idle_after ? Load::busy : Load::idle;
-}
-
-void Compactor::tidy(bool is_disk_full) {
-    const Load load = load_now(is_disk_full);
+    const bool is_busy = room == Room::enough && Clock::now() < busy_at_ + idle_after;
     if (has_ended(step_)) is_step_due_ = step_.get();
     if (step_.valid() || Clock::now() < retry_at_) return;
     const std::uint64_t max_died_bytes = changed_rows_ * dead_space_.max_row_bytes();
+    const std::uint64_t share = room == Room::enough ? share_for_a_pass : min_freed_share;
     if (is_pass_done_ &&
-        (has_drop_ ||
-         max_died_bytes >= std::max(min_freed_bytes, stored_bytes_ / share_for_a_pass))) {
+        (has_drop_ || max_died_bytes >= std::max(min_freed_bytes, stored_bytes_ / share))) {
         dead_space_.begin_pass();
         is_pass_done_ = false;
         changed_rows_ = 0;
         has_drop_ = false;
     }
-    if (!is_step_due_ && is_pass_done_ && load == load_ && events_.flushes() == flushes_) return;
-    load_ = load;
+    const bool is_as_before = room == room_ && is_busy == is_busy_ && events_.flushes() == flushes_;
+    if (!is_step_due_ && is_pass_done_ && is_as_before) return;
+    room_ = room;
+    is_busy_ = is_busy;
     flushes_ = events_.flushes();
     step_ = std::async(std::launch::async, [this] { return step(); });
 }
@@ -66,8 +65,7 @@ bool Compactor::step() {
     constexpr std::uint64_t share_of_memtable = 4;
     const std::uint64_t unflushed =
         property(database_, rocksdb::DB::Properties::kCurSizeActiveMemTable);
-    if (load_ != Load::busy &&
-        unflushed > 2 * min_freed_bytes + memtable_bytes_ / share_of_memtable)
+    if (!is_busy_ && unflushed > 2 * min_freed_bytes + memtable_bytes_ / share_of_memtable)
         note_result(flush_memtables(database_));
 
     std::vector<LiveFile> files;
@@ -131,17 +129,14 @@ Compactor::Gain Compactor::gain_of(std::span<const LiveFile> files, const KeyRan
     return gain;
 }
 
+/// The less else there is to do, or the less room, the smaller a gain is worth the work.
 bool Compactor::is_worth_it(Gain gain) const {
-    switch (load_) {
-        case Load::busy:
-            // Steady overwrites leave less than that, and the library's own compactions free it.
-            return gain.dead_bytes >= gain.live_bytes / 4 + 8 * memtable_bytes_;
-        case Load::idle:
-            return gain.dead_bytes >= std::max(gain.live_bytes / 8, min_freed_bytes);
-        case Load::disk_full:
-            return gain.dead_bytes >= std::max(gain.live_bytes / 32, min_freed_bytes);
-    }
-    std::unreachable();
+    if (gain.dead_bytes < min_freed_bytes) return false;
+    // Steady overwrites leave less than that, and the library's own compactions free it.
+    if (is_busy_) return gain.dead_bytes >= gain.live_bytes / 4 + 8 * memtable_bytes_;
+    if (room_ == Room::enough) return gain.dead_bytes >= gain.live_bytes / 8;
+    if (room_ == Room::only_for_deletes) return gain.dead_bytes >= gain.live_bytes / 64;
+    return gain.dead_bytes >= gain.live_bytes / min_freed_share;
 }
 
 void Compactor::merge(std::span<const LiveFile> files) {
@@ -153,6 +148,8 @@ void Compactor::merge(std::span<const LiveFile> files) {
     rocksdb::CompactionOptions how;
     how.compression = rocksdb::kLZ4Compression;
     note_result(database_.CompactFiles(how, names, 0));
+    // The library reports only its own.
+    events_.end_compaction(database_);
 }
 
 /// The library goes through the range in parts, each of which fits into the reserved room.
@@ -163,7 +160,10 @@ void Compactor::compact(std::span<const LiveFile> files, const KeyRange& keys) {
     how.canceled = &is_closing_;
     const rocksdb::Slice first = keys.first;
     const rocksdb::Slice end = keys.end;
+    is_freeing_space_ = has_worked_;
     const rocksdb::Status status = database_.CompactRange(how, &first, &end);
+    is_freeing_space_ = false;
+    has_worked_ = status.ok();
     note_result(status);
     if (!status.ok()) return;
     // If a file is still there, another compaction would not change it either.

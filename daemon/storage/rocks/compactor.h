@@ -26,19 +26,19 @@ class Compactor {
     ~Compactor() { is_closing_ = true; }
 
     void note_commit(std::uint64_t rows, std::uint64_t bytes, bool has_drop);
+    enum class Room : std::uint8_t { enough, only_for_deletes, only_for_compaction };
     /// Begins a step if one is due and the last one has ended.
-    void tidy(bool is_disk_full);
+    void tidy(Room room);
+    /// Returns whether a compaction runs that is likely to succeed.
+    [[nodiscard]] bool is_freeing_space() const { return is_freeing_space_; }
 
   private:
     using Clock = std::chrono::steady_clock;
-    /// The less else there is to do, or the less room, the smaller a gain is worth the work.
-    enum class Load : std::uint8_t { busy, idle, disk_full };
     struct Gain {
         std::uint64_t dead_bytes = 0;
         std::uint64_t live_bytes = 0;
     };
 
-    [[nodiscard]] Load load_now(bool is_disk_full);
     /// Returns whether it has changed files, so that another step may find more to do.
     [[nodiscard]] bool step();
     [[nodiscard]] std::vector<LiveFile> to_merge(std::vector<LiveFile> files) const;
@@ -53,6 +53,7 @@ class Compactor {
     Events& events_;
     std::uint64_t memtable_bytes_;
     std::atomic<bool> is_closing_ = false;
+    std::atomic<bool> is_freeing_space_ = false;
 
     // Of the owner's thread.
     std::uint64_t changed_rows_ = 0;  ///< since the last pass of `dead_space_` began
@@ -63,8 +64,10 @@ class Compactor {
     bool is_step_due_ = true;
 
     // Of a step, while one runs.
-    Load load_ = Load::idle;
+    Room room_ = Room::enough;
+    bool is_busy_ = false;
     DeadSpace dead_space_;
+    bool has_worked_ = true;  ///< the last compaction of a range
     bool is_pass_done_ = false;
     std::uint64_t stored_bytes_ = 0;
     Clock::time_point retry_at_;

@@ -87,7 +87,7 @@ void set_sizes(rocksdb::Options& settings, const StorageOptions& options) {
         std::clamp(room / files_per_compaction, mebibyte, 128 * mebibyte);
     settings.write_buffer_size = std::clamp(options.cache_bytes / 3, mebibyte, max_file_bytes);
     settings.target_file_size_base = std::min(
-        std::clamp(settings.write_buffer_size, 8 * mebibyte, 32 * mebibyte), max_file_bytes);
+        std::clamp(settings.write_buffer_size, 8 * mebibyte, 32 * mebibyte), max_file_bytes / 2);
     settings.max_compaction_bytes = files_per_compaction * settings.target_file_size_base;
     settings.max_bytes_for_level_base = 4 * settings.write_buffer_size;
 }

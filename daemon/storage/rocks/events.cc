@@ -9,6 +9,7 @@
 #include "daemon/fs/descriptors.h"
 #include "daemon/fs/files.h"
 #include "daemon/storage/format/table_files.h"
+#include "daemon/storage/rocks/files/directory.h"
 #include "libdynamo/base/check.h"
 
 namespace dynamo::rocks {
@@ -103,12 +104,13 @@ void Events::OnBackgroundError(rocksdb::BackgroundErrorReason reason, rocksdb::S
     const bool is_compaction = reason == rocksdb::BackgroundErrorReason::kCompaction;
     const std::string doing = is_compaction ? "compact" : "write to";
     const Error error = failed(*status, doing).error();
-    if (!status->IsNoSpace()) return give_up(error);
+    using enum rocksdb::Status::Severity;
+    if (!status->IsNoSpace() || status->severity() >= kFatalError) return give_up(error);
     warn_rarely(doing, error.message);
     // The library would wait until the input fits once more, though deletes shrink the output.
-    if (is_compaction)
+    if (is_compaction && status->ToString().contains(table_suffix))
         *status = rocksdb::Status::OK();
-    else
+    else if (status->severity() == kHardError)
         is_stopped_ = true;
 }
 
@@ -126,7 +128,22 @@ void Events::OnFlushCompleted(rocksdb::DB* database, const rocksdb::FlushJobInfo
 
 void Events::OnCompactionCompleted(rocksdb::DB* database,
                                    const rocksdb::CompactionJobInfo& /*job*/) {
-    measure_levels(*database);
+    end_compaction(*database);
+}
+
+void Events::OnTableFileCreated(const rocksdb::TableFileCreationInfo& file) {
+    if (file.reason == rocksdb::TableFileCreationReason::kCompaction)
+        output_bytes_ += file.file_size;
+}
+
+void Events::end_compaction(rocksdb::DB& database) {
+    output_bytes_ = 0;
+    measure_levels(database);
+}
+
+std::uint64_t Events::compaction_bytes() const {
+    const std::uint64_t all = max_output_bytes_;
+    return all - std::min(all, output_bytes_.load());
 }
 
 /// The files of level 0 overlap, so they are compacted together, and with all of the next level.
@@ -138,7 +155,9 @@ void Events::measure_levels(rocksdb::DB& database) {
     DYN_CHECK(next < store.levels.size());
     const std::uint64_t top_bytes =
         settings.write_buffer_size + store.levels[0].size + store.levels[next].size;
-    compaction_bytes_ = std::max(top_bytes, settings.max_compaction_bytes);
+    // Any other compaction takes files until it is beyond the max, and one file may bring as much.
+    max_output_bytes_ = std::min(store.size + settings.write_buffer_size,
+                                 std::max(top_bytes, 2 * settings.max_compaction_bytes));
 }
 
 void Events::measure_backlog(rocksdb::DB& database) {

@@ -42,11 +42,13 @@ class Events final : public rocksdb::EventListener {
     [[nodiscard]] std::uint64_t flushes() const { return flushes_; }
 
     void measure_levels(rocksdb::DB& database);
-    /// Returns the most that one compaction writes before it deletes its input.
-    [[nodiscard]] std::uint64_t compaction_bytes() const { return compaction_bytes_; }
+    void end_compaction(rocksdb::DB& database);
+    /// Returns how much more a compaction may write before it deletes its input.
+    [[nodiscard]] std::uint64_t compaction_bytes() const;
 
     void OnBackgroundError(rocksdb::BackgroundErrorReason reason, rocksdb::Status* status) override;
     void OnErrorRecoveryEnd(const rocksdb::BackgroundErrorRecoveryInfo& recovery) override;
+    void OnTableFileCreated(const rocksdb::TableFileCreationInfo& file) override;
     void OnFlushCompleted(rocksdb::DB* database, const rocksdb::FlushJobInfo& job) override;
     void OnCompactionCompleted(rocksdb::DB* database,
                                const rocksdb::CompactionJobInfo& job) override;
@@ -58,7 +60,8 @@ class Events final : public rocksdb::EventListener {
     StorageOptions options_;
     std::atomic<std::chrono::microseconds> delay_;
     std::atomic<std::uint64_t> flushes_ = 0;
-    std::atomic<std::uint64_t> compaction_bytes_ = 0;
+    std::atomic<std::uint64_t> max_output_bytes_ = 0;
+    std::atomic<std::uint64_t> output_bytes_ = 0;  ///< of the running compaction
     std::atomic<bool> is_broken_ = false;
     std::atomic<bool> is_stopped_ = false;
     mutable std::mutex lock_;  // guards what follows, and the log

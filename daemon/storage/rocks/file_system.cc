@@ -8,7 +8,6 @@
 #include <cstdio>
 #include <map>
 #include <mutex>
-#include <system_error>
 
 #include "daemon/fs/descriptors.h"
 #include "daemon/fs/durable.h"
@@ -68,24 +67,24 @@ class CompactionRoom {
 
 class GuardedTable final : public rocksdb::FSWritableFileOwnerWrapper {
   public:
-    GuardedTable(std::unique_ptr<FSWritableFile> file, const std::filesystem::path& path,
+    GuardedTable(std::unique_ptr<FSWritableFile> file, std::filesystem::path path,
                  CompactionRoom& room)
-        : FSWritableFileOwnerWrapper(std::move(file)),
-          directory_(path.parent_path()),
-          room_(room) {}
+        : FSWritableFileOwnerWrapper(std::move(file)), path_(std::move(path)), room_(room) {}
 
     using FSWritableFileOwnerWrapper::Append;
     IOStatus Append(const rocksdb::Slice& bytes, const IOOptions& how,
                     IODebugContext* debug) override {
-        // A flush has a higher priority, and frees its log.
-        const bool is_compaction = GetIOPriority() == rocksdb::Env::IO_LOW;
-        if (is_compaction && !room_.allows(directory_, bytes.size()))
-            return IOStatus::NoSpace(std::generic_category().message(ENOSPC));
+        // A flush has a higher priority, and writes wait for it.
+        const bool may_pause = GetIOPriority() == rocksdb::Env::IO_LOW;
+        const auto directory = path_.parent_path();
+        const bool has_room = may_pause ? room_.allows(directory, bytes.size())
+                                        : leaves_room_for_log(directory, bytes.size());
+        if (!has_room) return IOStatus::NoSpace(path_.string());
         return target()->Append(bytes, how, debug);
     }
 
   private:
-    std::filesystem::path directory_;
+    std::filesystem::path path_;
     CompactionRoom& room_;
 };
 

@@ -2,7 +2,7 @@
 //
 //     the log         A write or sync that fails ends the process (daemon/fs/durable.h). Debian
 //                     builds the library with assertions, and the next write would fail one.
-//     a compaction    fails before it has taken the room of the log. Later ones then fail at once
+//     a table file    fails before it has taken the room of the log. Compactions then fail at once
 //                     for a while, so that the disk is not filled every second.
 //     the manifest    is copied whenever a new one takes effect.
 //

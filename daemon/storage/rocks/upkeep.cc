@@ -9,6 +9,8 @@ namespace dynamo::rocks {
 namespace {
 
 constexpr std::size_t max_reads_at_once = 16;
+/// One part in so many of the store stays free for tombstones, until a compaction is worth it.
+constexpr std::uint64_t share_for_deletes = 32;
 
 Result<void> create(const StorageOptions& options) {
     if (auto begun = begin_making(options.directory); !begun) return begun;
@@ -135,13 +137,17 @@ Result<Usage> RocksStorage::usage() {
         property(*database_, rocksdb::DB::Properties::kCurSizeAllMemTables);
     const std::uint64_t stored =
         property(*database_, rocksdb::DB::Properties::kTotalSstFilesSize) + pending;
+    // Deletes take room before they free any, and must not take that of their compaction.
+    const bool needs_all_room =
+        compactor_->is_freeing_space() && *free < events_->compaction_bytes();
     return Usage{.stored_bytes = stored,
                  .free_bytes = *free - std::min(*free, pending),
                  .pending_bytes = pending,
                  .checkpoints = events_->flushes(),
                  .sync_time = syncer_->sync_time(),
-                 .reserved_bytes = std::min(stored, events_->compaction_bytes()),
-                 .is_stopped = events_->is_stopped(),
+                 .reserved_bytes =
+                     std::min(stored, events_->compaction_bytes() + stored / share_for_deletes),
+                 .is_stopped = events_->is_stopped() || needs_all_room,
                  .trouble = events_->trouble()};
 }
 
@@ -155,7 +161,14 @@ Result<bool> RocksStorage::tidy(const Upkeep& upkeep) {
         }
     if (!flush_.valid() && std::exchange(is_flush_due_, false))
         flush_ = std::async(std::launch::async, [this] { return write_tables(false); });
-    compactor_->tidy(upkeep.is_short);
+    using enum Compactor::Room;
+    if (!upkeep.is_short)
+        compactor_->tidy(enough);
+    else if (free_bytes_at(options_.directory).value_or(0) >
+             events_->compaction_bytes() + upkeep.least_free)
+        compactor_->tidy(only_for_deletes);
+    else
+        compactor_->tidy(only_for_compaction);
     return false;
 }
 
@@ -185,8 +198,11 @@ Result<Scrubbed> RocksStorage::scrub(BytesView first) {
     }
     Scrubbed read;
     const rocksdb::Status status = scrub_.step(*database_, first, read);
-    if (!status.ok()) return events_->failed(status, "scrub");
-    return read;
+    if (status.ok()) return read;
+    const auto failed = events_->failed(status, "scrub");
+    if (failed.error().code != Code::corrupt) return failed;
+    // The rebuild that follows reads all other files.
+    return Scrubbed{.bytes = read.bytes, .damaged_files = 1};
 }
 
 }  // namespace dynamo::rocks

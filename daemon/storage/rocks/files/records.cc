@@ -95,6 +95,8 @@ void append_record(Bytes& file, BytesView record) {
     }
 }
 
+std::uint64_t first_sequence(BytesView record) { return Decoder(record).fixed(8); }
+
 std::vector<Update> decode_commit(BytesView record) {
     Decoder in(record);
     const std::uint64_t sequence = in.fixed(8);

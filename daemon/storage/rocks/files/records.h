@@ -21,5 +21,7 @@ void append_record(Bytes& file, BytesView record);
 
 /// Returns the updates of a record of the log, which is one commit; none if it makes no sense.
 [[nodiscard]] std::vector<Update> decode_commit(BytesView record);
+/// Also of a record without updates, with which a log begins after a recovery.
+[[nodiscard]] std::uint64_t first_sequence(BytesView record);
 
 }  // namespace dynamo::rocks

@@ -81,14 +81,20 @@ Source Source::of_file(StoreDirectory& directory, const ListedFile& file) {
     return source;
 }
 
-Source Source::of_logs(StoreDirectory& directory, std::uint64_t first) {
-    Source source;
+Source Source::of_logs(StoreDirectory& directory, std::uint64_t first, std::uint64_t end) {
+    std::map<std::uint64_t, Update> updates;  // by sequence
     for (const std::uint64_t number : directory.numbers(log_suffix)) {
-        if (number < first) continue;
+        if (number < first || number >= end) continue;
         const Records records = decode_records(directory.read_whole(numbered(number, log_suffix)));
+        if (records.intact.empty()) continue;
+        // After a power loss, recovery ends at the first hole. The log keeps the commits behind it,
+        // which nobody has acknowledged, and the next log uses their sequences again.
+        updates.erase(updates.lower_bound(first_sequence(records.intact.front())), updates.end());
         for (const Bytes& record : records.intact)
-            for (const Update& update : decode_commit(record)) keep_in_memory(source, update, {});
+            for (const Update& update : decode_commit(record)) updates[update.sequence] = update;
     }
+    Source source;
+    while (!updates.empty()) keep_in_memory(source, updates.extract(updates.begin()).mapped(), {});
     return source;
 }
 

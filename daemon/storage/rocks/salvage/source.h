@@ -32,7 +32,8 @@ struct Source {
 
     /// Without a manifest, `file` has only its number.
     [[nodiscard]] static Source of_file(StoreDirectory& directory, const ListedFile& file);
-    [[nodiscard]] static Source of_logs(StoreDirectory& directory, std::uint64_t first);
+    [[nodiscard]] static Source of_logs(StoreDirectory& directory, std::uint64_t first,
+                                        std::uint64_t end = UINT64_MAX);
 
     [[nodiscard]] bool has_hole_in(Table table) const;
     [[nodiscard]] bool touches(Table table) const;

@@ -41,7 +41,8 @@ void StoreSurvey::read_sources() {
     }
     count_commits();
     // A lost note may have said of any partition that it is incomplete.
-    const bool knows_notes = !has_hole_in_notes() || (note_ && note_->commits == last_commit_);
+    const bool knows_notes =
+        !has_hole_in_notes() || (note_ && note_->vital.commits == last_commit_);
     has_gap_ = !acknowledged_ || whole_commits_ < last_commit_ || !knows_notes;
 }
 
@@ -70,14 +71,15 @@ bool StoreSurvey::has_needed_unlisted_file(const Manifest& manifest) {
         return !std::ranges::binary_search(numbers, file.number);
     });
     if (!lacks_file && !has_gap_) return false;
-    for (const std::uint64_t number : numbers) {
-        if (manifest.lists(number)) continue;
-        const Source source = Source::of_file(directory_, {.number = number});
+    const auto is_needed = [&](const Source& source) {
         if (lacks_file && !source.tables.empty()) return true;
-        for (const auto& [sequence, run] : source.commits)
-            if (run.last > whole_commits_) return true;
-    }
-    return false;
+        return std::ranges::any_of(
+            source.commits, [&](const auto& run) { return run.second.last > whole_commits_; });
+    };
+    for (const std::uint64_t number : numbers)
+        if (!manifest.lists(number) && is_needed(Source::of_file(directory_, {.number = number})))
+            return true;
+    return is_needed(Source::of_logs(directory_, 0, manifest.first_log()));
 }
 
 bool StoreSurvey::has_hole_in_notes() const {
@@ -115,9 +117,16 @@ void StoreSurvey::add_vital_notes(const VitalNotes& copy, MergedTable& notes) co
     for (const Source& source : sources_)
         for (const auto& [sequence, run] : source.commits)
             if (run.last <= copy.commits) copied_sequence = std::max(copied_sequence, sequence);
+    const bool is_current = copy.commits == last_commit_ && !has_gap_;
+    for (auto& [key, row] : notes.rows) {
+        const BytesView note = BytesView(key).substr(table_prefix_bytes);
+        if (is_current && options_.rules->is_vital(note) && !copy.rows.contains(note)) row = {};
+    }
     for (const auto& [key, value] : copy.rows) {
         MergedRow& row = notes.rows[key_of(Table::notes(), key)];
-        if (row.sequence > copied_sequence && copy.commits < last_commit_) continue;
+        const bool is_sure =
+            row.state == MergedRow::State::present && copy.commits <= whole_commits_;
+        if (is_sure || (row.sequence > copied_sequence && !is_current)) continue;
         if (row.has_value() && has_gap_)
             row.value = options_.rules->merge(Table::notes(), key, row.value, value);
         else

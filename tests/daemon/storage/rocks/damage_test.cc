@@ -36,6 +36,23 @@ TEST_F(Rocks, a_hole_in_the_log_spares_later_commits) {
     EXPECT_TRUE(storage_->is_incomplete(table));
 }
 
+TEST_F(Rocks, commits_that_a_recovery_has_discarded_stay_away) {
+    // A power loss: the mark is older than the log, and the log has a hole.
+    const fs::path mark = scratch_.path() / "mark";
+    fs::copy_file(newest("high-water"), mark);
+    write('1');
+    write('2');
+    crash();
+    fs::rename(mark, newest("high-water"));
+    damage(newest(".log"), 10);
+    open();
+    const Rows rows = write('3');
+    crash();
+    ASSERT_NO_FATAL_FAILURE(rebuild_closed(Rebuild::damaged_files));
+    EXPECT_TRUE(all_rows() == rows);
+    EXPECT_TRUE(storage_->salvaged().empty());
+}
+
 TEST_F(Rocks, bad_blocks_cost_their_rows_and_bring_no_older_ones_back) {
     write('1');
     flush();

@@ -104,7 +104,7 @@ class Rocks : public testing::Test {
     }
     bool scrub() {
         for (Result<Scrubbed> read = storage_->scrub({}); read; read = storage_->scrub(read->next))
-            if (read->next.empty()) return true;
+            if (read->next.empty()) return read->damaged_files == 0;
         return false;
     }
 
