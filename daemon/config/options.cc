@@ -54,13 +54,14 @@ OptionGroup storage_group(Config& config) {
          "node uses 70 MiB more with 4GiB than with 128MiB. With rocksdb it holds memtables, "
          "filters and blocks. To build the index of keys takes a quarter as much again."},
         {"page-size", "SIZE", bind_size(config.storage.page_bytes, 4096, 65536),
-         "Page size of new tables, a power of two from {min} to {max}",
+         "Page size of new Berkeley DB tables, a power of two from {min} to {max}",
          "Most disks write only 4 KiB atomically. A power loss can damage a larger page; its rows "
          "then come from the log or from other nodes. Use 4KiB for a node whose data has no other "
          "replica."},
         {"min-free", "SIZE", bind_size(config.loop.min_free_bytes, 0, 1024 * tebi),
          "Refuse writes while less than this is free on the disk, and deletes below half of it",
-         "Reads continue, and writes resume when there is room."},
+         "Reads continue, and writes resume when there is room. RocksDB also keeps room to "
+         "compact."},
         {"set-aside-limit", "NUMBER", bind_number(config.set_aside_limit, 0, 1'000'000),
          "Damaged shards per hour that are quarantined and rebuilt from what is left; 0: none, the "
          "daemon exits instead",

@@ -162,7 +162,9 @@ Result<wire::StatsReply> answer(const NodeView& node, const wire::StatsRequest&)
                                             time.dispute_ms(node.runtime.now))));
     add("purge.fence", node.runtime.fence.number());
     add("storage.stored_bytes", node.runtime.load.stored_bytes);
-    add("storage.free_bytes", node.runtime.load.free_bytes);
+    // The alerts on it have to come before writes are refused.
+    const LoadSample& load = node.runtime.load;
+    add("storage.free_bytes", load.free_bytes - std::min(load.free_bytes, load.reserved_bytes));
     add("ring.number", node.runtime.routes.number());
     const wire::Pace pace = node.runtime.throttle.pace(node.runtime.now.instant);
     add("background.rate", pace.rate);
