@@ -580,8 +580,11 @@ void Loop::tidy() {
     if (!more)
         log_.write_rarely("tidy", Severity::warning,
                           "the storage engine cannot do its upkeep: " + more.error().message);
-    else if (*more)
-        next_tidy_ = now + (now - began) * ((is_full_ ? tidy_share_if_full : tidy_share) - 1);
+    if (!more || !*more) return;
+    // A step may have waited seconds for the disk. Fifty times that would halt tombstone GC.
+    const Duration took = now - began;
+    const Duration rest = took * ((is_full_ ? tidy_share_if_full : tidy_share) - 1);
+    next_tidy_ = now + std::min(rest, std::max(took, tidy_interval));
 }
 
 // ------------------------------------------------------------------------------------------ shards

@@ -35,6 +35,11 @@ class FailingStorage final : public Storage {
         failures_ = count;
     }
     void set_free_bytes(std::uint64_t free_bytes) { free_bytes_ = free_bytes; }
+    void set_reserved_bytes(std::uint64_t bytes) { reserved_bytes_ = bytes; }
+    void set_stopped(bool is_stopped) { is_stopped_ = is_stopped; }
+    /// It has two steps of upkeep, and the disk hangs in the first.
+    void hang_in_upkeep() { tidy_steps_ = 2; }
+    [[nodiscard]] bool has_upkeep() const { return tidy_steps_ > 0; }
     /// From the next read on, which is answered all the same.
     void break_at_a_read() { breaks_ = true; }
     [[nodiscard]] int failures_left() const { return failures_; }
@@ -62,7 +67,17 @@ class FailingStorage final : public Storage {
     }
     [[nodiscard]] bool has_changes() const override { return memory_.has_changes(); }
     void rollback() override { memory_.rollback(); }
-    Result<Usage> usage() override { return Usage{0, free_bytes_}; }
+    Result<Usage> usage() override {
+        return Usage{.free_bytes = free_bytes_,
+                     .reserved_bytes = reserved_bytes_,
+                     .is_stopped = is_stopped_,
+                     .trouble = is_stopped_ ? "cannot flush" : ""};
+    }
+    Result<bool> tidy(const Upkeep& /*upkeep*/) override {
+        if (tidy_steps_ == 0) return false;
+        if (--tidy_steps_ > 0) std::this_thread::sleep_for(std::chrono::seconds(2));
+        return true;
+    }
     [[nodiscard]] std::optional<Error> broken() const override {
         if (!is_broken_) return std::nullopt;
         return Error{Code::corrupt, "a page is damaged"};
@@ -76,6 +91,9 @@ class FailingStorage final : public Storage {
     std::atomic<Code> code_ = Code::storage;
     std::atomic<int> failures_ = 0;
     std::atomic<std::uint64_t> free_bytes_ = UINT64_MAX;
+    std::atomic<std::uint64_t> reserved_bytes_ = 0;
+    std::atomic<bool> is_stopped_ = false;
+    std::atomic<int> tidy_steps_ = 0;
 };
 
 NodeOptions options_of(const NodeId& id) {
@@ -372,6 +390,38 @@ TEST_P(loop, refuses_writes_below_the_mark_and_takes_them_well_above_it) {
     while (rig.put("k", "v") == Code::storage_full) {
     }
     EXPECT_THAT(rig.get("k"), testing::ElementsAre("v"));
+}
+
+TEST_P(loop, keeps_the_room_that_the_engine_reserves) {
+    TestCluster rig({.min_free_bytes = 8000});
+    rig.set_free_bytes(20'000);
+    rig.storage().set_reserved_bytes(15'000);
+    rig.start();
+    EXPECT_EQ(rig.put("k", "v"), Code::storage_full);
+}
+
+TEST_P(loop, tells_in_its_status_that_the_engine_has_stopped) {
+    TestCluster rig;
+    rig.storage().set_stopped(true);
+    rig.start();
+    const auto status = std::get<wire::StatusReply>(rig.ask(wire::StatusRequest{}));
+    EXPECT_TRUE(status.writes_refused);
+    ASSERT_EQ(status.warnings.size(), 1U);
+    EXPECT_EQ(status.warnings.front().what, "the storage engine of n1 cannot flush");
+    rig.storage().set_stopped(false);
+    while (rig.put("k", "v") == Code::storage_full) {
+    }
+    EXPECT_THAT(rig.get("k"), testing::ElementsAre("v"));
+}
+
+TEST_P(loop, goes_on_with_upkeep_after_a_step_that_hung) {
+    TestCluster rig;
+    rig.storage().hang_in_upkeep();
+    rig.start();
+    const auto deadline = std::chrono::steady_clock::now() + std::chrono::minutes(1);
+    while (rig.storage().has_upkeep() && std::chrono::steady_clock::now() < deadline)
+        std::this_thread::sleep_for(std::chrono::milliseconds(10));
+    EXPECT_FALSE(rig.storage().has_upkeep());
 }
 
 }  // namespace
