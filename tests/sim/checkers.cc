@@ -272,6 +272,19 @@ void check_available(Scene& scene, Workload& workload, const Bytes& key, PutMode
     }
 }
 
+namespace {
+
+/// This fault is never healed: a put that was answered goes on losing its other messages, and
+/// leaves suspicions and hints when it gives up.
+bool loses_writes(const Scene& scene) {
+    return scene.world.setup.sends_exactly_w && std::ranges::any_of(scene.alive, [&](unsigned one) {
+               const Node* node = scene.cluster.process(one).node();
+               return node != nullptr && node->in_progress() > 0;
+           });
+}
+
+}  // namespace
+
 void settle(Scene& scene, const Workload& workload) {
     World& world = scene.world;
     const Instant until = world.timeline.now() + convergence_bound(world.setup);
@@ -283,7 +296,9 @@ void settle(Scene& scene, const Workload& workload) {
         apart = not_converged(scene);
         held = undelivered_hints(scene);
         if (world.setup.ring_changes > 0) moving = ring_not_at_rest(scene);
-        if (apart.empty() && held.empty() && moving.empty() && workload.idle()) return;
+        if (apart.empty() && held.empty() && moving.empty() && workload.idle() &&
+            !loses_writes(scene))
+            return;
     }
     if (!apart.empty()) world.verdict.fail(rule::converge, apart.substr(0, apart.find(':')), apart);
     if (!held.empty()) world.verdict.fail(rule::hints, {}, held);
