@@ -7,16 +7,6 @@
 #include "libdynamo/wire/state_codec.h"
 
 namespace dynamo {
-namespace {
-
-/// One late answer makes a node suspected. If it still sends messages, it still takes writes.
-bool is_running(const NodeId& node, const OperationServices& services) {
-    if (services.failure_detector.healthy(node)) return true;
-    const Duration silence(services.failure_detector.silence_us(node));
-    return silence >= Duration(0) && silence < 2 * services.runtime.options.replica_timeout;
-}
-
-}  // namespace
 
 void Claims::tell(const Clock& claimed, const Clock& known, const Bytes& key,
                   const Position& position) {
@@ -39,7 +29,10 @@ void Claims::tell(const Clock& claimed, const Clock& known, const Bytes& key,
     for (const NodeId& maker : makers) {
         // One that seems to be down may only be slow, and go on writing.
         send(maker);
-        if (is_running(maker, services_)) waiting_.push_back({maker, runtime.now.instant});
+        if (services_.failure_detector.healthy(maker))
+            waiting_.push_back({maker, runtime.now.instant});
+        else if (const auto probed_at = services_.failure_detector.first_probe_of(maker))
+            waiting_.push_back({maker, *probed_at});
     }
 }
 

@@ -42,12 +42,25 @@ bool FailureDetector::silent_since(const NodeId& node, Instant asked) {
     if (!known) return false;
     // The node has answered another request since, so this one or its reply was lost, or is slow.
     if (known->last_answer > asked) return !healthy(node);
+    if (healthy(node)) known->first_probe = runtime_.now.instant;
     suspect(node, "does not answer");
     return true;
 }
 
 void FailureDetector::unreachable(const NodeId& node) {
-    if (peer(node)) suspect(node, "cannot be reached");
+    Peer* const known = peer(node);
+    if (!known) return;
+    known->first_probe.reset();
+    suspect(node, "cannot be reached");
+}
+
+std::optional<Instant> FailureDetector::first_probe_of(const NodeId& node) const {
+    const auto at = peers_.find(node);
+    if (at == peers_.end()) return std::nullopt;
+    const std::optional<Instant> sent = at->second.first_probe;
+    if (!sent || runtime_.now.instant >= *sent + runtime_.options.replica_timeout)
+        return std::nullopt;
+    return sent;
 }
 
 std::int64_t FailureDetector::silence_us(const NodeId& node) const {

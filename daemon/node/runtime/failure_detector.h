@@ -16,6 +16,7 @@
 #pragma once
 
 #include <map>
+#include <optional>
 
 #include "daemon/node/runtime/background_part.h"
 #include "daemon/node/runtime/runtime.h"
@@ -37,6 +38,9 @@ class FailureDetector final : public BackgroundPart {
     bool silent_since(const NodeId& node, Instant asked);
     /// The node's address refuses connections.
     void unreachable(const NodeId& node);
+    /// One late answer makes a node suspected. Returns when that was, as long as the first probe
+    /// may still be answered in time.
+    [[nodiscard]] std::optional<Instant> first_probe_of(const NodeId& node) const;
     /// Returns the microseconds since the node was last heard; -1 if it never was.
     [[nodiscard]] std::int64_t silence_us(const NodeId& node) const;
 
@@ -66,6 +70,7 @@ class FailureDetector final : public BackgroundPart {
         Instant last_heard;
         Instant last_answer;
         Instant last_probe;
+        std::optional<Instant> first_probe;  ///< of a node that is suspected for its silence
         std::uint64_t run = 0;
         bool drained = false;
     };
