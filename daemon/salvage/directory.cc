@@ -104,12 +104,18 @@ Result<void> write_head(const std::optional<RingState>& ring, unsigned partition
     return output.head(head, origin);
 }
 
-Result<Remains> remains_in(const StorageOptions& options) {
+Result<Remains> remains_in(const StorageOptions& options, const SalvageOutput& output) {
     if (engine_in(options.directory) == "rocksdb") {
         const auto loaded = load_rocks_module();
         return loaded ? (*loaded)->remains(options) : std::unexpected(loaded.error());
     }
-    auto opened = Survey::open(options.directory, *options.rules);
+    // A file may have thousands of bad blocks, and gets one line.
+    const auto told = std::make_shared<std::set<std::string>>();
+    const auto skip = [&output, told](const Error& error) {
+        if (told->insert(error.message).second)
+            output.remark(error.message + "; the unreadable blocks are skipped");
+    };
+    auto opened = Survey::open(options.directory, *options.rules, skip);
     if (!opened) return std::unexpected(opened.error());
     const auto survey = std::make_shared<Survey>(std::move(*opened));
     const auto tables = survey->tables() | std::views::keys;
@@ -265,7 +271,8 @@ Result<void> salvage_directory(const std::filesystem::path& directory,
                                            "; use a newer dyn-repair");
         auto survey = remains_in({.directory = path,
                                   .partitions = static_cast<std::uint16_t>(ring ? partitions : 0),
-                                  .rules = &rules});
+                                  .rules = &rules},
+                                 output);
         if (!survey) return std::unexpected(survey.error());
         for (const Table table : survey->tables)
             if (!ring && table.kind == Table::Kind::objects && table.partition < max_partitions)

@@ -34,11 +34,13 @@ Result<void> sync_log(BdbEnvironment& environment) {
 Result<void> BdbStorage::start() {
     if (auto opened = tables_.open(); !opened) return opened;
     commits_ = tables_.commits();
-    journal_.open();
+    if (auto opened = journal_.open(); !opened) return opened;
     const std::string& place = environment_->place();
     const auto mark_file = environment_->options().directory / high_water_file;
+    const auto old_mark = HighWater::try_read(mark_file, {});
+    if (!old_mark) return std::unexpected(old_mark.error());
     // The log has been checked against the note of the checkpoint instead.
-    if (!HighWater::read(mark_file, {})) (void)::unlink(mark_file.c_str());
+    if (!*old_mark) (void)::unlink(mark_file.c_str());
     auto mark = HighWater::open(mark_file, boot_name());
     if (!mark) return std::unexpected(mark.error());
     const std::uint64_t least = (*mark)->must_reach();
@@ -373,7 +375,8 @@ Result<Usage> BdbStorage::usage() {
                  .free_bytes = *free - std::min(*free, pending),
                  .pending_bytes = pending,
                  .checkpoints = helper_->checkpoints(),
-                 .sync_time = log_syncer_->sync_time()};
+                 .sync_time = log_syncer_->sync_time(),
+                 .trouble = trouble()};
 }
 
 Result<bool> BdbStorage::tidy(const Upkeep& upkeep) {

@@ -1,4 +1,5 @@
 // What the engine does about damage that it meets while it is open.
+#include "daemon/storage/bdb/hooks/system.h"
 #include "daemon/storage/bdb/storage.h"
 
 namespace dynamo {
@@ -41,10 +42,12 @@ Result<void> BdbStorage::repair(Table table) {
                                 std::max(horizon, journal_.last())});
     if (!salvage) {
         next_repair_ = std::chrono::steady_clock::now() + retry_interval;
+        repair_failure_ = salvage.error().message;
         return salvage.error().code == Code::storage_full && !tables_.deletes_files()
                    ? std::unexpected(salvage.error())
                    : poison(salvage.error());
     }
+    repair_failure_.clear();
     repack_.dropped(table);
     environment_->forget_damage();
     const auto before = get(Table::notes(), salvaged_key(table));
@@ -93,7 +96,7 @@ Result<bool> BdbStorage::repair_noted() {
 Result<void> BdbStorage::repair_file(const std::string& name) {
     const std::filesystem::path& directory = environment_->options().directory;
     if (name == catalog_file)
-        return std::unexpected(environment_->error_of_file(EIO, "read " + name));
+        return std::unexpected(environment_->error_of_file(damaged_page_error, "read " + name));
     if (const auto file = parse_file_name(name)) {
         if (name == tables_.file_of(file->table)) return repair(file->table);
         // It is a copy that was being made, or has been replaced.
@@ -117,6 +120,12 @@ Result<void> BdbStorage::repair_file(const std::string& name) {
 
     const auto filled = journal_.fill_file(commits_ + 1, *number);
     return filled ? filled : poison(filled.error());
+}
+
+std::string BdbStorage::trouble() const {
+    if (const auto unread = environment_->failed_reads().any()) return unread->message;
+    if (repair_failure_.empty() || environment_->versions().damaged().empty()) return {};
+    return "cannot salvage a table: " + repair_failure_;
 }
 
 Result<Scrubbed> BdbStorage::scrub(BytesView first) {

@@ -32,8 +32,9 @@ void take_error(const DbEnv* env, const char* /*prefix*/, const char* text) {
     // Its error code for a page that is newer than the end of the log is only EINVAL.
     if (std::string_view(text).starts_with("BDB2506")) environment->note_short_log();
     // After a panic there is a line for every page that is no longer written.
-    // A damaged page gets one line, when its file is salvaged.
-    if (!environment->is_stopped() && environment->versions().damaged().empty())
+    // A damaged page gets one line, when its file is salvaged. The caller logs a read error.
+    if (!environment->is_stopped() && environment->versions().damaged().empty() &&
+        !environment->failed_reads().any())
         environment->notice(StorageNotice::error, text);
 }
 
@@ -116,9 +117,12 @@ Result<void> BdbEnvironment::open_once() {
                                            "nothing of " +
                                            place_ + " was lost");
     PageVersions& versions = page_guard_->versions();
-    (void)versions.load(options_.directory, options_.rules);
+    if (auto loaded = versions.load(options_.directory, options_.rules); !loaded)
+        return std::unexpected(loaded.error());
+    const auto format = read_format(options_.directory);
+    if (!format) return std::unexpected(format.error());
     // A directory that is being made has no format yet, and nothing to lose.
-    if (format_of(options_.directory) != 0) {
+    if (format->version != 0) {
         const auto log = check_log(options_.directory);
         if (!log) return std::unexpected(log.error());
         versions.compare_horizon(recovered_from_ = log->horizon);
@@ -132,14 +136,18 @@ Result<void> BdbEnvironment::open_once() {
     return {};
 }
 
-bool BdbEnvironment::has_own_first_page(const std::string& name) const {
+Result<bool> BdbEnvironment::has_own_first_page(const std::string& name) {
     const auto meta = read_meta_page(options_.directory / name);
+    if (!meta) {
+        failed_reads().add(options_.directory / name, 0, min_page_bytes, meta.error());
+        return std::unexpected(meta.error());
+    }
     const auto known = first_pages_.find(name);
-    return meta && (known == first_pages_.end() || known->second.id == meta->id);
+    return *meta && (known == first_pages_.end() || known->second.id == (*meta)->id);
 }
 
 void BdbEnvironment::note_first_page(const std::string& name) {
-    if (auto meta = read_meta_page(options_.directory / name))
+    if (auto meta = read_meta_page(options_.directory / name).value_or(std::nullopt))
         first_pages_[name] = std::move(*meta);
 }
 
@@ -147,7 +155,7 @@ void BdbEnvironment::remove_file(const std::string& name) {
     const auto path = options_.directory / name;
     // The library would give up on a damaged first page, or on the placeholder that a kill during
     // a removal can leave. With that of another file, it would drop that file's changes.
-    const bool is_removed = has_own_first_page(name) &&
+    const bool is_removed = has_own_first_page(name).value_or(false) &&
                             handle_->dbremove(nullptr, name.c_str(), nullptr, DB_AUTO_COMMIT) == 0;
     auto known = first_pages_.extract(name);
     if (is_removed) return;
@@ -172,6 +180,7 @@ Result<void> BdbEnvironment::recover_intact_files() {
         // those.
         if (code != 0 && !*hidden) return std::unexpected(error_of_file(code, "recover the log"));
         code = recover();
+        if (auto unread = failed_reads().any()) return std::unexpected(std::move(*unread));
         if (code == 0) return {};
     }
 }
@@ -231,6 +240,10 @@ Error BdbEnvironment::error(int code, std::string_view doing) const {
         error.message += "; the log ends before the last change of the tables";
     }
     if (error.code != Code::corrupt) return error;
+    // The library may give up after a failed read without naming it. Damage that is real is met
+    // again after the next start.
+    if (const auto unread = page_guard_->failed_reads().any(); unread && is_stopped())
+        return {Code::storage, error.message + " (" + unread->message + ")"};
     if (const auto files = page_guard_->versions().damaged(); !files.empty())
         error.message += " (" + files.begin()->first + ": " + files.begin()->second + ")";
     note_damage(error);

@@ -45,10 +45,11 @@ class BdbEnvironment {
     /// The damage that calls have met is repaired, or will be.
     void forget_damage();
     [[nodiscard]] PageVersions& versions() { return page_guard_->versions(); }
+    [[nodiscard]] FailedReads& failed_reads() { return page_guard_->failed_reads(); }
     /// Returns where the recovery of this open began.
     [[nodiscard]] Lsn recovered_from() const { return recovered_from_; }
     /// Returns whether a table's first page is intact, and has the id that it had before.
-    [[nodiscard]] bool has_own_first_page(const std::string& name) const;
+    [[nodiscard]] Result<bool> has_own_first_page(const std::string& name);
     /// The library has opened or created the file.
     void note_first_page(const std::string& name);
     /// Deletes a table's file that is closed, and its pages in the cache.

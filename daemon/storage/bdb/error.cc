@@ -5,6 +5,7 @@
 #include <cerrno>
 
 #include "daemon/fs/hidden_cause.h"
+#include "daemon/storage/bdb/hooks/system.h"
 
 namespace dynamo {
 namespace {
@@ -19,13 +20,13 @@ Code code_of(int number, bool panicked) {
         case DB_PAGE_NOTFOUND:
         case DB_VERIFY_BAD:
         case DB_LOG_VERIFY_BAD:
-        // Data that the disk has accepted but cannot read counts as damaged.
-        case EIO:
+        case damaged_page_error:
             return Code::corrupt;
         case DB_VERSION_MISMATCH:
         case DB_OLD_VERSION:
             return Code::refused;
-        // Missing resources or permissions of the process say nothing about the files.
+            // An I/O error, or missing resources or permissions, say nothing about the files.
+        case EIO:
         case EACCES:
         case EPERM:
         case EROFS:
@@ -58,9 +59,10 @@ std::string advice_for(Code code, int number, bool panicked) {
 
 Error bdb_error(int code, bool panicked, std::string_view doing, const std::string& place) {
     const Code meaning = code_of(code, panicked);
-    return {meaning, "cannot " + std::string(doing) + " in " + place + ": " +
-                         DbEnv::strerror(code) + hidden_cause(place, code) +
-                         advice_for(meaning, code, panicked)};
+    const char* const text =
+        code == damaged_page_error ? "a page is damaged" : DbEnv::strerror(code);
+    return {meaning, "cannot " + std::string(doing) + " in " + place + ": " + text +
+                         hidden_cause(place, code) + advice_for(meaning, code, panicked)};
 }
 
 }  // namespace dynamo

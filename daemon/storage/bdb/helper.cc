@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <cerrno>
 #include <chrono>
 #include <filesystem>
 #include <string_view>
@@ -95,6 +96,7 @@ void BdbHelper::run() {
         calm_looks_ = logged - before < calm_bytes_per_look ? calm_looks_ + 1 : 0;
         if (quiet_looks < looks_to_settle || quiet_looks % quiet_looks_per_measure == 0) measure();
         keep_descriptors_aside();
+        environment_.failed_reads().retry();
         environment_.lay_ballast();  // deleted at a start, perhaps, and now there is room again
         if (is_checkpoint_due()) {
             const auto taken = checkpoint(affordable_pause());
@@ -179,7 +181,20 @@ Result<void> BdbHelper::checkpoint(std::chrono::microseconds pause) {
     covered_bytes_ = logged;
     // The library lets threads share a sync of the log, and the owner may have postponed it.
     sync_late_logs();
-    if (const auto saved = save_note({.commits = commits, .journals = journals}); !saved) {
+    // Before read_horizon() syncs the log, so that the disk has the commits of the vital notes.
+    CheckpointNote note{.commits = commits, .journals = journals};
+    note.vital = notes_.committed();
+    note.tables = tables_.committed_tables();
+    const auto horizon = read_horizon();
+    // After a read error the old note stays, and so do the log files that it names.
+    if (!horizon) return std::unexpected(horizon.error());
+    Result<void> saved =
+        fail(Code::storage, "cannot read the last checkpoint in " + environment_.place());
+    if (*horizon) {
+        horizon_ = note.horizon = **horizon;
+        saved = save_note(std::move(note));
+    }
+    if (!saved) {
         // The old note would name log files that are deleted now.
         const std::lock_guard guard(note_lock_);
         (void)::unlink((environment_.options().directory / checkpoint_note_file).c_str());
@@ -190,10 +205,8 @@ Result<void> BdbHelper::checkpoint(std::chrono::microseconds pause) {
     return high_water_.save(commits);
 }
 
-Result<void> BdbHelper::save_note(CheckpointNote note) {
+Result<std::optional<Lsn>> BdbHelper::read_horizon() {
     DbEnv& env = environment_.handle();
-    note.vital = notes_.committed();
-    note.tables = tables_.committed_tables();
     DB_TXN_STAT* status = nullptr;
     DbLsn place;
     int code = env.log_flush(nullptr);
@@ -203,11 +216,13 @@ Result<void> BdbHelper::save_note(CheckpointNote note) {
     LogCursor cursor(env);
     Dbt record;
     if (code == 0) code = cursor.get(place, record, DB_SET);
-    if (code != 0)
-        return fail(Code::storage, "cannot read the last checkpoint in " + environment_.place());
+    if (code == EIO) return std::unexpected(environment_.error(code, "read the last checkpoint"));
+    if (code != 0) return std::nullopt;
     sync_late_logs();
-    horizon_ = note.horizon = horizon_in(view_of(record));
+    return horizon_in(view_of(record));
+}
 
+Result<void> BdbHelper::save_note(CheckpointNote note) {
     const std::filesystem::path& directory = environment_.options().directory;
     // The list of a large store is longer than the log between two checkpoints.
     const std::uint64_t logged = environment_.log_bytes();

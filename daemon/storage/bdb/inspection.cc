@@ -1,12 +1,9 @@
 #include "daemon/storage/bdb/inspection.h"
 
-#include <fcntl.h>
-
 #include <cerrno>
 #include <cstdio>
 
-#include "daemon/fs/descriptors.h"
-#include "daemon/fs/files.h"
+#include "daemon/fs/input_file.h"
 #include "daemon/storage/format/checkpoint_note.h"
 #include "daemon/storage/format/high_water.h"
 
@@ -24,12 +21,11 @@ Result<void> visit_tables(const std::filesystem::path& directory, const VisitFil
     if (!names) return std::unexpected(names.error());
     for (const std::string& name : *names) {
         if (name != catalog_file && !parse_file_name(name)) continue;
-        const Descriptor file(open_needed_file(directory / name, O_RDONLY));
-        if (!file.is_open() && errno != EIO)
-            return std::unexpected(system_error("read", directory / name, errno));
-        std::error_code failed;
-        const auto bytes = std::filesystem::file_size(directory / name, failed);
-        visit(name, read_or_zeros(file.get(), 0, min_page_bytes), failed ? 0 : bytes);
+        const auto file = InputFile::open(directory / name);
+        if (!file) return std::unexpected(file.error());
+        const auto first = file->read(0, min_page_bytes);
+        if (!first) return std::unexpected(first.error());
+        visit(name, *first, file->size());
     }
     return {};
 }
@@ -39,10 +35,13 @@ Result<void> visit_tables(const std::filesystem::path& directory, const VisitFil
 Result<LogSummary> check_log(const std::filesystem::path& directory) {
     auto log = summarize_log(directory);
     if (!log) return std::unexpected(log.error());
-    const auto note = CheckpointNote::load(directory);
-    const auto mark = HighWater::read(directory / high_water_file, boot_name());
+    const auto loaded = CheckpointNote::try_load(directory);
+    if (!loaded) return std::unexpected(loaded.error());
+    const std::optional<CheckpointNote>& note = *loaded;
+    const auto mark = HighWater::try_read(directory / high_water_file, boot_name());
+    if (!mark) return std::unexpected(mark.error());
     const std::uint64_t acknowledged =
-        std::max(mark.value_or(log->commits.value_or(0)), note ? note->vital.commits : 0);
+        std::max(mark->value_or(log->commits.value_or(0)), note ? note->vital.commits : 0);
     const auto lost = [&](const std::string& what) {
         return fail(Code::corrupt, "the log in " + directory.string() + " " + what);
     };

@@ -18,35 +18,38 @@ constexpr Lsn none_needed = std::numeric_limits<Lsn>::max();
 
 }  // namespace
 
-void BdbJournal::open() {
+Result<void> BdbJournal::open() {
     extent_ = committed_ = {tables_.log_starts(), tables_.log_end()};
     note_oldest();
     has_marked_ = oldest_ != none_needed;
-    const unsigned format = format_of(environment_.options().directory);
-    kept_format_ = format >= format_with_ends ? format : 0;
-    has_named_calls_ = has_named_calls(environment_.options().directory);
+    const auto format = read_format(environment_.options().directory);
+    if (!format) return std::unexpected(format.error());
+    kept_format_ = format->version >= format_with_ends ? format->version : 0;
+    has_named_calls_ = format->has_named_calls;
+    return {};
 }
 
 Result<void> BdbJournal::lock_out_older_releases(unsigned format) {
     if (format == format_with_named_calls) {
         if (has_named_calls_) return {};
-        auto marked = set_format(environment_.options().directory, this->format(), true);
+        auto marked = write_format(environment_.options().directory, {this->format(), true});
         has_named_calls_ = marked.has_value();
         return marked;
     }
     if (kept_format_ >= format) return {};
-    auto marked = set_format(environment_.options().directory, format, has_named_calls_);
+    auto marked = write_format(environment_.options().directory, {format, has_named_calls_});
     if (marked) kept_format_ = format;
     return marked;
 }
 
 Result<void> BdbJournal::restore_format() const {
-    return set_format(environment_.options().directory, format(), has_named_calls_);
+    return write_format(environment_.options().directory, {format(), has_named_calls_});
 }
 
 Result<void> BdbJournal::close() {
     if (kept_format_ != 0 || !has_marked_ || oldest_ != none_needed) return {};
-    return set_format(environment_.options().directory, format_without_journals, has_named_calls_);
+    return write_format(environment_.options().directory,
+                        {format_without_journals, has_named_calls_});
 }
 
 Result<DbLsn> BdbJournal::write(std::uint64_t commit, std::uint16_t journal, BytesView key,
@@ -65,8 +68,8 @@ Result<DbLsn> BdbJournal::write(std::uint64_t commit, std::uint16_t journal, Byt
 Result<void> BdbJournal::put(DbTxn* transaction, std::uint64_t commit, std::uint16_t journal,
                              BytesView key, BytesView value) {
     if (!has_marked_ && kept_format_ == 0) {
-        if (auto marked = set_format(environment_.options().directory, format_with_journals,
-                                     has_named_calls_);
+        if (auto marked = write_format(environment_.options().directory,
+                                       {format_with_journals, has_named_calls_});
             !marked)
             return marked;
         has_marked_ = true;

@@ -60,7 +60,7 @@ class BdbJournal {
         : environment_(environment), tables_(tables) {}
 
     /// Takes over what the catalog says.
-    void open();
+    [[nodiscard]] Result<void> open();
     /// Called after the last checkpoint.
     [[nodiscard]] Result<void> close();
     [[nodiscard]] Result<void> lock_out_older_releases(unsigned format);

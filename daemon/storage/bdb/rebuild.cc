@@ -111,7 +111,11 @@ Result<Rebuilt> rebuild_bdb(const StorageOptions& options, const std::filesystem
                             Rebuild how) {
     const auto survey = Survey::open(options.directory, *options.rules);
     if (!survey) return std::unexpected(survey.error());
-    const auto plan = plan_for(*survey, how, CheckpointNote::load(options.directory).has_value());
+    const auto note = CheckpointNote::try_load(options.directory);
+    if (!note) return std::unexpected(note.error());
+    const auto old_format = read_format(options.directory);
+    if (!old_format) return std::unexpected(old_format.error());
+    const auto plan = plan_for(*survey, how, note->has_value());
     if (!plan) return std::unexpected(plan.error());
     StorageOptions fresh = options;
     fresh.directory = target;
@@ -126,7 +130,7 @@ Result<Rebuilt> rebuild_bdb(const StorageOptions& options, const std::filesystem
     if (!storage) return std::unexpected(storage.error());
     const auto rebuilt = fill(*plan, *survey, options, **storage);
     if (!rebuilt) return rebuilt;
-    const unsigned format = format_of(options.directory);
+    const unsigned format = old_format->version;
     const unsigned needed =
         format == 0 || rebuilt->incomplete_tables > 0 ? format_with_losses : format;
     if (needed >= format_with_ends)

@@ -2,7 +2,7 @@
 
 #include <unistd.h>
 
-#include "daemon/fs/files.h"
+#include "daemon/fs/input_file.h"
 #include "daemon/storage/bdb/dbt.h"
 
 namespace dynamo {
@@ -24,13 +24,13 @@ Result<std::vector<Table>> BdbRepair::hidden_tables() {
         const auto file = parse_file_name(name);
         if (!file) continue;
         // Recovery makes a file again that was created since the checkpoint.
-        std::error_code unknown;
+        const auto is_made_again = file_exists(directory / name);
+        if (!is_made_again) return std::unexpected(is_made_again.error());
         if (name != tables_.file_of(file->table) || !tables_.is_filled(file->table) ||
-            std::filesystem::exists(directory / name, unknown)) {
+            *is_made_again) {
             (void)::unlink((directory / hidden).c_str());
             environment_.versions().forget_damage(name);
-            if (!std::filesystem::exists(directory / name, unknown))
-                environment_.versions().truncated(name, 0);
+            if (!*is_made_again) environment_.versions().truncated(name, 0);
             continue;
         }
         hidden_[file->table] = directory / hidden;
@@ -101,9 +101,11 @@ Result<SalvagedTable> BdbRepair::read_file(Table table, const Position& position
                    .commits = position.commits,
                    .last = position.last,
                    .only = table};
+    const auto loaded = CheckpointNote::try_load(options.directory);
+    if (!loaded) return std::unexpected(loaded.error());
+    const std::optional<CheckpointNote>& note = *loaded;
     // Recovery has taken a checkpoint that says nothing of a hidden file.
-    if (const auto note =
-            notes_.is_loaded() ? std::nullopt : CheckpointNote::load(options.directory)) {
+    if (note && !notes_.is_loaded()) {
         query.horizon = note->horizon;
         query.vital = note->vital;
     }

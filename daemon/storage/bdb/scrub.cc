@@ -3,11 +3,8 @@
 #include <fcntl.h>
 #include <unistd.h>
 
-#include <array>
-#include <cerrno>
-#include <memory>
-
 #include "daemon/fs/descriptors.h"
+#include "daemon/fs/input_file.h"
 #include "daemon/storage/format/checkpoint_note.h"
 #include "daemon/storage/format/format.h"
 #include "daemon/storage/format/high_water.h"
@@ -19,26 +16,6 @@ namespace {
 /// Requests wait meanwhile.
 constexpr std::size_t step_bytes = 256u << 10;
 constexpr std::size_t files_per_step = 8;
-
-/// Reads past the kernel's cache, unless the file system cannot. Returns none if the disk cannot
-/// read it, or the file is missing.
-Result<std::optional<Bytes>> read_from_disk(const std::filesystem::path& path,
-                                            std::uint64_t offset) {
-    struct alignas(4096) Block {
-        std::array<char, step_bytes> bytes;
-    };
-    const auto block = std::make_unique_for_overwrite<Block>();
-    for (const int flags : {O_RDONLY | O_DIRECT, O_RDONLY}) {
-        const Descriptor file(open_file(path, flags));
-        const ssize_t count = file.is_open() ? ::pread(file.get(), block->bytes.data(), step_bytes,
-                                                       static_cast<off_t>(offset))
-                                             : -1;
-        if (count >= 0) return Bytes(block->bytes.data(), static_cast<std::size_t>(count));
-        if (errno == EIO || errno == ENOENT) return std::nullopt;
-        if (errno != EINVAL) break;
-    }
-    return std::unexpected(system_error("read", path, errno));
-}
 
 void drop_from_cache(const std::filesystem::path& path) {
     const Descriptor file(open_file(path, O_RDONLY));
@@ -106,10 +83,15 @@ Result<BdbScrub::Part> BdbScrub::read_table(const std::string& name, std::uint64
     PageVersions& versions = environment_.versions();
     const auto path = environment_.options().directory / name;
     const auto table = parse_file_name(name);
-    std::error_code unknown;
-    if (table && !tables_.is_filled(table->table) && !std::filesystem::exists(path, unknown))
+    const auto unreadable = [&](std::uint64_t at, const Error& error) {
+        environment_.failed_reads().add(path, at, step_bytes, error);
+        return std::unexpected(error);
+    };
+    if (table && !tables_.is_filled(table->table) && !file_exists(path).value_or(true))
         return Part{};
-    const auto meta = read_meta_page(path);
+    const auto first_page = read_meta_page(path);
+    if (!first_page) return unreadable(0, first_page.error());
+    const std::optional<MetaPage>& meta = *first_page;
     const std::size_t page_bytes = meta ? meta->page_bytes : environment_.options().page_bytes;
     Part part;
     std::string fault;
@@ -117,11 +99,11 @@ Result<BdbScrub::Part> BdbScrub::read_table(const std::string& name, std::uint64
     for (const bool is_alone : {false, true}) {
         const auto alone = is_alone ? environment_.page_guard().hold_writes()
                                     : std::unique_lock<std::shared_mutex>();
-        const auto bytes = read_from_disk(path, offset);
-        if (!bytes) return std::unexpected(bytes.error());
+        const auto bytes = read_from_disk(path, offset, step_bytes);
+        if (!bytes) return unreadable(offset, bytes.error());
         const BytesView read = *bytes ? BytesView(**bytes) : BytesView();
         part = {.bytes = read.size(), .is_last = read.size() < step_bytes};
-        fault = !*bytes ? "it cannot be read" : !meta ? "its first page is damaged" : "";
+        fault = !*bytes ? "it is missing" : !meta ? "its first page is damaged" : "";
         for (std::size_t at = 0; fault.empty() && at < step_bytes && at <= read.size();
              at += page_bytes)
             if (const auto what =
@@ -140,37 +122,41 @@ Result<BdbScrub::Part> BdbScrub::read_table(const std::string& name, std::uint64
 Result<BdbScrub::Part> BdbScrub::read_log(std::uint32_t number, std::uint64_t offset) {
     const auto path = environment_.options().directory / log_file_name(number);
     if (offset == 0) drop_from_cache(path);
-    const Descriptor file(open_file(path, O_RDONLY));
+    const auto file = InputFile::open(path);
+    if (!file) return std::unexpected(file.error());
     // A checkpoint may have deleted it.
-    if (!file.is_open())
-        return errno == ENOENT ? Result<Part>(Part{.is_damaged = number >= first_needed_log()})
-                               : std::unexpected(system_error("read", path, errno));
+    if (file->is_missing()) return Part{.is_damaged = number >= first_needed_log()};
     const Lsn last = journal_.last();
-    const std::size_t fetched = read_or_zeros(file.get(), offset, step_bytes).size();
+    const auto part = file->read(offset, step_bytes);
+    if (!part) {
+        environment_.failed_reads().add(path, offset, step_bytes, part.error());
+        return Part{.is_damaged = true};
+    }
+    const std::size_t fetched = part->size();
     const bool is_past_records =
         last != 0 && make_lsn(number, static_cast<std::uint32_t>(offset)) > last;
     if (fetched == step_bytes && !is_past_records) return Part{.bytes = fetched, .is_last = false};
 
-    std::error_code unknown;
-    const auto size = std::filesystem::file_size(path, unknown);
+    const auto content = file->read(0, file->size());
+    if (!content) return Part{.bytes = fetched, .is_damaged = true};
     // The records of the present transaction may be in the file only in part.
     const bool is_open = log_file_of(last) <= number;
     bool is_damaged = false;
     Lsn end = 0;
-    const auto final_offset =
-        read_log_file(read_or_zeros(file.get(), 0, unknown ? 0 : size), number, is_open,
-                      [&](const LogPiece& piece) {
-                          if (piece.is_record()) end = piece.end;
-                          if (piece.kind != LogPiece::Kind::record &&
-                              (piece.lsn <= last || piece.kind != LogPiece::Kind::torn))
-                              is_damaged = true;
-                      });
+    const auto final_offset = read_log_file(*content, number, is_open, [&](const LogPiece& piece) {
+        if (piece.is_record()) end = piece.end;
+        if (piece.kind != LogPiece::Kind::record &&
+            (piece.lsn <= last || piece.kind != LogPiece::Kind::torn))
+            is_damaged = true;
+    });
     if (log_file_of(last) == number && end <= last) is_damaged = true;
     if (!is_open && final_offset) {
-        const Descriptor next(
-            open_file(environment_.options().directory / log_file_name(number + 1), O_RDONLY));
-        if (next.is_open() && native_at(read_or_zeros(next.get(), 0, 4), 0) != *final_offset)
-            is_damaged = true;
+        // If the next file cannot be read, its own turn finds that.
+        const auto next =
+            InputFile::open(environment_.options().directory / log_file_name(number + 1));
+        if (next && !next->is_missing())
+            if (const auto head = next->read(0, 4); head && native_at(*head, 0) != *final_offset)
+                is_damaged = true;
     }
     return Part{.bytes = fetched, .is_damaged = is_damaged};
 }
@@ -181,7 +167,7 @@ bool BdbScrub::is_small_file_intact(const std::string& name) {
     if (name == format_file) return format_of(directory) != 0;
     if (name == checkpoint_note_file) return CheckpointNote::load(directory).has_value();
     if (name == high_water_file) return HighWater::read(directory / name, {}).has_value();
-    return PageVersions().load(directory, nullptr);
+    return PageVersions().load(directory, nullptr).value_or(false);
 }
 
 }  // namespace dynamo

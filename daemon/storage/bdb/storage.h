@@ -94,6 +94,8 @@ class BdbStorage final : public Storage {
     /// Asks for the checkpoint that deletes a damaged log file, once no journal begins there.
     void follow_damaged_log();
     [[nodiscard]] Result<void> repair_file(const std::string& name);
+    /// As Usage::trouble.
+    [[nodiscard]] std::string trouble() const;
 
     [[nodiscard]] Result<std::optional<Bytes>> get_once(Table table, BytesView key);
     [[nodiscard]] Result<void> put_once(Table table, BytesView key, BytesView value);
@@ -129,6 +131,7 @@ class BdbStorage final : public Storage {
     std::uint32_t damaged_log_ = 0;  // number of a file that has to go; 0: none
     std::chrono::steady_clock::time_point scrub_waits_until_;
     std::chrono::steady_clock::time_point next_repair_;  // after one has failed
+    std::string repair_failure_;                         // why
     DbTxn* transaction_ = nullptr;  // begins with the first write after a commit
     std::optional<Error> poison_;   // why the present transaction cannot be committed
 

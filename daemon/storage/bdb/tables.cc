@@ -210,10 +210,13 @@ int BdbTables::try_to_open(const std::string& name, bool create, DbHandle& db) {
 Result<BdbTables::DbHandle> BdbTables::open_file(const std::string& name, bool create) {
     if (open_ >= most_open) (void)close_idle();
     const auto path = environment_.options().directory / name;
-    if (std::error_code unknown; std::filesystem::file_size(path, unknown) > 0 && !unknown &&
-                                 !environment_.has_own_first_page(name))
-        return std::unexpected(
-            environment_.error_of_file(EINVAL, "read the first page of " + name));
+    if (std::error_code unknown; std::filesystem::file_size(path, unknown) > 0 && !unknown) {
+        const auto is_own = environment_.has_own_first_page(name);
+        if (!is_own) return std::unexpected(is_own.error());
+        if (!*is_own)
+            return std::unexpected(
+                environment_.error_of_file(EINVAL, "read the first page of " + name));
+    }
     for (;;) {
         DbHandle db;
         const int code = try_to_open(name, create, db);
@@ -223,6 +226,8 @@ Result<BdbTables::DbHandle> BdbTables::open_file(const std::string& name, bool c
         }
         db.reset();
         if ((code == EMFILE || code == ENFILE) && close_idle()) continue;
+        // No hook sees how the library reads the first page.
+        if (code == EIO) environment_.page_guard().note_failed_read(name, 0, min_page_bytes, code);
         // A file with a damaged first page is no longer a file of the library, and a missing file
         // had rows.
         return std::unexpected(environment_.error_of_file(code, "open " + name));

@@ -6,10 +6,12 @@
 namespace dynamo {
 
 /// Four numbers, then journal entries: `drop` names a table, `put` has a note.
-std::optional<CheckpointNote> CheckpointNote::load(const std::filesystem::path& directory) {
+Result<std::optional<CheckpointNote>> CheckpointNote::try_load(
+    const std::filesystem::path& directory) {
     constexpr std::size_t numbers_bytes = 32;
     const auto content = read_small_file(directory / checkpoint_note_file);
-    auto left = content && *content ? without_seal(**content) : std::nullopt;
+    if (!content) return std::unexpected(content.error());
+    auto left = *content ? without_seal(**content) : std::nullopt;
     if (!left || left->size() < numbers_bytes) return std::nullopt;
     CheckpointNote note{.commits = number_at(*left, 0),
                         .horizon = number_at(*left, 8),
@@ -24,6 +26,10 @@ std::optional<CheckpointNote> CheckpointNote::load(const std::filesystem::path& 
             note.tables.insert(*table);
     }
     return left->empty() ? std::optional(std::move(note)) : std::nullopt;
+}
+
+std::optional<CheckpointNote> CheckpointNote::load(const std::filesystem::path& directory) {
+    return try_load(directory).value_or(std::nullopt);
 }
 
 Result<void> CheckpointNote::save(const std::filesystem::path& directory) const {

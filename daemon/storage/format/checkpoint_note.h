@@ -2,7 +2,7 @@
 // catalog or the notes. It is a second copy; a store opens without it.
 //
 // Threads: thread-safe
-// Errors:  storage, when it cannot be saved
+// Errors:  storage, when it cannot be read or saved
 #pragma once
 
 #include <filesystem>
@@ -32,6 +32,9 @@ struct CheckpointNote {
     [[nodiscard]] Lsn start() const { return std::min(horizon, journals); }
 
     /// Returns none if the file is missing or damaged.
+    [[nodiscard]] static Result<std::optional<CheckpointNote>> try_load(
+        const std::filesystem::path& directory);
+    /// Also returns none after a read error, so that is no proof of damage.
     [[nodiscard]] static std::optional<CheckpointNote> load(const std::filesystem::path& directory);
     [[nodiscard]] Result<void> save(const std::filesystem::path& directory) const;
 };

@@ -77,11 +77,6 @@ unsigned without_calls(unsigned version) {
     return includes_calls(version) ? version - format_with_named_calls : version;
 }
 
-unsigned written_version(const std::filesystem::path& directory) {
-    const auto content = read_small_file(directory / format_file);
-    return content && *content && is_whole(**content) ? version_in(**content) : 0;
-}
-
 Result<void> check_version(const std::filesystem::path& directory, BytesView text) {
     const unsigned version = version_in(text);
     if (!is_whole(text) || version == 0)
@@ -134,22 +129,38 @@ Result<BdbFormat> look_at_format(const std::filesystem::path& directory) {
     return BdbFormat::to_be_made;
 }
 
+Result<StoredFormat> read_format(const std::filesystem::path& directory) {
+    const auto content = read_small_file(directory / format_file);
+    if (!content) return std::unexpected(content.error());
+    if (!*content || !is_whole(**content)) return StoredFormat{};
+    const unsigned version = version_in(**content);
+    return StoredFormat{without_calls(version), includes_calls(version)};
+}
+
 unsigned format_of(const std::filesystem::path& directory) {
-    return without_calls(written_version(directory));
+    return read_format(directory).value_or(StoredFormat{}).version;
+}
+
+Result<void> write_format(const std::filesystem::path& directory, StoredFormat format) {
+    if (format.has_named_calls) format.version += format_with_named_calls;
+    return replace_file(directory / format_file, format_line(format.version));
 }
 
 Result<void> set_format(const std::filesystem::path& directory, unsigned version, bool adds_calls) {
-    if (adds_calls || has_named_calls(directory)) version += format_with_named_calls;
-    return replace_file(directory / format_file, format_line(version));
+    const auto before = read_format(directory);
+    if (!before) return std::unexpected(before.error());
+    return write_format(directory, {version, adds_calls || before->has_named_calls});
 }
 
 bool has_named_calls(const std::filesystem::path& directory) {
-    return includes_calls(written_version(directory));
+    return read_format(directory).value_or(StoredFormat{}).has_named_calls;
 }
 
 Result<void> clear_named_calls(const std::filesystem::path& directory) {
-    if (!has_named_calls(directory)) return {};
-    return replace_file(directory / format_file, format_line(format_of(directory)));
+    const auto format = read_format(directory);
+    if (!format) return std::unexpected(format.error());
+    if (!format->has_named_calls) return {};
+    return write_format(directory, {.version = format->version});
 }
 
 Result<void> begin_making(const std::filesystem::path& directory) {

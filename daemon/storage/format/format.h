@@ -7,7 +7,7 @@
 // file `being-made` is still there, and the next open starts over; no data can be lost then.
 //
 // Threads: one owner at a time
-// Errors:  refused (a newer format, files of another program), corrupt (unreadable format file),
+// Errors:  refused (a newer format, files of another program), corrupt (damaged format file),
 //          storage, storage_full
 #pragma once
 
@@ -29,13 +29,22 @@ inline constexpr unsigned format_with_journals = 2;
 /// take any other for damage.
 inline constexpr unsigned format_with_rocksdb = 9;
 inline constexpr unsigned newest_format = format_with_rocksdb;
-/// Returns the directory's version, without format_with_named_calls; 0 if it has none, or the file
-/// is damaged.
+
+struct StoredFormat {
+    unsigned version = 0;  ///< without format_with_named_calls; 0: the file is missing or damaged
+    bool has_named_calls = false;
+};
+[[nodiscard]] Result<StoredFormat> read_format(const std::filesystem::path& directory);
+/// Returns the version. It is also 0 after a read error, so that is no proof of damage.
 [[nodiscard]] unsigned format_of(const std::filesystem::path& directory);
 /// Replaces that version; returns when that is on the disk. `adds_calls`: also add
 /// format_with_named_calls, which otherwise stays as it is.
 [[nodiscard]] Result<void> set_format(const std::filesystem::path& directory, unsigned version,
                                       bool adds_calls = false);
+/// Writes the file without reading it, for an owner that knows both parts.
+[[nodiscard]] Result<void> write_format(const std::filesystem::path& directory,
+                                        StoredFormat format);
+/// False also after a read error.
 [[nodiscard]] bool has_named_calls(const std::filesystem::path& directory);
 /// Takes format_with_named_calls off the version. No record may have calls.
 [[nodiscard]] Result<void> clear_named_calls(const std::filesystem::path& directory);

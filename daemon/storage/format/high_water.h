@@ -44,6 +44,9 @@ class HighWater {
                                                                  Bytes boot);
 
     /// Returns must_reach() without changing the file; none if it is missing or damaged.
+    [[nodiscard]] static Result<std::optional<std::uint64_t>> try_read(
+        const std::filesystem::path& file, Bytes boot);
+    /// Also returns none after a read error, so that is no proof of damage.
     [[nodiscard]] static std::optional<std::uint64_t> read(const std::filesystem::path& file,
                                                            Bytes boot);
 

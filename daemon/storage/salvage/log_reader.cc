@@ -1,13 +1,9 @@
 #include "daemon/storage/salvage/log_reader.h"
 
-#include <fcntl.h>
-
 #include <algorithm>
 #include <array>
 #include <bit>
-#include <cerrno>
 
-#include "daemon/fs/descriptors.h"
 #include "daemon/fs/files.h"
 #include "daemon/storage/format/checksum.h"
 #include "daemon/storage/format/log_record.h"
@@ -205,20 +201,20 @@ std::optional<std::uint32_t> read_log_file(BytesView content, std::uint32_t numb
     return before;
 }
 
-Result<void> read_log(const std::filesystem::path& directory, const VisitLog& visit) {
+Result<void> read_log(const std::filesystem::path& directory, const VisitLog& visit,
+                      const SkipUnreadable& skip) {
     const auto numbers = log_files(directory);
     if (!numbers) return std::unexpected(numbers.error());
     std::optional<std::uint32_t> last;
     std::uint32_t previous = 0;
     for (const std::uint32_t number : *numbers) {
-        const auto path = directory / log_file_name(number);
-        const Descriptor file(open_needed_file(path, O_RDONLY));
+        const auto file = InputFile::open(directory / log_file_name(number), skip);
+        if (!file) return std::unexpected(file.error());
         // A checkpoint may have deleted it since.
-        if (!file.is_open() && errno == ENOENT) continue;
-        std::error_code failed;
-        const auto size = std::filesystem::file_size(path, failed);
-        if (!file.is_open()) return std::unexpected(system_error("read", path, errno));
-        const Bytes content = read_or_zeros(file.get(), 0, failed ? 0 : size);
+        if (file->is_missing()) continue;
+        const auto bytes = file->read(0, file->size());
+        if (!bytes) return std::unexpected(bytes.error());
+        const BytesView content = *bytes;
         // The first record names the last one of the file before.
         const bool follows = !last || !verifies(content, 0) || native_at(content, 0) == *last;
         if (previous != 0 && (number != previous + 1 || !follows))
@@ -237,7 +233,8 @@ Lsn horizon_in(BytesView checkpoint) {
                     native_at(checkpoint, LogRecord::library_bytes + 4));
 }
 
-Result<LogSummary> summarize_log(const std::filesystem::path& directory) {
+Result<LogSummary> summarize_log(const std::filesystem::path& directory,
+                                 const SkipUnreadable& skip) {
     constexpr std::uint32_t committed = 1;
     LogSummary log;
     FileTracker files;
@@ -245,7 +242,7 @@ Result<LogSummary> summarize_log(const std::filesystem::path& directory) {
     std::uint64_t begun = 0;
     Lsn last_change = 0;
     Lsn last_commit = 0;
-    const auto read = read_log(directory, [&](const LogPiece& piece) {
+    const auto take = [&](const LogPiece& piece) {
         const bool is_counted = log.commits || piece.kind != LogPiece::Kind::torn;
         if (piece.kind != LogPiece::Kind::record && is_counted && !log.max_commits_before_damage)
             log.max_commits_before_damage = log.max_commits;
@@ -271,8 +268,8 @@ Result<LogSummary> summarize_log(const std::filesystem::path& directory) {
         } else if (piece.type() == LogType::checkpoint) {
             log.horizon = horizon_in(piece.bytes);
         }
-    });
-    if (!read) return std::unexpected(read.error());
+    };
+    if (auto read = read_log(directory, take, skip); !read) return std::unexpected(read.error());
     log.has_later_commit = last_commit > log.horizon;
     log.is_at_checkpoint = last_change <= log.horizon;
     log.files = files.since(log.horizon);

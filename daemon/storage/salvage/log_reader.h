@@ -6,7 +6,7 @@
 //
 // Shape:   one file in memory at a time
 // Threads: one owner at a time
-// Errors:  storage if a file cannot be opened; what the disk cannot read is a gap
+// Errors:  storage if a file cannot be read; what is skipped instead is a gap
 #pragma once
 
 #include <filesystem>
@@ -14,6 +14,7 @@
 #include <map>
 #include <vector>
 
+#include "daemon/fs/input_file.h"
 #include "daemon/storage/format/table_files.h"
 
 namespace dynamo {
@@ -55,7 +56,8 @@ using VisitLog = std::function<void(const LogPiece& piece)>;
 std::optional<std::uint32_t> read_log_file(BytesView content, std::uint32_t number, bool is_last,
                                            const VisitLog& visit);
 /// Visits all pieces in order. A file that is cut or missing before the last one is a gap.
-[[nodiscard]] Result<void> read_log(const std::filesystem::path& directory, const VisitLog& visit);
+[[nodiscard]] Result<void> read_log(const std::filesystem::path& directory, const VisitLog& visit,
+                                    const SkipUnreadable& skip = {});
 
 /// Returns where a recovery begins, from the record of a checkpoint.
 [[nodiscard]] Lsn horizon_in(BytesView checkpoint);
@@ -93,7 +95,8 @@ struct LogSummary {
     std::optional<std::uint64_t> max_commits_before_damage;
     std::map<std::string, LoggedFile> files;  ///< that were open since the checkpoint
 };
-[[nodiscard]] Result<LogSummary> summarize_log(const std::filesystem::path& directory);
+[[nodiscard]] Result<LogSummary> summarize_log(const std::filesystem::path& directory,
+                                               const SkipUnreadable& skip = {});
 
 /// Returns a log file without records.
 [[nodiscard]] Bytes empty_log_file(std::uint32_t file_bytes);

@@ -238,7 +238,8 @@ Result<void> read_log_rows(const std::filesystem::path& directory, const LogQuer
     rows.horizon = query.horizon;
     rows.vital = query.vital;
     Collector collector(query, rules, rows);
-    auto read = read_log(directory, [&](const LogPiece& piece) { collector.take(piece); });
+    auto read =
+        read_log(directory, [&](const LogPiece& piece) { collector.take(piece); }, query.skip);
     collector.finish();
     return read;
 }

@@ -65,6 +65,7 @@ struct LogQuery {
     Lsn last = 0;                        ///< so has a log that does not reach this record
     std::optional<Table> only;
     std::optional<VitalNotes> vital;  ///< as of an earlier commit
+    SkipUnreadable skip;
 };
 
 /// Adds to `rows`.

@@ -1,13 +1,10 @@
 #include "daemon/storage/salvage/page.h"
 
-#include <fcntl.h>
-#include <unistd.h>
-
 #include <bit>
-#include <cerrno>
 
 #include "daemon/fs/descriptors.h"
 #include "daemon/fs/files.h"
+#include "daemon/fs/input_file.h"
 #include "daemon/storage/format/checksum.h"
 
 namespace dynamo {
@@ -100,29 +97,15 @@ std::optional<MetaPage> parse_meta_page(BytesView bytes) {
     return is_valid ? std::optional(meta) : std::nullopt;
 }
 
-std::optional<MetaPage> read_meta_page(const std::filesystem::path& file) {
-    std::optional<MetaPage> meta;
-    if (const Descriptor handle(open_needed_file(file, O_RDONLY)); handle.is_open())
-        meta = parse_meta_page(read_or_zeros(handle.get(), 0, min_page_bytes));
+Result<std::optional<MetaPage>> read_meta_page(const std::filesystem::path& path) {
+    Result<Bytes> bytes;
+    if (const auto file = InputFile::open(path))
+        bytes = file->read(0, min_page_bytes);
+    else
+        bytes = std::unexpected(file.error());
     keep_descriptors_aside();
-    return meta;
-}
-
-Bytes read_or_zeros(int descriptor, std::uint64_t offset, std::size_t size) {
-    constexpr std::size_t block_bytes = 4096;
-    Bytes bytes(size, '\0');
-    std::size_t done = 0;
-    while (done < size) {
-        const ssize_t count = ::pread(descriptor, bytes.data() + done, size - done,
-                                      static_cast<off_t>(offset + done));
-        if (count == 0) break;
-        if (count > 0)
-            done += static_cast<std::size_t>(count);
-        else if (errno != EINTR)
-            done = std::min(size, done + block_bytes - (offset + done) % block_bytes);
-    }
-    bytes.resize(done);
-    return bytes;
+    if (!bytes) return std::unexpected(bytes.error());
+    return parse_meta_page(*bytes);
 }
 
 }  // namespace dynamo

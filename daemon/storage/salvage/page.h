@@ -72,9 +72,6 @@ struct MetaPage {
 };
 /// Returns none unless the bytes begin with the intact first page of a B-tree.
 [[nodiscard]] std::optional<MetaPage> parse_meta_page(BytesView bytes);
-[[nodiscard]] std::optional<MetaPage> read_meta_page(const std::filesystem::path& file);
-
-/// Reads up to `size` bytes; fewer at the end of the file. What the disk cannot read is zeros.
-[[nodiscard]] Bytes read_or_zeros(int descriptor, std::uint64_t offset, std::size_t size);
+[[nodiscard]] Result<std::optional<MetaPage>> read_meta_page(const std::filesystem::path& path);
 
 }  // namespace dynamo

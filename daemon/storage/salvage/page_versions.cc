@@ -25,12 +25,13 @@ bool ExpectedPages::accepts(std::uint64_t page, Lsn lsn) const {
 }
 
 /// Each file is a journal entry: its name, then horizon, page size and versions.
-bool PageVersions::load(const std::filesystem::path& directory, const RowRules* rules) {
+Result<bool> PageVersions::load(const std::filesystem::path& directory, const RowRules* rules) {
     const std::lock_guard hold(lock_);
     rules_ = rules;
     files_.clear();
     const auto content = read_small_file(directory / page_versions_file);
-    const auto entries = content && *content ? without_seal(**content) : std::nullopt;
+    if (!content) return std::unexpected(content.error());
+    const auto entries = *content ? without_seal(**content) : std::nullopt;
     BytesView left = entries.value_or(BytesView{});
     while (const auto entry = first_entry(left)) {
         left.remove_prefix(entry->bytes());

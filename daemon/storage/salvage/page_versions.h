@@ -10,7 +10,7 @@
 //
 // Shape:   8 bytes per page
 // Threads: thread-safe
-// Errors:  storage, when the list cannot be saved
+// Errors:  storage, when the list cannot be read or saved
 #pragma once
 
 #include <map>
@@ -40,7 +40,7 @@ struct ExpectedPages {
 class PageVersions {
   public:
     /// Returns false if the directory has no intact list.
-    bool load(const std::filesystem::path& directory, const RowRules* rules);
+    [[nodiscard]] Result<bool> load(const std::filesystem::path& directory, const RowRules* rules);
     /// All pages with an LSN below `horizon` must be on the disk.
     [[nodiscard]] Result<void> save(const std::filesystem::path& directory, Lsn horizon) const;
     /// Recovery has begun at `horizon`, or is not needed. If the list is older, pages have changed

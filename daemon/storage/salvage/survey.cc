@@ -8,26 +8,35 @@ namespace dynamo {
 namespace {
 
 /// Reads a file whose rows have no checksums, and that the log does not repeat.
-Result<SalvagedTable> read_plain(const std::filesystem::path& path, const RowRules& rules) {
+Result<SalvagedTable> read_plain(const std::filesystem::path& path, const RowRules& rules,
+                                 const SkipUnreadable& skip) {
     const LogRows none{.horizon = UINT64_MAX};
-    return salvage_table({.file = {Table::journal(0)}, .path = path, .is_recovered = true}, rules,
-                         [&] { return &none; });
+    return salvage_table(
+        {.file = {Table::journal(0)}, .path = path, .is_recovered = true}, rules,
+        [&] { return &none; }, skip);
 }
 
 }  // namespace
 
-Result<Survey> Survey::open(const std::filesystem::path& directory, const RowRules& rules) {
-    Survey survey(directory, rules);
+Result<Survey> Survey::open(const std::filesystem::path& directory, const RowRules& rules,
+                            const SkipUnreadable& skip) {
+    Survey survey(directory, rules, skip);
     if (auto found = survey.find_files(); !found) return std::unexpected(found.error());
-    const auto log = summarize_log(directory);
+    const auto log = summarize_log(directory, skip);
     if (!log) return std::unexpected(log.error());
-    auto note = CheckpointNote::load(directory);
+    auto loaded = or_skipped(CheckpointNote::try_load(directory), skip);
+    if (!loaded) return std::unexpected(loaded.error());
+    std::optional<CheckpointNote>& note = *loaded;
     // An older release has taken checkpoints since.
     if (note && log->horizon > note->horizon && log->first > note->start()) note.reset();
     const bool has_note = note.has_value();
     bool knows_tables = true;
-    if (!has_note)
-        knows_tables = survey.read_catalog(note.emplace(CheckpointNote{.horizon = log->horizon}));
+    if (!has_note) {
+        const auto is_intact =
+            survey.read_catalog(note.emplace(CheckpointNote{.horizon = log->horizon}));
+        if (!is_intact) return std::unexpected(is_intact.error());
+        knows_tables = *is_intact;
+    }
     if (auto read = survey.read_log(*log, *note, has_note); !read)
         return std::unexpected(read.error());
     if (!knows_tables) survey.log_.gap = std::max<Lsn>(survey.log_.gap, 1);
@@ -37,7 +46,8 @@ Result<Survey> Survey::open(const std::filesystem::path& directory, const RowRul
     for (const auto& [table, logged] : survey.log_.tables)
         if (!survey.is_clean_) survey.tables_.try_emplace(table, TableSource{.file = {table}});
     PageVersions versions;
-    (void)versions.load(directory, &rules);
+    if (auto read = or_skipped(versions.load(directory, &rules), skip); !read)
+        return std::unexpected(read.error());
     versions.compare_horizon(note->horizon);
     for (auto& [table, source] : survey.tables_) {
         if (!source.path.empty())
@@ -68,9 +78,10 @@ Result<void> Survey::find_files() {
     return {};
 }
 
-bool Survey::read_catalog(CheckpointNote& note) const {
-    const auto catalog = read_plain(directory_ / catalog_file, *rules_);
-    if (!catalog || !catalog->is_complete) return false;
+Result<bool> Survey::read_catalog(CheckpointNote& note) const {
+    const auto catalog = read_plain(directory_ / catalog_file, *rules_, skip_);
+    if (!catalog) return std::unexpected(catalog.error());
+    if (!catalog->is_complete) return false;
     for (const auto& [name, value] : catalog->rows) {
         if (const auto table = table_named(name)) {
             if (!value.ends_with(empty_suffix)) note.tables.insert(*table);
@@ -84,14 +95,19 @@ bool Survey::read_catalog(CheckpointNote& note) const {
 }
 
 Result<void> Survey::read_log(const LogSummary& log, const CheckpointNote& note, bool has_note) {
-    const auto mark = HighWater::read(directory_ / high_water_file, boot_name());
+    const auto high_water =
+        or_skipped(HighWater::try_read(directory_ / high_water_file, boot_name()), skip_);
+    if (!high_water) return std::unexpected(high_water.error());
+    const std::optional<std::uint64_t> mark = *high_water;
+    const auto format = or_skipped(read_format(directory_), skip_);
+    if (!format) return std::unexpected(format.error());
     const std::uint64_t logged = has_note ? log.commits.value_or(note.commits) : log.max_commits;
     const std::uint64_t commits =
         std::max({mark.value_or(0), log.commits.value_or(0), note.vital.commits});
     const bool ends_early = log.end <= note.horizon || (!mark && log.max_commits_before_damage);
     const bool is_short = ends_early || ((has_note || log.commits) && logged < commits);
     // Without a note, the catalog may be newer than the other files.
-    const bool is_first_format = !has_note && format_of(directory_) == format_without_journals;
+    const bool is_first_format = !has_note && format->version == format_without_journals;
     // Later releases leave that format only at a clean stop; the first one numbers no commits.
     const bool is_first_crash = is_first_format && !log.commits && log.has_later_commit;
     const bool is_checkpointed =
@@ -107,7 +123,8 @@ Result<void> Survey::read_log(const LogSummary& log, const CheckpointNote& note,
                                              : 0,
                          .commits = std::max(commits, log.max_commits),
                          .is_short = is_short,
-                         .vital = has_note ? std::optional(note.vital) : std::nullopt};
+                         .vital = has_note ? std::optional(note.vital) : std::nullopt,
+                         .skip = skip_};
     const auto read = read_log_rows(directory_, query, *rules_, log_);
     return read && !is_clean_ ? read_old_journals() : read;
 }
@@ -121,7 +138,7 @@ Result<void> Survey::read_old_journals() {
                 rows[row.key] = std::move(row.value);
         const auto source = tables_.extract(journal);
         if (!source) continue;
-        auto read = read_plain(source.mapped().path, *rules_);
+        auto read = read_plain(source.mapped().path, *rules_, skip_);
         if (!read) return std::unexpected(read.error());
         if (!read->is_complete && !read->rows.empty()) log_.gap = std::max<Lsn>(log_.gap, 1);
         rows.merge(read->rows);
@@ -133,7 +150,7 @@ Result<void> Survey::read_old_journals() {
 }
 
 Result<SalvagedTable> Survey::salvage(Table table) const {
-    return salvage_table(tables_.at(table), *rules_, [&] { return &log_; });
+    return salvage_table(tables_.at(table), *rules_, [&] { return &log_; }, skip_);
 }
 
 }  // namespace dynamo

@@ -6,7 +6,7 @@
 //
 // Shape:   the rows of the log are in memory
 // Threads: one owner at a time
-// Errors:  storage, if the directory or a file cannot be opened
+// Errors:  storage, if the directory or a file cannot be read
 #pragma once
 
 #include "daemon/storage/salvage/table_salvage.h"
@@ -17,7 +17,8 @@ class Survey {
   public:
     /// `rules` must live longer.
     [[nodiscard]] static Result<Survey> open(const std::filesystem::path& directory,
-                                             const RowRules& rules);
+                                             const RowRules& rules,
+                                             const SkipUnreadable& skip = {});
 
     /// The tables of which there is a trace, ascending.
     [[nodiscard]] const std::map<Table, TableSource>& tables() const { return tables_; }
@@ -34,18 +35,19 @@ class Survey {
     [[nodiscard]] Lsn end() const { return end_; }
 
   private:
-    Survey(std::filesystem::path directory, const RowRules& rules)
-        : directory_(std::move(directory)), rules_(&rules) {}
+    Survey(std::filesystem::path directory, const RowRules& rules, SkipUnreadable skip)
+        : directory_(std::move(directory)), rules_(&rules), skip_(std::move(skip)) {}
 
     [[nodiscard]] Result<void> find_files();
     /// For a store whose checkpoint has no note. Returns false if the catalog is damaged too.
-    [[nodiscard]] bool read_catalog(CheckpointNote& note) const;
+    [[nodiscard]] Result<bool> read_catalog(CheckpointNote& note) const;
     [[nodiscard]] Result<void> read_log(const LogSummary& log, const CheckpointNote& note,
                                         bool has_note);
     [[nodiscard]] Result<void> read_old_journals();
 
     std::filesystem::path directory_;
     const RowRules* rules_;
+    SkipUnreadable skip_;
     std::map<Table, TableSource> tables_;
     LogRows log_;
     bool is_clean_ = false;

@@ -1,12 +1,8 @@
 #include "daemon/storage/salvage/table_salvage.h"
 
-#include <fcntl.h>
-
 #include <algorithm>
-#include <cerrno>
 
-#include "daemon/fs/descriptors.h"
-#include "daemon/fs/files.h"
+#include "daemon/fs/input_file.h"
 
 namespace dynamo {
 namespace {
@@ -132,20 +128,9 @@ SalvagedTable result_of(FoundRows found, Table table, bool is_complete) {
     return result;
 }
 
-}  // namespace
-
-Result<SalvagedTable> salvage_table(const TableSource& source, const RowRules& rules,
-                                    const GetLogRows& get_log) {
+Result<SalvagedTable> salvage_rows(const TableReader& reader, const TableSource& source,
+                                   const RowRules& rules, const GetLogRows& get_log) {
     const Table table = source.file.table;
-    const Descriptor file(open_needed_file(source.path, O_RDONLY));
-    if (!file.is_open() && errno != ENOENT && errno != EIO)
-        return std::unexpected(system_error("read", source.path, errno));
-    std::error_code missing;
-    const auto size = std::filesystem::file_size(source.path, missing);
-    const auto read = [&](std::uint64_t offset, std::size_t bytes) {
-        return file.is_open() ? read_or_zeros(file.get(), offset, bytes) : Bytes{};
-    };
-    const TableReader reader(read, missing ? 0 : size, table, source.expected, rules);
     FoundRows found;
     reader.read_leaves(0, found);
     if (source.is_recovered && is_whole(found)) return result_of(std::move(found), table, true);
@@ -169,6 +154,26 @@ Result<SalvagedTable> salvage_table(const TableSource& source, const RowRules& r
     SalvagedTable result = result_of(std::move(found), table, is_complete);
     result.is_unchanged = is_unchanged;
     return result;
+}
+
+}  // namespace
+
+Result<SalvagedTable> salvage_table(const TableSource& source, const RowRules& rules,
+                                    const GetLogRows& get_log, const SkipUnreadable& skip) {
+    const auto file = InputFile::open(source.path, skip);
+    if (!file) return std::unexpected(file.error());
+    // The reader takes what it does not get for lost, so one failed read voids its result.
+    std::optional<Error> failure;
+    const auto read = [&](std::uint64_t offset, std::size_t size) {
+        if (failure) return Bytes{};
+        auto bytes = file->read(offset, size);
+        if (!bytes) failure = bytes.error();
+        return std::move(bytes).value_or(Bytes{});
+    };
+    const TableReader reader(read, file->size(), source.file.table, source.expected, rules);
+    auto salvaged = salvage_rows(reader, source, rules, get_log);
+    if (failure) return std::unexpected(*failure);
+    return salvaged;
 }
 
 }  // namespace dynamo

@@ -2,7 +2,7 @@
 //
 // Shape:   all rows in memory
 // Threads: one owner at a time
-// Errors:  storage, if the file is there but cannot be opened; those of the log
+// Errors:  storage, if the file is there but cannot be read; those of the log
 #pragma once
 
 #include "daemon/storage/salvage/log_rows.h"
@@ -33,6 +33,7 @@ struct SalvagedTable {
 using GetLogRows = std::function<Result<const LogRows*>()>;
 
 [[nodiscard]] Result<SalvagedTable> salvage_table(const TableSource& source, const RowRules& rules,
-                                                  const GetLogRows& get_log);
+                                                  const GetLogRows& get_log,
+                                                  const SkipUnreadable& skip = {});
 
 }  // namespace dynamo

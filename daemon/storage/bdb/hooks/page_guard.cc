@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "daemon/fs/descriptors.h"
+#include "daemon/fs/input_file.h"
 #include "daemon/storage/bdb/hooks/process.h"
 #include "daemon/storage/bdb/hooks/system.h"
 #include "libdynamo/base/hash.h"
@@ -71,13 +72,18 @@ off_t length_of(int file) {
 
 }  // namespace
 
-/// Returns whether the file has the first part of the held page.
-bool BdbPageGuard::begins_with(int file, const Slot& held) {
-    std::array<char, cut_bytes> there{};
-    const std::size_t size = std::min<std::size_t>(held.size, there.size());
-    return ::pread(file, there.data(), size, static_cast<off_t>(held.offset)) ==
-               static_cast<ssize_t>(size) &&
-           std::memcmp(there.data(), held.page.data(), size) == 0;
+/// Returns whether the file may have a part of the held page.
+Result<bool> BdbPageGuard::is_write_begun(const std::filesystem::path& path, const Slot& held,
+                                          bool same_boot) {
+    const auto file = InputFile::open(path);
+    if (!file) return std::unexpected(file.error());
+    // Beyond the end of the file, the write had not begun, or the page was freed since.
+    if (file->size() <= held.offset) return false;
+    if (same_boot) return true;
+    const std::size_t size = std::min<std::size_t>(held.size, cut_bytes);
+    const auto there = file->read(held.offset, size);
+    if (!there) return std::unexpected(there.error());
+    return *there == BytesView(held.page.data(), size);
 }
 
 BdbPageGuard::BdbPageGuard(std::filesystem::path directory, Descriptor file)
@@ -110,10 +116,8 @@ Result<std::unique_ptr<BdbPageGuard>> BdbPageGuard::open(const std::filesystem::
                                                          const Bytes& boot) {
     constexpr std::size_t bytes = header_bytes + slot_count * sizeof(Slot);
     const auto path = directory / "pages-in-flight";
-    // A file that cannot be read is created again: if a page needed it, that page's own checksum is
-    // wrong.
     auto content = read_small_file(path);
-    if (!content && ::unlink(path.c_str()) != 0) return std::unexpected(content.error());
+    if (!content) return std::unexpected(content.error());
     Descriptor file(open_needed_file(path, O_RDWR | O_CREAT));
     if (!file.is_open()) return std::unexpected(system_error("open", path, errno));
     // All blocks are reserved now, because the slots are needed when the disk is full.
@@ -124,7 +128,7 @@ Result<std::unique_ptr<BdbPageGuard>> BdbPageGuard::open(const std::filesystem::
     Header present{guard_name, {}};
     std::copy_n(boot.begin(), std::min(boot.size(), present.boot.size()), present.boot.begin());
     const BytesView header(reinterpret_cast<const char*>(&present), sizeof present);
-    const Bytes held = content && *content ? std::move(**content) : Bytes();
+    const Bytes held = *content ? std::move(**content) : Bytes();
     const bool same_boot = !boot.empty() && held.starts_with(header);
     if (held.size() >= bytes)
         std::memcpy(guard->slots_.get(), held.data() + header_bytes, slot_count * sizeof(Slot));
@@ -153,11 +157,9 @@ Result<void> BdbPageGuard::restore(bool same_boot) {
         if (!file.is_open() && errno != ENOENT)
             return std::unexpected(system_error("open", path, errno));
         const BytesView page(held.page.data(), std::min<std::size_t>(held.size, held.page.size()));
-        // Beyond the end of the file, the write had not begun, or the page was freed since.
-        const bool fits = file.is_open() &&
-                          length_of(file.get()) > static_cast<off_t>(held.offset) &&
-                          (same_boot || begins_with(file.get(), held));
-        if (fits && !write_all(file.get(), page, static_cast<off_t>(held.offset)))
+        const auto is_begun = is_write_begun(path, held, same_boot);
+        if (!is_begun) return std::unexpected(is_begun.error());
+        if (*is_begun && !write_all(file.get(), page, static_cast<off_t>(held.offset)))
             return std::unexpected(system_error("restore a page of", path, errno));
         unmark(held);
     }
@@ -253,6 +255,14 @@ ssize_t BdbPageGuard::write_log(int descriptor, BytesView bytes, off_t offset) {
     if (write_all(descriptor, bytes, offset)) return static_cast<ssize_t>(bytes.size());
     if (serving_) end_process(descriptor, errno);
     return -1;
+}
+
+void BdbPageGuard::note_failed_read(const std::string& file, off_t offset, std::size_t size,
+                                    int number) {
+    const auto path = directory_ / file;
+    failed_reads_.add(path, static_cast<std::uint64_t>(offset), size,
+                      system_error("read", path, number));
+    if (!serving_) is_recovery_void_ = true;
 }
 
 void BdbPageGuard::forget(const std::string& file, off_t from) {

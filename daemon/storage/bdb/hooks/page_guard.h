@@ -36,6 +36,7 @@
 #include <shared_mutex>
 #include <string>
 
+#include "daemon/fs/failed_reads.h"
 #include "daemon/fs/files.h"
 #include "daemon/storage/salvage/page_versions.h"
 
@@ -68,6 +69,12 @@ class BdbPageGuard {
     [[nodiscard]] std::uint64_t log_bytes() const { return log_bytes_; }
     /// Recovery is done: from here on, commits are acknowledged.
     void set_serving() { serving_ = true; }
+    /// The disk has failed a read of the library with the errno `number`.
+    void note_failed_read(const std::string& file, off_t offset, std::size_t size, int number);
+    [[nodiscard]] FailedReads& failed_reads() { return failed_reads_; }
+    /// Whether a read has failed during recovery. The library would take that for the end of the
+    /// log, and cut the log there (__log_recover in log.c), so it gets no further access to files.
+    [[nodiscard]] bool is_recovery_void() const { return is_recovery_void_; }
     /// Is told of each page that is written.
     [[nodiscard]] PageVersions& versions() { return versions_; }
     /// No page is written while the result exists.
@@ -97,12 +104,15 @@ class BdbPageGuard {
     /// Removes the first part of a page if the file ends with it; returns whether it did.
     [[nodiscard]] bool take_back(int descriptor, off_t offset, std::size_t taken);
     [[nodiscard]] Result<void> restore(bool same_boot);
-    [[nodiscard]] static bool begins_with(int file, const Slot& held);
+    [[nodiscard]] static Result<bool> is_write_begun(const std::filesystem::path& path,
+                                                     const Slot& held, bool same_boot);
 
     std::filesystem::path directory_;
     Descriptor file_;
     std::unique_ptr<Slot[]> slots_;  // as in the file
     PageVersions versions_;
+    FailedReads failed_reads_;
+    std::atomic<bool> is_recovery_void_ = false;
     std::atomic<int> last_failure_ = 0;
     std::atomic<std::uint64_t> log_bytes_ = 0;
     std::atomic<bool> serving_ = false;

@@ -21,6 +21,7 @@
 #include "daemon/fs/descriptors.h"
 #include "daemon/fs/durable.h"
 #include "daemon/fs/files.h"
+#include "daemon/fs/input_file.h"
 #include "daemon/fs/raise.h"
 #include "daemon/storage/bdb/hooks/page_guard.h"
 #include "daemon/storage/bdb/hooks/process.h"
@@ -233,9 +234,9 @@ LateLogs& late_logs() {
     return instance;
 }
 
-/// Errno of this thread's last write; 0 when it succeeded.
+/// Errno of this thread's last read or write; 0 when it succeeded.
 // NOLINTNEXTLINE(cppcoreguidelines-avoid-non-const-global-variables)
-thread_local int write_failure = 0;
+thread_local int transfer_failure = 0;
 
 // NOLINTNEXTLINE(cppcoreguidelines-avoid-non-const-global-variables)
 thread_local bool puts_off = false;
@@ -255,6 +256,14 @@ int error_of(const Call& call) {
         const bool may_pass = errno == EINTR || errno == EAGAIN || errno == EBUSY;
         if (!may_pass || attempts == 0) return errno;
     }
+}
+
+bool is_barred(const FilePointer& file) { return file && file->guard->is_recovery_void(); }
+
+/// Fails a pread or pwrite, and the lseek with which the library would try again.
+ssize_t fail_transfer(int number) {
+    transfer_failure = errno = number;
+    return -1;
 }
 
 // The library's type for open() is variadic, like the system's.
@@ -294,6 +303,7 @@ int guarded_rename(const char* before, const char* after) {
 
 int guarded_truncate(int descriptor, off_t length) {
     const FilePointer file = registry().find(descriptor);
+    if (is_barred(file)) return EIO;
     return error_of([&] {
         return file ? file->guard->truncate(descriptor, file->name, length)
                     : ::ftruncate(descriptor, length);
@@ -301,15 +311,18 @@ int guarded_truncate(int descriptor, off_t length) {
 }
 
 int guarded_seek(int descriptor, off_t offset, int whence) {
-    if (const int number = std::exchange(write_failure, 0)) return number;
+    if (const int number = std::exchange(transfer_failure, 0)) return number;
+    const FilePointer file = registry().find(descriptor);
+    if (is_barred(file)) return EIO;
     // Some writes of the library follow this call: the first pages of a new file.
-    if (const FilePointer file = registry().find(descriptor)) ++file->written;
+    if (file) ++file->written;
     return ::lseek(descriptor, offset, whence) == -1 ? errno : 0;
 }
 
 ssize_t guarded_write(int descriptor, const void* bytes, size_t size, off_t offset) {
     const FilePointer file = registry().find(descriptor);
     if (file == nullptr) return ::pwrite(descriptor, bytes, size, offset);
+    if (is_barred(file)) return fail_transfer(EIO);
     if (!file->is_log) late_logs().sync();
     const BytesView view(static_cast<const char*>(bytes), size);
     const ssize_t written = file->is_log ? file->guard->write_log(descriptor, view, offset)
@@ -317,29 +330,33 @@ ssize_t guarded_write(int descriptor, const void* bytes, size_t size, off_t offs
     ++file->written;
     // After EAGAIN a checkpoint would try again without end.
     if (written < 0 && errno == EAGAIN) errno = EIO;
-    write_failure = written < 0 ? errno : 0;
+    transfer_failure = written < 0 ? errno : 0;
     return written;
 }
 
 /// The library would end the environment at a wrong checksum, and take other wrong pages for right.
 ssize_t guarded_read(int descriptor, void* bytes, size_t size, off_t offset) {
-    ssize_t count = 0;
-    const int number =
-        error_of([&] { return (count = ::pread(descriptor, bytes, size, offset)) < 0; });
     const FilePointer file = registry().find(descriptor);
-    if (file == nullptr || file->is_log || size < min_page_bytes) return count;
+    if (is_barred(file)) return fail_transfer(EIO);
+    ssize_t count = 0;
+    const int number = error_of([&] {
+        count = read_all(descriptor, static_cast<char*>(bytes), size, offset);
+        return count < 0;
+    });
+    if (file == nullptr) return count;
+    if (number != 0) {
+        file->guard->note_failed_read(file->name, offset, size, number);
+        return fail_transfer(EIO);
+    }
+    if (file->is_log || size < min_page_bytes) return count;
     PageVersions& versions = file->guard->versions();
     const auto at = static_cast<std::uint64_t>(offset);
-    const std::string_view fault =
-        number != 0
-            ? "cannot be read"
-            : versions.check(file->name, at, size,
-                             {static_cast<const char*>(bytes), static_cast<std::size_t>(count)});
+    const std::string_view fault = versions.check(
+        file->name, at, size, {static_cast<const char*>(bytes), static_cast<std::size_t>(count)});
     if (fault.empty()) return count;
     versions.note_damage(file->name,
                          "page " + std::to_string(at / size) + " " + std::string(fault));
-    write_failure = errno = EIO;
-    return -1;
+    return fail_transfer(damaged_page_error);
 }
 
 /// Syncs the file system once instead of many files. When that fails, each file is synced by

@@ -6,7 +6,7 @@
 //
 //     open     is not interrupted, is closed on exec, and opens the log when no descriptor is left
 //     pwrite   goes through the directory's page guard
-//     pread    checks each page of a table (salvage/page_versions.h)
+//     pread    checks each page of a table (salvage/page_versions.h), and notes read errors
 //     lseek    reports why a pwrite or pread failed: otherwise the library would try again with
 //              write(2) or read(2), which are not guarded
 //     fsync    does nothing for a file that was not written since the last sync; for hundreds of
@@ -21,11 +21,16 @@
 // Errors:  a sync that fails ends the process (process.h)
 #pragma once
 
+#include <cerrno>
 #include <filesystem>
 
 namespace dynamo {
 
 class BdbPageGuard;
+
+/// What a call of the library returns if the disk has returned a wrong page. If the disk has
+/// returned nothing, it is EIO. No file system has this number for a read.
+inline constexpr int damaged_page_error = EILSEQ;
 
 /// Makes the library use these functions. Further calls change nothing.
 void use_guarded_system();

@@ -44,8 +44,7 @@ bool write(Storage& storage, Table to, const Rows& rows) {
 }
 
 Bytes content_of(const std::filesystem::path& path) {
-    const Descriptor file(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
-    return read_or_zeros(file.get(), 0, std::filesystem::file_size(path));
+    return InputFile::open(path).value().read(0, std::filesystem::file_size(path)).value();
 }
 
 void overwrite(const std::filesystem::path& path, std::size_t offset, BytesView bytes) {

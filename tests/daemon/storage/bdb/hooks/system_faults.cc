@@ -71,6 +71,20 @@ std::string name_of(int descriptor) {
 
 extern "C" {
 
+// With _FORTIFY_SOURCE the C library has inline functions of these names.
+ssize_t faulty_pread(int descriptor, void* bytes, size_t size, off_t offset) asm("pread");
+ssize_t faulty_read(int descriptor, void* bytes, size_t size) asm("read");
+
+ssize_t faulty_pread(int descriptor, void* bytes, size_t size, off_t offset) {
+    static const auto call = dynamo::real<ssize_t (*)(int, void*, size_t, off_t)>("pread");
+    return dynamo::fails("pread", descriptor) ? -1 : call(descriptor, bytes, size, offset);
+}
+
+ssize_t faulty_read(int descriptor, void* bytes, size_t size) {
+    static const auto call = dynamo::real<ssize_t (*)(int, void*, size_t)>("read");
+    return dynamo::fails("read", descriptor) ? -1 : call(descriptor, bytes, size);
+}
+
 ssize_t pwrite(int descriptor, const void* bytes, size_t size, off_t offset) {
     static const auto call = dynamo::real<decltype(&pwrite)>("pwrite");
     return dynamo::fails("pwrite", descriptor) ? -1 : call(descriptor, bytes, size, offset);

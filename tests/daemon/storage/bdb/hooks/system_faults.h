@@ -10,8 +10,8 @@
 
 namespace dynamo {
 
-/// Asked before each pwrite, write, fdatasync, syncfs, sync_file_range and readdir; the descriptor
-/// is -1 for the last one. What it returns fails the call, 0 does not.
+/// Asked before each pread, read, pwrite, write, fdatasync, syncfs, sync_file_range and readdir;
+/// the descriptor is -1 for the last one. What it returns fails the call, 0 does not.
 using Fault = std::function<int(std::string_view call, int descriptor)>;
 
 /// For as long as it lives.
