@@ -160,9 +160,10 @@ void announce(const Config& config, const DataDirectory& directory,
 /// A new one is marked now, so that its first write does not wait for that sync.
 Result<OpenShards> open_shards(ShardDirectories& shards, const Config& config,
                                const StorageOptions& options) {
-    const bool has_calls = shards.is_new() || shards.has_named_calls();
+    const auto has_calls = shards.has_named_calls();
+    if (!has_calls) return std::unexpected(has_calls.error());
     auto opened = shards.open(options, config.set_aside_limit, now_of_system().wall_ms);
-    if (!opened || !has_calls) return opened;
+    if (!opened || !*has_calls) return opened;
     for (Storage* const shard : opened->set.shards())
         if (const auto locked = shard->lock_out_older_releases(format_with_named_calls); !locked)
             return std::unexpected(locked.error());
@@ -224,7 +225,8 @@ Result<void> serve(const Config& config, int signals, Log& log, bool& restarts) 
     ShardDirectories shards(config.data_directory, static_cast<unsigned>(config.loops),
                             {open_storage, rebuild_storage}, log);
     const NodeRowRules rules(ring->has_value() ? partitions : 0);
-    const bool keeps_calls = shards.is_new() || shards.has_named_calls();
+    const auto keeps_calls = shards.has_named_calls();
+    if (!keeps_calls) return std::unexpected(keeps_calls.error());
     auto storage = open_shards(shards, config, storage_options(config, partitions, rules, log));
     if (!storage) return std::unexpected(storage.error());
     if (!directory->was_indexed()) {
@@ -240,7 +242,7 @@ Result<void> serve(const Config& config, int signals, Log& log, bool& restarts) 
     if (!transport) return std::unexpected(transport.error());
 
     auto options = node_options(config, directory->node(), **transport);
-    options.keeps_calls = keeps_calls;
+    options.keeps_calls = *keeps_calls;
     std::optional<KeyedTags> tags;
     if (*keys) options.tags = &tags.emplace((*keys)->own, *access);
     Node node(options, std::move(*ring), storage->set.shards(), Random(random_seed()),

@@ -14,6 +14,7 @@
 #include <tuple>
 #include <utility>
 
+#include "daemon/fs/input_file.h"
 #include "daemon/shell/process/process.h"
 #include "libdynamo/wire/state_codec.h"
 
@@ -105,9 +106,11 @@ bool may_precede_identity(const std::string& name) {
 /// Without an identity the directory must be empty: otherwise it is not a data directory, or it is
 /// incomplete.
 Result<void> refuse_foreign(const std::filesystem::path& directory) {
-    std::error_code error;
-    for (const char* name : {"identity", "identity.copy"})
-        if (std::filesystem::exists(directory / name, error)) return {};
+    for (const char* name : {"identity", "identity.copy"}) {
+        const auto exists = file_exists(directory / name);
+        if (!exists) return std::unexpected(exists.error());
+        if (*exists) return {};
+    }
     const auto names = names_in(directory);
     if (!names) return std::unexpected(names.error());
     const auto is_own = [](const std::string& name) {

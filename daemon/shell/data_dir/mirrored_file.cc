@@ -27,6 +27,7 @@ struct Copy {
     std::string name;
     std::string fault;  ///< "is missing" and so on; empty if the file is intact
     bool is_missing = false;
+    std::optional<Error> read_error;
     Bytes file;
     unsigned format = 0;   ///< 0 if the first line is damaged
     std::string checksum;  ///< as the first line says
@@ -44,6 +45,7 @@ Copy read_copy(const std::filesystem::path& path, std::string_view title, unsign
     copy.name = path.string();
     auto file = read_small_file(path);
     if (!file || !*file) {
+        if (!file) copy.read_error = file.error();
         copy.is_missing = file.has_value();
         copy.fault = file ? "is missing" : fmt::format("is unreadable ({})", file.error().message);
         return copy;
@@ -111,6 +113,9 @@ Result<std::optional<Bytes>> MirroredFile::load(Compare compare) {
                         fmt::format("{} has format {}, and this dynamod knows formats up to {}; "
                                     "start the newer dynamod that wrote it",
                                     copy->name, copy->format, max_format_));
+    // The copy may be intact, and the remedies for damage would replace it.
+    if (first.read_error && !second.is_intact()) return std::unexpected(*first.read_error);
+    if (second.read_error && !first.is_intact()) return std::unexpected(*second.read_error);
     if (!first.is_intact() && (!second.is_intact() || was_other_version(first, second)))
         return fail(Code::corrupt,
                     fmt::format("{} {}, and {} {}", first.name, first.fault, second.name,

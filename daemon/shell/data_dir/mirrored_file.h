@@ -11,7 +11,8 @@
 // back on NAME.copy, and start if they can read the content.
 //
 // Threads: one owner at a time
-// Errors:  corrupt (no copy can be trusted), storage (a newer format, a failed write), storage_full
+// Errors:  corrupt (no copy can be trusted), storage (a newer format, a failed write, a failed read
+//          for which the other copy cannot make up), storage_full
 #pragma once
 
 #include <cstdint>

@@ -14,7 +14,7 @@
 #include <system_error>
 #include <vector>
 
-#include "daemon/fs/files.h"
+#include "daemon/fs/input_file.h"
 #include "daemon/node/runtime/options.h"
 #include "daemon/storage/format/format.h"
 
@@ -80,6 +80,12 @@ bool is_there(const std::filesystem::path& path) {
     return std::filesystem::exists(std::filesystem::symlink_status(path, unknown));
 }
 
+/// Each engine quotes the system's text.
+bool is_io_error(const Error& error) {
+    return error.code == Code::storage &&
+           error.message.contains(std::generic_category().message(EIO));
+}
+
 Result<void> rename_durably(const std::filesystem::path& from, const std::filesystem::path& to) {
     if (std::rename(from.c_str(), to.c_str()) != 0)
         return std::unexpected(system_error("rename", from, errno));
@@ -121,9 +127,13 @@ unsigned ShardDirectories::present() const {
 
 bool ShardDirectories::is_new() const { return is_missing(path(0)); }
 
-bool ShardDirectories::has_named_calls() const {
-    for (unsigned shard = 0; shard < present(); ++shard)
-        if (dynamo::has_named_calls(path(shard))) return true;
+Result<bool> ShardDirectories::has_named_calls() const {
+    if (is_new()) return true;
+    for (unsigned shard = 0; shard < present(); ++shard) {
+        const auto format = read_format(path(shard));
+        if (!format) return std::unexpected(format.error());
+        if (format->has_named_calls) return true;
+    }
     return false;
 }
 
@@ -192,15 +202,7 @@ Result<OpenShards> ShardDirectories::open(const StorageOptions& options, std::ui
                                           WallMs now) {
     std::error_code ignored;
     std::filesystem::remove_all(directory_ / unused_name, ignored);
-    // A replacement may have been interrupted.
-    for (unsigned shard = 0; shard < most_shards; ++shard) {
-        const std::string made = path(shard).string() + std::string(made_suffix);
-        if (is_there(made) && is_missing(path(shard)))
-            if (auto renamed = rename_durably(made, path(shard)); !renamed)
-                return std::unexpected(renamed.error());
-        for (const std::string_view suffix : {making_suffix, made_suffix})
-            std::filesystem::remove_all(path(shard).string() + std::string(suffix), ignored);
-    }
+    if (auto finished = finish_replacements(); !finished) return std::unexpected(finished.error());
     const auto trust = look_at_notes();
     if (!trust) return std::unexpected(trust.error());
     std::vector<unsigned> added;
@@ -276,6 +278,24 @@ Result<void> ShardDirectories::remove_empty(unsigned shard) const {
 
 // --------------------------------------------------------------------------------------- damage
 
+/// It also ends the start if the disk does not tell whether a shard is there: the partitions of a
+/// missing one count as incomplete.
+Result<void> ShardDirectories::finish_replacements() const {
+    for (unsigned shard = 0; shard < most_shards; ++shard) {
+        const std::string made = path(shard).string() + std::string(made_suffix);
+        const auto has_shard = file_exists(path(shard));
+        if (!has_shard) return std::unexpected(has_shard.error());
+        const auto has_made = file_exists(made);
+        if (!has_made) return std::unexpected(has_made.error());
+        if (*has_made && !*has_shard)
+            if (auto renamed = rename_durably(made, path(shard)); !renamed) return renamed;
+        std::error_code ignored;
+        for (const std::string_view suffix : {making_suffix, made_suffix})
+            std::filesystem::remove_all(path(shard).string() + std::string(suffix), ignored);
+    }
+    return {};
+}
+
 Result<std::unique_ptr<Storage>> ShardDirectories::open_one(const StorageOptions& options,
                                                             const Recovery& recovery) {
     Result<std::unique_ptr<Storage>> opened =
@@ -294,6 +314,11 @@ Result<std::unique_ptr<Storage>> ShardDirectories::open_one(const StorageOptions
         }
         opened = door_.open(options);
     }
+    if (!opened && is_io_error(opened.error()))
+        opened.error().message += fmt::format(
+            "; start again when the disk works; if the error lasts, dyn-repair salvage {} -o FILE "
+            "saves the readable records for dyn-load",
+            directory_.string());
     return opened;
 }
 

@@ -68,9 +68,9 @@ class ShardDirectories {
 
     /// Returns whether there is no shard yet. Call it before open().
     [[nodiscard]] bool is_new() const;
-    /// Returns whether records of any shard may name calls. Call it before open(), which may move
-    /// or salvage them.
-    [[nodiscard]] bool has_named_calls() const;
+    /// Returns whether records of any shard may name calls; those of a new one do. Call it before
+    /// open(), which may move or salvage them.
+    [[nodiscard]] Result<bool> has_named_calls() const;
     /// Lets older releases open the shards, which are closed and have no calls.
     [[nodiscard]] Result<void> clear_named_calls() const;
 
@@ -98,6 +98,8 @@ class ShardDirectories {
     [[nodiscard]] Result<OpenShards> divide(OpenShards shards, const StorageOptions& options,
                                             const Recovery& recovery);
     [[nodiscard]] Result<void> remove_empty(unsigned shard) const;
+    /// Ends or discards replacements that were interrupted.
+    [[nodiscard]] Result<void> finish_replacements() const;
     [[nodiscard]] Result<Trust> look_at_notes();
     [[nodiscard]] Result<void> watch();
     [[nodiscard]] Result<void> forget();

@@ -333,6 +333,18 @@ TEST_P(copies, that_are_both_damaged_are_refused_with_a_way_that_keeps_the_data)
     expect_advice(second_ + " is damaged");
 }
 
+TEST_P(copies, that_cannot_be_read_are_not_called_damaged_and_stay) {
+    for (const std::string& name : {first_, second_}) {
+        std::filesystem::remove(parent_ / name);
+        std::filesystem::create_symlink("/proc/self/mem", parent_ / name);
+    }
+    const auto data = start();
+    ASSERT_FALSE(data.has_value());
+    EXPECT_EQ(data.error().code, Code::storage);
+    EXPECT_THAT(data.error().message, testing::EndsWith("Input/output error"));
+    EXPECT_TRUE(std::filesystem::is_symlink(parent_ / first_));
+}
+
 TEST_P(copies, do_not_go_back_to_an_older_version_when_the_newer_one_is_damaged) {
     parent_.write(second_, older_[first_]);
     parent_.write(first_, whole_.substr(0, whole_.size() - 1));

@@ -180,6 +180,31 @@ TEST_F(shard, that_lost_what_memory_held_goes_on_with_what_the_disk_has) {
     EXPECT_THAT(logged(), HasSubstr("the disk did not take it"));
 }
 
+TEST_F(shard, that_cannot_be_read_stays_and_the_error_names_a_way_out) {
+    fill();
+    restart();
+    const auto format = shard_->path(0) / "format";
+    std::filesystem::remove(format);
+    // Reading address 0 fails with EIO.
+    std::filesystem::create_symlink("/proc/self/mem", format);
+    EXPECT_FALSE(shard_->has_named_calls().has_value());
+    const auto storage = open();
+    ASSERT_FALSE(storage);
+    EXPECT_THAT(storage.error().message, HasSubstr("if the error lasts, dyn-repair salvage"));
+    EXPECT_TRUE(std::filesystem::is_symlink(format));
+}
+
+TEST_F(shard, keeps_its_replacement_while_it_is_unknown_whether_that_is_needed) {
+    fill();
+    restart();
+    std::filesystem::rename(shard_->path(0), directory_ / "shard-000.salvaged");
+    // Each look at it fails.
+    std::filesystem::create_symlink(shard_->path(0), shard_->path(0));
+    EXPECT_FALSE(open());
+    std::filesystem::remove(shard_->path(0));
+    EXPECT_TRUE(has_row(*open().value()));
+}
+
 TEST_F(shard, is_set_aside_only_so_often_within_an_hour) {
     fill_and_damage();
     ASSERT_TRUE(open(noon));
