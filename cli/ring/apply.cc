@@ -49,7 +49,7 @@ Result<std::vector<ListedNode>> ask_listed(Admin& all) {
             member->hello.cluster_id != hello->cluster_id)
             return fail(Code::refused,
                         fmt::format("{} and {} belong to different clusters; start new daemons "
-                                    "with --seeds and an empty data directory",
+                                    "with --seeds and an empty data directory (keep the old one)",
                                     member->address, address));
         for (const ListedNode& other : listed)
             if (other.hello.node.id == hello->node.id && other.address != address)

@@ -134,9 +134,10 @@ Result<void> may_join(const Hello& hello, const std::string& address, const Node
                                        " was removed from its cluster and cannot join again; "
                                        "start it with a new data directory");
     if (hello.state != "waiting")
-        return fail(Code::refused, who + " belongs to cluster '" + hello.cluster +
-                                       "' already; start it with --seeds and an empty data "
-                                       "directory, so that it waits to be joined");
+        return fail(Code::refused,
+                    who + " belongs to cluster '" + hello.cluster +
+                        "' already; start it with --seeds and an empty data "
+                        "directory (keep the old one), so that it waits to be joined");
     if (!ring.rules.empty() && !has_feature(hello, "rules"))
         return fail(Code::refused, who +
                                        " runs an older release, which cannot read a ring with "

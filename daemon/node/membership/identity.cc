@@ -60,8 +60,8 @@ void Identity::on_namesake(const wire::PeerEnvelope& from, const wire::PeerMessa
         is_copy_ = true;
         refuse(copy_, {"another daemon with this node's identity runs at " + namesake_ +
                            ": this data directory is a copy of that daemon's",
-                       "start this daemon with an empty --data-dir; if it should replace the "
-                       "other daemon, stop that one"});
+                       "start this daemon with an empty --data-dir (keep the old one); if it "
+                       "should replace the other daemon, stop that one"});
     }
 }
 
@@ -95,20 +95,22 @@ void Identity::on(const wire::IdentityNotice& notice) {
     if (runtime_.options.create_anyway || (!is_new && !is_alone())) return;
     if (notice.kind == wire::IdentityNotice::Kind::expected) {
         looked_for_ = true;
-        refuse(misplaced_,
-               {cluster + " has " + notice.member + " at this address, and this data directory " +
-                    (is_new ? "is new" : "holds another cluster, which was created here"),
-                "if its disk is not mounted, mount it and start the daemon again; if the data of " +
-                    notice.member + " is gone for good" +
-                    (is_new ? "" : ", start the daemon with an empty --data-dir") +
-                    ": dyn-ring --seed " + notice.address + " replace " + notice.member + " " +
-                    here + " --lost, then dyn-ring commit"});
+        refuse(
+            misplaced_,
+            {cluster + " has " + notice.member + " at this address, and this data directory " +
+                 (is_new ? "is new" : "holds another cluster, which was created here"),
+             "if its disk is not mounted, mount it and start the daemon again; if the data of " +
+                 notice.member + " is gone for good" +
+                 (is_new ? "" : ", start the daemon with an empty --data-dir (keep the old one)") +
+                 ": dyn-ring --seed " + notice.address + " replace " + notice.member + " " + here +
+                 " --lost, then dyn-ring commit"});
     } else if (!is_new && notice.members > 1) {
         refuse(misplaced_,
                {"it is the only member of a cluster that it created when it was started without "
                 "--seeds, and its seeds belong to " +
                     cluster,
-                "to join that cluster, start it with an empty --data-dir, then dyn-ring --seed " +
+                "to join that cluster, start it with an empty --data-dir (keep the old one), then "
+                "dyn-ring --seed " +
                     notice.address + " join " + here +
                     "; to keep its own cluster, start it without --seeds"});
     }

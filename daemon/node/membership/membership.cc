@@ -28,7 +28,7 @@ wire::Warning shut_out_warning() {
         "this node is shut out: the other members have removed it, or its side of the cluster, "
         "with --without-majority",
         "stop it; dyn-repair salvage DATA-DIR -o FILE saves what it holds, and dyn-load merges "
-        "that into the cluster; it can join again with an empty data directory"};
+        "that into the cluster; after that it can join again with an empty data directory"};
 }
 
 BytesView view_of(const Sha256& digest) {

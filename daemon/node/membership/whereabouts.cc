@@ -18,7 +18,8 @@ wire::Warning copy_warning(const std::string& name, const std::string& address,
                            const std::string& copy_address) {
     return {"two daemons have the identity of " + name + ": the member at " + address +
                 ", and one at " + copy_address + " on a copy of its data directory",
-            "stop the one at " + copy_address + " and start it with an empty --data-dir"};
+            "stop the one at " + copy_address +
+                " and start it with an empty --data-dir (keep the old one)"};
 }
 
 }  // namespace

@@ -126,7 +126,7 @@ Result<std::optional<Bytes>> MirroredFile::load(Compare compare) {
     if (newer == Newer::neither)
         return fail(Code::corrupt,
                     fmt::format("{} and {} are intact, but one comes from another data directory "
-                                "(remove that one)",
+                                "(move that one away)",
                                 first.name, second.name));
     const Copy& newest = newer == Newer::first ? first : second;
     format_ = newest.format;

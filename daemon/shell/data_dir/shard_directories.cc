@@ -190,8 +190,8 @@ Result<OpenShards> ShardDirectories::open_all(const StorageOptions& options,
     if (!fit) {
         if (fit.error().code == Code::refused)
             fit.error().message += fmt::format(
-                "; they are from different times: move all shards but {} away, or restore all "
-                "from one copy",
+                "; they are from different times: move all shards but {} away and keep them, or "
+                "restore all from one copy",
                 path(0).string());
         return std::unexpected(fit.error());
     }
@@ -364,8 +364,9 @@ Result<void> ShardDirectories::replace(const StorageOptions& options, const Erro
     has_set_aside_ = true;
     log_.write(Severity::error,
                fmt::format("{} is rebuilt; tables that may lack rows: {}, damaged rows: {}. Other "
-                           "owners, if any, make up for them. The replaced files are kept in {}; "
-                           "remove that when dyn-ring check prints healthy",
+                           "owners, if any, make up for them. The replaced files are kept in {}, "
+                           "and may hold the only copy of some records; see Quarantined files in "
+                           "dynamo-operations(7)",
                            shard, rebuilt->incomplete_tables, rebuilt->damaged_rows, aside));
     return {};
 }
@@ -379,7 +380,8 @@ std::string ShardDirectories::reason_to_keep(const Recovery& recovery) const {
     if (*recent - (has_set_aside_ ? 1 : 0) < recovery.limit) return {};
     return fmt::format(
         "{} damaged shards were set aside within an hour, and --set-aside-limit is {}: the "
-        "disk under {} is failing; replace it, or remove {}{}*",
+        "disk under {} is failing; replace it, or raise that limit; keep {}{}*, which may hold the "
+        "only copy of some records",
         *recent, recovery.limit, directory_.string(), (directory_ / "shard-*").string(),
         damaged_infix);
 }

@@ -92,7 +92,7 @@ Result<void> HighWater::load() {
         return fail(Code::corrupt,
                     file_.string() +
                         " is damaged, so it is unknown whether the log beside it is "
-                        "complete; remove that file to continue with what the log has");
+                        "complete; move that file away to continue with what the log has");
     sequence_ = newest->sequence;
     mark_ = {newest->written, newest->synced};
     const bool same_boot = !boot_.empty() && newest->boot == padded(boot_);

@@ -126,8 +126,8 @@ TEST_F(shard, that_may_have_lost_rows_is_rebuilt_and_the_old_files_are_kept) {
     EXPECT_TRUE((*storage)->is_incomplete(Table::objects(0)));
     EXPECT_TRUE(std::filesystem::exists(aside("20231114T221320Z") / "catalog.db"));
     EXPECT_EQ(shard_->set_aside(), 1u);
-    EXPECT_THAT(logged(),
-                AllOf(HasSubstr("may lack rows"), HasSubstr(aside("20231114T221320Z").string())));
+    EXPECT_THAT(logged(), AllOf(HasSubstr("may lack rows"), testing::Not(HasSubstr("remove")),
+                                HasSubstr(aside("20231114T221320Z").string())));
 }
 
 TEST_F(shard, that_has_lost_nothing_is_rebuilt_without_a_trace) {
@@ -213,7 +213,8 @@ TEST_F(shard, is_set_aside_only_so_often_within_an_hour) {
     fill_and_damage();
     const auto third = open(noon + 59 * minute);
     ASSERT_FALSE(third);
-    EXPECT_THAT(third.error().message, AllOf(HasSubstr("2 damaged shards"), HasSubstr("failing")));
+    EXPECT_THAT(third.error().message, AllOf(HasSubstr("2 damaged shards"), HasSubstr("failing"),
+                                             testing::Not(HasSubstr("remove"))));
     EXPECT_FALSE(open(noon - 90 * minute)) << "a clock that was put back opens no door";
     EXPECT_FALSE(open(noon + 61 * minute, 1));
     EXPECT_TRUE(open(noon + 61 * minute));
