@@ -99,6 +99,7 @@ Result<SalvagedTable> BdbRepair::read_file(Table table, const Position& position
     LogQuery query{.horizon = position.horizon,
                    .start = UINT64_MAX,
                    .commits = position.commits,
+                   .running = position.transaction->id(),
                    .last = position.last,
                    .only = table};
     const auto loaded = CheckpointNote::try_load(options.directory);

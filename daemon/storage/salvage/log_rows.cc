@@ -1,10 +1,12 @@
 #include "daemon/storage/salvage/log_rows.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "daemon/storage/format/log_record.h"
 #include "daemon/storage/journal_entries.h"
 #include "daemon/storage/salvage/page.h"
+#include "daemon/storage/salvage/transactions.h"
 
 namespace dynamo {
 namespace {
@@ -42,6 +44,18 @@ class Collector {
         Lsn lsn = 0;
         Bytes entry;
     };
+    // What these two mean depends on how their transactions end.
+    struct ErasedRow {
+        Table table;
+        std::uint32_t transaction = 0;
+        LoggedTable::Insert row;
+    };
+    struct FreedPage {
+        TableFile file;
+        std::uint32_t transaction = 0;
+        Lsn lsn = 0;
+        std::uint32_t number = 0;
+    };
     void take_own(const LogRecord& record, Lsn lsn);
     void commit();
     void follow_note(const JournalEntry& entry);
@@ -50,6 +64,8 @@ class Collector {
     void register_file(BytesView record);
     void take_page_change(BytesView record, Lsn lsn);
     void take_item(LoggedTable& table, BytesView record, Lsn lsn);
+    void take_removal(Table table, BytesView record, Lsn lsn);
+    void settle_transactions();
     [[nodiscard]] bool wants(Table table) const { return !query_.only || table == *query_.only; }
 
     const LogQuery& query_;
@@ -65,6 +81,11 @@ class Collector {
     std::map<std::uint32_t, std::vector<std::pair<Lsn, Bytes>>> unnamed_;
     Bytes overflow_;  ///< of the next item
     Bytes key_;       ///< of the next value
+    LoggedTransactions transactions_;
+    std::vector<ErasedRow> erased_;
+    std::vector<FreedPage> freed_;
+    Bytes removed_overflow_;                ///< of the next item that is removed
+    std::optional<ErasedRow> half_erased_;  ///< its key is removed, and its value is next
 };
 
 void Collector::take(const LogPiece& piece) {
@@ -74,6 +95,7 @@ void Collector::take(const LogPiece& piece) {
     }
     end_ = piece.end;
     if (const auto own = LogRecord::parse(piece.bytes)) return take_own(*own, piece.lsn);
+    transactions_.take(piece);
     if (piece.type() == LogType::register_file) return register_file(piece.bytes);
     if (piece.lsn >= query_.horizon) take_page_change(piece.bytes, piece.lsn);
 }
@@ -127,8 +149,15 @@ void Collector::take_gap(const LogPiece& piece) {
     commit();
     overflow_.clear();
     key_.clear();
+    removed_overflow_.clear();
+    half_erased_.reset();
+    transactions_.take_gap();
     // The tables have what was in such a gap, so all earlier records may be outdated.
-    if (piece.lsn < query_.start) rows_.tables.clear();
+    if (piece.lsn < query_.start) {
+        rows_.tables.clear();
+        erased_.clear();
+        freed_.clear();
+    }
     if (piece.end > query_.start) {
         rows_.gap = piece.end;
         carve(piece);
@@ -178,9 +207,14 @@ void Collector::take_page_change(BytesView record, Lsn lsn) {
     if (!wants(table) || table == Table::trees()) return;
     LoggedTable& logged = rows_.tables[table];
     logged.changed = lsn;
-    if (is_item) return take_item(logged, record, lsn);
+    if (is_item) {
+        take_item(logged, record, lsn);
+        take_removal(table, record, lsn);
+        return;
+    }
     if (type == LogType::free_empty_page)
-        return (void)logged.known_pages.emplace(generation, native_at(record, fields + 4));
+        return freed_.push_back(
+            {file->second, LoggedTransactions::id_in(record), lsn, native_at(record, fields + 4)});
     // u32 file, flags | left page, LSN | right page, LSN | index | next, LSN | parent, LSN, index
     // In a reverse split only: u32 file, page
     std::size_t at = fields + (type == LogType::split ? 64 : 8);
@@ -216,10 +250,54 @@ void Collector::take_item(LoggedTable& table, BytesView record, Lsn lsn) {
     }
 }
 
+/// The fields are those of take_item(). An erase removes the key, and then the value, which has
+/// moved to the key's even index. A value alone, at its odd index, is removed to be replaced.
+void Collector::take_removal(Table table, BytesView record, Lsn lsn) {
+    constexpr std::size_t fields = LogRecord::library_bytes;
+    constexpr std::uint32_t remove_from_leaf = 0x0205;
+    constexpr std::uint32_t remove_overflow_page = 0x0407;
+    constexpr std::uint8_t on_overflow_pages = 3;
+    const std::uint32_t operation = native_at(record, fields);
+    std::size_t at = fields + 20;
+    const BytesView removed = sized_field(record, at);
+    if (operation == remove_overflow_page) {
+        if (native_at(record, fields + 12) == 0) removed_overflow_.clear();
+        removed_overflow_ += removed;
+    }
+    if (operation != remove_from_leaf || native_at(record, fields + 12) % 2 != 0 ||
+        removed.size() < 3)
+        return;
+    // u16 size | u8 flag and type | bytes
+    Bytes item = std::exchange(removed_overflow_, {});
+    if ((native_at<std::uint8_t>(removed, 2) & 0x7fU) != on_overflow_pages)
+        item = removed.substr(3, native_at<std::uint16_t>(removed, 0));
+    const std::uint32_t transaction = LoggedTransactions::id_in(record);
+    if (!half_erased_ || half_erased_->transaction != transaction || half_erased_->table != table) {
+        half_erased_ = {table, transaction, {lsn, std::move(item), {}}};
+        return;
+    }
+    half_erased_->row.value = std::move(item);
+    erased_.push_back(std::move(*half_erased_));
+    half_erased_.reset();
+}
+
+void Collector::settle_transactions() {
+    transactions_.finish(query_.running);
+    for (const auto& [file, transaction, lsn, number] : freed_)
+        if (!transactions_.is_undone(transaction, lsn))
+            rows_.tables[file.table].known_pages.emplace(file.generation, number);
+    for (auto& [table, transaction, row] : erased_)
+        if (transactions_.is_undone(transaction, row.lsn))
+            rows_.tables[table].inserts.push_back(std::move(row));
+    for (auto& [table, logged] : rows_.tables)
+        std::ranges::sort(logged.inserts, {}, &LoggedTable::Insert::lsn);
+}
+
 void Collector::finish() {
     commit();
     if (query_.is_short || end_ < query_.last)
         take_gap({LogPiece::Kind::gap, end_, UINT64_MAX, {}});
+    settle_transactions();
 }
 
 }  // namespace

@@ -1,8 +1,8 @@
 // Collects what the log holds of each table, for a salvage.
 //
 // The journals say what each row was last set to. The library's own records since the checkpoint
-// add what they lack: large values, rows that were copied to a new file, and the content of pages
-// before they were split, or copied into the root.
+// add what they lack: large values, rows that were copied to a new file, rows whose erase was
+// not committed, and the content of pages before they were split, or copied into the root.
 //
 // Shape:   all of it in memory: at most the size of the log
 // Threads: one owner at a time
@@ -27,7 +27,8 @@ struct LoggedTable {
         Lsn lsn = 0;
         Lsn begun = 0;  ///< its transaction began after this
     };
-    /// A row that was added to a page; without a key if it replaced the value of another.
+    /// A row that was added to a page, also by undoing its erase; without a key if it replaced the
+    /// value of another.
     struct Insert {
         Lsn lsn = 0;
         Bytes key;
@@ -61,6 +62,7 @@ struct LogQuery {
     /// The tables have all that is before this place.
     Lsn start = 0;
     std::uint64_t commits = UINT64_MAX;  ///< later transactions were not committed
+    std::uint32_t running = 0;           ///< id of an open transaction whose changes count
     bool is_short = false;               ///< the log has lost its end
     Lsn last = 0;                        ///< so has a log that does not reach this record
     std::optional<Table> only;

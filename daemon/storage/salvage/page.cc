@@ -45,8 +45,10 @@ std::optional<Page::Item> Page::item(std::size_t index) const {
     if (index >= entries() || at < head_bytes || at < bytes_.size() - item_bytes())
         return std::nullopt;
     const auto flags = native_at<std::uint8_t>(bytes_, at + 2);
+    // An item has that flag only in the middle of an erase. The log says whether that was
+    // committed.
     const auto kind = static_cast<std::uint8_t>(flags & ~deleted);
-    Item item{.is_deleted = (flags & deleted) != 0};
+    Item item;
     if (kind == on_overflow_pages && at + reference_bytes <= bytes_.size()) {
         item.overflow = native_at(bytes_, at + 4);
         item.total_bytes = native_at(bytes_, at + 8);

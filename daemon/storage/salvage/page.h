@@ -32,7 +32,6 @@ class Page {
         std::uint32_t overflow = 0;  ///< otherwise its first page
         std::uint32_t total_bytes = 0;
         std::size_t space_bytes = 0;  ///< that it takes on this page
-        bool is_deleted = false;
     };
 
     explicit Page(BytesView bytes) : bytes_(bytes) {}

@@ -113,7 +113,6 @@ TableReader::Leaf TableReader::parse(const Page& page) const {
         const auto key = page.item(index);
         const auto value = page.item(index + 1);
         space_bytes += (key ? key->space_bytes : 0) + (value ? value->space_bytes : 0);
-        if (value && value->is_deleted) continue;
         auto verdict = RowRules::Verdict::foreign;
         Bytes name;
         Bytes content;

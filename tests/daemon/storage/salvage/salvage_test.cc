@@ -446,6 +446,60 @@ TEST_F(SalvageTest, a_tree_that_loses_a_level_keeps_its_rows) {
     }
 }
 
+/// Transactions whose pages reach the file before they end.
+class SalvageOfTransaction : public SalvageTest {
+  protected:
+    SalvageOfTransaction() { options_.cache_bytes = least_cache_bytes; }
+
+    /// Drives all pages out of the cache.
+    static bool evict(Storage& storage) {
+        return storage.put(Table::trees(), "filler", Bytes(4 * least_cache_bytes, 'f')).has_value();
+    }
+    static bool erase(Storage& storage, const std::set<Bytes>& keys) {
+        return std::ranges::all_of(keys, [&](const Bytes& key) {
+            return storage.get(table, key) && storage.erase(table, key);
+        });
+    }
+    [[nodiscard]] SalvagedTable salvage() const {
+        return Survey::open(options_.directory, rules_).value().salvage(table).value();
+    }
+};
+
+TEST_F(SalvageOfTransaction, undoes_an_erase_that_was_not_committed) {
+    run_and_crash([](Storage& storage) {
+        return erase(storage, {CheckedRows::key(1, 150)}) && storage.commit(Durability::os) &&
+               erase(storage, {CheckedRows::key(1, 80), CheckedRows::key(1, 101)}) &&
+               evict(storage);
+    });
+    model_.erase(CheckedRows::key(1, 150));
+    const SalvagedTable saved = salvage();
+    EXPECT_TRUE(saved.is_complete);
+    EXPECT_TRUE(std::ranges::equal(saved.rows, model_)) << saved.rows.size();
+}
+
+// The library marks a row first, and a checkpoint may write the leaf before the row is removed.
+TEST_F(SalvageOfTransaction, undoes_an_erase_that_has_only_marked_its_row) {
+    constexpr std::size_t sum_at = 28;
+    const std::size_t at = leaf_with(101).first;
+    Bytes page = content_of(table_file()).substr(at, page_bytes);
+    page[page.rfind(model_[CheckedRows::key(1, 101)]) - 1] |= '\x80';
+    const std::uint32_t sum = bdb_checksum(page.replace(sum_at, 4, 4, '\0'));
+    std::memcpy(&page[sum_at], &sum, sizeof sum);
+    overwrite(table_file(), at, page);
+    EXPECT_TRUE(std::ranges::equal(salvage().rows, model_));
+}
+
+TEST_F(SalvageOfTransaction, misses_a_lost_leaf_that_was_freed_before_a_rollback) {
+    const auto leaf = leaf_with(100);
+    run_and_crash([&](Storage& storage) {
+        if (!erase(storage, leaf.second)) return false;
+        storage.rollback();
+        return write(storage, other, version_of(other, '2', 50));
+    });
+    overwrite(table_file(), leaf.first, Bytes(page_bytes, '\0'));
+    EXPECT_FALSE(salvage().is_complete);
+}
+
 TEST_F(SalvageTest, the_loss_of_a_long_key_is_noticed_in_the_notes) {
     const Bytes key(600, 'k');
     open();
