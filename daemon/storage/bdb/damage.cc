@@ -36,6 +36,8 @@ bool BdbStorage::repair_after(Table table, Error& error, bool was_poisoned) {
 Result<void> BdbStorage::repair(Table table) {
     forget_position();
     if (auto begun = begin(); !begun) return begun;
+    if (auto written = journal_.write_first_record(commits_ + 1); !written)
+        return poison(written.error());
     const auto horizon = is_started_ ? helper_->horizon() : environment_->recovered_from();
     const auto salvage =
         repair_.rewrite(table, {transaction_, horizon, commits_ + (is_started_ ? 1 : 0),

@@ -105,10 +105,15 @@ Result<void> BdbJournal::drop(DbTxn* transaction, std::uint16_t journal) {
     return tables_.set_log_start(transaction, journal, std::nullopt);
 }
 
+Result<void> BdbJournal::write_first_record(std::uint64_t commit) {
+    if (written_ > 0) return {};
+    const auto place = write(commit, LogRecord::no_journal, {}, {});
+    return place ? Result<void>{} : std::unexpected(place.error());
+}
+
 Result<std::optional<DbLsn>> BdbJournal::before_commit(std::uint64_t commit) {
-    if (written_ == 0)
-        if (const auto place = write(commit, LogRecord::no_journal, {}, {}); !place)
-            return std::unexpected(place.error());
+    if (auto written = write_first_record(commit); !written)
+        return std::unexpected(written.error());
     const bool is_empty =
         std::ranges::none_of(extent_.starts, [](const auto& start) { return start.has_value(); });
     return is_empty ? std::nullopt : extent_.end;

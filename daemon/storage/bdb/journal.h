@@ -86,6 +86,8 @@ class BdbJournal {
     [[nodiscard]] Result<void> scan(std::uint16_t journal, BytesView first, std::uint64_t last,
                                     const Storage::Visit& visit) const;
 
+    /// Makes the records of a rolled back transaction void, which had the same number.
+    [[nodiscard]] Result<void> write_first_record(std::uint64_t commit);
     /// Called right before the transaction is committed. Returns the place of the last record; none
     /// if the journals are empty.
     [[nodiscard]] Result<std::optional<DbLsn>> before_commit(std::uint64_t commit);

@@ -276,8 +276,12 @@ Result<void> Buffer::put(Table table, BytesView key, BytesView value) {
     }
     if (auto fits = check_row(key, value); !fits) return fits;
     if (value.size() > options_.largest_row || replaces_large(table.partition, key) ||
-        !has_room(table.partition, key))
-        return went_direct(table, key, value, engine_->put(table, key, value));
+        !has_room(table.partition, key)) {
+        const auto done = went_direct(table, key, value, engine_->put(table, key, value));
+        // At once: any call may salvage the table, which gives rows their last value in the
+        // journals.
+        return done ? write_journal() : done;
+    }
     append_entry(entries_, Entry::put, table.partition, key, value);
     change(table.partition, key, value, false);
     return entries_.size() < most_entries ? Result<void>{} : write_journal();
@@ -295,8 +299,11 @@ Result<void> Buffer::append(Table table, BytesView key, BytesView value) {
 
 Result<void> Buffer::erase(Table table, BytesView key) {
     if (table.kind != Table::Kind::objects) return engine_->erase(table, key);
-    if (replaces_large(table.partition, key))
-        return went_direct(table, key, std::nullopt, engine_->erase(table, key));
+    if (replaces_large(table.partition, key)) {
+        const auto done = went_direct(table, key, std::nullopt, engine_->erase(table, key));
+        // At once, as in put().
+        return done ? write_journal() : done;
+    }
     append_entry(entries_, Entry::erase, table.partition, key, {});
     change(table.partition, key, {}, true);
     return {};
@@ -347,13 +354,13 @@ bool Buffer::has_changes() const { return !entries_.empty() || engine_->has_chan
 
 Result<void> Buffer::commit(Durability durability) {
     Result<void> done;
-    if (!entries_.empty()) {
+    if (!entries_.empty() || progress_.number != committed_.number) {
         const std::uint64_t added = progress_.octets - committed_.octets + entries_.size() +
                                     seal_bytes + shrunk_bytes_ +
                                     std::min<std::uint64_t>(unbuffered_bytes_, most_entries);
         if (!progress_.in_round && progress_.logged() >= options_.journal_bytes / 2) begin_round();
         if (progress_.in_round) done = write_back(step_due(added));
-        if (done) done = write_journal();
+        if (done && !entries_.empty()) done = write_journal();
     }
     if (done) done = engine_->commit(durability);
     if (!done) {

@@ -500,6 +500,33 @@ TEST_F(SalvageOfTransaction, misses_a_lost_leaf_that_was_freed_before_a_rollback
     EXPECT_FALSE(salvage().is_complete);
 }
 
+TEST_F(SalvageOfTransaction, keeps_the_unbuffered_changes_of_the_open_one) {
+    options_.buffer_bytes = 1U << 20;
+    const Bytes key = CheckedRows::key(1, 1);
+    overwrite(table_file(), leaf_with(190).first + page_bytes - 30, "some garbage");
+    open();
+    ASSERT_TRUE(write(*storage_, table, {{key, CheckedRows::value(key, Bytes(17000, '2'))}}));
+    ASSERT_TRUE(erase(*storage_, {key}));
+    (void)get(table, CheckedRows::key(1, 190));
+    ASSERT_TRUE(storage_->salvaged().contains(table));
+    commit();
+    EXPECT_FALSE(get(table, key).has_value());
+}
+
+TEST_F(SalvageOfTransaction, keeps_no_change_of_the_one_that_was_just_rolled_back) {
+    options_.buffer_bytes = 1U << 20;
+    const Bytes key = CheckedRows::key(1, 101);
+    overwrite(table_file(), content_of(table_file()).find(model_[key], leaf_with(101).first),
+              "some garbage");
+    open();
+    ASSERT_TRUE(storage_->erase(table, key));
+    // So much that the journal gets it before the commit.
+    for (unsigned number = 0; number < 20; ++number)
+        put(other, CheckedRows::key(2, number), Bytes(16000, 'v'));
+    storage_->rollback();
+    EXPECT_EQ(get(table, key), damaged_value);
+}
+
 TEST_F(SalvageTest, the_loss_of_a_long_key_is_noticed_in_the_notes) {
     const Bytes key(600, 'k');
     open();
