@@ -111,6 +111,14 @@ Result<SalvagedTable> BdbRepair::read_file(Table table, const Position& position
         query.vital = note->vital;
     }
     LogRows log;
+    if (!source.is_recovered) {
+        // The file lacks the changes since the checkpoint, so a gap among them costs rows.
+        query.start = note ? note->start() : 0;
+        const auto numbers = log_files(options.directory);
+        if (!numbers) return std::unexpected(numbers.error());
+        if (note && !numbers->empty() && numbers->front() > log_file_of(query.start))
+            log.gap = make_lsn(numbers->front(), 0);
+    }
     return salvage_table(source, *options.rules, [&]() -> Result<const LogRows*> {
         if (auto read = read_log_rows(options.directory, query, *options.rules, log); !read)
             return std::unexpected(read.error());

@@ -527,6 +527,26 @@ TEST_F(SalvageOfTransaction, keeps_no_change_of_the_one_that_was_just_rolled_bac
     EXPECT_EQ(get(table, key), damaged_value);
 }
 
+TEST_F(SalvageTest, a_file_that_recovery_has_passed_over_needs_all_of_the_log) {
+    const Bytes key = CheckedRows::key(1, row_count);
+    const Bytes value = CheckedRows::value(key, "only in the log");
+    run_and_crash([&](Storage& storage) {
+        return write(storage, Table::notes(), {{"note", "value"}}) &&
+               write(storage, table, {{key, value}});
+    });
+    flip_bit(file("notes.db"), 20);
+    flip_bit(table_file(), 20);
+    const auto log = file("log.0000000001");
+    const std::size_t at = content_of(log).find(value);
+    // The notes are salvaged after recovery, and before the table.
+    options_.log = [log, at](StorageNotice, const std::string& text) {
+        if (text.contains("notes.db is damaged")) overwrite(log, at, "some garbage");
+    };
+    open();
+    EXPECT_FALSE(get(table, key));
+    EXPECT_TRUE(storage_->is_incomplete(table));
+}
+
 TEST_F(SalvageTest, the_loss_of_a_long_key_is_noticed_in_the_notes) {
     const Bytes key(600, 'k');
     open();
