@@ -371,11 +371,17 @@ Result<Usage> BdbStorage::usage() {
     if (!free) return std::unexpected(free.error());
     // Changes that are only in the log still have to be written to the tables.
     const std::uint64_t pending = helper_->pending_bytes();
+    // To give space back, a partition is copied when a quarter of it is unused. Before that,
+    // deletes log their values, and no checkpoint deletes the last log file.
+    const std::uint64_t reserved =
+        helper_->max_partition_bytes() / 4 * 3 +
+        std::min(environment_->bytes_per_log_file(), helper_->stored_bytes() / 4);
     return Usage{.stored_bytes = helper_->stored_bytes() + pending,
                  .free_bytes = *free - std::min(*free, pending),
                  .pending_bytes = pending,
                  .checkpoints = helper_->checkpoints(),
                  .sync_time = log_syncer_->sync_time(),
+                 .reserved_bytes = reserved,
                  .trouble = trouble()};
 }
 
@@ -394,9 +400,13 @@ Result<bool> BdbStorage::tidy(const Upkeep& upkeep) {
 }
 
 Result<bool> BdbStorage::repack(const Upkeep& upkeep) {
-    const auto now = usage();
-    if (!now) return std::unexpected(now.error());
     helper_->note_short(upkeep.is_short);
+    auto now = usage();
+    if (now && upkeep.is_short) {
+        helper_->reclaim_log(now->free_bytes - std::min(now->free_bytes, upkeep.least_free));
+        now = usage();
+    }
+    if (!now) return std::unexpected(now.error());
     const std::uint64_t room = now->free_bytes - std::min(now->free_bytes, upkeep.least_free);
     if (!repack_.is_copying(room)) return repack_.look(room, upkeep.is_short);
     if (auto begun = begin(); !begun) return std::unexpected(begun.error());

@@ -66,7 +66,9 @@ constexpr const char* ballast_notice =
 }  // namespace
 
 BdbEnvironment::BdbEnvironment(const StorageOptions& options)
-    : options_(options), place_(options.directory.string()) {}
+    : options_(options),
+      place_(options.directory.string()),
+      bytes_per_log_file_(log_file_bytes(options.directory)) {}
 
 BdbEnvironment::~BdbEnvironment() {
     if (!handle_) return;
@@ -200,7 +202,7 @@ int BdbEnvironment::configure() {
     const auto gigabytes = static_cast<u_int32_t>(options_.cache_bytes / gigabyte);
     const auto bytes = static_cast<u_int32_t>(options_.cache_bytes % gigabyte);
     if (const int code = env.set_cachesize(gigabytes, bytes, 1)) return code;
-    const auto log_bytes = static_cast<u_int32_t>(log_file_bytes(options_.directory));
+    const auto log_bytes = static_cast<u_int32_t>(bytes_per_log_file_);
     if (const int code = env.set_lg_max(log_bytes)) return code;
     if (const int code = env.set_lg_bsize(log_bytes / log_buffers_in_file)) return code;
     // For the library's own transactions, when it creates or removes a file: they become durable

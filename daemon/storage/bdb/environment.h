@@ -66,6 +66,8 @@ class BdbEnvironment {
     /// Records that a page is newer than the end of the log. Thread-safe.
     void note_short_log() { is_log_short_ = true; }
     [[nodiscard]] bool is_stopped() const { return panic_cause_ != 0; }
+    /// The log is deleted in files of this size.
+    [[nodiscard]] std::uint64_t bytes_per_log_file() const { return bytes_per_log_file_; }
     /// Returns the bytes that were written to the log since it was opened.
     [[nodiscard]] std::uint64_t log_bytes() const { return page_guard_->log_bytes(); }
 
@@ -80,6 +82,7 @@ class BdbEnvironment {
 
     StorageOptions options_;
     std::string place_;
+    std::uint64_t bytes_per_log_file_;
     Lsn recovered_from_ = 0;
     std::map<std::string, MetaPage> first_pages_;
     std::mutex notice_lock_;

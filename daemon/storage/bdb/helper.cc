@@ -42,6 +42,10 @@ constexpr std::chrono::microseconds longest_pause{4000};
 // Meanwhile the load may rise, and this thread does not watch the disk.
 constexpr std::chrono::microseconds all_pauses = std::chrono::seconds(5);
 
+// On a nearly full disk the log may take one part in so many of the free space.
+constexpr std::uint64_t reclaim_share = 8;
+constexpr auto max_reclaim_wait = std::chrono::milliseconds(250);
+
 // The versions of pages add at most one part in so many to what is written.
 constexpr std::uint64_t versions_share = 16;
 
@@ -81,6 +85,20 @@ void BdbHelper::hurry() {
     wake_.notify_all();
 }
 
+/// A delete logs the value that it removes, so within the second between two looks deletes could
+/// take all the space that is left for them.
+void BdbHelper::reclaim_log(std::uint64_t free_space) {
+    const std::uint64_t logged = environment_.log_bytes();
+    // Without new writes there is nothing to slow down, and reads would wait in vain.
+    if (logged - reclaimed_at_ < little_log_bytes || pending_bytes() < free_space / reclaim_share)
+        return;
+    reclaimed_at_ = logged;
+    std::unique_lock guard(lock_);
+    is_woken_ = true;
+    wake_.notify_all();
+    idle_.wait_for(guard, max_reclaim_wait, [this] { return is_idle_ && !is_woken_; });
+}
+
 void BdbHelper::run() {
     bool failing = false;
     std::uint64_t logged = 0;
@@ -90,6 +108,7 @@ void BdbHelper::run() {
         wake_.wait_for(guard, look_interval, [this] { return stopping_ || is_woken_; });
         if (stopping_) return;
         is_woken_ = false;
+        is_idle_ = false;
         guard.unlock();
         const std::uint64_t before = std::exchange(logged, environment_.log_bytes());
         quiet_looks = logged == before ? quiet_looks + 1 : 0;
@@ -107,6 +126,8 @@ void BdbHelper::run() {
             measure();
         }
         guard.lock();
+        is_idle_ = true;
+        idle_.notify_all();
     }
 }
 
@@ -119,6 +140,8 @@ std::uint64_t BdbHelper::pending_bytes() {
 bool BdbHelper::is_checkpoint_due() {
     const std::uint64_t written = pending_bytes();
     if (is_hurried() || written >= environment_.options().checkpoint_bytes) return true;
+    // A full node refuses the writes that would bring the next checkpoint.
+    if (is_short_ && log_file_of(journal_.oldest()) > journal_file_) return true;
     if (written < little_log_bytes) return false;
     const bool is_long_large =
         written > stored_bytes_ &&
@@ -154,15 +177,21 @@ void BdbHelper::measure() {
     // The last measurement is the better estimate.
     if (!names) return;
     std::uint64_t bytes = 0;
+    std::uint64_t max_partition = 0;
     for (const std::string& name : *names) {
         // Log files and the ballast take their space however little is stored.
         if (name.starts_with("log.") || name == "ballast") continue;
         struct stat status{};
         // A log file may be deleted between the listing and this call.
-        if (::stat((directory / name).c_str(), &status) == 0)
-            bytes += static_cast<std::uint64_t>(status.st_blocks) * 512;
+        if (::stat((directory / name).c_str(), &status) != 0) continue;
+        const std::uint64_t size = static_cast<std::uint64_t>(status.st_blocks) * 512;
+        bytes += size;
+        if (const auto file = parse_file_name(name);
+            file && file->table.kind == Table::Kind::objects)
+            max_partition = std::max(max_partition, size);
     }
     stored_bytes_ = bytes;
+    max_partition_bytes_ = max_partition;
 }
 
 Result<void> BdbHelper::checkpoint(std::chrono::microseconds pause) {
@@ -201,6 +230,8 @@ Result<void> BdbHelper::checkpoint(std::chrono::microseconds pause) {
         environment_.notice(StorageNotice::warning, saved.error().message);
     }
     remove_log_files(log_file_of(journals));
+    journal_file_ =
+        log_file_of(journals) < log_file_of(horizon_) ? log_file_of(journals) : UINT32_MAX;
     hurries_done_ = hurries;
     return high_water_.save(commits);
 }

@@ -37,6 +37,9 @@ class BdbHelper {
     void note(std::uint64_t commit) { commits_.store(commit, std::memory_order_release); }
     /// Whether the disk is nearly full: checkpoints are taken sooner, because they free the log.
     void note_short(bool is_short) { is_short_ = is_short; }
+    /// Backpressure on a nearly full disk: if the log has taken much of `free_space`, starts a
+    /// checkpoint and waits a moment for it.
+    void reclaim_log(std::uint64_t free_space);
     /// Takes a checkpoint now; returns when it is on the disk. It pauses so long after every few
     /// pages.
     [[nodiscard]] Result<void> checkpoint(std::chrono::microseconds pause = {});
@@ -49,6 +52,8 @@ class BdbHelper {
     [[nodiscard]] Lsn horizon() const { return horizon_; }
     /// Size of the files when last measured, at most a second ago while there are writes.
     [[nodiscard]] std::uint64_t stored_bytes() const { return stored_bytes_.load(); }
+    /// Of the largest partition, at the same time.
+    [[nodiscard]] std::uint64_t max_partition_bytes() const { return max_partition_bytes_.load(); }
     /// How many have begun.
     [[nodiscard]] std::uint64_t checkpoints() const { return checkpoints_.load(); }
 
@@ -75,6 +80,7 @@ class BdbHelper {
     const BdbTables& tables_;
     std::atomic<std::uint64_t> commits_ = 0;
     std::atomic<std::uint64_t> stored_bytes_ = 0;
+    std::atomic<std::uint64_t> max_partition_bytes_ = 0;
     std::atomic<std::uint64_t> checkpoints_ = 0;
     std::atomic<std::uint64_t> covered_bytes_ = 0;  ///< of the log, by the last checkpoint
     std::atomic<bool> is_short_ = false;
@@ -83,11 +89,16 @@ class BdbHelper {
     std::atomic<Lsn> horizon_ = 0;
     std::uint64_t calm_looks_ = 0;         ///< in a row, with little new log
     std::uint64_t versions_saved_at_ = 0;  ///< bytes of log
+    /// The first log file that the last checkpoint has kept only for a journal, if there is one.
+    std::uint32_t journal_file_ = UINT32_MAX;
+    std::uint64_t reclaimed_at_ = 0;  ///< bytes of log; the owner's
     std::chrono::steady_clock::time_point last_checkpoint_ = std::chrono::steady_clock::now();
     std::mutex note_lock_;  // guards the file of the checkpoint's note, and saved_vital_
     VitalNotes saved_vital_;
     std::mutex lock_;  // guards what follows
     std::condition_variable wake_;
+    std::condition_variable idle_;
+    bool is_idle_ = true;
     bool stopping_ = false;
     bool is_woken_ = false;
     std::thread helper_;

@@ -129,7 +129,10 @@ Result<bool> BdbRepack::look(std::uint64_t room, bool is_short) {
         if (wants_all) tables_.note_dense(table);
         return false;
     }
-    if (room / log_copies < space->used) return false;
+    std::uint64_t needed = log_copies * space->used;
+    // Then checkpoints keep up with the copy (BdbHelper::reclaim_log()).
+    if (is_short) needed = std::min(needed, space->used + environment_.bytes_per_log_file());
+    if (room < needed) return false;
     auto file = tables_.make_file(table);
     if (!file) return std::unexpected(file.error());
     copy_.emplace(Copy{.table = table, .file = std::move(*file)});

@@ -511,9 +511,11 @@ Result<bool> Buffer::tidy(const Upkeep& upkeep) {
                         std::chrono::steady_clock::now() - round_began_ >= options_.longest_wait;
     const auto tidy_engine = [&] {
         auto more = engine_->tidy(upkeep);
-        is_engines_turn_ = more && *more;
-        engine_due_ = std::chrono::steady_clock::now() +
-                      (is_engines_turn_ ? std::chrono::seconds(0) : engine_rest);
+        const bool has_more = more && *more;
+        // A journal with rows keeps the log of a whole repack, for which a full disk has no space.
+        is_engines_turn_ = has_more && !upkeep.is_short;
+        engine_due_ =
+            std::chrono::steady_clock::now() + (has_more ? std::chrono::seconds(0) : engine_rest);
         return more;
     };
     // Under steady writes one round follows the other, and the engine has space to give back.

@@ -3,8 +3,10 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <chrono>
 #include <map>
 #include <string>
+#include <thread>
 
 #include "libdynamo/base/numbers.h"
 #include "libdynamo/base/random.h"
@@ -289,6 +291,54 @@ TEST_F(full_disk_repack, keeps_room_for_the_log_when_large_values_are_erased) {
     make_room();
     open();
     EXPECT_EQ(get(table, key_of(59)), "erased");
+}
+
+// As the daemon: puts end at the reserve and --min-free, and deletes at half of --min-free.
+TEST_F(full_disk_repack, takes_all_deletes_and_as_much_again_after_it_was_full) {
+    constexpr std::uint64_t min_free = 64U << 20;
+    open();
+    const auto is_full = [&] {
+        const Usage usage = storage_->usage().value();
+        return usage.free_bytes < usage.reserved_bytes + min_free;
+    };
+    std::uint64_t end = 0;
+    const auto fill_up = [&] {
+        for (std::uint64_t before = UINT64_MAX; std::exchange(before, end) != end;) {
+            for (int step = 0; step < 1000; ++step)
+                ASSERT_TRUE(storage_->tidy({true, min_free / 2}));
+            reopen();  // takes a checkpoint, and measures the files
+            for (; !is_full(); ++end) {
+                put(table, key_of(end), Bytes(100'000, 'v'));
+                commit();
+            }
+        }
+    };
+    fill_up();
+    const std::uint64_t rows = end;
+    for (std::uint64_t number = 0; number < rows / 2; ++number) {
+        ASSERT_GE(storage_->usage()->free_bytes, min_free / 2) << number << " of " << rows;
+        ASSERT_TRUE(get(table, key_of(number)) && storage_->erase(table, key_of(number)));
+        commit();
+        ASSERT_TRUE(storage_->tidy({true, min_free / 2}));
+    }
+    fill_up();
+    EXPECT_GE(end - rows, rows * 2 / 5);
+}
+
+TEST_F(full_disk_repack, deletes_the_log_that_a_journal_has_kept_without_further_writes) {
+    open();
+    for (std::uint64_t number = 0; number < 40; ++number) {
+        put(table, key_of(number), Bytes(1U << 20, 'v'));
+        commit();
+    }
+    // A checkpoint comes when writes pause.
+    for (int step = 0; step < 1000 && storage_->usage()->pending_bytes > 1U << 19; ++step)
+        std::this_thread::sleep_for(std::chrono::milliseconds(10));
+    for (int step = 0; step < 2000 && files_with("log.0").size() > 1; ++step) {
+        ASSERT_TRUE(storage_->tidy({true}));
+        std::this_thread::sleep_for(std::chrono::milliseconds(10));
+    }
+    EXPECT_EQ(files_with("log.0").size(), 1U);
 }
 
 TEST_F(full_disk_repack, ends_well_with_more_in_its_journal_than_the_disk_has_room_for) {
