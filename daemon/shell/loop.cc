@@ -181,6 +181,7 @@ Result<void> Loop::finish(Instant began) {
     if (auto settled = settle(); !settled) return settled;
     ++stats_.iterations;
     stats_.iteration.record(now_of_system().instant - began);
+    make_room_for_deletes();
     tidy();
     return {};
 }
@@ -567,6 +568,24 @@ std::vector<std::pair<std::string, double>> Loop::gauges() const {
     gauges.emplace_back("storage.sync.p50", static_cast<double>(usage_.sync_time.count()));
     gauges.emplace_back("storage.checkpoints", static_cast<double>(usage_.checkpoints));
     return gauges;
+}
+
+/// Backpressure: a burst of deletes logs its values faster than the usual upkeep frees the log.
+/// The next burst waits for that here, because it would be refused otherwise.
+void Loop::make_room_for_deletes() {
+    constexpr auto max_wait = std::chrono::milliseconds(250);
+    const std::uint64_t min_free = options_.min_free_bytes;
+    if (usage_.free_bytes >= usage_.reserved_bytes + min_free * nearly_full) return;
+    const auto has_backlog = [&] {
+        const auto usage = storage_.usage();
+        return usage && usage->free_bytes < min_free && usage->pending_bytes > min_free / 8;
+    };
+    if (!has_backlog()) return;
+    const Instant deadline = now_of_system().instant + max_wait;
+    // tidy() logs an error that lasts.
+    while (storage_.tidy({true, min_free / 2}).value_or(false))
+        if (!has_backlog() || now_of_system().instant >= deadline) break;
+    sample_load(now_of_system().instant);
 }
 
 void Loop::tidy() {

@@ -116,6 +116,7 @@ class Loop final : private NodeRoundIo {
     /// Decides from `usage_` whether the disk is full.
     void check_room(Instant now);
     void tidy();
+    void make_room_for_deletes();
     void send_to_peers(const std::vector<Outbox::ToPeer>& messages);
 
     void write_log(const std::vector<Outbox::LogLine>& lines);

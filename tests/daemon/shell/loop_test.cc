@@ -40,6 +40,8 @@ class FailingStorage final : public Storage {
     /// It has two steps of upkeep, and the disk hangs in the first.
     void hang_in_upkeep() { tidy_steps_ = 2; }
     [[nodiscard]] bool has_upkeep() const { return tidy_steps_ > 0; }
+    /// From now on a written record takes so much free space, until the next tidy().
+    void set_log_bytes(std::uint64_t bytes) { log_bytes_ = bytes; }
     /// From the next read on, which is answered all the same.
     void break_at_a_read() { breaks_ = true; }
     [[nodiscard]] int failures_left() const { return failures_; }
@@ -50,6 +52,7 @@ class FailingStorage final : public Storage {
     }
     Result<void> put(Table table, BytesView key, BytesView value) override {
         written_ = true;
+        if (table.kind == Table::Kind::objects) pending_bytes_ = log_bytes_.load();
         return memory_.put(table, key, value);
     }
     Result<void> erase(Table table, BytesView key) override { return memory_.erase(table, key); }
@@ -68,12 +71,14 @@ class FailingStorage final : public Storage {
     [[nodiscard]] bool has_changes() const override { return memory_.has_changes(); }
     void rollback() override { memory_.rollback(); }
     Result<Usage> usage() override {
-        return Usage{.free_bytes = free_bytes_,
+        return Usage{.free_bytes = free_bytes_ - pending_bytes_,
+                     .pending_bytes = pending_bytes_,
                      .reserved_bytes = reserved_bytes_,
                      .is_stopped = is_stopped_,
                      .trouble = is_stopped_ ? "cannot flush" : ""};
     }
     Result<bool> tidy(const Upkeep& /*upkeep*/) override {
+        pending_bytes_ = 0;
         if (tidy_steps_ == 0) return false;
         if (--tidy_steps_ > 0) std::this_thread::sleep_for(std::chrono::seconds(2));
         return true;
@@ -94,10 +99,13 @@ class FailingStorage final : public Storage {
     std::atomic<std::uint64_t> reserved_bytes_ = 0;
     std::atomic<bool> is_stopped_ = false;
     std::atomic<int> tidy_steps_ = 0;
+    std::atomic<std::uint64_t> log_bytes_ = 0;
+    std::atomic<std::uint64_t> pending_bytes_ = 0;
 };
 
-NodeOptions options_of(const NodeId& id) {
+NodeOptions options_of(const NodeId& id, const LoopOptions& loop_options) {
     NodeOptions options;
+    options.kept_free = loop_options.min_free_bytes;
     options.self.id = id;
     options.self.name = "n1";
     options.self.client_address = "127.0.0.1:1";
@@ -130,7 +138,7 @@ class TestCluster {
           shards_(pointers_to(storages_)),
           transport_(
               std::move(*Transport::open({.listen = any_port, .listen_peer = any_port}, log_))),
-          node_(options_of(data_.node()), std::nullopt, shards_.shards(), Random(1),
+          node_(options_of(data_.node(), options), std::nullopt, shards_.shards(), Random(1),
                 now_of_system()),
           loop_(node_, shards_, data_, *transport_, log_, std::move(options)),
           socket_(context_, zmq::socket_type::dealer) {
@@ -163,6 +171,10 @@ class TestCluster {
     Result<void> wait_for_end() {
         if (thread_.joinable()) thread_.join();
         return ended_;
+    }
+
+    void set_log_bytes(std::uint64_t bytes) {
+        for (FailingStorage& storage : storages_) storage.set_log_bytes(bytes);
     }
 
     /// Sends all in one batch, and returns the replies in the same order.
@@ -378,6 +390,30 @@ TEST_P(loop, stays_when_the_disk_is_full_and_says_so) {
     }
     EXPECT_THAT(rig.get("k"), testing::ElementsAre("v"));
     EXPECT_TRUE(rig.stop().has_value());
+}
+
+TEST_P(loop, has_the_log_freed_instead_of_refusing_the_next_request) {
+    TestCluster rig({.min_free_bytes = 8000});
+    rig.set_free_bytes(10000);
+    rig.set_log_bytes(7000);
+    rig.start();
+    // Several looks at the disk fall into this time.
+    const auto end = std::chrono::steady_clock::now() + std::chrono::milliseconds(300);
+    for (int number = 0; std::chrono::steady_clock::now() < end; ++number)
+        ASSERT_EQ(rig.put(std::to_string(number), "v"), Code::ok);
+}
+
+TEST_P(loop, puts_off_a_delete_if_its_own_batch_has_filled_the_disk) {
+    TestCluster rig({.min_free_bytes = 8000});
+    rig.set_free_bytes(100'000);
+    rig.set_log_bytes(99'000);
+    rig.start();
+    const auto replies =
+        rig.ask_all({wire::PutRequest{.key = "k", .value = "v"}, wire::DelRequest{.key = "k"}});
+    const auto* error = std::get_if<wire::ErrorReply>(&replies.back());
+    ASSERT_NE(error, nullptr);
+    EXPECT_EQ(static_cast<Code>(error->code), Code::busy);
+    EXPECT_THAT(rig.get("k"), testing::ElementsAre("v"));
 }
 
 TEST_P(loop, refuses_writes_below_the_mark_and_takes_them_well_above_it) {
