@@ -27,6 +27,22 @@ function(dynamo_add_test)
                                                  SKIP_REGULAR_EXPRESSION "\nOK \\(skipped=[0-9]+\\)\n")
 endfunction()
 
+file(STRINGS support/engines.txt DYNAMO_TEST_ENGINES)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS support/engines.txt)
+
+# dynamo_engine_tests(NAME name [LABELS labels...] [ENVIRONMENT variables...] COMMAND words...): the
+# entry name_ENGINE for each storage engine. Tests of damage, full disks and power loss go here.
+function(dynamo_engine_tests)
+    cmake_parse_arguments(PARSE_ARGV 0 TEST "" "NAME" "LABELS;ENVIRONMENT;COMMAND")
+    foreach(engine ${DYNAMO_TEST_ENGINES})
+        set(name ${TEST_NAME}_${engine})
+        dynamo_add_test(NAME ${name} COMMAND ${TEST_COMMAND})
+        set_property(TEST ${name} PROPERTY TIMEOUT 900)
+        set_property(TEST ${name} PROPERTY LABELS ${engine} ${TEST_LABELS})
+        set_property(TEST ${name} PROPERTY ENVIRONMENT DYN_TEST_ENGINE=${engine} ${TEST_ENVIRONMENT})
+    endforeach()
+endfunction()
+
 # dynamo_claims_no_errors(tests...): these claim that clients see no error while nodes fail. Tests
 # give a request 20 s, so ./check --long timeouts repeats these with the default.
 function(dynamo_claims_no_errors)
