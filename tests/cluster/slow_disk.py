@@ -1,23 +1,39 @@
-"""Drives tests/support/slow_disk.cc: disks that take their time, and loss of power."""
+"""Drives tests/support/slow_disk.cc: disks that take their time, read errors, and loss of power."""
+import contextlib
 import os
 import pathlib
 
 
-def environment(binaries, writes=False):
+def environment(binaries, writes=False, reads=False):
     """For daemons in the directory `binaries` of a build."""
     library = pathlib.Path(binaries).resolve().parent / "tests" / "libslow_disk.so"
     if not library.exists():
         raise FileNotFoundError(f"{library} is missing; build the target slow_disk")
     # The sanitizers want to come first, and need not here.
     found = {"LD_PRELOAD": str(library), "ASAN_OPTIONS": "verify_asan_link_order=0"}
-    return {**found, "SLOW_DISK_WRITES": "1"} if writes else found
+    if writes:
+        found["SLOW_DISK_WRITES"] = "1"
+    if reads:
+        found["SLOW_DISK_READS"] = "1"
+    return found
 
 
 def delay(directory, milliseconds, call="sync"):
-    """Of each sync, each "write", or each sync of a "table", of a file below the directory."""
+    """Of each sync, "write", "read", or sync of a "table", of a file below the directory."""
     new = pathlib.Path(directory, "delay.new")
     new.write_text(str(milliseconds), encoding="ascii")
     new.replace(new.with_name(f"{call}-delay"))
+
+
+@contextlib.contextmanager
+def failing_reads(directory, period=1):
+    """Meanwhile one of `period` reads fails, in the shards below the directory."""
+    control = pathlib.Path(directory, "read-errors")
+    control.write_text(str(period), encoding="ascii")
+    try:
+        yield
+    finally:
+        control.unlink()
 
 
 def follow_writes(directory):

@@ -1,20 +1,26 @@
 // A disk that takes its time, and whose power can fail. It is loaded before the C library, and
-// looks for these files in the directory of each file that is written, and in those above it:
+// looks for these files in the directory of each file that is used, and in those above it:
 //
 //     sync-delay     a number: each sync takes so many milliseconds longer
 //     table-delay    the same for each sync of a table of RocksDB
 //     write-delay    the same for each pwrite(), and each write() to a log of RocksDB
 //     undo-journal   gets a line for each write and sync; slow_disk.py undoes what no sync covers
+//     read-delay     a number: each read of a shard's file takes so many milliseconds longer
+//     read-errors    a number N: every Nth read of a shard's file fails with EIO
 //
-// The last two need SLOW_DISK_WRITES in the environment.
+// write-delay and undo-journal need SLOW_DISK_WRITES in the environment, the last two
+// SLOW_DISK_READS.
 //
 // Threads: any
 #include <dlfcn.h>
 #include <fcntl.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
+#include <atomic>
+#include <cerrno>
 #include <chrono>
 #include <filesystem>
 #include <fstream>
@@ -90,6 +96,26 @@ std::string hex_at(const fs::path& path, off_t offset, std::size_t size) {
     return hex;
 }
 
+std::atomic<long>& shard_reads() {
+    static std::atomic<long> count;
+    return count;
+}
+
+/// Waits for the disk. Returns false and sets errno if the read fails.
+bool begin_read(int descriptor) {
+    static const bool follows_reads = std::getenv("SLOW_DISK_READS") != nullptr;
+    if (!follows_reads) return true;
+    const fs::path directory = path_of(descriptor).parent_path();
+    if (!directory.filename().string().starts_with("shard-")) return true;
+    const long number = ++shard_reads();
+    delay(directory, "read-delay");
+    long period = 0;
+    if (const auto file = control_file(directory, "read-errors")) std::ifstream(*file) >> period;
+    if (period == 0 || number % period != 0) return true;
+    errno = EIO;
+    return false;
+}
+
 }  // namespace
 
 // The C library's names for the parameters are reserved.
@@ -127,5 +153,28 @@ extern "C" ssize_t pwrite(int descriptor, const void* bytes, size_t size, off_t 
     append(*journal, "write " + std::to_string(offset) + " " + std::to_string(status.st_size) +
                          " " + hex_at(path, offset, size) + " " + path.string() + "\n");
     return real(descriptor, bytes, size, offset);
+}
+
+extern "C" ssize_t read(int descriptor, void* bytes, size_t size) {
+    static const auto real = reinterpret_cast<decltype(&read)>(::dlsym(RTLD_NEXT, "read"));
+    return begin_read(descriptor) ? real(descriptor, bytes, size) : -1;
+}
+
+extern "C" ssize_t pread(int descriptor, void* bytes, size_t size, off_t offset) {
+    static const auto real = reinterpret_cast<decltype(&pread)>(::dlsym(RTLD_NEXT, "pread"));
+    return begin_read(descriptor) ? real(descriptor, bytes, size, offset) : -1;
+}
+
+extern "C" ssize_t pread64(int descriptor, void* bytes, size_t size, off64_t offset) {
+    return pread(descriptor, bytes, size, offset);
+}
+
+/// The daemon tells a slow disk from a busy processor by the blocks that it has read.
+extern "C" int getrusage(int who, rusage* usage) noexcept {
+    static const auto real =
+        reinterpret_cast<int (*)(int, rusage*)>(::dlsym(RTLD_NEXT, "getrusage"));
+    const int result = real(who, usage);
+    usage->ru_inblock += shard_reads();
+    return result;
 }
 // NOLINTEND(readability-inconsistent-declaration-parameter-name)
