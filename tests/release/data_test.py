@@ -184,6 +184,38 @@ class Format9(unittest.TestCase):
         self.assertIn("0 damaged", self.nodes.run("dyn-repair", "scrub").stderr.decode())
 
 
+class RocksDb(unittest.TestCase):
+    """As 4d7ecbe4 left the only copy: killed with two loops, and without lists of its tables' keys."""
+    ROWS = {f"k{number}": f"value {step}" for step in (1, 2, 3) for number in range(0, 600, step)
+            if number != 1} | {"visits": "42", ".lock/consistent": "value 3"}
+
+    def setUp(self):
+        self.nodes = Nodes(BIN)
+        self.addCleanup(self.nodes.close)
+        with tarfile.open(DATA / "rocksdb.tar.xz") as archive:
+            archive.extractall(self.nodes.scratch)
+
+    def opens_whole(self):
+        nodes = self.nodes
+        nodes.start(1, "--engine", "rocksdb", "--loops", "2")
+        eventually(lambda: nodes.run("dyn-ring", "check").returncode == 0, "healthy", seconds=60)
+        rows = nodes.ok("dyn-get", "--batch", "-", "--format", "tsv", stdin="\n".join(self.ROWS).encode())
+        self.assertEqual(dict(row.split("\t") for row in rows.splitlines()), self.ROWS)
+        nodes.ok("dyn-get", "k1", code=1)
+        nodes.ok("dyn-repair", "scrub")
+
+    def test_the_directory_opens_whole_and_is_not_rebuilt(self):
+        for end in (signal.SIGKILL, signal.SIGTERM, signal.SIGTERM):
+            self.opens_whole()
+            self.assertNotIn("rebuilt", self.nodes.daemons[1].log())
+            self.nodes.end(1, end)
+
+    def test_a_salvage_misses_nothing(self):
+        self.nodes.ok("dyn-repair", "salvage", "n1", "-o", "saved.dump")
+        self.opens_whole()
+        self.nodes.ok("dyn-merkle-diff", "@saved.dump")
+
+
 class Format5(unittest.TestCase):
     """Every kind of key, as 8f0e366 left it: n1 killed with two loops, n2 with a shard set aside."""
     VALUES = {"plain": "second", "strong:1": "second", "cache:1": "second", "session": "alice",

@@ -2,12 +2,13 @@
 """Makes data/: what a release writes, for data_test.py, which has every later one read it.
 
     usage: make_data.py BIN PROGRAM OUT
-           make_data.py BIN OUT [--format5 | --format9]
+           make_data.py BIN OUT [--format5 | --format9 | --rocksdb]
 
 BIN has the release's dynamod; PROGRAM is data.cc, compiled and linked with the release's library.
 Without it, two directories are packed. format3.tar.xz has counters and values that end. With
 --format5, format5.tar.xz has every kind of key, two loops, and a shard that was set aside. With
---format9, format9.tar.xz has every kind of key on both engines, and hints.
+--format9, format9.tar.xz has every kind of key on both engines, and hints. With --rocksdb,
+rocksdb.tar.xz has one node on that engine.
 """
 import pathlib
 import signal
@@ -105,7 +106,28 @@ def make_format9(binaries, out):
         nodes.close()
 
 
+def make_rocksdb(binaries, out):
+    """Each shard gets several tables and a log, whose rows replace and delete older ones."""
+    nodes = Nodes(binaries)
+    try:
+        for step, end in ((1, signal.SIGTERM), (2, signal.SIGTERM), (3, signal.SIGKILL)):
+            nodes.start(1, "--partitions", "4", "--copies", "1", "--loops", "2", "--engine", "rocksdb")
+            rows = "".join(f"k{number}\tvalue {step}\n" for number in range(0, 600, step))
+            nodes.ok("dyn-put", "--batch", "-", "--format", "tsv", stdin=rows.encode())
+            nodes.ok("dyn-incr", "visits", "14")
+            nodes.ok("dyn-put", ".lock/consistent", f"value {step}")
+            if step == 2:
+                nodes.ok("dyn-del", "k1")
+                nodes.ok("dyn-repair", "gc", "--wait", "100s")
+            nodes.end(1, end)
+        pack(nodes, out / "rocksdb.tar.xz", "n1")
+    finally:
+        nodes.close()
+
+
 def main():
+    if sys.argv[3:] == ["--rocksdb"]:
+        return make_rocksdb(sys.argv[1], pathlib.Path(sys.argv[2]).resolve())
     if sys.argv[3:] == ["--format9"]:
         return make_format9(sys.argv[1], pathlib.Path(sys.argv[2]).resolve())
     if sys.argv[3:] == ["--format5"]:
