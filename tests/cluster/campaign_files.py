@@ -1,4 +1,4 @@
-"""The files of the damage campaign: how they are damaged, and which pages hold a record.
+"""The files of the damage campaign: how they are damaged, and which bytes hold a record.
 
 The reader of Berkeley DB's pages is independent of the daemon's, and only sees undamaged files.
 """
@@ -8,10 +8,12 @@ import re
 import struct
 
 from damage import cut, flip_bit, flip_bits, zero_block
+from support import rocks_files
+from support.blocks import PAGE, overwrite
+from support.rocks_files import HINTS, NOTES, OBJECTS, Extent
 
-PAGE = 8192
 HEADER = 32  # of a page with a checksum
-LEAF, OVERFLOW_ITEM = 5, 3
+BRANCH, LEAF, OVERFLOW_ITEM = 3, 5, 3
 CHUNK = 1 << 20
 MIRRORED = ("ring", "identity", "vote")
 CACHES = ("trees.db", "reducible.db", "page-versions", "checkpoint", "pages-in-flight", "OPTIONS",
@@ -19,7 +21,7 @@ CACHES = ("trees.db", "reducible.db", "page-versions", "checkpoint", "pages-in-f
 
 
 def kind_of(path):
-    if kind := {".sst": "sst", ".log": "log"}.get(path.suffix):
+    if kind := {".sst": "sst", ".keys": "keys", ".log": "log"}.get(path.suffix):
         return kind
     return re.sub(r"-\d+|\.\d+|\.copy$", "", path.name)
 
@@ -29,10 +31,10 @@ def files_of(node):
 
 
 def contents(path):
-    """Without the zeros that logs and ballast are allocated with."""
+    """Without the zeros that Berkeley DB's logs and ballast are allocated with."""
     if not path.exists():
         return b""
-    if kind_of(path) not in ("log", "ballast"):
+    if not path.name.startswith(("log.", "ballast")):
         return path.read_bytes()
     chunks = []
     with open(path, "rb") as file:
@@ -69,12 +71,6 @@ def records_in(table):
             yield page[row + 11:row + 3 + struct.unpack_from("<H", page, row)[0]], pages
 
 
-def overwrite(path, place, data):
-    with open(path, "r+b") as file:
-        file.seek(place)
-        file.write(data)
-
-
 class Disk:
     """One node's data directory, before and after the damage. `older` is an earlier `before`."""
 
@@ -84,18 +80,14 @@ class Disk:
     def __init__(self, node, older=None):
         self.older = older.before if older else {}
         self.before = {path: contents(path) for path in files_of(node)}
-        self.tables = [path for path in self.before if kind_of(path) == "objects.db"]
-        self.places = {}   # key -> {(path, page)}
-        self.touched = {}  # path -> the pages that differ
-        for path in self.tables if older else ():
-            for key, pages in records_in(self.before[path]):
-                self.places.setdefault(key, set()).update((path, page) for page in pages)
+        self.after = {}   # path -> its contents, if it was damaged
+        self.places = {}  # key -> the extents that hold its record
 
     def may_damage(self, path):
         """One copy of the ring, the identity and the vote stays whole."""
         if kind_of(path) in MIRRORED:
             pair = [path.with_name(kind_of(path) + end) for end in ("", ".copy")]
-            return all(one in self.before and one not in self.touched for one in pair)
+            return all(one in self.before and one not in self.after for one in pair)
         return path.exists() and path.stat().st_size > 0
 
     def damage(self, path, way, chance, page=None):
@@ -106,8 +98,25 @@ class Disk:
         after = contents(path)
         if after == data and path.exists() and path.stat().st_size == size:
             return None
-        self.touched[path] = set(differing_pages(self.before[path], after))
+        self.after[path] = after
         return done
+
+    def damage_extent(self, extent, chance):
+        """Changes no byte outside of it. Returns what was done."""
+        path, start, end = extent
+        way = chance.choice(("bit", "zeros", "garbage"))
+        if way == "bit":
+            way = "flipped " + flip_bit(path, chance.randrange(start, end), chance.randrange(8))
+        else:
+            overwrite(path, start, (bytes if way == "zeros" else chance.randbytes)(end - start))
+        self.after[path] = contents(path)
+        return f"{way} in {start}..{end}"
+
+    def note_copy(self, _originals):
+        """The directory was replaced by a copy, at whose end the node had the files `originals`."""
+        for path, data in self.before.items():
+            if (copied := contents(path)) != data or not path.exists():
+                self.after[path] = copied
 
     def apply(self, path, way, chance, data, page):
         older = self.older.get(path)
@@ -149,38 +158,110 @@ class Disk:
         overwrite(path, page * PAGE, new.ljust(length, b"\0")[:length])
         return f"{way} {page}{origin}"
 
-    def is_touched(self, kind):
-        return any(kind_of(path) == kind for path in self.touched)
+    def is_touched(self, *kinds):
+        return any(kind_of(path) in kinds for path in self.after)
+
+    def is_changed(self, extent):
+        path, start, end = extent
+        return path in self.after and self.after[path][start:end] != self.before[path][start:end]
 
     def is_record_touched(self, key):
-        return any(page in self.touched.get(path, ()) for path, page in self.places.get(key, ()))
+        return any(map(self.is_changed, self.places.get(key, ())))
 
     def has_record(self, key):
         return key in self.places
 
-    def are_hints_touched(self):
-        return self.is_touched("hints.db")
 
-    def tables_of(self, partition, _chance):
-        return [path for path in self.tables if path.name.startswith(f"objects-{partition:04}.")]
+def page_extent(path, number):
+    return Extent(path, number * PAGE, (number + 1) * PAGE)
+
+
+class BdbDisk(Disk):
+    CATALOGS = (("catalog.db",), ("format",), ("catalog.db", "format"))
+
+    def __init__(self, node, older):
+        super().__init__(node, older)
+        self.tables = [path for path in self.before if kind_of(path) == "objects.db"]
+        for path in self.tables:
+            for key, pages in records_in(self.before[path]):
+                self.places.setdefault(key, set()).update(page_extent(path, page) for page in pages)
+
+    def tables_of(self, history, _chance):
+        return [path for path in self.tables
+                if path.name.startswith(f"objects-{history.partition:04}.")]
+
+    def metadata_of(self, table):
+        data = self.before[table]
+        return {"first page": [page_extent(table, 0)],
+                "branch": [page_extent(table, number) for number in range(len(data) // PAGE)
+                           if page_of(data, number)[25] == BRANCH]}
+
+    def spares_record(self, history, lost_log):
+        in_table = history.flushed == history.last and self.has_record(history.key)
+        return not self.is_record_touched(history.key) and (in_table or not lost_log)
+
+    def spares_hint(self, _key, lost_log):
+        return not lost_log and not self.is_touched("hints.db")
+
+    def may_lack(self, _partition, _clean):
+        return bool(self.after)
+
+    def is_outdated(self):
+        return False
 
 
 class RocksDisk(Disk):
-    """Any file may hold a newer version of any key, so a record counts as intact only if all files
-    are. tests/daemon/storage/rocks_test.cc shows what single blocks cost."""
+    """A record is intact unless the data block or the commit with its newest version is touched."""
 
-    def __init__(self, node, older=None):
+    CATALOGS = (("MANIFEST",), ("CURRENT",), ("MANIFEST", "CURRENT"), ("keys", "manifest-copy"),
+                ("MANIFEST", "manifest-copy"))
+
+    def __init__(self, node, older):
         super().__init__(node, older)
-        self.tables = [path for path in self.before if kind_of(path) == "sst"]
+        self.tables = [path for shard in node.shards() for path in rocks_files.live_files(shard)[0]]
+        self.entries = [entry for shard in node.shards() for entry in rocks_files.entries_of(shard)]
+        self.places = {entry.key: {entry.extent} for entry in self.entries if entry.table == OBJECTS}
+        self.hints = {entry.key: entry.extent for entry in self.entries if entry.table == HINTS}
+        self.lacks_new_tables = False
 
-    def has_record(self, key):
-        return True
+    def note_copy(self, originals):
+        super().note_copy(originals)
+        self.lacks_new_tables = any(kind_of(path) == "sst" and path not in self.tables
+                                    for path in originals)
 
-    def is_record_touched(self, key):
-        return self.is_touched("sst")
+    def tables_of(self, history, chance):
+        """One table with records of the partition, at times with the list of its keys."""
+        tables = {entry.extent.path for entry in self.entries
+                  if entry.table == OBJECTS and entry.partition == history.partition}
+        table = chance.choice(sorted(tables.intersection(self.tables)) or self.tables)
+        return [table, table.with_suffix(".keys")] if chance.random() < 0.2 else [table]
 
-    def are_hints_touched(self):
-        return self.is_touched("sst")
+    def metadata_of(self, table):
+        return rocks_files.Table(table).metadata
 
-    def tables_of(self, _partition, chance):
-        return [chance.choice(self.tables)]
+    def spares_record(self, history, _lost_log):
+        return not self.is_record_touched(history.key)
+
+    def spares_hint(self, key, _lost_log):
+        return not self.is_changed(self.hints[key])
+
+    def may_lack(self, partition, clean):
+        """Whether the node has a reason to count its copy of the partition as incomplete."""
+        if self.is_outdated() or (not clean and self.is_touched("log", "high-water")):
+            return True
+        if self.is_touched("high-water") and self.is_touched("checkpoint"):
+            return True  # nothing shows that the stop was clean
+        # Hints and votes may be of any partition.
+        return any(self.is_changed(entry.extent) for entry in self.entries
+                   if entry.table in (HINTS, NOTES)
+                   or (entry.table, entry.partition) == (OBJECTS, partition))
+
+    def is_outdated(self):
+        """Whether it is unknown which rows are missing, so that older ones may be back."""
+        return self.lacks_new_tables or any(
+            kind_of(path) == "sst" and path.with_suffix(".keys") in self.after
+            or kind_of(path) == "MANIFEST" and path.with_name("manifest-copy") in self.after
+            for path in self.after)
+
+
+DISKS = {"bdb": BdbDisk, "rocksdb": RocksDisk}

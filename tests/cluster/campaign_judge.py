@@ -6,6 +6,10 @@
     returned   a replaced or deleted value is back, and not from an owner that missed the newer
                write, or from logs that were damaged on all owners after kill -9
     invented   a value that nobody wrote, or siblings
+
+A RocksDB node is outdated if it has lost a table together with the list of its keys, or both
+manifests. It counts as a restored backup: it drops its records, unless N is 1 or most members are
+outdated. Its older values may return, but only in partitions that are reported lost.
 """
 LOST = "lost"  # the name of the error
 CONSISTENT = b"consistent:"
@@ -34,6 +38,14 @@ def live_values(versions):
 class Judge:
     def __init__(self, disks, clean):
         self.disks, self.clean = disks, clean
+        self.outdated = {node for node, disk in disks.items() if disk.is_outdated()}
+
+    def may_drop(self, node, history):
+        return (node in self.outdated and len(history.owners) > 1
+                and 2 * len(self.outdated) <= len(self.disks))
+
+    def may_be_lost(self, partition):
+        return any(disk.may_lack(partition, self.clean) for disk in self.disks.values())
 
     def lost_log(self, node):
         return not self.clean and self.disks[node].is_touched("log")
@@ -43,17 +55,16 @@ class Judge:
 
     def intact_on(self, history, with_hints=True):
         """The nodes on which the damage has spared the last write."""
-        nodes = []
-        for node in self.holders(history):
-            disk = self.disks[node]
-            in_table = history.flushed == history.last and disk.has_record(history.key)
-            if not disk.is_record_touched(history.key) and (in_table or not self.lost_log(node)):
-                nodes.append(node)
-        return nodes + [node for node in history.hints if with_hints and not self.lost_log(node)
-                        and not self.disks[node].are_hints_touched()]
+        nodes = [node for node in self.holders(history)
+                 if self.disks[node].spares_record(history, self.lost_log(node))]
+        nodes += [node for node in history.hints
+                  if with_hints and self.disks[node].spares_hint(history.key, self.lost_log(node))]
+        return [node for node in nodes if not self.may_drop(node, history)]
 
     def fallback_values(self, history):
         """The older values that are the newest ones left on an owner."""
+        if self.outdated.intersection(history.owners):
+            return history.values
         all_logs = all(map(self.lost_log, self.holders(history)))
         values = []
         for node, version in history.held.items():

@@ -1,14 +1,18 @@
 """One round of the damage campaign: a cluster is filled, damaged, started and judged."""
 import collections
 import os
+import pathlib
 import random
 import re
+import shutil
 import subprocess
 
-from campaign_files import CACHES, MIRRORED, Disk, RocksDisk, kind_of
+import slow_disk
+from campaign_files import CACHES, DISKS, MIRRORED, PAGE, Disk, files_of, kind_of
 from campaign_judge import CONSISTENT, LOST, History, Judge, live_values
 from cluster import Cluster, Node, Stuck, eventually
 from support import clean_environment
+from support.engines import salvages_of
 from ledger import FAILED
 from wire import CONTEXT, Ring
 
@@ -16,45 +20,52 @@ KEYS = {b"plain:": 1300, b"large:": 30, b"counter:": 40, b"expiring:": 80, CONSI
 BATCH = 100
 TIMEOUT = 60  # seconds
 SCOPES = {"everything": 32, "one key": 20, "one partition": 12, "one node": 14, "caches": 7,
-          "logs": 8, "one bit a file": 7}
+          "logs": 8, "one bit a file": 7, "metadata": 12, "catalogs": 8, "read errors": 10,
+          "running copy": 10}
 # Any other kind of file has weight 1.
-WEIGHTS = {"objects.db": 12, "sst": 12, "log": 4, "hints.db": 2, "notes.db": 2}
+WEIGHTS = {"objects.db": 12, "sst": 12, "log": 4, "keys": 3, "hints.db": 2, "notes.db": 2}
 
 
 class Plan:
     """What the seed decides before anything runs."""
 
-    def __init__(self, chance, engine):
+    def __init__(self, chance, engine, scope=None):
         self.engine = engine
         self.nodes, self.copies = chance.choice(((1, 1), (1, 1), (3, 3), (3, 3), (3, 3), (3, 3),
                                                  (5, 3), (5, 3), (3, 1)))
         self.loops = chance.choice((1, 2))
         self.stop = chance.choice(("clean", "clean", "kill -9", "kill -9", "running"))
-        self.scope = chance.choices(list(SCOPES), SCOPES.values())[0]
+        [drawn] = chance.choices(list(SCOPES), SCOPES.values())
+        self.scope = scope or drawn
         self.down = chance.random() < 0.35 and self.nodes > 1 and self.scope != "one node"
         self.gc = chance.random() < 0.4
         self.cache = chance.choice(("1MiB", "64MiB"))
+        if self.scope == "running copy":
+            # A copy that is behind tombstone GC is dropped, whatever its files hold.
+            self.stop, self.gc = "running", False
 
     def is_harmless(self):
-        return (self.scope == "caches"
+        return (self.scope in ("caches", "read errors")
                 or self.scope == "one bit a file" and self.engine == "bdb"
                 or self.scope == "logs" and self.stop == "clean"
                 or self.scope == "one node" and self.copies == 3)
 
 
 class Round:
-    def __init__(self, binaries, directory, seed, with_damage, engine):
-        self.binaries, self.with_damage = binaries, with_damage
+    def __init__(self, given, directory, seed):
+        self.binaries, self.with_damage = given.bin.resolve(), not given.no_damage
         self.chance = random.Random(seed)
-        self.plan = plan = Plan(self.chance, engine)
-        self.disk = RocksDisk if engine == "rocksdb" else Disk
-        self.cluster = Cluster(binaries / "dynamod", directory, "--durability", "os",
+        self.plan = plan = Plan(self.chance, given.engine, given.scope)
+        self.cluster = Cluster(self.binaries / "dynamod", directory, "--durability", "os",
                                "--set-aside-limit", "1000", "--copies", str(plan.copies),
-                               "--cache-size", plan.cache, "--engine", engine,
+                               "--cache-size", plan.cache, "--engine", plan.engine,
                                "--purge-interval", "50ms" if plan.gc else "1h")
         self.set_option("--replica-timeout", "1s")
         self.cluster.loops_for = lambda node: plan.loops
         self.nodes = [Node(self.cluster, number + 1) for number in range(plan.nodes)]
+        if plan.scope == "read errors":
+            for node in self.nodes:
+                node.environment = slow_disk.environment(self.binaries, reads=True)
         self.keys = {}
         self.judge = None
         self.step = "filling"
@@ -206,7 +217,7 @@ class Round:
         """Moves all writes into the tables; returns the files as they are then."""
         self.wait_held(written)
         self.stop(self.nodes)
-        disks = {node: self.disk(node) for node in self.nodes}
+        disks = {node: Disk(node) for node in self.nodes}
         for history in self.keys.values():
             history.flushed = history.last
         self.start()
@@ -267,19 +278,94 @@ class Round:
                 os.waitid(os.P_PID, node.process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
         else:
             self.stop(running, plan.stop == "clean")
-        disks = {node: self.disk(node, older[node]) for node in self.nodes}
-        self.judge = Judge(disks, plan.stop == "clean")
+        disks = {node: DISKS[plan.engine](node, older[node]) for node in self.nodes}
         for history in self.keys.values():
             for node, version in history.held.items():
-                if self.judge.clean and history.values[version]:
-                    assert disks[node].has_record(history.key), "the page reader misses a record"
+                if history.values[version] and (plan.stop == "clean" or plan.engine == "rocksdb"):
+                    assert disks[node].has_record(history.key), "the reader misses a record"
         target = chance.choice([history for history in self.keys.values() if history.last > 1])
         victims = [chance.choice(self.nodes)] if plan.scope == "one node" else self.nodes
-        for node in victims if self.with_damage else ():
-            self.damage_node(node, disks[node], target)
+        if self.with_damage and plan.scope not in ("read errors", "running copy"):
+            for node in victims:
+                self.damage_node(node, disks[node], target)
         for node in self.nodes:
             if node.paused:
                 node.resume()
+        if self.with_damage and plan.scope == "running copy":
+            self.replace_by_copies({node: disks[node] for node in running})
+        self.judge = Judge(disks, plan.stop == "clean")
+        self.covered["outdated nodes"] += len(self.judge.outdated)
+        if self.with_damage and plan.scope == "read errors":
+            self.fail_reads()
+
+    def replace_by_copies(self, disks):
+        """Copies like cp -a: first the names, then file by file. The keys that are written
+        meanwhile are not judged, since no copy need have them."""
+        files = [(node, path) for node, disk in disks.items() for path in disk.before]
+        self.chance.shuffle(files)
+        bursts = self.chance.sample(files, self.chance.choice((1, 2, 5)))
+        for node, path in files:
+            name = path.relative_to(node.directory)
+            if (node, path) in bursts:
+                value = self.chance.randbytes(self.chance.choice((100, 20_000)))
+                self.ask_each([("put", {"key": b"noise:%d" % n, "value": value, "overwrite": True})
+                               for n in range(BATCH)])
+                self.damages.append(f"puts of {len(value)} bytes before {node.name} {name} is copied")
+            copy = pathlib.Path(node.parent, "copy", name)
+            copy.parent.mkdir(parents=True, exist_ok=True)
+            try:
+                shutil.copy(path, copy)
+            except FileNotFoundError:
+                self.damages.append(f"{node.name} {name}: gone before it was copied")
+        self.stop(disks, clean=False)
+        for node, disk in disks.items():
+            originals, copy = files_of(node), os.path.join(node.parent, "copy")
+            shutil.copymode(node.directory, copy)
+            shutil.rmtree(node.directory)
+            os.rename(copy, node.directory)
+            disk.note_copy(originals)
+
+    def fail_reads(self):
+        """Gets, scrubs and starts meet the errors. A daemon may exit 8, and is started again."""
+        self.step = "while reads fail"
+        if self.chance.random() < 0.6:
+            self.start()
+        period = self.chance.choice((1, 1, 3, 20))
+        self.damages.append(f"one of {period} reads fails on all nodes")
+        with slow_disk.failing_reads(self.cluster.directory, period):
+            # Several times, because a node trusts its files less after a second failure.
+            for node in 3 * self.nodes:
+                if node.ended():
+                    node.start()
+                if node.wait_ready():
+                    self.use_failing_node(node)
+                if node.ended() and node.process.returncode != 8:
+                    self.fail(f"{node.name} exits {node.process.returncode}")
+        for node in self.nodes:
+            # It may be on its way out.
+            eventually(lambda: node.ended() or self.cluster.told(node, "hello"),
+                       f"{node.name} answers or ends", TIMEOUT)
+
+    def use_failing_node(self, node):
+        histories = random.sample(list(self.keys.values()), BATCH)
+        requests = [("get", {"key": one.key}) for one in histories]
+        requests.append(("scrub", {"files": True, "partition": 0, "first": b""}))
+        outcomes = self.cluster.wire.ask_all(node, requests, 1000)
+        self.covered["requests that failed with the reads"] += sum(not one.ok for one in outcomes)
+        if self.plan.nodes > self.plan.copies:
+            return  # a sloppy quorum may miss a write while its owners are down
+        for history, outcome in zip(histories, outcomes):
+            if rule := self.judge.verdict(history, outcome, lost=(), settled=False):
+                self.fail(f"{rule}: {self.judge.describe(history, outcome)}")
+
+    def damage_metadata(self, node, disk):
+        chance = self.chance
+        for table in chance.sample(disk.tables, chance.randint(1, len(disk.tables))):
+            parts = [(name, extents) for name, extents in disk.metadata_of(table).items() if extents]
+            for name, extents in chance.sample(parts, chance.choice((1, 1, len(parts)))):
+                done = disk.damage_extent(chance.choice(extents), chance)
+                self.damages.append(f"{node.name} {table.relative_to(node.directory)}: {name}: {done}")
+                self.covered[f"metadata: {name}"] += 1
 
     def damage_node(self, node, disk, target):
         scope, chance, blind = self.plan.scope, self.chance, {}
@@ -302,13 +388,20 @@ class Round:
         if scope == "one bit a file":
             for path in disk.tables + files["log"]:
                 hit(path, ("bit",))
+        elif scope == "metadata":
+            self.damage_metadata(node, disk)
+        elif scope == "catalogs":
+            for kind in chance.choice(disk.CATALOGS):
+                for path in files[kind]:
+                    hit(path)
         elif scope in ("one key", "one partition"):
             places = sorted(disk.places.get(target.key, ()))
             if scope == "one key" and places:
-                path, page = chance.choice(places)
-                hit(path, Disk.PAGE_WAYS, page)
-            for path in disk.tables_of(target.partition, chance) if scope == "one partition" or not places else ():
-                hit(path)
+                path, start, end = chance.choice(places)
+                hit(path, Disk.PAGE_WAYS, chance.randrange(start, end) // PAGE)
+            else:
+                for path in disk.tables_of(target, chance):
+                    hit(path)
             if chance.random() < 0.4:
                 hit(chance.choice(files["log"]))
         else:
@@ -385,6 +478,8 @@ class Round:
             self.expect(7, "dyn-dump")
             if self.plan.is_harmless() or not self.damages:
                 self.fail(f"partitions {sorted(lost)} are lost to harmless damage")
+            elif spared := [one for one in sorted(lost) if not self.judge.may_be_lost(one)]:
+                self.fail(f"partitions {spared} are lost, though the damage has spared them")
         elif not self.found:
             self.wait_healthy()
             dump = self.expect(0, "dyn-dump")
@@ -409,6 +504,10 @@ class Round:
         lost, answers = self.audit()
         if not self.found and self.scrub():
             self.fail("a second scrub finds damage")
+        if self.plan.scope == "read errors":
+            for node in self.nodes:
+                if salvages := salvages_of(node):
+                    self.fail(f"{node.name} takes read errors for damage: {salvages[0]}")
         if not self.found and (lost or self.plan.stop == "running"):
             self.step = "after a restart"
             self.stop(self.nodes, self.chance.random() < 0.5)

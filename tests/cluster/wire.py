@@ -89,7 +89,8 @@ class Wire:
             ids.append(next(self.ids))
             head = pack_header(ids[-1], op, {"timeout_ms": timeout_ms})
             try:
-                connection.send([MAGIC, head, msgpack.packb(body)], CONNECTING)
+                # A node that has ended is waited for once, not for each request.
+                connection.send([MAGIC, head, msgpack.packb(body)], 0 if outcomes else CONNECTING)
             except Unreachable:
                 outcomes[ids[-1]] = Outcome(FAILED, {}, "not sent")
         end = time.monotonic() + timeout_ms / 1000 + GRACE
