@@ -5,6 +5,7 @@
 long_parts=(tests timeouts last_upgrade upgrades gate tidy packages debian13 asan_unit asan asan_tools
             tsan fuzz hostile soak damage tools backups troubles seeds1 seeds2 seeds3)
 last_release=4d7ecbe4
+mapfile -t engines <tests/support/engines.txt
 
 # build_preset NAME [TARGET...]
 build_preset() {
@@ -86,8 +87,9 @@ long_asan_tools() {
 long_tsan() {
     local units=(shell_loop_test shell_transport_test storage_bdb_test storage_bdb_repack_test
                  storage_bdb_read_ahead_test storage_rocks_test client_test resources_test)
-    local others=(dynamod_test dynamod_loops_test dynamod_syncs_test programs_cpp cli_cluster_batches cli_cluster_dumps
-                  cli_cluster_http redis_guards cli_cluster_locks cli_cluster_watches cli_cluster_rocksnode)
+    local others=(dynamod_test dynamod_loops_test 'dynamod_syncs_test_.*' programs_cpp cli_cluster_batches
+                  cli_cluster_dumps cli_cluster_http redis_guards cli_cluster_locks cli_cluster_watches
+                  cli_cluster_rocksnode)
     build_preset tsan dynamod dynamo_rocks dyn dyn-bench dyn-http dyn-redis slow_disk library_test \
         shell_tests storage_tests client_tests
     local IFS='|'
@@ -103,15 +105,24 @@ long_hostile() {
     /usr/bin/python3 -B tests/fuzz/hostile.py build-asan/bin --seconds 600 --memory 3000
 }
 
+# for_each_engine COMMAND...: a failure with one engine must not hide those with the next.
+for_each_engine() {
+    local engine status=0
+    for engine in "${engines[@]}"; do
+        say "With $engine"
+        may_skip "$@" --engine "$engine" || status=1
+    done
+    return "$status"
+}
+
 long_soak() {
     build_release
-    may_skip tests/cluster/soak --bin build/bin --minutes 40
+    for_each_engine tests/cluster/soak --bin build/bin --minutes 25
 }
 
 long_damage() {
     build_release
-    tests/cluster/campaign --bin build/bin --seeds 1..300 --jobs 2
-    tests/cluster/campaign --bin build/bin --seeds 1..100 --jobs 2 --engine rocksdb
+    for_each_engine tests/cluster/campaign --bin build/bin --seeds 1..200 --jobs 2
 }
 
 long_tools() {

@@ -7,15 +7,14 @@ dynamo_add_test(NAME cluster_harness COMMAND /usr/bin/python3 -B ${here}/harness
 
 # One test for faults of a kind, so that they run side by side. It counts as skipped if one of them
 # lacks what it needs (root, libfaketime). New seeds are for the long form.
+set(soak ${here}/soak --bin ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} --seed 3590397309)
 function(dynamo_soak_test name)
-    dynamo_add_test(NAME cluster_${name}
-                    COMMAND ${here}/soak --bin ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} --seed 3590397309 ${ARGN})
+    dynamo_add_test(NAME cluster_${name} COMMAND ${soak} ${ARGN})
     set_tests_properties(cluster_${name} PROPERTIES LABELS cluster TIMEOUT 900)
 endfunction()
-dynamo_soak_test(processes --only kill,pause,mix --minutes 0.7)
-dynamo_soak_test(stores --only damage,wipe --minutes 0.7)
-dynamo_soak_test(disks --only full-disk --minutes 0.4)
-dynamo_soak_test(rocksdb --engine rocksdb --only kill,full-disk --minutes 0.5)
+dynamo_engine_tests(NAME cluster_processes LABELS cluster COMMAND ${soak} --only kill,pause,mix --minutes 0.7)
+dynamo_engine_tests(NAME cluster_stores LABELS cluster COMMAND ${soak} --only damage,wipe --minutes 0.7)
+dynamo_engine_tests(NAME cluster_disks LABELS cluster COMMAND ${soak} --only full-disk --minutes 0.4)
 dynamo_soak_test(changes --only ring --minutes 0.7)
 dynamo_soak_test(surroundings --only partition,clock --minutes 0.7)
 # Python cannot load a library that needs a sanitizer's runtime.
@@ -24,7 +23,6 @@ if(NOT DYNAMO_SANITIZE)
 endif()
 
 # The seeds cover each size of cluster, kind of stop and scope of damage.
-dynamo_add_test(NAME cluster_campaign
-                COMMAND ${here}/campaign --bin ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} --jobs 2
-                        --seeds 2,6,11,15,16,18,20,22,24,34,130)
-set_tests_properties(cluster_campaign PROPERTIES LABELS cluster TIMEOUT 900)
+dynamo_engine_tests(NAME cluster_campaign LABELS cluster
+                    COMMAND ${here}/campaign --bin ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} --jobs 2
+                            --seeds 2,11,12,20,22,28,31,34,36,37,51)

@@ -49,15 +49,25 @@ def used_octets(path):
     return len(octets.rstrip(b"\0"))
 
 
-# What is damaged, and how.
+# What is damaged with each engine: the files, how, and how often.
 TARGETS = {
-    "table": ("objects-*.db", (flip_bits, zero_block, cut)),
-    "log": ("log.*", (flip_bits, zero_block, cut)),
-    "high-water": ("high-water", (flip_bits, cut)),
-    "own tables": ("[chn]*.db", (flip_bits, cut)),
-    "pages in flight": ("pages-in-flight", (flip_bits, cut)),
+    "bdb": {
+        "table": ("objects-*.db", (flip_bits, zero_block, cut), 45),
+        "log": ("log.*", (flip_bits, zero_block, cut), 30),
+        "high-water": ("high-water", (flip_bits, cut), 8),
+        "own tables": ("[chn]*.db", (flip_bits, cut), 12),
+        "pages in flight": ("pages-in-flight", (flip_bits, cut), 5),
+    },
+    "rocksdb": {
+        "table": ("*.sst", (flip_bits, zero_block, cut), 45),
+        "log": ("*.log", (flip_bits, zero_block, cut), 25),
+        "high-water": ("high-water", (flip_bits, cut), 8),
+        "keys of a table": ("*.keys", (flip_bits, zero_block, cut), 8),
+        "manifest": ("MANIFEST-*", (flip_bits, cut), 8),
+        "name of the manifest": ("CURRENT", (flip_bits, cut), 3),
+        "copy of the manifest": ("manifest-copy", (flip_bits, cut), 3),
+    },
 }
-WEIGHTS = (45, 30, 8, 12, 5)
 
 
 class Damage:
@@ -107,13 +117,13 @@ def stop(session, node):
 
 
 def damage(session, node):
-    what = session.chance.choices(list(TARGETS), WEIGHTS)[0]
-    pattern, ways = TARGETS[what]
+    targets = TARGETS[session.run.engine]
     shard = session.chance.choice(node.shards())
-    paths = sorted(shard.glob(pattern))
-    paths = [path for path in paths if used_octets(path)]
-    if not paths:
-        what, paths, ways = "log", sorted(shard.glob("log.*"))[-1:], (flip_bits, cut)
+    paths = []
+    while not paths:
+        [what] = session.chance.choices(list(targets), [weight for *_, weight in targets.values()])
+        pattern, ways, _ = targets[what]
+        paths = [path for path in sorted(shard.glob(pattern)) if used_octets(path)]
     path = session.chance.choice(paths)
     way = session.chance.choice(ways)
     done = way(path, session.chance, used_octets(path))

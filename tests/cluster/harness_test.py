@@ -33,7 +33,7 @@ class Healing:
 
 class Harness(unittest.TestCase):
     def test_an_audit_judges_what_the_owners_hold_after_the_last_hint(self):
-        session = Session(types.SimpleNamespace(next_session=lambda: 1, seed=1, daemon="dynamod", daemon_options=()),
+        session = Session(types.SimpleNamespace(next_session=lambda: 1, seed=1, daemon="dynamod", engine="bdb"),
                           directory=self.enterContext(tempfile.TemporaryDirectory()))
         session.cluster = Healing()
         self.assertEqual(session.settle([b"k"]), {b"k": ["new"]})

@@ -6,6 +6,7 @@ import time
 
 import cleanup
 from cluster import Stuck
+from support.engines import ENGINE
 
 SESSION_SECONDS = 60
 BETWEEN_ROUNDS = 25
@@ -17,7 +18,7 @@ class Skip(Exception):
 
 
 class Run:
-    daemon_options = ()
+    engine = ENGINE
 
     def __init__(self, daemon, seed, keep_going=False, library=None):
         self.keep_going = keep_going

@@ -25,7 +25,7 @@ class Session:
         self.number = run.next_session()
         self.chance = random.Random(f"{run.seed}/session/{self.number}")
         self.directory = directory or os.path.join(run.scratch, f"s{self.number}")
-        self.cluster = Cluster(run.daemon, self.directory, *run.daemon_options, *options)
+        self.cluster = Cluster(run.daemon, self.directory, "--engine", run.engine, *options)
         self.cluster.loops_for = lambda node: (
             self.chance.choice(loops) if not node.process or self.chance.random() < redivides
             else node.loops)
