@@ -12,7 +12,7 @@ import tempfile
 import unittest
 
 from harness import BIN, Daemon, LocalCluster, eventually
-from disks_test import zero_leaf
+from support.blocks import record_blocks, zero
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "cluster"))
 
@@ -124,7 +124,7 @@ class Alerts(unittest.TestCase):
         self.start(1)
         self.fill()
         self.do("dyn-cluster stop")
-        zero_leaf(next(self.scratch.glob("cluster/n1/shard-000/objects-0001*")))
+        zero(record_blocks(self.scratch / "cluster/n1/shard-000", 1)[1])
         self.do("dyn-cluster start; dyn-repair scrub || true")
         self.fires()
 

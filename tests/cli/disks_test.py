@@ -12,36 +12,16 @@ import shutil
 import unittest
 
 from harness import Tools
+from support import rocks_files
+from support.blocks import PAGE, flip, overwrite, record_blocks, zero
+from support.engines import ENGINE, LOGS, TABLES, only_for
 
-PAGE = 8192
-LEAF = 5
+CORRECTS_A_BYTE = ENGINE == "bdb"
 VALUES = {f"key:{number}": f"value {number} ".ljust(100, "x") for number in range(2000)}
 
 
-def overwrite(path, place, data):
-    with open(path, "r+b") as file:
-        file.seek(place)
-        file.write(data)
-
-
-def flip(path, place):
-    with open(path, "rb") as file:
-        file.seek(place)
-        overwrite(path, place, bytes([file.read(1)[0] ^ 0x55]))
-
-
-def leaves(path):
-    """The offset and the bytes of each leaf."""
-    data = path.read_bytes()
-    return [(at, data[at:at + PAGE]) for at in range(0, len(data), PAGE) if data[at + 25] == LEAF]
-
-
-def zero_leaf(path):
-    overwrite(path, leaves(path)[1][0], bytes(PAGE))
-
-
 class Disks(Tools):
-    daemon_options = ("--partitions", "4")
+    daemon_options = ("--engine", ENGINE, "--partitions", "4")
 
     def setUp(self):
         self.start()
@@ -49,7 +29,7 @@ class Disks(Tools):
         self.becomes_healthy()
         self.ok("dyn-cluster", "stop")
         # A short log still has every write, and would make up for any lost page.
-        for log in pathlib.Path(self.directory).rglob("log.0*"):
+        for log in pathlib.Path(self.directory).rglob(f"shard-00?/{LOGS}"):
             log.unlink()
         self.start()
         self.becomes_healthy()
@@ -85,26 +65,52 @@ class Disks(Tools):
     def file(self, node, pattern):
         return max((self.data(node) / "shard-000").glob(pattern))
 
-    def table(self, node, partition):
-        return self.file(node, f"objects-{partition:04}*.db")
+    def blocks(self, node, partition):
+        return record_blocks(self.data(node) / "shard-000", partition)
+
+    def flip_record(self, node, partition):
+        block = self.blocks(node, partition)[0]
+        flip(block.path, block.end - 50)
+        return block
+
+    def rocks_records(self, node):
+        return [entry for entry in rocks_files.entries_of(self.data(node) / "shard-000")
+                if entry.table == rocks_files.OBJECTS]
+
+    def lost_partitions(self):
+        listed = self.tool("dyn-repair", "lost", "--format", "json").stdout
+        return [row["partition"] for row in json.loads(listed or "{}").get("partitions", ())]
+
+    def are_files_intact(self):
+        found = json.loads(self.tool("dyn-repair", "scrub", "--format", "json").stdout or "{}")
+        return found.get("failed") == found.get("damaged_files") == 0
 
     def status(self):
         return json.loads(self.tool("dyn-repair", "status", "--format", "json").stdout)["nodes"]
 
 
 class DamagedDisks(Disks):
+    # All tests damage the same disks.
+    daemon_options = (*Disks.daemon_options, "--set-aside-limit", "100")
 
     def test_one_byte_on_each_node(self):
-        for files in ("objects-000{}*.db", "trees*.db", "log.*"):
-            for number in (1, 2, 3):
-                flip(self.file(f"n{number}", files.format(number)), PAGE + 5000)
+        for number in (1, 2, 3):
+            self.flip_record(f"n{number}", number)
+        self.start()
+        self.has_everything()
+
+    def test_one_byte_beside_the_records_on_each_node(self):
+        for files in {"bdb": ("trees*.db", "log.*"), "rocksdb": ("*.keys", "MANIFEST-*")}[ENGINE]:
+            for node in ("n1", "n2", "n3"):
+                path = self.file(node, files)
+                flip(path, min(PAGE + 5000, path.stat().st_size - 20))
             self.start()
             self.has_everything()
             self.ok("dyn-cluster", "stop")
 
     def test_a_lost_page_on_each_node(self):
         for number in (1, 2, 3):
-            zero_leaf(self.table(f"n{number}", number))
+            zero(self.blocks(f"n{number}", number)[1])
         self.start()
         self.has_everything()
 
@@ -115,23 +121,37 @@ class DamagedDisks(Disks):
         self.put(late)
         self.ok("dyn-cluster", "stop")
         for node in ("n1", "n2"):
-            flip(self.table(node, 0), leaves(self.table(node, 0))[0][0] + PAGE - 50)
+            self.flip_record(node, 0)
         self.start()
+        if not CORRECTS_A_BYTE:
+            # Hints have the late writes, but no node can know that they are all.
+            self.eventually(self.are_files_intact, "the files are replaced")
+            self.eventually(lambda: self.get(VALUES | late) == VALUES | late, "all keys are read")
+            self.assertIn(self.lost_partitions(), ([], [0]))
+            self.tool("dyn-repair", "lost", "accept", "--yes")
         self.has_everything(VALUES | late)
 
     def test_one_byte_on_one_node_while_another_is_down(self):
-        flip(self.table("n1", 0), leaves(self.table("n1", 0))[0][0] + PAGE - 50)
+        served = VALUES
+        if not CORRECTS_A_BYTE:  # an incomplete copy counts for reads once both others were asked
+            waiting = {entry.key.decode() for entry in self.rocks_records("n1") if entry.partition == 0}
+            served = {key: value for key, value in VALUES.items() if key not in waiting}
+        self.flip_record("n1", 0)
         self.ok("dyn-cluster", "restart", "n1")
         self.ok("dyn-cluster", "restart", "n2")
-        self.eventually(lambda: self.get(VALUES) == VALUES, "all keys are read")
+        self.eventually(lambda: self.get(VALUES).items() >= served.items(), "the keys are read")
+        self.start()
+        self.has_everything()
 
     def test_a_page_in_the_wrong_place(self):
-        (first, _), (_, second) = leaves(self.table("n1", 0))[:2]
-        overwrite(self.table("n1", 0), first, second)
+        first, *_, last = self.blocks("n1", 0)
+        overwrite(first.path, first.start // PAGE * PAGE,
+                  last.path.read_bytes()[last.start // PAGE * PAGE:][:PAGE])
         self.start()
         self.assertLessEqual(self.get(VALUES).items(), VALUES.items())
         self.has_everything()
-        self.assertIn("is in the wrong place", pathlib.Path(self.nodes_listed()["n1"]["log"]).read_text())
+        self.assertIn({"bdb": "is in the wrong place", "rocksdb": first.path.name}[ENGINE],
+                      pathlib.Path(self.nodes_listed()["n1"]["log"]).read_text())
 
     def test_the_ring_file_on_all_nodes(self):
         for node in ("n1", "n2", "n3"):
@@ -143,7 +163,7 @@ class DamagedDisks(Disks):
         self.start()
         self.has_everything()
         before = self.nodes_listed()["n2"]["pid"]
-        zero_leaf(self.table("n2", 3))
+        zero(self.blocks("n2", 3)[1])
         found = json.loads(self.exits(1, "dyn-repair", "scrub", "--format", "json"))
         self.assertEqual(found["damaged_files"], 1)
         self.ok("dyn-repair", "scrub")
@@ -151,7 +171,7 @@ class DamagedDisks(Disks):
         self.has_everything()
 
     def test_one_bad_page_costs_only_its_records(self):
-        zero_leaf(self.table("n1", 2))
+        zero(self.blocks("n1", 2)[1])
         self.start()
         self.tool("dyn-repair", "scrub")
         self.has_everything()
@@ -160,7 +180,7 @@ class DamagedDisks(Disks):
 
 
 class LostLogs(Disks):
-    daemon_options = ("--partitions", "4", "--purge-interval", "50ms")
+    daemon_options = (*Disks.daemon_options, "--purge-interval", "50ms")
 
     def test_after_tombstone_gc_intact_records_stay_and_deleted_ones_stay_away(self):
         deleted = [key for key in VALUES if key.endswith("7")]
@@ -171,10 +191,10 @@ class LostLogs(Disks):
         self.ok("dyn-repair", "gc", "--wait", "100s")
         self.ok("dyn-cluster", "kill", "n1")
         self.ok("dyn-cluster", "stop")
-        for log in self.data("n1").rglob("log.0*"):
+        for log in self.data("n1").rglob(LOGS):
             log.unlink()
         for node in ("n2", "n3"):
-            for path in [*self.data(node).rglob("log.0*"), self.table(node, 1)]:
+            for path in [*self.data(node).rglob(LOGS), self.blocks(node, 1)[0].path]:
                 path.unlink()
         self.start()
         self.eventually(lambda: self.get(kept) == kept, "all keys are read")
@@ -187,23 +207,42 @@ class DamagedOnlyCopy(Disks):
     def lost_keys(self):
         return self.tool("dyn-repair", "lost", "--keys").stdout.decode().split()
 
+    @only_for("rocksdb")
+    def test_a_bad_block_costs_exactly_its_records_and_they_come_back_from_a_dump(self):
+        self.start()
+        self.has_everything()
+        self.ok("dyn-cluster", "stop")
+        newest = {entry.key.decode(): entry.extent for entry in self.rocks_records("n1")}
+        block = self.flip_record("n1", 1)
+        intact = {key: value for key, value in VALUES.items() if newest[key] != block}
+        self.start()
+        self.eventually(lambda: self.get(VALUES) == intact and self.lost_partitions() == [1],
+                        "the other keys are read, and one partition is lost")
+        self.exits(8, "dyn-get", min(VALUES.keys() - intact.keys()))
+        self.is_restored_from_the_dump()
+
+    @only_for("bdb")
     def test_1_one_byte_costs_nothing(self):
-        flip(self.table("n1", 0), leaves(self.table("n1", 0))[0][0] + PAGE - 50)
+        self.flip_record("n1", 0)
         self.start()
         self.has_everything()
 
+    @only_for("bdb")
     def test_2_a_damaged_value_is_lost_by_name_and_comes_back_from_a_dump(self):
         self.start()
         self.has_everything()
         self.ok("dyn-cluster", "stop")
-        at, page = leaves(self.table("n1", 1))[0]
-        value = list(re.finditer(rb"value (\d+) x", page))[-1]
+        table, at, end = self.blocks("n1", 1)[0]
+        value = list(re.finditer(rb"value (\d+) x", table.read_bytes()[at:end]))[-1]
         key = f"key:{value[1].decode()}"
-        overwrite(self.table("n1", 1), at + value.start(), b"some garbage")
+        overwrite(table, at + value.start(), b"some garbage")
         self.start()
         self.exits(8, "dyn-get", key)
         self.eventually(lambda: self.lost_keys() == [key], "the key is listed")
         self.assertEqual(set(VALUES) - set(self.get(VALUES)), {key})
+        self.is_restored_from_the_dump()
+
+    def is_restored_from_the_dump(self):
         self.exits(1, "dyn-ring", "check")
         self.exits(7, "dyn-dump", "-o", "partial.dump")
         self.exits(7, "dyn-repair", "run")
@@ -214,7 +253,7 @@ class DamagedOnlyCopy(Disks):
 
 class Salvages(Disks):
     nodes = 1
-    daemon_options = ("--partitions", "4", "--loops", "2")
+    daemon_options = (*Disks.daemon_options, "--loops", "2")
 
     def fingerprint(self, directory):
         return {path: (path.stat().st_mtime_ns, hashlib.md5(path.read_bytes()).digest())
@@ -258,8 +297,7 @@ class Salvages(Disks):
 
     def test_what_cannot_be_read_is_named_and_the_rest_is_saved(self):
         shard = self.copy() / "shard-001"
-        
-        zero_leaf(next(shard.glob("objects-0002*")))
+        zero(record_blocks(shard, 2)[1])
         said = self.salvage(7, shard)
         self.assertRegex(said, r"partition 2\b.*keys may be missing")
         saved = len(self.saved_values())
@@ -278,13 +316,15 @@ class Salvages(Disks):
             self.assertIn(f"2 partitions ({named})", self.salvage(7, copy))
 
     def test_tables_alone_are_enough(self):
-        tables = pathlib.Path(self.scratch, "tables")
-        tables.mkdir()
-        for table in self.data("n1").glob("shard-00?/objects-*"):
-            if len(leaves(table)) > 1:
+        saved = set()
+        for shard in self.data("n1").glob("shard-00?"):
+            tables = pathlib.Path(self.scratch, f"tables-of-{shard.name}")
+            tables.mkdir()
+            for table in shard.glob(TABLES):
                 shutil.copy(table, tables)
-        self.salvage(7, tables)
-        self.assertEqual(self.saved_values(), set(VALUES.values()))
+            self.salvage(7, tables)
+            saved |= self.saved_values()
+        self.assertEqual(saved, set(VALUES.values()))
 
     def test_bad_input_is_refused_with_the_next_step(self):
         def refused(code, directory, *words):
@@ -304,13 +344,13 @@ class Salvages(Disks):
 
 
 class RegularScrubs(Disks):
-    daemon_options = ("--partitions", "4", "--scrub-interval", "2s")
+    daemon_options = (*Disks.daemon_options, "--scrub-interval", "2s")
 
     def test_damage_that_no_request_meets_is_repaired(self):
         self.start()
-        damaged = self.table("n3", 1)
-        zero_leaf(damaged)
-        self.eventually(lambda: not damaged.exists(), "the file is replaced")
+        damaged = self.blocks("n3", 1)[1]
+        zero(damaged)
+        self.eventually(lambda: not damaged.path.exists(), "the file is replaced")
         self.eventually(lambda: all(node["scrub_age_ms"] is not None for node in self.status()),
                         "all nodes are scrubbed")
         self.has_everything()

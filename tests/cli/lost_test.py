@@ -9,6 +9,7 @@ import shutil
 import unittest
 
 from harness import Tools
+from support.engines import ENGINE
 
 KINDS = {"plain": b"a", "cache:1": b"b", "expiring": b"c", "counter": b"5", "strong:1": b"d",
          "strong:counter": b"7"}
@@ -49,7 +50,7 @@ class Losses(Tools):
 class LostOnOneNode(Losses):
     """All data is gone. The steps follow each other, so they are one test."""
     nodes = 1
-    daemon_options = ("--partitions", "16")
+    daemon_options = ("--engine", ENGINE, "--partitions", "16")
 
     def test_unknown_is_never_absent_until_the_loss_is_accepted(self):
         self.fill()
@@ -165,7 +166,7 @@ class LostOnOneNode(Losses):
 class LostOnTwoOfThree(Losses):
     """The third copy is left, but it need not have been one of the W copies of a write."""
     nodes = 3
-    daemon_options = ("--partitions", "16")
+    daemon_options = ("--engine", ENGINE, "--partitions", "16")
 
     def test_the_loss_follows_the_ring_and_is_accepted_while_a_node_is_down(self):
         keys = [f"kept:{number}" for number in range(50)]

@@ -12,6 +12,7 @@ import subprocess
 import unittest
 
 from harness import BIN, Tools
+from support.engines import ENGINES
 
 NAMESPACES = subprocess.run("unshare -rmpf mount -t tmpfs x /mnt", shell=True, capture_output=True).returncode == 0
 
@@ -37,13 +38,16 @@ class Starts(Tools):
 
     @unittest.skipUnless(NAMESPACES, "no namespaces")
     def test_no_inodes(self):
-        for inodes in (1, 3, 9, 30):
-            self.fails(8, "no inodes", f"mkdir -p disk; unshare -rm sh -c 'mount -t tmpfs -o size=400m,nr_inodes={inodes} "
-                       "x disk && exec timeout 60 dynamod --data-dir disk/data --listen 127.0.0.1:0'")
+        for engine in ENGINES:
+            for inodes in (1, 3, 9, {"bdb": 30, "rocksdb": 13}[engine]):
+                with self.subTest(engine=engine, inodes=inodes):
+                    self.fails(8, "no inodes",
+                               f"mkdir -p disk; unshare -rm sh -c 'mount -t tmpfs -o size=400m,nr_inodes={inodes} x disk "
+                               f"&& exec timeout 60 dynamod --engine {engine} --data-dir disk/data --listen 127.0.0.1:0'")
 
     @unittest.skipUnless(NAMESPACES, "no namespaces")
     def test_a_full_disk_is_named_with_the_next_step(self):
-        for engine in ("bdb", "rocksdb"):
+        for engine in ENGINES:
             for kibibytes in (4, 12, 20, 28):
                 with self.subTest(engine=engine, kibibytes=kibibytes):
                     self.fails(8, "free space on that disk",
