@@ -23,38 +23,41 @@ dynamo_add_test(NAME dynamod_test
 # Loaded into a daemon before the C library, to make its disk fail.
 add_library(failing_disk MODULE failing_disk.cc)
 target_link_libraries(failing_disk PRIVATE ${CMAKE_DL_LIBS})
-dynamo_add_test(NAME dynamod_damage_test
-                COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/damage_test.py
-                        $<TARGET_FILE:dynamod> $<TARGET_FILE:failing_disk>)
+set(known_leaks LSAN_OPTIONS=suppressions=${PROJECT_SOURCE_DIR}/tests/daemon/storage/lsan.supp)
+dynamo_engine_tests(NAME dynamod_damage_test ENVIRONMENT ${known_leaks}
+                    COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/damage_test.py
+                            $<TARGET_FILE:dynamod> $<TARGET_FILE:failing_disk>)
+dynamo_engine_tests(NAME dynamod_read_errors_test ENVIRONMENT ${known_leaks}
+                    COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/read_errors_test.py
+                            $<TARGET_FILE:dynamod>)
+set(small_disks /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/small_disks_test.py $<TARGET_FILE:dynamod>)
+dynamo_engine_tests(NAME dynamod_half_full_test ENVIRONMENT ${known_leaks} COMMAND ${small_disks} HalfFull)
+dynamo_engine_tests(NAME dynamod_refills_test LABELS long COMMAND ${small_disks} Refills)
 dynamo_add_test(NAME dynamod_limits_test
                 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/limits_test.py
                         $<TARGET_FILE:dynamod>)
 dynamo_add_test(NAME dynamod_loops_test
                 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/loops_test.py
                         $<TARGET_FILE:dynamod>)
-dynamo_add_test(NAME dynamod_copies_test
-                COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/copies_test.py
-                        $<TARGET_FILE:dynamod>)
+dynamo_engine_tests(NAME dynamod_copies_test
+                    COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/copies_test.py
+                            $<TARGET_FILE:dynamod>)
 add_library(stalling_disk MODULE stalling_disk.cc)
 target_link_libraries(stalling_disk PRIVATE ${CMAKE_DL_LIBS})
 dynamo_add_test(NAME dynamod_watchdog_test
                 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/watchdog_test.py
                         $<TARGET_FILE:dynamod> $<TARGET_FILE:stalling_disk>)
-dynamo_add_test(NAME dynamod_synced_names_test
-                COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/synced_names_test.py
-                        $<TARGET_FILE:dynamod> $<TARGET_FILE_DIR:dyn>)
-dynamo_add_test(NAME dynamod_durable_write_test
-                COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/durable_write_test.py
-                        $<TARGET_FILE:dynamod>)
-dynamo_add_test(NAME dynamod_syncs_test
-                COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/syncs_test.py $<TARGET_FILE:dynamod>)
+dynamo_engine_tests(NAME dynamod_synced_names_test
+                    COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/synced_names_test.py
+                            $<TARGET_FILE:dynamod> $<TARGET_FILE_DIR:dyn>)
+dynamo_engine_tests(NAME dynamod_durable_write_test
+                    COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/durable_write_test.py
+                            $<TARGET_FILE:dynamod>)
+dynamo_engine_tests(NAME dynamod_syncs_test
+                    COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/syncs_test.py $<TARGET_FILE:dynamod>)
 dynamo_add_test(NAME dynamod_documented_test
                 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/options_documented_test.py
                         $<TARGET_FILE:dynamod> ${PROJECT_SOURCE_DIR}/man)
-set_tests_properties(dynamod_test dynamod_damage_test dynamod_limits_test dynamod_loops_test
-                     dynamod_copies_test dynamod_synced_names_test dynamod_watchdog_test
-                     dynamod_documented_test dynamod_durable_write_test dynamod_syncs_test
-                     PROPERTIES TIMEOUT 600)
-set_tests_properties(
-    shell_shard_directories_test dynamod_damage_test PROPERTIES
-    ENVIRONMENT LSAN_OPTIONS=suppressions=${PROJECT_SOURCE_DIR}/tests/daemon/storage/lsan.supp)
+set_tests_properties(dynamod_test dynamod_limits_test dynamod_loops_test dynamod_watchdog_test
+                     dynamod_documented_test PROPERTIES TIMEOUT 600)
+set_tests_properties(shell_shard_directories_test PROPERTIES ENVIRONMENT ${known_leaks})

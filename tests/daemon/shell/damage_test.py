@@ -12,9 +12,7 @@ import shutil
 import signal
 import subprocess
 import sys
-import tempfile
 import time
-import unittest
 
 import dynamod_test
 from dynamod_test import (PATIENCE, Client, Daemon, DaemonTest, Failure, once_quorum,
@@ -25,13 +23,14 @@ sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "cluster"))
 import slow_disk  # noqa: E402
 from private import become_private  # noqa: E402
 from support import fill_disk, free_bytes  # noqa: E402
+from support.engines import CATALOG, ENGINE, LOGS, TABLES, only_for  # noqa: E402
 
 KEYS = 120
 FAILING_DISK = None  # a library to be loaded before the C library
 
 
 class Gone(Exception):
-    """The daemon ended before it answered."""
+    """The daemon ended, or started itself again, before it answered."""
 
 
 class FrailClient(Client):
@@ -40,11 +39,12 @@ class FrailClient(Client):
     def __init__(self, daemon):
         super().__init__(daemon.client_port)
         self.daemon = daemon
+        self.starts = daemon.starts()
 
     def receive(self):
         deadline = time.monotonic() + PATIENCE
         while not self.socket.poll(50):
-            if self.daemon.process.poll() is not None:
+            if self.daemon.ended() or self.daemon.starts() > self.starts:
                 raise Gone
             if time.monotonic() > deadline:
                 raise AssertionError("no answer")
@@ -57,6 +57,9 @@ class Damaged(Daemon):
     def __init__(self, *arguments, **named):
         super().__init__(*arguments, **named)
         self.ends = []
+
+    def starts(self):
+        return self.log().count("ready: ")
 
     def supervise(self):
         """Starts it when it is not running, unless it refuses."""
@@ -99,6 +102,11 @@ def flip(path, chance, places=None):
 
 def value_of(i):
     return b"value %d " % i + bytes([i]) * (i * 40)
+
+
+def large_value(i):
+    """It takes its size on the disk, also with compression."""
+    return random.Random(i).randbytes(20000)
 
 
 class DamageTest(DaemonTest):
@@ -168,12 +176,14 @@ class FlippedBits(DamageTest):
         self.fill(nodes[0])
         node = nodes[1]
         chance = random.Random(1)
-        for pattern, end in (("objects-*.db", "stop"), ("objects-*.db", "kill"), ("log.*", "kill"),
-                             ("catalog.db", "stop"), ("format", "kill"), ("notes*.db", "stop"),
-                             ("hints*.db", "stop"), ("high-water", "kill"),
-                             ("pages-in-flight", "kill")):
+        own_files = {
+            "bdb": (("notes*.db", "stop"), ("hints*.db", "stop"), ("pages-in-flight", "kill")),
+            "rocksdb": (("*.keys", "stop"), ("manifest-copy", "kill"), ("CURRENT", "kill"))}
+        for pattern, end in ((TABLES, "stop"), (TABLES, "kill"), (LOGS, "kill"), (CATALOG, "stop"),
+                             ("format", "kill"), ("high-water", "kill"), *own_files[ENGINE]):
             with self.subTest(file=pattern, end=end):
                 getattr(node, end)()
+                self.assertTrue(node.files(pattern))
                 for path in node.files(pattern):
                     flip(path, chance, [9, 521] if pattern == "high-water" else None)
                 self.becomes_whole(node)
@@ -186,27 +196,34 @@ class FlippedBits(DamageTest):
         self.fill(nodes[0])
         node = nodes[1]
         node.stop()
-        for path in node.files("objects-*.db"):
+        for path in node.files(TABLES):
             flip(path, random.Random(2))
         node.start()
         self.becomes_whole(node)
-        self.assertRegex(node.log(), r"objects-\d{4}\.db is damaged .*salvaged rows")
-        self.assertNotIn("the storage engine is broken", node.log())
-        self.assertEqual((node.aside(), node.ends), ([], []))
+        self.assertEqual(node.ends, [])
+        if ENGINE == "bdb":  # it salvages a table while the others serve
+            self.assertRegex(node.log(), r"objects-\d{4}\.db is damaged .*salvaged rows")
+            self.assertNotIn("the storage engine is broken", node.log())
+            self.assertEqual(node.aside(), [])
+        else:
+            self.assertRegex(node.log(), r"\d{6}\.sst")
+            self.assertEqual(len(node.aside()), 1)
 
+    @only_for("bdb")
     def test_in_the_catalog_make_the_daemon_start_itself_again(self):
         nodes = self.form()
         self.fill(nodes[0])
         node = nodes[1]
-        starts = node.log().count("ready: ")
+        starts = node.starts()
         flip(node.files("catalog.db")[0], random.Random(3), [8192 + 8000])
         client = self.client(node)
         client.send_batch([("scrub", {"files": True, "partition": 0, "first": b""})])
-        wait_until(lambda: node.log().count("ready: ") > starts, "the second start")
+        wait_until(lambda: node.starts() > starts, "the second start")
         self.becomes_whole(node)
         self.assertIn("the storage engine is broken", node.log())
         self.assertEqual((node.aside(), node.ends), ([], []))
 
+    @only_for("bdb")
     def test_that_only_a_write_meets_do_not_end_it(self):
         nodes = self.form(copies=2)
         self.fill(nodes[0], w=2)
@@ -232,7 +249,7 @@ class FlippedBits(DamageTest):
         self.fill(nodes[0])
         node = nodes[1]
         node.kill()
-        flip(node.files("catalog.db")[0], random.Random(3))
+        flip(node.files(CATALOG)[-1], random.Random(3))
         chance = random.Random(4)
         for _ in range(8):
             node.supervise()
@@ -243,19 +260,19 @@ class FlippedBits(DamageTest):
         # The others may lose theirs now: what was rebuilt is as good as what was not.
         for other in (nodes[0], nodes[2]):
             other.kill()
-            flip(other.files("catalog.db")[0], chance)
+            flip(other.files(CATALOG)[-1], chance)
             self.becomes_whole(other)
 
 
 class Refused(DamageTest):
     def damage(self, node):
         """Loses the end of the log, so that the shard needs a rebuild."""
+        self.fill(node, 0, 5)
         node.kill()
-        os.truncate(node.files("log.*")[-1], 100)
+        os.truncate(node.files(LOGS)[-1], 100)
 
     def test_to_set_aside_when_told_not_to(self):
         nodes = self.form("--set-aside-limit", "0")
-        self.fill(nodes[0], 0, 5)
         self.damage(nodes[1])
         self.assertRegex(self.refusal(nodes[1], 8), "--set-aside-limit is 0.*dyn-repair salvage")
         self.assertEqual(nodes[1].aside(), [])
@@ -384,21 +401,22 @@ class LostWrites(DamageTest):
         def put():
             for _ in range(200):
                 i = len(acknowledged)
-                client.ask("put", key=b"%d" % i, value=bytes([i % 256]) * 20000)
+                client.ask("put", key=b"%d" % i, value=large_value(i))
                 acknowledged.append(i)
 
         self.lose_writes(node, put)
         client.close()
         node.start()
-        self.assertIn("the rebuild has lost nothing", node.log())
+        if ENGINE == "bdb":  # RocksDB uses no table before it is synced, so it needs no rebuild
+            self.assertIn("the rebuild has lost nothing", node.log())
         self.assertEqual(node.aside(), [])
         client = self.client(node)
         for i in acknowledged:
-            self.assertEqual(client.value(b"%d" % i), [bytes([i % 256]) * 20000])
+            self.assertEqual(client.value(b"%d" % i), [large_value(i)])
 
 
-class FullDisk(DamageTest):
-    """On a small disk of its own, log and all."""
+class SmallDiskTest(DamageTest):
+    """n1 has a small disk of its own, log and all."""
 
     def setUp(self):
         super().setUp()
@@ -417,6 +435,8 @@ class FullDisk(DamageTest):
         one.log_path = os.path.join(self.parent, name + ".log")
         return one
 
+
+class FullDisk(SmallDiskTest):
     def fill_disk(self, left):
         """Takes what is free but for `left` octets."""
         fill_disk(os.path.join(self.disk, f"filler-{time.monotonic_ns()}"), left)
@@ -432,7 +452,7 @@ class FullDisk(DamageTest):
         while time.monotonic() < deadline:
             i = len(acknowledged)
             try:
-                client.ask("put", key=prefix + b"%d" % i, value=bytes([i % 256]) * 20000)
+                client.ask("put", key=prefix + b"%d" % i, value=large_value(i))
             except Gone:
                 self.assertTrue(fails)
                 return acknowledged
@@ -449,7 +469,7 @@ class FullDisk(DamageTest):
         client = FrailClient(node)
         self.cleanup.callback(client.close)
         for i in acknowledged:
-            self.assertEqual(client.value(prefix + b"%d" % i), [bytes([i % 256]) * 20000])
+            self.assertEqual(client.value(prefix + b"%d" % i), [large_value(i)])
 
     def test_refuses_writes_below_the_mark_and_takes_them_again(self):
         node = self.daemon("n1", "--copies", "1", "--min-free", "16MiB").start()
@@ -488,7 +508,7 @@ class FullDisk(DamageTest):
             except AssertionError as error:
                 # The ballast is for what a recovery needs at least; it may need more.
                 self.assertEqual(node.process.poll(), 8, error)
-                self.assertRegex(str(error), "No space left on device; free space on that disk")
+                self.assertRegex(str(error), "No space left on device.*; free space on that disk")
         self.make_room()
         node.kill()
         node.start()
@@ -505,11 +525,11 @@ class FullDisk(DamageTest):
         node = self.daemon("n1", "--copies", "1", "--min-free", "0").start()
         client = self.client(node)
         for i in range(1000):
-            client.ask("put", key=b"a%d" % i, value=bytes([i % 256]) * 20000)
+            client.ask("put", key=b"a%d" % i, value=large_value(i))
         self.assertEqual(node.stop(), 0)
-        # No room for the new shards; then none for the move.
-        for loops, left in (("8", 100 << 20), ("2", 60 << 20)):
-            self.fill_disk(left)
+        # No room for the new shards; then none for the move. Berkeley DB allocates its logs ahead.
+        for loops, mebibytes in zip(("8", "2"), {"bdb": (100, 60), "rocksdb": (1, 30)}[ENGINE]):
+            self.fill_disk(mebibytes << 20)
             node.options = ("--min-free", "0", "--loops", loops)
             self.assertRegex(self.refusal(node, 8), "--loops")
             self.assertEqual(glob.glob(os.path.join(node.directory, "shard-*")), [node.shard])
@@ -534,9 +554,4 @@ class FullDisk(DamageTest):
 if __name__ == "__main__":
     become_private()  # where disks are mounted, and gone when this run is
     FAILING_DISK = os.path.abspath(sys.argv.pop(2))
-    dynamod_test.DYNAMOD = os.path.abspath(sys.argv.pop(1))
-    with tempfile.NamedTemporaryFile("w", suffix=".conf") as few:
-        few.write("partitions = 8\n")
-        few.flush()
-        dynamod_test.FEW_PARTITIONS = few.name
-        unittest.main(verbosity=2)
+    dynamod_test.main()

@@ -19,7 +19,7 @@ PUTS = 3 * PATIENCE
 
 def log_syncs(node):
     trace = pathlib.Path(node.log_path + ".trace").read_text(encoding="utf-8")
-    return len(re.findall(r"sync\(\d+<.*/log\.\d+>", trace))
+    return len(re.findall(r"sync\(\d+<.*/(?:log\.\d+|\d+\.log)>", trace))
 
 
 class DurableWrite(DaemonTest):
@@ -29,7 +29,7 @@ class DurableWrite(DaemonTest):
         self.cleanup.callback(node.kill)
         return node.start()
 
-    def check(self, *options):
+    def count_syncs(self, *options):
         coordinator = self.traced("n1", *options)
         replica = self.traced("n2", "--seeds", f"127.0.0.1:{coordinator.peer_port}", *options)
         self.join([coordinator, replica])
@@ -46,10 +46,10 @@ class DurableWrite(DaemonTest):
         self.assertLess(log_syncs(replica) - others, PUTS * 0.9)
 
     def test_only_the_coordinator_syncs_each_write(self):
-        self.check()
+        self.count_syncs()
 
     def test_also_with_several_loops(self):
-        self.check("--loops", "2")
+        self.count_syncs("--loops", "2")
 
 
 if __name__ == "__main__":

@@ -23,6 +23,7 @@ import zmq
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[2]))
 import support  # noqa: E402
 from support import eventually, free_base_port  # noqa: E402
+from support.engines import ENGINE  # noqa: E402
 
 DYNAMOD = None
 PATIENCE = 60  # seconds: a deadline, not an expectation
@@ -51,10 +52,11 @@ class Daemon(support.Daemon):
         self.client_port = free_base_port(1)
         self.peer_port = self.client_port + 1
         self.options = options
+        # Few partitions, because each is a file that a first start has to make.
+        self.config = FEW_PARTITIONS
 
     def command(self):
-        # Few partitions, because each is a file that a first start has to make.
-        return [DYNAMOD, "--data-dir", self.directory, "--config", FEW_PARTITIONS,
+        return [DYNAMOD, "--data-dir", self.directory, "--config", self.config,
                 "--listen", f"127.0.0.1:{self.client_port}",
                 "--listen-peer", f"127.0.0.1:{self.peer_port}", "--name",
                 os.path.basename(self.directory), *self.options]
@@ -164,6 +166,11 @@ class DaemonTest(unittest.TestCase):
             other = self.client(node)
             wait_until(lambda: other.ask("hello", client="test")["ring"] == 2, "the ring")
         return nodes
+
+    def check(self, node):
+        tool = os.path.join(os.path.dirname(DYNAMOD), "dyn-ring")
+        return subprocess.run([tool, "check", "--seed", f"127.0.0.1:{node.client_port}"], text=True,
+                              capture_output=True, check=False, env=support.clean_environment())
 
     def refusal(self, daemon, code):
         """Starts what must not start; what it says."""
@@ -527,7 +534,7 @@ def main():
     global DYNAMOD, FEW_PARTITIONS
     DYNAMOD = os.path.abspath(sys.argv.pop(1))
     with tempfile.NamedTemporaryFile("w", suffix=".conf") as few:
-        few.write("partitions = 8\n")
+        few.write(f"partitions = 8\nengine = {ENGINE}\n")
         few.flush()
         FEW_PARTITIONS = few.name
         unittest.main(verbosity=2)

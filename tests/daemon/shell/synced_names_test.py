@@ -13,6 +13,7 @@ import sys
 import dynamod_test
 from dynamod_test import PATIENCE, Daemon, DaemonTest, wait_until
 from support import clean_environment
+from support.engines import LOGS
 
 TOOLS = None
 # The leak sanitizer cannot run under a tracer.
@@ -49,11 +50,14 @@ class SyncedNames(DaemonTest):
         return node.start(), os.path.join(node.directory, "shard-000")
 
     def put_until_second_log(self, node, shard):
+        """Returns a pattern for the call that created it."""
         client = self.client(node)
-        while not os.path.exists(os.path.join(shard, "log.0000000002")):
+        first = max(pathlib.Path(shard).glob(LOGS))
+        while (newest := max(pathlib.Path(shard).glob(LOGS))) == first:
             client.ask("put", key=os.urandom(8), value=bytes(1_000_000))
         # The last put may have been answered before the file was created.
         client.ask("put", key=b"last", value=b"value")
+        return re.escape(newest.name) + ".*O_CREAT"
 
     def test_a_first_start_syncs_its_directories(self):
         node, shard = self.traced()
@@ -63,13 +67,13 @@ class SyncedNames(DaemonTest):
 
     def test_a_new_log_file_is_synced_before_a_put_in_it_is_acknowledged(self):
         node, shard = self.traced()
-        self.put_until_second_log(node, shard)
-        self.assertTrue(node.has_synced(r"log\.0000000002.*O_CREAT", shard))
+        creation = self.put_until_second_log(node, shard)
+        self.assertTrue(node.has_synced(creation, shard))
 
     def test_a_new_log_file_is_synced_in_the_background_with_durability_os(self):
         node, shard = self.traced("--durability", "os")
-        self.put_until_second_log(node, shard)
-        wait_until(lambda: node.has_synced(r"log\.0000000002.*O_CREAT", shard), "the sync")
+        creation = self.put_until_second_log(node, shard)
+        wait_until(lambda: node.has_synced(creation, shard), "the sync")
 
     def test_puts_do_not_sync_the_directory(self):
         node, _ = self.traced()

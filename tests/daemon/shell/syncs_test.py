@@ -7,7 +7,6 @@ Usage: syncs_test.py DYNAMOD [unittest options]
 import os
 import pathlib
 import signal
-import subprocess
 import sys
 
 import dynamod_test
@@ -16,7 +15,6 @@ from dynamod_test import DaemonTest, once_quorum, wait_until
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "cluster"))
 
 import slow_disk  # noqa: E402
-from support import clean_environment  # noqa: E402
 
 FOREVER_MS = 3_600_000
 
@@ -39,11 +37,6 @@ class Syncs(DaemonTest):
             wait_until(lambda: once_quorum(lambda: client.ask("put", key=b"old", value=b"v", w=count)),
                        "all nodes store")
         return nodes
-
-    def check(self, node):
-        tool = os.path.join(os.path.dirname(dynamod_test.DYNAMOD), "dyn-ring")
-        return subprocess.run([tool, "check", "--seed", f"127.0.0.1:{node.client_port}"], text=True,
-                              capture_output=True, check=False, env=clean_environment())
 
     def begin(self, node, op, **body):
         """Returns a client whose request the node has handled."""
@@ -141,10 +134,6 @@ class Syncs(DaemonTest):
 
 class SyncsOfSeveralLoops(Syncs):
     options = ("--loops", "2")
-
-
-class SyncsOfRocksDb(Syncs):
-    options = ("--engine", "rocksdb")
 
 
 if __name__ == "__main__":
