@@ -79,6 +79,21 @@ TEST_F(ResentWrite, replaces_no_successor_of_its_call_in_any_mode_and_after_rest
         }
 }
 
+TEST_F(ResentWrite, does_not_outdate_a_later_write_that_it_only_reads) {
+    rig_.set_rule({.prefix = "last:", .last_write_wins = true});
+    ASSERT_EQ(send(0, wire::PutRequest{"last:k", "old"}, first()), "ok");
+    const wire::PutRequest early{"last:k", "early", PutMode::context, read_context(0, "last:k")};
+    const wire::Attempt attempt = first();
+    rig_.pass(milliseconds(200));
+    rig_.filter = [](std::size_t, std::size_t to, const wire::PeerMessage& message) {
+        return to != 2 || !test::is_write(message);
+    };
+    ASSERT_EQ(send(0, wire::PutRequest{"last:k", "later"}, first()), "ok");
+    ASSERT_NE(rig_.stored(2, "last:k"), rig_.stored(0, "last:k"));
+    EXPECT_EQ(send(2, early, again(attempt)), "ok");
+    EXPECT_EQ(rig_.get(0, "last:k"), "later");
+}
+
 TEST_F(ResentWrite, of_a_delete_or_touch_spares_a_later_value) {
     for (const wire::ClientRequest& request :
          {wire::ClientRequest(wire::DelRequest{"k"}),
