@@ -122,7 +122,7 @@ long_soak() {
 
 long_damage() {
     build_release
-    for_each_engine tests/cluster/campaign --bin build/bin --seeds 1..200 --jobs 2
+    for_each_engine tests/cluster/campaign --bin build/bin --seeds 1..300 --jobs 2
 }
 
 long_tools() {

@@ -60,7 +60,7 @@ OptionGroup storage_group(Config& config) {
          "replica."},
         {"min-free", "SIZE", bind_size(config.loop.min_free_bytes, 0, 1024 * tebi),
          "Refuse writes while less than this is free on the disk, and deletes below half of it",
-         "Reads continue, and writes resume when there is room. RocksDB also keeps room to "
+         "Reads continue, and writes resume when there is room. The engine also keeps room to "
          "compact."},
         {"set-aside-limit", "NUMBER", bind_number(config.set_aside_limit, 0, 1'000'000),
          "Damaged shards per hour that are quarantined and rebuilt from what is left; 0: none, the "

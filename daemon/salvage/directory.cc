@@ -105,16 +105,16 @@ Result<void> write_head(const std::optional<RingState>& ring, unsigned partition
 }
 
 Result<Remains> remains_in(const StorageOptions& options, const SalvageOutput& output) {
-    if (engine_in(options.directory) == "rocksdb") {
-        const auto loaded = load_rocks_module();
-        return loaded ? (*loaded)->remains(options) : std::unexpected(loaded.error());
-    }
     // A file may have thousands of bad blocks, and gets one line.
     const auto told = std::make_shared<std::set<std::string>>();
     const auto skip = [&output, told](const Error& error) {
         if (told->insert(error.message).second)
             output.remark(error.message + "; the unreadable blocks are skipped");
     };
+    if (engine_in(options.directory) == "rocksdb") {
+        const auto loaded = load_rocks_module();
+        return loaded ? (*loaded)->remains(options, skip) : std::unexpected(loaded.error());
+    }
     auto opened = Survey::open(options.directory, *options.rules, skip);
     if (!opened) return std::unexpected(opened.error());
     const auto survey = std::make_shared<Survey>(std::move(*opened));

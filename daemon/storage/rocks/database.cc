@@ -109,11 +109,14 @@ void set_compaction(rocksdb::Options& settings) {
 
 }  // namespace
 
-std::optional<std::uint64_t> acknowledged_commits(const std::filesystem::path& directory) {
-    const CheckpointNote note = CheckpointNote::load(directory).value_or(CheckpointNote{});
-    const auto mark = HighWater::read(directory / high_water_file, boot_name());
-    if (!mark && note.horizon != closed_horizon) return std::nullopt;
-    return std::max(mark.value_or(0), note.commits);
+Result<std::optional<std::uint64_t>> acknowledged_commits(const std::filesystem::path& directory) {
+    const auto loaded = CheckpointNote::try_load(directory);
+    if (!loaded) return std::unexpected(loaded.error());
+    const CheckpointNote note = loaded->value_or(CheckpointNote{});
+    const auto mark = HighWater::try_read(directory / high_water_file, boot_name());
+    if (!mark) return std::unexpected(mark.error());
+    if (!*mark && note.horizon != closed_horizon) return std::nullopt;
+    return std::max(mark->value_or(0), note.commits);
 }
 
 Result<std::uint64_t> check_commits(rocksdb::DB& database, const std::filesystem::path& directory) {
@@ -123,13 +126,14 @@ Result<std::uint64_t> check_commits(rocksdb::DB& database, const std::filesystem
         return std::unexpected(error_of(status, "read", directory));
     const Commits found = status.ok() ? Commits::decode(value) : Commits{};
     const auto acknowledged = acknowledged_commits(directory);
-    const std::uint64_t least = acknowledged.value_or(0);
+    if (!acknowledged) return std::unexpected(acknowledged.error());
+    const std::uint64_t least = acknowledged->value_or(0);
     if (found.count != found.last || found.last < least)
         return fail(Code::corrupt, "data was lost: " + directory.string() + " has " +
                                        std::to_string(found.count) + " commits, but " +
                                        std::to_string(std::max(least, found.last)) +
                                        " were acknowledged");
-    if (!acknowledged)
+    if (!*acknowledged)
         return fail(Code::corrupt, (directory / high_water_file).string() +
                                        " is damaged, so it is unknown whether the log is complete");
     return found.last;

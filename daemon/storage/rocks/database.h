@@ -27,7 +27,7 @@ template <typename Value>
 }
 
 /// Returns how many commits the store must have; none if the files that tell it are damaged.
-[[nodiscard]] std::optional<std::uint64_t> acknowledged_commits(
+[[nodiscard]] Result<std::optional<std::uint64_t>> acknowledged_commits(
     const std::filesystem::path& directory);
 /// Returns the number of the last commit; corrupt if one is missing that was acknowledged.
 [[nodiscard]] Result<std::uint64_t> check_commits(rocksdb::DB& database,

@@ -7,7 +7,7 @@
 #include <cerrno>
 
 #include "daemon/fs/descriptors.h"
-#include "daemon/fs/files.h"
+#include "daemon/fs/input_file.h"
 #include "libdynamo/base/numbers.h"
 
 namespace dynamo::rocks {
@@ -60,16 +60,11 @@ rocksdb::Status Scrub::step(rocksdb::DB& database, BytesView first, Scrubbed& re
     Bytes bytes(std::min(scrub_step_bytes, reading->bytes - reading->offset), '\0');
     const auto offset = static_cast<off_t>(reading->offset);
     (void)::posix_fadvise(file.get(), offset, std::ssize(bytes), POSIX_FADV_DONTNEED);
-    // A read also ends early before an error, which only the next one reports.
-    for (std::size_t done = 0; done < bytes.size();) {
-        const ssize_t count = ::pread(file.get(), &bytes[done], bytes.size() - done,
-                                      offset + static_cast<off_t>(done));
-        if (count < 0)
-            return rocksdb::Status::IOError(system_error("read", reading->file, errno).message);
-        if (count == 0)
-            return rocksdb::Status::Corruption(reading->file.string() + " has lost its end");
-        done += static_cast<std::size_t>(count);
-    }
+    const ssize_t count = read_all(file.get(), bytes.data(), bytes.size(), offset);
+    if (count < 0)
+        return rocksdb::Status::IOError(system_error("read", reading->file, errno).message);
+    if (count < std::ssize(bytes))
+        return rocksdb::Status::Corruption(reading->file.string() + " has lost its end");
     reading->checksum->Update(bytes.data(), bytes.size());
     reading->offset += read.bytes = bytes.size();
     if (reading->offset < reading->bytes) {

@@ -67,7 +67,9 @@ Result<void> RocksStorage::prepare() {
 Result<void> RocksStorage::start() {
     ballast_.release_if_full();
     const auto mark_file = options_.directory / high_water_file;
-    if (!HighWater::read(mark_file, {})) (void)::unlink(mark_file.c_str());
+    const auto old_mark = HighWater::try_read(mark_file, {});
+    if (!old_mark) return std::unexpected(old_mark.error());
+    if (!*old_mark) (void)::unlink(mark_file.c_str());
     auto mark = HighWater::open(mark_file, boot_name());
     if (!mark) return std::unexpected(mark.error());
     high_water_ = std::move(*mark);

@@ -20,7 +20,7 @@ struct RocksModule {
     Result<Rebuilt> (*rebuild)(const StorageOptions& options, const std::filesystem::path& target,
                                Rebuild how);
     /// Reads a store that is not open, and changes no file. The rules must live longer.
-    Result<Remains> (*remains)(const StorageOptions& options);
+    Result<Remains> (*remains)(const StorageOptions& options, const SkipUnreadable& skip);
 };
 
 [[nodiscard]] Result<const RocksModule*> load_rocks_module();

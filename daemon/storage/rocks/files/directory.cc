@@ -1,14 +1,9 @@
 #include "daemon/storage/rocks/files/directory.h"
 
-#include <fcntl.h>
 #include <rocksdb/file_checksum.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
 #include <algorithm>
-#include <cerrno>
 
-#include "daemon/fs/descriptors.h"
 #include "daemon/storage/format/table_files.h"
 
 namespace dynamo::rocks {
@@ -37,7 +32,7 @@ bool leaves_room_for_log(const std::filesystem::path& directory, std::uint64_t b
 std::vector<std::string> StoreDirectory::names() {
     auto found = names_in(path_);
     if (found) return std::move(*found);
-    if (!error_) error_ = found.error();
+    note_error(found.error());
     return {};
 }
 
@@ -50,49 +45,28 @@ std::vector<std::uint64_t> StoreDirectory::numbers(std::string_view suffix) {
 }
 
 Bytes StoreDirectory::read_whole(std::string_view name) {
-    InputFile file(*this, std::string(name));
+    StoreFile file(*this, name);
     return file.read(0, file.size());
 }
 
-void StoreDirectory::note_error(std::string_view name, int number) {
-    if (number == ENOENT || (number == EIO && on_io_error_ == OnIoError::skip)) return;
-    if (!error_) error_ = system_error("read", path_ / name, number);
+StoreFile::StoreFile(StoreDirectory& directory, std::string_view name)
+    : directory_(directory), file_(InputFile::open(directory.path_ / name, directory.skip_)) {
+    if (!file_) directory_.note_error(file_.error());
 }
 
-InputFile::InputFile(StoreDirectory& directory, std::string name)
-    : directory_(directory),
-      name_(std::move(name)),
-      file_(open_file(directory.path() / name_, O_RDONLY)) {
-    struct stat status{};
-    if (file_.is_open() && ::fstat(file_.get(), &status) == 0)
-        size_ = static_cast<std::uint64_t>(status.st_size);
-    else
-        directory_.note_error(name_, errno);
-}
-
-Bytes InputFile::read(std::uint64_t offset, std::uint64_t size) {
-    constexpr std::size_t sector_bytes = 4096;
-    if (offset >= size_) return {};
-    Bytes bytes(std::min(size, size_ - offset), '\0');
+Bytes StoreFile::read(std::uint64_t offset, std::uint64_t bytes) {
     // After an error nobody uses the result, and each further one may take seconds.
-    for (std::size_t done = 0; done < bytes.size() && !directory_.error();) {
-        const ssize_t count = ::pread(file_.get(), &bytes[done], bytes.size() - done,
-                                      static_cast<off_t>(offset + done));
-        if (count == 0) break;
-        if (count > 0) {
-            done += static_cast<std::size_t>(count);
-        } else if (errno != EINTR) {
-            directory_.note_error(name_, errno);
-            done += sector_bytes - (offset + done) % sector_bytes;
-        }
-    }
-    return bytes;
+    if (offset >= size() || directory_.error()) return {};
+    auto content = file_->read(offset, std::min(bytes, size() - offset));
+    if (content) return std::move(*content);
+    directory_.note_error(content.error());
+    return {};
 }
 
-Bytes InputFile::checksum() {
+Bytes StoreFile::checksum() {
     constexpr std::uint64_t step_bytes = 1U << 20;
     const auto sum = rocksdb::GetFileChecksumGenCrc32cFactory()->CreateFileChecksumGenerator({});
-    for (std::uint64_t offset = 0; offset < size_; offset += step_bytes) {
+    for (std::uint64_t offset = 0; offset < size(); offset += step_bytes) {
         const Bytes bytes = read(offset, step_bytes);
         sum->Update(bytes.data(), bytes.size());
     }

@@ -10,7 +10,7 @@
 #include <optional>
 #include <vector>
 
-#include "daemon/fs/files.h"
+#include "daemon/fs/input_file.h"
 
 namespace dynamo::rocks {
 
@@ -27,13 +27,9 @@ inline constexpr std::string_view log_suffix = ".log";
 
 class StoreDirectory {
   public:
-    /// What EIO means. `skip` takes it for damage, which is right for a disk that is given up.
-    enum class OnIoError : std::uint8_t { fail, skip };
+    explicit StoreDirectory(std::filesystem::path path, SkipUnreadable skip = {})
+        : path_(std::move(path)), skip_(std::move(skip)) {}
 
-    explicit StoreDirectory(std::filesystem::path path, OnIoError on_io_error = OnIoError::fail)
-        : path_(std::move(path)), on_io_error_(on_io_error) {}
-
-    [[nodiscard]] const std::filesystem::path& path() const { return path_; }
     [[nodiscard]] std::vector<std::string> names();
     /// Returns those of the files with this suffix, ascending.
     [[nodiscard]] std::vector<std::uint64_t> numbers(std::string_view suffix);
@@ -42,30 +38,30 @@ class StoreDirectory {
     [[nodiscard]] const std::optional<Error>& error() const { return error_; }
 
   private:
-    friend class InputFile;
-    void note_error(std::string_view name, int number);
+    friend class StoreFile;
+    void note_error(const Error& error) {
+        if (!error_) error_ = error;
+    }
 
     std::filesystem::path path_;
-    OnIoError on_io_error_;
+    SkipUnreadable skip_;
     std::optional<Error> error_;  ///< the first
 };
 
-class InputFile {
+class StoreFile {
   public:
     /// A missing file is empty.
-    InputFile(StoreDirectory& directory, std::string name);
+    StoreFile(StoreDirectory& directory, std::string_view name);
 
-    [[nodiscard]] std::uint64_t size() const { return size_; }
-    /// Returns less at the end of the file, and zeros for what cannot be read.
-    [[nodiscard]] Bytes read(std::uint64_t offset, std::uint64_t size);
+    [[nodiscard]] std::uint64_t size() const { return file_ ? file_->size() : 0; }
+    /// Returns less at the end of the file, and nothing after an error.
+    [[nodiscard]] Bytes read(std::uint64_t offset, std::uint64_t bytes);
     /// Returns the checksum of all bytes, as the manifest has it.
     [[nodiscard]] Bytes checksum();
 
   private:
     StoreDirectory& directory_;
-    std::string name_;
-    Descriptor file_;
-    std::uint64_t size_ = 0;
+    Result<InputFile> file_;
 };
 
 }  // namespace dynamo::rocks

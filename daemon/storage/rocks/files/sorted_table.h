@@ -25,7 +25,7 @@ class SortedTable {
     SortedTable(StoreDirectory& directory, std::uint64_t number)
         : file_(directory, numbered(number, table_suffix)) {}
 
-    [[nodiscard]] InputFile& file() { return file_; }
+    [[nodiscard]] StoreFile& file() { return file_; }
     /// Returns them as the index has them, in the order of their keys.
     [[nodiscard]] std::optional<std::vector<BlockPlace>> data_blocks();
     [[nodiscard]] std::optional<std::vector<Update>> drops();
@@ -46,7 +46,7 @@ class SortedTable {
     [[nodiscard]] Footer read_footer();
     [[nodiscard]] bool add_indexed(BlockPlace index, std::vector<BlockPlace>& places);
 
-    InputFile file_;
+    StoreFile file_;
 };
 
 }  // namespace dynamo::rocks

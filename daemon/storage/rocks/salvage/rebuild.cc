@@ -212,8 +212,8 @@ Result<SalvagedTable> salvage_rows(StoreSurvey& survey, Table table) {
 
 }  // namespace
 
-Result<Remains> remains_of(const StorageOptions& options) {
-    auto opened = StoreSurvey::open(options, StoreDirectory::OnIoError::skip);
+Result<Remains> remains_of(const StorageOptions& options, const SkipUnreadable& skip) {
+    auto opened = StoreSurvey::open(options, skip);
     if (!opened) return std::unexpected(opened.error());
     const auto survey = std::make_shared<StoreSurvey>(std::move(*opened));
     return Remains{survey->tables(), survey->has_gap(),
@@ -222,7 +222,7 @@ Result<Remains> remains_of(const StorageOptions& options) {
 
 Result<Rebuilt> rebuild(const StorageOptions& options, const std::filesystem::path& target,
                         Rebuild how) {
-    auto survey = StoreSurvey::open(options, StoreDirectory::OnIoError::fail);
+    auto survey = StoreSurvey::open(options, {});
     if (!survey) return std::unexpected(survey.error());
     if (auto made = prepare_directory(target); !made) return std::unexpected(made.error());
     StorageOptions fresh = options;

@@ -15,7 +15,7 @@
 namespace dynamo::rocks {
 
 // As in RocksModule.
-[[nodiscard]] Result<Remains> remains_of(const StorageOptions& options);
+[[nodiscard]] Result<Remains> remains_of(const StorageOptions& options, const SkipUnreadable& skip);
 [[nodiscard]] Result<Rebuilt> rebuild(const StorageOptions& options,
                                       const std::filesystem::path& target, Rebuild how);
 

@@ -2,20 +2,19 @@
 
 #include <algorithm>
 
-#include "daemon/storage/format/high_water.h"
 #include "daemon/storage/rocks/database.h"
 #include "libdynamo/base/check.h"
 
 namespace dynamo::rocks {
 
-Result<StoreSurvey> StoreSurvey::open(const StorageOptions& options,
-                                      StoreDirectory::OnIoError on_io_error) {
-    StoreSurvey survey(options, on_io_error);
-    // Their own readers do not tell a read error from damage. This also brings them into the cache.
-    for (const std::string_view name : {checkpoint_note_file, high_water_file})
-        (void)survey.directory_.read_whole(name);
-    survey.note_ = CheckpointNote::load(options.directory);
-    survey.acknowledged_ = acknowledged_commits(options.directory);
+Result<StoreSurvey> StoreSurvey::open(const StorageOptions& options, const SkipUnreadable& skip) {
+    StoreSurvey survey(options, skip);
+    const auto note = or_skipped(CheckpointNote::try_load(options.directory), skip);
+    if (!note) return std::unexpected(note.error());
+    survey.note_ = *note;
+    const auto acknowledged = or_skipped(acknowledged_commits(options.directory), skip);
+    if (!acknowledged) return std::unexpected(acknowledged.error());
+    survey.acknowledged_ = *acknowledged;
     survey.manifest_ = Manifest::load(survey.directory_);
     survey.read_sources();
     if (survey.manifest_ && survey.has_needed_unlisted_file(*survey.manifest_)) {

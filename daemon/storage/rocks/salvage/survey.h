@@ -19,7 +19,7 @@ class StoreSurvey {
   public:
     /// Changes no file.
     [[nodiscard]] static Result<StoreSurvey> open(const StorageOptions& options,
-                                                  StoreDirectory::OnIoError on_io_error);
+                                                  const SkipUnreadable& skip);
 
     /// Returns none if it is of no use.
     [[nodiscard]] const std::optional<Manifest>& manifest() const { return manifest_; }
@@ -34,8 +34,8 @@ class StoreSurvey {
     [[nodiscard]] Result<MergedTable> read(Table table);
 
   private:
-    StoreSurvey(const StorageOptions& options, StoreDirectory::OnIoError on_io_error)
-        : options_(options), directory_(options.directory, on_io_error) {}
+    StoreSurvey(const StorageOptions& options, const SkipUnreadable& skip)
+        : options_(options), directory_(options.directory, skip) {}
 
     void read_sources();
     void count_commits();
