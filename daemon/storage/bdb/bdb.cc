@@ -370,7 +370,9 @@ Result<Usage> BdbStorage::usage() {
     const auto free = free_bytes_at(environment_->options().directory);
     if (!free) return std::unexpected(free.error());
     // Changes that are only in the log still have to be written to the tables.
-    const std::uint64_t pending = helper_->pending_bytes();
+    std::uint64_t pending = helper_->pending_bytes();
+    // What a checkpoint has written would count twice, and a disk with room would seem full.
+    if (pending > *free / 4) pending -= std::min(pending, helper_->checkpoint_growth());
     // To give space back, a partition is copied when a quarter of it is unused. Before that,
     // deletes log their values, and no checkpoint deletes the last log file.
     const std::uint64_t reserved =

@@ -137,6 +137,13 @@ std::uint64_t BdbHelper::pending_bytes() {
     return environment_.log_bytes() - covered;
 }
 
+std::uint64_t BdbHelper::checkpoint_growth() {
+    const std::uint64_t before = stored_before_checkpoint_;
+    if (before == UINT64_MAX) return 0;
+    measure();
+    return std::max(stored_bytes_.load(), before) - before;
+}
+
 bool BdbHelper::is_checkpoint_due() {
     const std::uint64_t written = pending_bytes();
     if (is_hurried() || written >= environment_.options().checkpoint_bytes) return true;
@@ -204,10 +211,13 @@ Result<void> BdbHelper::checkpoint(std::chrono::microseconds pause) {
     const std::uint64_t logged = environment_.log_bytes();
     const CheckpointScope scope(environment_.options().directory, pause.count() == 0);
     set_pause(pause);
+    measure();
+    stored_before_checkpoint_ = stored_bytes_.load();
     const int code = environment_.handle().txn_checkpoint(0, 0, DB_FORCE);
+    if (code == 0) covered_bytes_ = logged;
+    stored_before_checkpoint_ = UINT64_MAX;
     set_pause({});
     if (code != 0) return std::unexpected(environment_.error(code, "take a checkpoint"));
-    covered_bytes_ = logged;
     // The library lets threads share a sync of the log, and the owner may have postponed it.
     sync_late_logs();
     // Before read_horizon() syncs the log, so that the disk has the commits of the vital notes.

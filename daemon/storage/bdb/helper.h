@@ -54,6 +54,8 @@ class BdbHelper {
     [[nodiscard]] std::uint64_t stored_bytes() const { return stored_bytes_.load(); }
     /// Of the largest partition, at the same time.
     [[nodiscard]] std::uint64_t max_partition_bytes() const { return max_partition_bytes_.load(); }
+    /// Returns how much a running checkpoint has added to the tables. It looks at every file.
+    [[nodiscard]] std::uint64_t checkpoint_growth();
     /// How many have begun.
     [[nodiscard]] std::uint64_t checkpoints() const { return checkpoints_.load(); }
 
@@ -81,6 +83,7 @@ class BdbHelper {
     std::atomic<std::uint64_t> commits_ = 0;
     std::atomic<std::uint64_t> stored_bytes_ = 0;
     std::atomic<std::uint64_t> max_partition_bytes_ = 0;
+    std::atomic<std::uint64_t> stored_before_checkpoint_ = UINT64_MAX;  ///< while one runs
     std::atomic<std::uint64_t> checkpoints_ = 0;
     std::atomic<std::uint64_t> covered_bytes_ = 0;  ///< of the log, by the last checkpoint
     std::atomic<bool> is_short_ = false;
