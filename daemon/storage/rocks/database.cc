@@ -18,6 +18,7 @@
 #include "daemon/storage/format/checkpoint_note.h"
 #include "daemon/storage/format/high_water.h"
 #include "daemon/storage/rocks/file_system.h"
+#include "daemon/storage/rocks/files/directory.h"
 
 namespace dynamo::rocks {
 namespace {
@@ -197,6 +198,9 @@ Error error_of(const rocksdb::Status& status, std::string_view doing,
         code = Code::corrupt;
     std::string message =
         "cannot " + std::string(doing) + " " + directory.string() + ": " + status.ToString();
+    // For a missing table file the library tries LevelDB's name, and reports that one.
+    if (const std::size_t at = message.find(".ldb:"); at != std::string::npos)
+        message.replace(at, table_suffix.size(), table_suffix);
     for (const int number : {ENOSPC, EDQUOT, EACCES})
         if (mentions(status, number)) message += hidden_cause(directory, number);
     return {code, std::move(message)};

@@ -81,6 +81,10 @@ class StoreRebuild {
         for (const Source& source : survey_.sources()) {
             if (!manifest.lists(source.number)) continue;
             if (!source.is_intact) {
+                if (options_.log)
+                    options_.log(StorageNotice::warning,
+                                 (from / numbered(source.number, table_suffix)).string() +
+                                     " is damaged or missing");
                 manifest.remove(source.number);
                 continue;
             }

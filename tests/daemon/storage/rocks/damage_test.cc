@@ -93,8 +93,13 @@ TEST_F(Rocks, a_missing_file_is_noticed) {
     flush();
     write('2');
     storage_.reset();
-    fs::remove(newest(".sst"));
+    const std::string file = newest(".sst");
+    fs::remove(file);
+    EXPECT_TRUE(open_storage(options_).error().message.contains(file));
+    const auto log = std::make_shared<std::string>();
+    options_.log = [log](StorageNotice, const std::string& line) { *log += line; };
     ASSERT_NO_FATAL_FAILURE(rebuild());
+    EXPECT_TRUE(log->contains(file));
     for (const auto& [key, value] : all_rows()) ASSERT_EQ(value, damaged_value);
     EXPECT_TRUE(storage_->is_incomplete(table));
 }
