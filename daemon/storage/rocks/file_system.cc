@@ -12,6 +12,7 @@
 #include "daemon/fs/descriptors.h"
 #include "daemon/fs/durable.h"
 #include "daemon/storage/rocks/files/manifest.h"
+#include "daemon/storage/rocks/files/sorted_table.h"
 
 namespace dynamo::rocks {
 namespace {
@@ -101,6 +102,16 @@ void copy_manifest(const std::filesystem::path& path) {
         (void)std::rename(fresh.c_str(), copy.c_str());
 }
 
+/// The library parses the properties before it verifies them, and garbage there fails an assertion.
+IOStatus check_metadata(const std::filesystem::path& path) {
+    const auto number = number_in(path.filename().string(), table_suffix);
+    if (!number) return IOStatus::OK();
+    StoreDirectory directory(path.parent_path());
+    if (SortedTable(directory, *number).has_intact_metadata()) return IOStatus::OK();
+    if (const auto& error = directory.error()) return IOStatus::IOError(error->message);
+    return IOStatus::Corruption("the metadata of " + path.string() + " is damaged");
+}
+
 class GuardedFiles final : public rocksdb::FileSystemWrapper {
   public:
     GuardedFiles() : FileSystemWrapper(FileSystem::Default()) {}
@@ -114,6 +125,14 @@ class GuardedFiles final : public rocksdb::FileSystemWrapper {
             *file = std::make_unique<StrictLog>(std::move(*file), path);
         else if (status.ok() && path.ends_with(table_suffix))
             *file = std::make_unique<GuardedTable>(std::move(*file), path, room_);
+        return status;
+    }
+
+    IOStatus NewRandomAccessFile(const std::string& path, const rocksdb::FileOptions& how,
+                                 std::unique_ptr<rocksdb::FSRandomAccessFile>* file,
+                                 IODebugContext* debug) override {
+        IOStatus status = target()->NewRandomAccessFile(path, how, file, debug);
+        if (status.ok()) status = check_metadata(path);
         return status;
     }
 

@@ -2,6 +2,7 @@
 
 #include <lz4.h>
 #include <rocksdb/compression_type.h>
+#include <rocksdb/table.h>
 
 #include "daemon/storage/rocks/files/coding.h"
 #include "libdynamo/base/hash.h"
@@ -113,6 +114,25 @@ std::optional<std::vector<Update>> SortedTable::drops() {
     }
     if (in.has_failed()) return std::nullopt;
     return found;
+}
+
+bool SortedTable::has_intact_metadata() {
+    using namespace std::string_view_literals;
+    constexpr BytesView version_and_magic = "\x05\0\0\0\xf7\xcf\xf4\x85\xb7\x41\xe2\x88"sv;
+    if (file_.size() < footer_bytes) return false;
+    const Bytes bytes = file_.read(file_.size() - footer_bytes, footer_bytes);
+    if (!bytes.starts_with(rocksdb::kXXH3) || !bytes.ends_with(version_and_magic)) return false;
+    const Footer footer = read_footer();
+    const auto list = read_block(footer.meta_blocks);
+    if (!list || !read_block(footer.index)) return false;
+    Decoder in(list->entries);
+    for (Bytes name; !in.is_at_end();) {
+        Decoder value(take_entry(in, name));
+        if ((name == "rocksdb.properties" || name == "rocksdb.range_del") &&
+            !read_block(take_place(value)))
+            return false;
+    }
+    return !in.has_failed();
 }
 
 std::optional<std::uint32_t> SortedTable::read(BlockPlace place,

@@ -29,6 +29,8 @@ class SortedTable {
     /// Returns them as the index has them, in the order of their keys.
     [[nodiscard]] std::optional<std::vector<BlockPlace>> data_blocks();
     [[nodiscard]] std::optional<std::vector<Update>> drops();
+    /// Checks the footer, the top of the index and the meta blocks, which takes a few reads.
+    [[nodiscard]] bool has_intact_metadata();
     /// Visits the updates of a block, and returns its checksum.
     [[nodiscard]] std::optional<std::uint32_t> read(
         BlockPlace place, const std::function<void(const Update&)>& visit);

@@ -142,6 +142,23 @@ TEST_F(Rocks, damage_behind_the_data_of_a_file_costs_nothing) {
     }
 }
 
+TEST_F(Rocks, no_garbage_in_the_metadata_aborts_the_process) {
+    write('1');
+    storage_.reset();
+    const fs::path file = newest(".sst");
+    const fs::path intact = scratch_.path() / "intact";
+    fs::copy_file(file, intact);
+    // From the end of the properties up to the footer.
+    for (std::streamoff place = -200; place < -55; ++place) {
+        fs::copy_file(intact, file, fs::copy_options::overwrite_existing);
+        std::fstream(file, std::ios::in | std::ios::out).seekp(place, std::ios::end)
+            << Bytes(8, '\xff');
+        const auto refused = open_storage(options_);
+        ASSERT_FALSE(refused) << place;
+        EXPECT_EQ(refused.error().code, Code::corrupt) << refused.error().message;
+    }
+}
+
 TEST_F(Rocks, a_missing_small_file_costs_only_its_own_keys) {
     Rows rows = write('1');
     ASSERT_TRUE(storage_->put(Table::objects(2), "kept", "value"));

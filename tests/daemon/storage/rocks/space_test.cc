@@ -117,9 +117,10 @@ TEST_F(RocksOnSmallDisk, a_compaction_without_room_is_trouble_and_stops_no_delet
     ASSERT_NO_FATAL_FAILURE(open());
     fill(1U << 20);
     const Upkeep full{.is_short = true};
-    tidy_until(*storage_, full,
-               [](const Usage& usage) { return usage.trouble.contains("cannot compact"); });
-    EXPECT_FALSE(storage_->usage()->is_stopped);
+    // Deletes wait for the first attempt, which ends a moment after its error.
+    tidy_until(*storage_, full, [](const Usage& usage) {
+        return usage.trouble.contains("cannot compact") && !usage.is_stopped;
+    });
     put_noise(*storage_, 70, 1, 16);
     tidy_until(*storage_, full, [](const Usage& usage) { return usage.stored_bytes < 1'500'000; });
     EXPECT_FALSE(storage_->broken());
