@@ -117,7 +117,7 @@ struct Usage {
     std::chrono::microseconds sync_time{0};
     /// Of the free space, the engine needs so much to give the space of erased rows back.
     std::uint64_t reserved_bytes = 0;
-    bool is_stopped = false;   ///< every commit would fail for now
+    bool is_stopped = false;   ///< it takes neither writes nor deletes until it has room
     std::string trouble = {};  ///< what fails or stalls, for an operator; mostly empty
 };
 

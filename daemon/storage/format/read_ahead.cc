@@ -41,7 +41,7 @@ void ReadAhead::note_slow(std::size_t rows) {
     rusage usage{};
     (void)::getrusage(RUSAGE_SELF, &usage);
     const bool has_read = std::exchange(blocks_read_, usage.ru_inblock) != usage.ru_inblock;
-    if (has_read || slow_.count() == 0) rows_left_ = std::min(rows_left_ + rows, most_rows_left);
+    if (has_read || slow_.count() == 0) rows_left_ = std::min(rows_left_ + rows, max_rows_left);
 }
 
 void ReadAhead::run() {

@@ -61,7 +61,7 @@ class ReadAhead {
     using Clock = std::chrono::steady_clock;
     /// If fewer reads than one in so many wait for the disk, the threads cost more than they save.
     static constexpr std::size_t rows_per_slow_read = 16;
-    static constexpr std::size_t most_rows_left = 1024;
+    static constexpr std::size_t max_rows_left = 1024;
 
     /// Reads so many more rows ahead, if the disk was the cause. A busy processor makes reads slow
     /// too, and more threads would make that worse.
