@@ -128,17 +128,21 @@ TEST_F(Rocks, damage_behind_the_data_of_a_file_costs_nothing) {
     Rows rows = write('1');
     flush();
     const fs::path intact = newest(".sst");
+    ASSERT_TRUE(storage_->erase(table, rows.begin()->first) && storage_->commit(Durability::os));
+    rows.erase(rows.begin());
+    storage_.reset();
+    // Always from these two files: with more, a compaction would put all rows into the newest.
+    const fs::path original = options_.directory;
     for (unsigned percent = 20; percent < 100; percent += 6) {
-        ASSERT_TRUE(storage_->erase(table, rows.begin()->first) &&
-                    storage_->commit(Durability::os));
-        rows.erase(rows.begin());
-        storage_.reset();
+        const fs::path copy = scratch_.path() / std::to_string(percent);
+        fs::copy(original, copy);
+        options_.directory = copy;
         damage(newest(".sst"), percent);
         ASSERT_NO_FATAL_FAILURE(rebuild_closed(Rebuild::damaged_files));
-        ASSERT_EQ(all_rows(), rows) << percent;
+        ASSERT_TRUE(all_rows() == rows) << percent;
         ASSERT_TRUE(storage_->salvaged().empty()) << percent;
-        if (percent > 20) continue;
-        EXPECT_TRUE(fs::equivalent(intact, options_.directory / intact.filename()));
+        EXPECT_TRUE(
+            fs::equivalent(copy / intact.filename(), options_.directory / intact.filename()));
     }
 }
 
