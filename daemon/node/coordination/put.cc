@@ -7,30 +7,13 @@
 #include "daemon/node/intent/write_rules.h"
 #include "daemon/node/local/given_state.h"
 #include "daemon/node/local/shown.h"
+#include "daemon/node/runtime/disk_space.h"
 #include "libdynamo/text/rule_commands.h"
 #include "libdynamo/version/context.h"
 #include "libdynamo/version/counter.h"
 #include "libdynamo/wire/state_codec.h"
 
 namespace dynamo {
-namespace {
-
-/// The engine may log the value that a delete removes. So one batch of deletes can fill the disk
-/// before the loop measures it again, and a log that cannot be written ends the process.
-bool may_fill_disk(const NodeRuntime& runtime, const WriteIntent& intent) {
-    constexpr std::uint64_t ample_bytes = std::uint64_t{1} << 30;
-    return intent.kind == WriteIntent::Kind::remove && runtime.options.kept_free > 0 &&
-           runtime.load.free_bytes < runtime.options.kept_free + ample_bytes;
-}
-
-/// By the limit at which the loop refuses deletes.
-bool has_space_for_delete(NodeRuntime& runtime) {
-    const auto usage = runtime.storage.usage();
-    return !usage || usage->free_bytes >= runtime.options.kept_free / 2;
-}
-
-}  // namespace
-
 Put::Put(OperationServices& service, std::uint64_t id, Origin origin, WriteIntent intent,
          NodeId stands_for, Instant deadline)
     : services_(service),
@@ -59,7 +42,7 @@ void Put::start() {
     given_ = std::move(*given);
     if (!intent_.looks_first() && !is_resend()) return claim();
     // A conditional write cannot be put off once the other owners have it.
-    if (!may_fill_disk(runtime, intent_) && write_conditionally()) return;
+    if (!(deletes && may_deletes_fill_disk(runtime)) && write_conditionally()) return;
     if (const auto observed = observe(); !observed) give_up(observed.error());
 }
 
@@ -298,7 +281,7 @@ void Put::write(const Clock& context) {
         return enter(Waiting{context});
     }
     if (is_resend() && intent_.mints() && settles_resend_locally()) return;
-    if (may_fill_disk(runtime, intent_) && !has_space_for_delete(runtime))
+    if (intent_.kind == WriteIntent::Kind::remove && !has_space_for_delete(runtime))
         return give_up(
             {Code::busy, "the disk is nearly full, and the node is making room; try again"});
     Writing writing{new_write()};

@@ -8,6 +8,7 @@
 #include "daemon/node/local/partition_key.h"
 #include "daemon/node/local/shown.h"
 #include "daemon/node/local/subtotals.h"
+#include "daemon/node/runtime/disk_space.h"
 #include "libdynamo/base/check.h"
 #include "libdynamo/base/numbers.h"
 #include "libdynamo/text/prefix_end.h"
@@ -209,6 +210,9 @@ Result<void> LocalStore::store(const RecordLocation& slot, const Changing& chang
                                BytesView encoded) {
     const Bytes calls = runtime_.keeps_calls ? wire::encode_calls(changing.record.object) : Bytes{};
     const Bytes after = encode_record(slot.row, changing.record, encoded, calls);
+    constexpr std::size_t large_bytes = 4096;
+    if (changing.before.size() > after.size() + large_bytes && !has_space_for_delete(runtime_))
+        return fail(Code::storage_full, "the disk is nearly full, and the node is making room");
     if (!calls.empty())
         if (auto ok = runtime_.storage.lock_out_older_releases(format_with_named_calls); !ok)
             return ok;

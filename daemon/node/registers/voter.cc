@@ -7,6 +7,7 @@
 #include "daemon/node/local/record.h"
 #include "daemon/node/local/shown.h"
 #include "daemon/node/registers/recent_calls.h"
+#include "daemon/node/runtime/disk_space.h"
 #include "libdynamo/base/check.h"
 #include "libdynamo/base/hash.h"
 #include "libdynamo/base/numbers.h"
@@ -342,7 +343,7 @@ Result<bool> RegisterVoter::decide(const RegisterAsk& ask, const RecordLocation&
         case RegisterAsk::Kind::accept:
             if (runtime_.load.refuse_writes) {
                 const auto object = wire::decode_object(ask.value.object);
-                if (!object || runtime_.lacks_room_for(*object))
+                if (!object || runtime_.lacks_room_for(*object) || !has_space_for_delete(runtime_))
                     return fail(Code::storage_full, "the disk is full");
             }
             if (ask.run != runtime_.run || ask.ballot < held.promised) return false;

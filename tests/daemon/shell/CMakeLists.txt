@@ -32,6 +32,7 @@ dynamo_engine_tests(NAME dynamod_read_errors_test ENVIRONMENT ${known_leaks}
                             $<TARGET_FILE:dynamod>)
 set(small_disks /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/small_disks_test.py $<TARGET_FILE:dynamod>)
 dynamo_engine_tests(NAME dynamod_half_full_test ENVIRONMENT ${known_leaks} COMMAND ${small_disks} HalfFull)
+dynamo_engine_tests(NAME dynamod_full_replica_test LABELS long COMMAND ${small_disks} FullReplica)
 dynamo_engine_tests(NAME dynamod_refills_test LABELS long COMMAND ${small_disks} Refills)
 dynamo_add_test(NAME dynamod_limits_test
                 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/limits_test.py

@@ -8,6 +8,7 @@ import contextlib
 import pathlib
 import random
 import shutil
+import signal
 import subprocess
 
 import dynamod_test
@@ -67,6 +68,27 @@ class Refills(SmallDiskTest):
         for key in self.deleted:
             self.assertFalse(any(client.value(key)), key)
         self.assertEqual(salvages_of(node), [])
+
+
+class FullReplica(SmallDiskTest):
+    def test_a_burst_of_large_deletes_does_not_end_a_full_replica(self):
+        resize(self.disk, "200m")
+        full, coordinator, _ = self.form("--min-free", "8MiB")
+        client, at_full = self.client(coordinator), self.client(full)
+        keys = []
+        while not at_full.ask("status")["writes_refused"]:
+            keys.append(b"k%d" % len(keys))
+            with contextlib.suppress(Failure):
+                client.ask("put", key=keys[-1], value=random.Random(keys[-1]).randbytes(1_000_000), w=3)
+        # So it finds all deletes at once.
+        full.process.send_signal(signal.SIGSTOP)
+        client.send_batch([("del", {"key": key}) for key in keys])
+        self.assertEqual(set(client.codes(len(keys))), {0})
+        full.process.send_signal(signal.SIGCONT)
+        wait_until(lambda: full.ended() or "accepts writes again" in full.log().rpartition("refuses writes")[2],
+                   full.said, seconds=REFILL_TIMEOUT)
+        self.assertFalse(full.ended(), full.said())
+        self.assertEqual(salvages_of(full), [])
 
 
 class HalfFull(SmallDiskTest):
