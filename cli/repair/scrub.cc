@@ -260,6 +260,11 @@ int Scrub::report(std::uint64_t left, std::size_t lost) {
                 : fmt::format("; {} damaged hints, whose owners get the writes from other replicas",
                               damaged_hints_)));
     }
+    if (failed_ > 0 && !common_.json()) {
+        common_.reporter().remark(
+            "the scrub is incomplete: what it could not read may be damaged; see the logs of those "
+            "nodes");
+    }
     if (lost > 0) {
         common_.reporter().remark(lost_text(lost) + "; see dyn-repair lost");
     }
