@@ -224,7 +224,7 @@ class DirectorySalvage {
             const auto has_all = add_rows(shard, Table::objects(partition), keys);
             if (!has_all) return std::unexpected(has_all.error());
             if (!*has_all || shard.has_gap)
-                why = shard.has_gap ? "the log is missing, or a part of it is lost"
+                why = shard.has_gap ? shard.gap_cause
                                     : "its file is missing, or pages of it are lost";
         }
         if (!why.empty()) output_.incomplete_partition(partition, why);

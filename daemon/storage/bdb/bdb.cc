@@ -37,7 +37,7 @@ Result<void> BdbStorage::start() {
     if (auto opened = journal_.open(); !opened) return opened;
     const std::string& place = environment_->place();
     const auto mark_file = environment_->options().directory / high_water_file;
-    const auto old_mark = HighWater::try_read(mark_file, {});
+    const auto old_mark = HighWater::read(mark_file, {});
     if (!old_mark) return std::unexpected(old_mark.error());
     // The log has been checked against the note of the checkpoint instead.
     if (!*old_mark) (void)::unlink(mark_file.c_str());
@@ -58,6 +58,7 @@ Result<void> BdbStorage::start() {
         *high_water_, commits_);
     if (auto repaired = repair_at_start(); !repaired) return repaired;
     is_started_ = true;
+    if (environment_->versions().origin() != PageVersions::Origin::here) helper_->hurry();
     // Its note has to be there before the first crash. If that fails, the helper tries again.
     (void)helper_->checkpoint();
     helper_->start();

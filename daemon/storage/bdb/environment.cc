@@ -127,6 +127,10 @@ Result<void> BdbEnvironment::open_once() {
     if (format->version != 0) {
         const auto log = check_log(options_.directory);
         if (!log) return std::unexpected(log.error());
+        if (versions.origin() == PageVersions::Origin::elsewhere) {
+            notice(StorageNotice::info, place_ + " is a copy, so its tables are read once");
+            if (auto checked = check_copy(options_.directory, *log); !checked) return checked;
+        }
         versions.compare_horizon(recovered_from_ = log->horizon);
         if (auto checked = check_table_files(options_.directory, *log, versions); !checked)
             return checked;

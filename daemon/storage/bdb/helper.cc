@@ -282,7 +282,7 @@ Result<void> BdbHelper::save_note(CheckpointNote note) {
 void BdbHelper::save_vital_notes() {
     const std::filesystem::path& directory = environment_.options().directory;
     const std::lock_guard guard(note_lock_);
-    auto note = CheckpointNote::load(directory);
+    auto note = CheckpointNote::load(directory).value_or(std::nullopt);
     saved_vital_ = notes_.committed();
     if (note) note->vital = saved_vital_;
     if (!note || !note->save(directory)) hurry();

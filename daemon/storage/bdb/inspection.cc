@@ -6,6 +6,7 @@
 #include "daemon/fs/input_file.h"
 #include "daemon/storage/format/checkpoint_note.h"
 #include "daemon/storage/format/high_water.h"
+#include "daemon/storage/salvage/newest_page.h"
 
 namespace dynamo {
 namespace {
@@ -35,10 +36,10 @@ Result<void> visit_tables(const std::filesystem::path& directory, const VisitFil
 Result<LogSummary> check_log(const std::filesystem::path& directory) {
     auto log = summarize_log(directory);
     if (!log) return std::unexpected(log.error());
-    const auto loaded = CheckpointNote::try_load(directory);
+    const auto loaded = CheckpointNote::load(directory);
     if (!loaded) return std::unexpected(loaded.error());
     const std::optional<CheckpointNote>& note = *loaded;
-    const auto mark = HighWater::try_read(directory / high_water_file, boot_name());
+    const auto mark = HighWater::read(directory / high_water_file, boot_name());
     if (!mark) return std::unexpected(mark.error());
     const std::uint64_t acknowledged =
         std::max(mark->value_or(log->commits.value_or(0)), note ? note->vital.commits : 0);
@@ -55,6 +56,14 @@ Result<LogSummary> check_log(const std::filesystem::path& directory) {
     if (note && log->horizon == note->horizon && log->first > note->start())
         return lost("has lost its first file");
     return log;
+}
+
+Result<void> check_copy(const std::filesystem::path& directory, const LogSummary& log) {
+    const auto newest = newest_page_in(directory);
+    if (!newest) return std::unexpected(newest.error());
+    if (*newest < log.end) return {};
+    return fail(Code::corrupt, "the tables in " + directory.string() +
+                                   " are newer than the log, as in a copy of a running node");
 }
 
 Result<void> check_table_files(const std::filesystem::path& directory, const LogSummary& log,

@@ -12,6 +12,9 @@ namespace dynamo {
 
 /// Fails unless the library can read the log up to the last commit that was acknowledged.
 [[nodiscard]] Result<LogSummary> check_log(const std::filesystem::path& directory);
+/// Fails if a table has changes that the log lacks. It reads all tables.
+[[nodiscard]] Result<void> check_copy(const std::filesystem::path& directory,
+                                      const LogSummary& log);
 
 /// Notes the files as damaged that are cut, or whose first page is damaged or that of another file.
 [[nodiscard]] Result<void> check_table_files(const std::filesystem::path& directory,

@@ -5,7 +5,6 @@
 
 #include "daemon/storage/bdb/bdb.h"
 #include "daemon/storage/bdb/storage.h"
-#include "daemon/storage/salvage/remains.h"
 #include "daemon/storage/salvage/survey.h"
 
 namespace dynamo {
@@ -78,6 +77,29 @@ std::map<Table, Salvage> after_gap(const Survey& survey, const StorageOptions& o
     return notes;
 }
 
+Result<void> copy_rows(Table table, const SalvagedTable& salvaged, Storage& storage) {
+    constexpr std::size_t commit_bytes = 4U << 20;
+    std::size_t bytes = 0;
+    for (const auto& [key, value] : salvaged.rows) {
+        if (auto put = storage.put(table, key, value); !put) return put;
+        bytes += key.size() + value.size();
+        if (bytes < commit_bytes) continue;
+        if (auto done = storage.commit(Durability::os); !done) return done;
+        bytes = 0;
+    }
+    return storage.commit(Durability::os);
+}
+
+Result<void> note_salvages(const std::map<Table, Salvage>& notes, Storage& storage) {
+    for (const auto& [table, salvage] : notes) {
+        if (storage.is_incomplete(table)) continue;
+        auto put =
+            storage.put(Table::notes(), salvaged_key(table), Bytes(1, static_cast<char>(salvage)));
+        if (!put) return put;
+    }
+    return storage.commit(Durability::sync);
+}
+
 Result<Rebuilt> fill(const Plan& plan, const Survey& survey, const StorageOptions& options,
                      Storage& storage) {
     Rebuilt rebuilt;
@@ -86,7 +108,7 @@ Result<Rebuilt> fill(const Plan& plan, const Survey& survey, const StorageOption
     for (const Table table : plan.rewritten) {
         const auto salvaged = survey.salvage(table);
         if (!salvaged) return std::unexpected(salvaged.error());
-        if (auto copied = copy_rows(table, *salvaged, storage, Durability::os); !copied)
+        if (auto copied = copy_rows(table, *salvaged, storage); !copied)
             return std::unexpected(copied.error());
         // Hints that a gap may have had do not count unless there were others.
         if (!salvaged->is_complete &&
@@ -111,7 +133,7 @@ Result<Rebuilt> rebuild_bdb(const StorageOptions& options, const std::filesystem
                             Rebuild how) {
     const auto survey = Survey::open(options.directory, *options.rules);
     if (!survey) return std::unexpected(survey.error());
-    const auto note = CheckpointNote::try_load(options.directory);
+    const auto note = CheckpointNote::load(options.directory);
     if (!note) return std::unexpected(note.error());
     const auto old_format = read_format(options.directory);
     if (!old_format) return std::unexpected(old_format.error());

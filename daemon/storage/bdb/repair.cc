@@ -102,7 +102,7 @@ Result<SalvagedTable> BdbRepair::read_file(Table table, const Position& position
                    .running = position.transaction->id(),
                    .last = position.last,
                    .only = table};
-    const auto loaded = CheckpointNote::try_load(options.directory);
+    const auto loaded = CheckpointNote::load(options.directory);
     if (!loaded) return std::unexpected(loaded.error());
     const std::optional<CheckpointNote>& note = *loaded;
     // Recovery has taken a checkpoint that says nothing of a hidden file.

@@ -165,8 +165,10 @@ bool BdbScrub::is_small_file_intact(const std::string& name) {
     const std::filesystem::path& directory = environment_.options().directory;
     drop_from_cache(directory / name);
     if (name == format_file) return format_of(directory) != 0;
-    if (name == checkpoint_note_file) return CheckpointNote::load(directory).has_value();
-    if (name == high_water_file) return HighWater::read(directory / name, {}).has_value();
+    if (name == checkpoint_note_file)
+        return CheckpointNote::load(directory).value_or(std::nullopt).has_value();
+    if (name == high_water_file)
+        return HighWater::read(directory / name, {}).value_or(std::nullopt).has_value();
     return PageVersions().load(directory, nullptr).value_or(false);
 }
 

@@ -6,8 +6,7 @@
 namespace dynamo {
 
 /// Four numbers, then journal entries: `drop` names a table, `put` has a note.
-Result<std::optional<CheckpointNote>> CheckpointNote::try_load(
-    const std::filesystem::path& directory) {
+Result<std::optional<CheckpointNote>> CheckpointNote::load(const std::filesystem::path& directory) {
     constexpr std::size_t numbers_bytes = 32;
     const auto content = read_small_file(directory / checkpoint_note_file);
     if (!content) return std::unexpected(content.error());
@@ -26,10 +25,6 @@ Result<std::optional<CheckpointNote>> CheckpointNote::try_load(
             note.tables.insert(*table);
     }
     return left->empty() ? std::optional(std::move(note)) : std::nullopt;
-}
-
-std::optional<CheckpointNote> CheckpointNote::load(const std::filesystem::path& directory) {
-    return try_load(directory).value_or(std::nullopt);
 }
 
 Result<void> CheckpointNote::save(const std::filesystem::path& directory) const {

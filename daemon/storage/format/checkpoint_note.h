@@ -32,10 +32,8 @@ struct CheckpointNote {
     [[nodiscard]] Lsn start() const { return std::min(horizon, journals); }
 
     /// Returns none if the file is missing or damaged.
-    [[nodiscard]] static Result<std::optional<CheckpointNote>> try_load(
+    [[nodiscard]] static Result<std::optional<CheckpointNote>> load(
         const std::filesystem::path& directory);
-    /// Also returns none after a read error, so that is no proof of damage.
-    [[nodiscard]] static std::optional<CheckpointNote> load(const std::filesystem::path& directory);
     [[nodiscard]] Result<void> save(const std::filesystem::path& directory) const;
 };
 

@@ -66,17 +66,13 @@ Result<std::unique_ptr<HighWater>> HighWater::open(std::filesystem::path file, B
     return mark;
 }
 
-Result<std::optional<std::uint64_t>> HighWater::try_read(const std::filesystem::path& file,
-                                                         Bytes boot) {
+Result<std::optional<std::uint64_t>> HighWater::read(const std::filesystem::path& file,
+                                                     Bytes boot) {
     HighWater mark(file, std::move(boot), Descriptor());
     const auto loaded = mark.load();
     if (!loaded && loaded.error().code != Code::corrupt) return std::unexpected(loaded.error());
     if (!loaded || mark.sequence_ == 0) return std::nullopt;
     return mark.must_reach_;
-}
-
-std::optional<std::uint64_t> HighWater::read(const std::filesystem::path& file, Bytes boot) {
-    return try_read(file, std::move(boot)).value_or(std::nullopt);
 }
 
 Result<void> HighWater::load() {

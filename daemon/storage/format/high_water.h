@@ -44,11 +44,8 @@ class HighWater {
                                                                  Bytes boot);
 
     /// Returns must_reach() without changing the file; none if it is missing or damaged.
-    [[nodiscard]] static Result<std::optional<std::uint64_t>> try_read(
+    [[nodiscard]] static Result<std::optional<std::uint64_t>> read(
         const std::filesystem::path& file, Bytes boot);
-    /// Also returns none after a read error, so that is no proof of damage.
-    [[nodiscard]] static std::optional<std::uint64_t> read(const std::filesystem::path& file,
-                                                           Bytes boot);
 
     /// The number of commits that a recovery must reach; 0 when the file is new.
     [[nodiscard]] std::uint64_t must_reach() const { return must_reach_; }

@@ -111,10 +111,10 @@ void set_compaction(rocksdb::Options& settings) {
 }  // namespace
 
 Result<std::optional<std::uint64_t>> acknowledged_commits(const std::filesystem::path& directory) {
-    const auto loaded = CheckpointNote::try_load(directory);
+    const auto loaded = CheckpointNote::load(directory);
     if (!loaded) return std::unexpected(loaded.error());
     const CheckpointNote note = loaded->value_or(CheckpointNote{});
-    const auto mark = HighWater::try_read(directory / high_water_file, boot_name());
+    const auto mark = HighWater::read(directory / high_water_file, boot_name());
     if (!mark) return std::unexpected(mark.error());
     if (!*mark && note.horizon != closed_horizon) return std::nullopt;
     return std::max(mark->value_or(0), note.commits);

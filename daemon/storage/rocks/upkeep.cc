@@ -3,6 +3,7 @@
 
 #include "daemon/fs/durable.h"
 #include "daemon/storage/format/format.h"
+#include "daemon/storage/rocks/files/directory.h"
 #include "daemon/storage/rocks/storage.h"
 
 namespace dynamo::rocks {
@@ -23,6 +24,22 @@ Result<void> create(const StorageOptions& options) {
     if (auto saved = CheckpointNote{.horizon = closed_horizon}.save(options.directory); !saved)
         return saved;
     return finish_making(options.directory, format_with_rocksdb);
+}
+
+/// Recovery flushes if the log has more than one memtable, as it has after flushes without room.
+rocksdb::Status open_without_flush(rocksdb::Options settings, const std::string& directory,
+                                   rocksdb::DB*& opened) {
+    const std::size_t memtable_bytes = settings.write_buffer_size;
+    std::size_t log_bytes = 0;
+    StoreDirectory files(directory);
+    for (const std::uint64_t number : files.numbers(log_suffix))
+        log_bytes += StoreFile(files, numbered(number, log_suffix)).size();
+    // A small row takes several times its bytes in a memtable.
+    constexpr std::size_t max_overhead = 4;
+    settings.write_buffer_size += max_overhead * log_bytes;
+    rocksdb::Status status = rocksdb::DB::Open(settings, directory, &opened);
+    if (!status.ok()) return status;
+    return opened->SetOptions({{"write_buffer_size", std::to_string(memtable_bytes)}});
 }
 
 }  // namespace
@@ -67,7 +84,7 @@ Result<void> RocksStorage::prepare() {
 Result<void> RocksStorage::start() {
     ballast_.release_if_full();
     const auto mark_file = options_.directory / high_water_file;
-    const auto old_mark = HighWater::try_read(mark_file, {});
+    const auto old_mark = HighWater::read(mark_file, {});
     if (!old_mark) return std::unexpected(old_mark.error());
     if (!*old_mark) (void)::unlink(mark_file.c_str());
     auto mark = HighWater::open(mark_file, boot_name());
@@ -78,7 +95,8 @@ Result<void> RocksStorage::start() {
     settings.listeners = {events_, key_lists_};
     settings.info_log = log_into(events_);
     rocksdb::DB* opened = nullptr;
-    const rocksdb::Status status = rocksdb::DB::Open(settings, options_.directory, &opened);
+    rocksdb::Status status = rocksdb::DB::Open(settings, options_.directory, &opened);
+    if (status.IsNoSpace()) status = open_without_flush(settings, options_.directory, opened);
     database_.reset(opened);
     if (!status.ok()) return events_->failed(status, "open");
     if (auto loaded = notes_.load(*this, commits_); !loaded) return loaded;
@@ -188,7 +206,8 @@ Result<void> RocksStorage::lock_out_older_releases(unsigned format) {
 /// The log, the manifest and the note are not read but replaced: a flush writes them anew.
 Result<Scrubbed> RocksStorage::scrub(BytesView first) {
     if (first.empty()) {
-        if (!HighWater::read(options_.directory / high_water_file, {})) (void)high_water_->renew();
+        if (!HighWater::read(options_.directory / high_water_file, {}).value_or(std::nullopt))
+            (void)high_water_->renew();
         if (format_of(options_.directory) != format_with_rocksdb)
             (void)set_format(options_.directory, format_with_rocksdb, has_named_calls_);
         // An empty memtable is not flushed.

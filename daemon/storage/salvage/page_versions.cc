@@ -1,6 +1,10 @@
 #include "daemon/storage/salvage/page_versions.h"
 
+#include <fcntl.h>
+#include <sys/stat.h>
+
 #include "daemon/fs/files.h"
+#include "daemon/storage/format/high_water.h"
 #include "daemon/storage/journal_entries.h"
 
 namespace dynamo {
@@ -8,6 +12,22 @@ namespace {
 
 /// The page was written, in some version.
 constexpr Lsn any_version = ExpectedPages::or_later;
+
+/// Earlier releases skip this entry, because it is too short for a file.
+constexpr std::string_view origin_entry = "origin";
+
+/// Returns what no copy of the store shares with it. The mark changes with each commit, so even an
+/// incremental copy replaces that file. A new file may get the inode of a deleted one.
+Bytes origin_of(const std::filesystem::path& directory) {
+    const auto path = directory / high_water_file;
+    struct statx file{};
+    if (::statx(AT_FDCWD, path.c_str(), 0, STATX_INO | STATX_BTIME, &file) != 0) return {};
+    constexpr std::uint64_t nanoseconds = 1'000'000'000;
+    const auto born = static_cast<std::uint64_t>(file.stx_btime.tv_sec) * nanoseconds;
+    Bytes origin;
+    append_number(origin, file.stx_ino + born + file.stx_btime.tv_nsec);
+    return origin;
+}
 
 void set_version(ExpectedPages& file, std::uint64_t offset, BytesView page) {
     file.page_bytes = static_cast<std::uint32_t>(page.size());
@@ -29,12 +49,15 @@ Result<bool> PageVersions::load(const std::filesystem::path& directory, const Ro
     const std::lock_guard hold(lock_);
     rules_ = rules;
     files_.clear();
+    origin_ = Origin::unknown;
     const auto content = read_small_file(directory / page_versions_file);
     if (!content) return std::unexpected(content.error());
     const auto entries = *content ? without_seal(**content) : std::nullopt;
     BytesView left = entries.value_or(BytesView{});
     while (const auto entry = first_entry(left)) {
         left.remove_prefix(entry->bytes());
+        if (entry->key == origin_entry)
+            origin_ = entry->value == origin_of(directory) ? Origin::here : Origin::elsewhere;
         if (entry->value.size() < 16) continue;
         ExpectedPages& file = files_[std::string(entry->key)];
         file.horizon = number_at(entry->value, 0);
@@ -45,6 +68,11 @@ Result<bool> PageVersions::load(const std::filesystem::path& directory, const Ro
     return entries.has_value();
 }
 
+PageVersions::Origin PageVersions::origin() const {
+    const std::lock_guard hold(lock_);
+    return origin_;
+}
+
 Result<void> PageVersions::save(const std::filesystem::path& directory, Lsn horizon) const {
     std::vector<std::string> names;
     {
@@ -52,6 +80,8 @@ Result<void> PageVersions::save(const std::filesystem::path& directory, Lsn hori
         for (const auto& [name, file] : files_) names.push_back(name);
     }
     Bytes content;
+    if (const Bytes origin = origin_of(directory); !origin.empty())
+        append_entry(content, Entry::put, 0, origin_entry, origin);
     // File by file, because reads wait for the lock.
     for (const std::string& name : names) {
         const ExpectedPages file = expected(name);

@@ -41,6 +41,10 @@ class PageVersions {
   public:
     /// Returns false if the directory has no intact list.
     [[nodiscard]] Result<bool> load(const std::filesystem::path& directory, const RowRules* rules);
+    /// Where the loaded list was saved: beside these files, or beside those that they are copies
+    /// of.
+    enum class Origin : std::uint8_t { unknown, here, elsewhere };
+    [[nodiscard]] Origin origin() const;
     /// All pages with an LSN below `horizon` must be on the disk.
     [[nodiscard]] Result<void> save(const std::filesystem::path& directory, Lsn horizon) const;
     /// Recovery has begun at `horizon`, or is not needed. If the list is older, pages have changed
@@ -72,6 +76,7 @@ class PageVersions {
     mutable std::mutex lock_;  // guards what follows
     std::map<std::string, ExpectedPages> files_;
     std::map<std::string, std::string> damaged_;
+    Origin origin_ = Origin::unknown;
 };
 
 }  // namespace dynamo

@@ -3,6 +3,7 @@
 #include "daemon/fs/files.h"
 #include "daemon/storage/format/format.h"
 #include "daemon/storage/format/high_water.h"
+#include "daemon/storage/salvage/newest_page.h"
 
 namespace dynamo {
 namespace {
@@ -24,7 +25,7 @@ Result<Survey> Survey::open(const std::filesystem::path& directory, const RowRul
     if (auto found = survey.find_files(); !found) return std::unexpected(found.error());
     const auto log = summarize_log(directory, skip);
     if (!log) return std::unexpected(log.error());
-    auto loaded = or_skipped(CheckpointNote::try_load(directory), skip);
+    auto loaded = or_skipped(CheckpointNote::load(directory), skip);
     if (!loaded) return std::unexpected(loaded.error());
     std::optional<CheckpointNote>& note = *loaded;
     // An older release has taken checkpoints since.
@@ -37,6 +38,15 @@ Result<Survey> Survey::open(const std::filesystem::path& directory, const RowRul
         if (!is_intact) return std::unexpected(is_intact.error());
         knows_tables = *is_intact;
     }
+    PageVersions versions;
+    if (auto read = or_skipped(versions.load(directory, &rules), skip); !read)
+        return std::unexpected(read.error());
+    survey.end_ = std::max(log->end, note->horizon);
+    if (versions.origin() == PageVersions::Origin::elsewhere) {
+        const auto newest = newest_page_in(directory, skip);
+        if (!newest) return std::unexpected(newest.error());
+        survey.has_unlogged_pages_ = *newest >= log->end && *newest > note->horizon;
+    }
     if (auto read = survey.read_log(*log, *note, has_note); !read)
         return std::unexpected(read.error());
     if (!knows_tables) survey.log_.gap = std::max<Lsn>(survey.log_.gap, 1);
@@ -45,9 +55,6 @@ Result<Survey> Survey::open(const std::filesystem::path& directory, const RowRul
         survey.tables_.try_emplace(table, TableSource{.file = {table}});
     for (const auto& [table, logged] : survey.log_.tables)
         if (!survey.is_clean_) survey.tables_.try_emplace(table, TableSource{.file = {table}});
-    PageVersions versions;
-    if (auto read = or_skipped(versions.load(directory, &rules), skip); !read)
-        return std::unexpected(read.error());
     versions.compare_horizon(note->horizon);
     for (auto& [table, source] : survey.tables_) {
         if (!source.path.empty())
@@ -56,7 +63,6 @@ Result<Survey> Survey::open(const std::filesystem::path& directory, const RowRul
         source.is_recovered = survey.is_clean_;
         source.is_new = knows_tables && !note->tables.contains(table);
     }
-    survey.end_ = std::max(log->end, note->horizon);
     return survey;
 }
 
@@ -96,7 +102,7 @@ Result<bool> Survey::read_catalog(CheckpointNote& note) const {
 
 Result<void> Survey::read_log(const LogSummary& log, const CheckpointNote& note, bool has_note) {
     const auto high_water =
-        or_skipped(HighWater::try_read(directory_ / high_water_file, boot_name()), skip_);
+        or_skipped(HighWater::read(directory_ / high_water_file, boot_name()), skip_);
     if (!high_water) return std::unexpected(high_water.error());
     const std::optional<std::uint64_t> mark = *high_water;
     const auto format = or_skipped(read_format(directory_), skip_);
@@ -105,7 +111,8 @@ Result<void> Survey::read_log(const LogSummary& log, const CheckpointNote& note,
     const std::uint64_t commits =
         std::max({mark.value_or(0), log.commits.value_or(0), note.vital.commits});
     const bool ends_early = log.end <= note.horizon || (!mark && log.max_commits_before_damage);
-    const bool is_short = ends_early || ((has_note || log.commits) && logged < commits);
+    const bool is_short =
+        ends_early || has_unlogged_pages_ || ((has_note || log.commits) && logged < commits);
     // Without a note, the catalog may be newer than the other files.
     const bool is_first_format = !has_note && format->version == format_without_journals;
     // Later releases leave that format only at a clean stop; the first one numbers no commits.
@@ -113,7 +120,7 @@ Result<void> Survey::read_log(const LogSummary& log, const CheckpointNote& note,
     const bool is_checkpointed =
         has_note || (is_first_format && !is_first_crash) || log.is_at_checkpoint;
     is_clean_ = is_checkpointed && note.journals == UINT64_MAX && note.commits >= commits &&
-                (mark || !ends_early);
+                (mark || !ends_early) && !has_unlogged_pages_;
     if (!is_clean_ && log.first > note.start()) log_.gap = log.first;
     // Its log has only the bytes in which a row differs from the one before.
     if (is_first_crash) log_.gap = log.end;

@@ -51,6 +51,7 @@ class Survey {
     std::map<Table, TableSource> tables_;
     LogRows log_;
     bool is_clean_ = false;
+    bool has_unlogged_pages_ = false;
     Lsn end_ = 0;
 };
 

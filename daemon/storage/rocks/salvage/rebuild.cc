@@ -221,7 +221,8 @@ Result<Remains> remains_of(const StorageOptions& options, const SkipUnreadable& 
     if (!opened) return std::unexpected(opened.error());
     const auto survey = std::make_shared<StoreSurvey>(std::move(*opened));
     return Remains{survey->tables(), survey->has_gap(),
-                   [survey](Table table) { return salvage_rows(*survey, table); }};
+                   [survey](Table table) { return salvage_rows(*survey, table); },
+                   "a table file is missing, or a part of the log is lost"};
 }
 
 Result<Rebuilt> rebuild(const StorageOptions& options, const std::filesystem::path& target,

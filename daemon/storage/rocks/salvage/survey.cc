@@ -9,7 +9,7 @@ namespace dynamo::rocks {
 
 Result<StoreSurvey> StoreSurvey::open(const StorageOptions& options, const SkipUnreadable& skip) {
     StoreSurvey survey(options, skip);
-    const auto note = or_skipped(CheckpointNote::try_load(options.directory), skip);
+    const auto note = or_skipped(CheckpointNote::load(options.directory), skip);
     if (!note) return std::unexpected(note.error());
     survey.note_ = *note;
     const auto acknowledged = or_skipped(acknowledged_commits(options.directory), skip);

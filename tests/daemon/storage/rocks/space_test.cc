@@ -108,6 +108,24 @@ TEST_F(RocksOnSmallDisk, a_write_after_a_failed_flush_names_the_cause_and_the_ne
     commit();
 }
 
+TEST_F(RocksOnSmallDisk, a_log_of_several_memtables_is_recovered_without_room_for_a_flush) {
+    options_.engine = "rocksdb";
+    ASSERT_NO_FATAL_FAILURE(open());
+    Random random(1);
+    const Bytes value = noise(random, 500'000);
+    for (const char* key : {"a", "b", "c", "d", "e"}) put(Table::objects(1), key, value);
+    commit();
+    fill(value.size() / 2);
+    close();
+    ASSERT_NO_FATAL_FAILURE(open());
+    EXPECT_TRUE(get(Table::objects(1), "e") == value);
+    make_room();
+    put(Table::objects(1), "f", value);
+    commit();
+    reopen();
+    EXPECT_EQ(count(Table::objects(1)), 6U);
+}
+
 TEST_F(RocksOnSmallDisk, a_compaction_without_room_is_trouble_and_stops_no_delete) {
     options_.engine = "rocksdb";
     ASSERT_NO_FATAL_FAILURE(open());

@@ -261,6 +261,35 @@ TEST_F(SalvageTest, an_old_version_of_the_log_brings_no_erased_row_back_after_a_
     EXPECT_FALSE(get(table, key));
 }
 
+TEST_F(SalvageTest, a_copy_whose_table_is_newer_than_all_other_files_is_rebuilt) {
+    const auto copy = scratch_.path() / "copy";
+    std::filesystem::copy(options_.directory, copy);
+    open();
+    ASSERT_TRUE(write(*storage_, table, version_of(table, '2')));
+    close();
+    std::filesystem::rename(table_file(), copy / table_file().filename());
+    options_.directory = copy;
+    const auto refused = open_storage(options_);
+    ASSERT_FALSE(refused);
+    EXPECT_EQ(refused.error().code, Code::corrupt);
+    EXPECT_THAT(refused.error().message, HasSubstr("newer than the log"));
+    rebuild();
+    EXPECT_TRUE(storage_->is_incomplete(table) && storage_->is_incomplete(other));
+    EXPECT_TRUE(found() == version_of(table, '2'));
+    EXPECT_TRUE(found(other) == version_of(other, '1'));
+}
+
+TEST_F(SalvageTest, only_the_first_start_of_a_copy_reads_all_tables) {
+    const auto copy = scratch_.path() / "copy";
+    std::filesystem::copy(options_.directory, copy);
+    options_.directory = copy;
+    open();
+    close();
+    EXPECT_THAT(std::exchange(notices_, {}), HasSubstr("is a copy"));
+    expect_all_but({});
+    EXPECT_THAT(notices_, testing::Not(HasSubstr("is a copy")));
+}
+
 TEST_F(SalvageTest, garbage_in_one_value_costs_only_that_value_and_its_key_is_known) {
     forget_log();
     const Bytes key = CheckedRows::key(1, 101);

@@ -106,7 +106,7 @@ class BdbReadError : public TmpfsTest {
 TEST_F(BdbReadError, at_any_moment_from_start_to_stop_costs_nothing) {
     const auto verify = [&] {
         EXPECT_EQ(format_of(options_.directory), format_with_registers);
-        EXPECT_TRUE(CheckpointNote::load(options_.directory));
+        EXPECT_TRUE(CheckpointNote::load(options_.directory).value_or(std::nullopt));
         ASSERT_NO_FATAL_FAILURE(open());
         expect_all_rows();
         EXPECT_TRUE(storage_->salvaged().empty()) << notices();
