@@ -114,12 +114,19 @@ void RedisTool::build(App& app) {
              settings_.is_read_only);
     app.flag({.letter = "",
               .name = "--allow-flush",
-              .help = "let FLUSHDB delete all keys of the prefix"},
+              .help = "let FLUSHDB delete all keys of the selected database"},
              settings_.allows_flush);
     app.flag({.letter = "",
               .name = "--atomic-only",
               .help = "refuse MSET and MULTI on several keys, which are not atomic"},
              settings_.is_atomic_only);
+    app.flag({.letter = "", .name = "--no-scripts", .help = "refuse EVAL, EVALSHA and SCRIPT"},
+             settings_.refuses_scripts);
+    app.flag({.letter = "",
+              .name = "--overlap",
+              .help = "run the commands of one connection on different keys side by side; only for "
+                      "callers that await a reply before they send what depends on it"},
+             settings_.overlaps);
     add_limits(app);
     common_.declare(app, {.writes = true});
     app.modes().define("a Unix socket", [this] { return place_.contains('/'); });

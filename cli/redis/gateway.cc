@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "cli/redis/listings.h"
+#include "cli/redis/failures.h"
 #include "libdynamo/text/rule_commands.h"
 #include "libdynamo/text/utf8.h"
 
@@ -10,6 +10,9 @@ namespace dynamo::cli::redis {
 namespace {
 
 constexpr unsigned listing_threads = 4;
+constexpr auto monitor_interval = std::chrono::seconds(2);
+/// A count reads all keys, so a pause follows that is so many times as long.
+constexpr int count_pause_factor = 100;
 constexpr auto rules_interval = std::chrono::seconds(2);
 
 }  // namespace
@@ -21,9 +24,9 @@ Result<bool> Gateway::is_consistent(ClientBase& client, const std::string& prefi
     if (is) return false;
     if (is.error().code == Code::refused)
         is.error().message = fmt::format(
-            "keys that begin with '{}' can have siblings; for sessions and caches run: {}; for "
-            "locks, counters and scripts: {}",
-            printable(prefix), last_write_wins_command(prefix), consistent_command(prefix));
+            "keys that begin with '{}' can have siblings; run: {}; only for a cache that needs no "
+            "SET NX, INCR or script, this is faster: {}",
+            printable(prefix), consistent_command(prefix), last_write_wins_command(prefix));
     return std::unexpected(is.error());
 }
 
@@ -33,10 +36,16 @@ Gateway::Gateway(Settings settings, bool is_consistent, serve::Server& server, C
       is_consistent_(is_consistent),
       server_(server),
       blocking_(blocking),
-      keyspace_(client, server, settings_.prefix, is_consistent),
+      keyspace_(client, server, monitor_, is_consistent),
       scripts_(settings_.is_read_only),
       threads_(listing_threads) {
     watch_rules();
+    tick();
+}
+
+void Gateway::tick() {
+    monitor_.tick();
+    server_.after(monitor_interval, [this] { tick(); });
 }
 
 void Gateway::watch_rules() {
@@ -56,23 +65,55 @@ void Gateway::watch_rules() {
 }
 
 std::optional<Reply> Gateway::refusal(const std::string& command, const Plan& plan) const {
-    if (wrong_rules_ && !plan.steps.empty()) return Reply::error(*wrong_rules_);
+    if (wrong_rules_ && !plan.steps.empty()) return failure(*wrong_rules_);
+    if (settings_.is_atomic_only && (command == "mset" || command == "exec") &&
+        plan.has_several_keys())
+        return not_permitted(
+            "this is not atomic on several keys, and dyn-redis runs with --atomic-only; nothing "
+            "was written");
     if (is_consistent_ || !plan.needs_atomicity) return std::nullopt;
-    return Reply::error(fmt::format(
-        "ERR this '{}' has to read and write in one atomic step, but the last write wins under "
+    return not_permitted(fmt::format(
+        "this '{}' has to read and write in one atomic step, but the last write wins under "
         "'{}'; serve a prefix that is consistent (dyn-ring prefix PREFIX --consistent)",
         command, printable(settings_.prefix)));
 }
 
-void Gateway::list(Words words, const std::function<void(Reply)>& done) {
-    const auto begun =
-        threads_.run([done, words = std::move(words), client = blocking_, prefix = settings_.prefix,
-                      mailbox = server_.mailbox()]() mutable {
-            mailbox->post(0, [done, reply = run_listing(client, prefix, words)](serve::Caller*) {
-                done(reply);
-            });
+void Gateway::list(const Database& database, const Words& words, SteadyClock::time_point deadline,
+                   const Done& done) {
+    if (!keyspace_.has_time_until(deadline)) return done(std::unexpected(waited_too_long()));
+    const auto begun = threads_.run([=, client = blocking_, mailbox = server_.mailbox()]() mutable {
+        Result<Reply> result = std::unexpected(waited_too_long());
+        if (SteadyClock::now() < deadline) result = run_listing(client, database, words);
+        mailbox->post(0, [done, result = std::move(result)](serve::Caller*) { done(result); });
+    });
+    if (!begun) done(std::unexpected(begun.error()));
+}
+
+void Gateway::count_keys(SteadyClock::time_point deadline, std::function<void()> done) {
+    const auto began_at = SteadyClock::now();
+    if (began_at < next_count_at_ || began_at >= deadline) return done();
+    // It takes only the first of the two calls.
+    const async::Task<> answer;
+    answer.then(std::move(done));
+    server_.after(std::chrono::ceil<std::chrono::microseconds>(deadline - began_at), answer);
+    const auto on_counted = [this, began_at, answer](const Result<KeyCounts>& counts) {
+        const auto now = SteadyClock::now();
+        key_counts_.reset();
+        next_count_at_ = now + (now - began_at);
+        if (counts) {
+            key_counts_ = *counts;
+            next_count_at_ = now + (now - began_at) * count_pause_factor;
+        }
+        answer();
+    };
+    next_count_at_ = SteadyClock::time_point::max();
+    const auto begun = threads_.run([on_counted, client = blocking_, prefix = settings_.prefix,
+                                     mailbox = server_.mailbox()]() mutable {
+        mailbox->post(0, [on_counted, counts = count_all(client, prefix)](serve::Caller*) {
+            on_counted(counts);
         });
-    if (!begun) done(Reply::error(begun.error()));
+    });
+    if (!begun) on_counted(std::unexpected(begun.error()));
 }
 
 }  // namespace dynamo::cli::redis

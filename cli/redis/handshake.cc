@@ -1,16 +1,10 @@
-// The commands with which clients begin: AUTH, HELLO, CLIENT, INFO and COMMAND.
-#include <fmt/format.h>
-
+// The commands with which clients begin: AUTH, HELLO, SELECT, CLIENT and COMMAND.
 #include <algorithm>
 
 #include "cli/redis/session.h"
-#include "libdynamo/text/release.h"
 
 namespace dynamo::cli::redis {
 namespace {
-
-/// Clients choose their commands by it.
-constexpr const char* redis_version = "7.0.0";
 
 /// Its time does not tell where they differ.
 bool is_same_secret(std::string_view given, std::string_view secret) {
@@ -86,6 +80,18 @@ Reply Session::hello(const Words& words) {
                   text("role"), text("master"), text("modules"), Reply::array({})}};
 }
 
+Reply Session::select(const Words& words) {
+    const auto number = integer_in(words[1]);
+    if (!number) return no_integer();
+    if (*number < 0 || *number >= database_count) {
+        // Many clients go on after this error, and would change the keys of another database.
+        database_.reset();
+        return Reply::error("ERR DB index is out of range");
+    }
+    database_.emplace(gateway_.settings().prefix, static_cast<unsigned>(*number));
+    return Reply::ok();
+}
+
 Reply Session::client(const Words& words) {
     const std::string verb = lower(words[1]);
     const auto with = [&](std::size_t size, const Reply& reply) {
@@ -98,15 +104,6 @@ Reply Session::client(const Words& words) {
     if (verb == "setinfo") return with(4, Reply::ok());
     return Reply::error(
         "ERR unknown subcommand; dyn-redis has CLIENT SETNAME, GETNAME, SETINFO and ID");
-}
-
-Reply Session::info() const {
-    return Reply::bulk(
-        fmt::format("# "
-                    "Server\r\nredis_version:{}\r\nredis_mode:standalone\r\ndynamo_version:{}"
-                    "\r\ndynamo_keys:{}\r\n\r\n# Persistence\r\nloading:0\r\n\r\n# "
-                    "Replication\r\nrole:master\r\n\r\n# Cluster\r\ncluster_enabled:0\r\n",
-                    redis_version, release_text(), gateway_.kind()));
 }
 
 Reply Session::describe(const Words& words) {

@@ -7,7 +7,6 @@
 #include <cmath>
 #include <cstdlib>
 #include <expected>
-#include <set>
 
 #include "cli/redis/plan.h"
 #include "libdynamo/os/cluster_clock.h"
@@ -25,6 +24,11 @@ struct Expiry {
         return is_absolute ? ms : entry.now_ms + std::min(ms, INT64_MAX - entry.now_ms);
     }
     void apply_to(Entry& entry) const { entry.expire_at(at(entry), !is_absolute); }
+    /// A time that has passed deletes the key.
+    [[nodiscard]] Step::Effect effect() const {
+        const std::int64_t now_ms = is_absolute ? cluster_now_ms() : 0;
+        return ms > now_ms ? Step::Effect::sets_expiry : Step::Effect::changes_value;
+    }
 };
 
 /// `unit` is the name of a command or an option: "p" comes before milliseconds, and "at" after a
@@ -44,11 +48,22 @@ std::expected<Expiry, Reply> expiry_in(std::string_view unit, const std::string&
 
 /// The options of SET and GETEX.
 struct SetOptions {
-    std::string condition = {};  ///< "nx" or "xx"
-    std::string life = {};       ///< the option about the expiry
+    enum class Condition : std::uint8_t { none, if_absent, if_present };
+    enum class Ttl : std::uint8_t { not_given, keep, persist, ex, px, exat, pxat };
+    Condition condition = Condition::none;
+    Ttl ttl = Ttl::not_given;
     bool gets = false;
     std::optional<std::expected<Expiry, Reply>> expiry = {};
 
+    // An option may be repeated, but not contradicted.
+    [[nodiscard]] bool choose(Condition chosen) {
+        if (condition == Condition::none) condition = chosen;
+        return condition == chosen;
+    }
+    [[nodiscard]] bool choose(Ttl chosen) {
+        if (ttl == Ttl::not_given) ttl = chosen;
+        return ttl == chosen;
+    }
     void set_expiry(Entry& entry) const {
         if (expiry)
             (*expiry)->apply_to(entry);
@@ -57,46 +72,64 @@ struct SetOptions {
     }
 };
 
+std::optional<SetOptions::Ttl> option_with_time(std::string_view option) {
+    if (option == "ex") return SetOptions::Ttl::ex;
+    if (option == "px") return SetOptions::Ttl::px;
+    if (option == "exat") return SetOptions::Ttl::exat;
+    if (option == "pxat") return SetOptions::Ttl::pxat;
+    return std::nullopt;
+}
+
 std::optional<SetOptions> options_in(const Words& words, std::size_t at) {
     const bool is_set = words.front() == "set";
-    const auto choose = [](std::string& chosen, const std::string& option) {
-        return (chosen.empty() ? chosen = option : chosen) == option;
-    };
     SetOptions options;
     for (; at < words.size(); ++at) {
         const std::string option = lower(words[at]);
-        const bool has_time =
-            option == "ex" || option == "px" || option == "exat" || option == "pxat";
-        if (is_set && option == "get") {
+        bool is_valid = false;
+        if (option == "get" && is_set) {
             options.gets = true;
-        } else if (is_set && (option == "nx" || option == "xx")) {
-            if (!choose(options.condition, option)) return std::nullopt;
-        } else if (!(has_time ? ++at < words.size() : option == (is_set ? "keepttl" : "persist")) ||
-                   !choose(options.life, option)) {
-            return std::nullopt;
+            is_valid = true;
+        } else if (option == "nx" && is_set) {
+            is_valid = options.choose(SetOptions::Condition::if_absent);
+        } else if (option == "xx" && is_set) {
+            is_valid = options.choose(SetOptions::Condition::if_present);
+        } else if (option == "keepttl" && is_set) {
+            is_valid = options.choose(SetOptions::Ttl::keep);
+        } else if (option == "persist" && !is_set) {
+            is_valid = options.choose(SetOptions::Ttl::persist);
+        } else if (const auto ttl = option_with_time(option); ttl && at + 1 < words.size()) {
+            is_valid = options.choose(*ttl);
+            ++at;
+            options.expiry = expiry_in(option, words[at], words.front());
         }
-        if (has_time) options.expiry = expiry_in(option, words[at], words.front());
+        if (!is_valid) return std::nullopt;
     }
     return options;
 }
 
 Plan set_with(std::string key, std::string value, const SetOptions& options) {
+    using Condition = SetOptions::Condition;
     if (options.expiry && !*options.expiry) return options.expiry->error();
-    const bool is_blind = options.condition.empty() && !options.gets && options.life != "keepttl";
     Plan plan(std::move(key), [value = std::move(value), options](Entry& entry) {
-        Reply before = options.gets ? Reply::bulk(entry.value) : Reply{};
-        if (options.condition == (entry.value ? "nx" : "xx")) return before;
+        Reply before;
+        if (options.gets) before = Reply::bulk(entry.value);
+        if (options.condition == Condition::if_absent && entry.value) return before;
+        if (options.condition == Condition::if_present && !entry.value) return before;
         entry.set(value);
-        if (options.life != "keepttl") options.set_expiry(entry);
-        return options.gets ? before : Reply::ok();
+        if (options.ttl != SetOptions::Ttl::keep) options.set_expiry(entry);
+        if (options.gets) return before;
+        return Reply::ok();
     });
-    plan.steps.front().is_blind = is_blind;
-    return std::move(plan).atomic(!is_blind);
+    if (options.condition != Condition::none || options.gets ||
+        options.ttl == SetOptions::Ttl::keep)
+        return std::move(plan).atomic();
+    return std::move(plan).with(Step::Effect::replaces);
 }
 
 Plan set(Words& words) {
     const auto options = options_in(words, 3);
-    return options ? set_with(std::move(words[1]), std::move(words[2]), *options) : syntax_error();
+    if (!options) return syntax_error();
+    return set_with(std::move(words[1]), std::move(words[2]), *options);
 }
 
 Plan setex(Words& words) {
@@ -105,7 +138,8 @@ Plan setex(Words& words) {
 }
 
 Plan setnx(Words& words) {
-    Plan plan = set_with(std::move(words[1]), std::move(words[2]), {.condition = "nx"});
+    Plan plan = set_with(std::move(words[1]), std::move(words[2]),
+                         {.condition = SetOptions::Condition::if_absent});
     plan.combine = [](const std::vector<Reply>& replies) {
         return Reply::integer(replies.front().kind == Reply::Kind::null ? 0 : 1);
     };
@@ -169,13 +203,18 @@ Plan getdel(Words& words) {
 Plan getex(Words& words) {
     const auto options = options_in(words, 2);
     if (!options) return syntax_error();
-    return {std::move(words[1]), [options = *options](Entry& entry) {
-                if (!entry.value) return Reply{};
-                if (options.expiry && !*options.expiry) return options.expiry->error();
-                Reply before = value_of(entry);
-                if (!options.life.empty()) options.set_expiry(entry);
-                return before;
-            }};
+    Plan plan(std::move(words[1]), [options = *options](Entry& entry) {
+        if (!entry.value) return Reply{};
+        if (options.expiry && !*options.expiry) return options.expiry->error();
+        Reply before = value_of(entry);
+        if (options.ttl != SetOptions::Ttl::not_given) options.set_expiry(entry);
+        return before;
+    });
+    // With a date in the past it is a GETDEL.
+    if (const auto& expiry = options->expiry;
+        expiry && *expiry && (*expiry)->effect() == Step::Effect::changes_value)
+        return std::move(plan).atomic();
+    return std::move(plan).with(Step::Effect::sets_expiry);
 }
 
 Plan append(Words& words) {
@@ -214,9 +253,9 @@ std::optional<long double> float_in(const std::string& text) {
     errno = 0;
     const long double number = std::strtold(text.c_str(), &end);
     const bool is_out_of_range = errno == ERANGE && (std::isinf(number) || number == 0);
-    return end != std::to_address(text.end()) || is_out_of_range || std::isnan(number)
-               ? std::nullopt
-               : std::optional(number);
+    if (end != std::to_address(text.end()) || is_out_of_range || std::isnan(number))
+        return std::nullopt;
+    return number;
 }
 
 Plan incrbyfloat(Words& words) {
@@ -235,41 +274,61 @@ Plan incrbyfloat(Words& words) {
         .atomic();
 }
 
-bool allows_expiry(const std::set<std::string>& conditions, std::int64_t ends_ms,
-                   std::int64_t next_ms) {
-    const bool has = ends_ms != 0;
-    return !conditions.contains(has ? "nx" : "xx") &&
-           (!conditions.contains("gt") || (has && next_ms > ends_ms)) &&
-           (!conditions.contains("lt") || !has || next_ms < ends_ms);
-}
+/// The options of EXPIRE.
+struct ExpireConditions {
+    bool if_none = false;
+    bool if_any = false;
+    bool if_later = false;
+    bool if_earlier = false;
+
+    [[nodiscard]] bool allow(std::int64_t ends_ms, std::int64_t next_ms) const {
+        if (ends_ms == 0) return !if_any && !if_later;
+        if (if_later) return next_ms > ends_ms;
+        if (if_earlier) return next_ms < ends_ms;
+        return !if_none;
+    }
+};
 
 Plan expire(Words& words) {
-    std::set<std::string> conditions;
+    ExpireConditions conditions;
     for (const std::string& word : std::span(words).subspan(3)) {
-        const std::string& option = *conditions.insert(lower(word)).first;
-        if (option != "nx" && option != "xx" && option != "gt" && option != "lt")
+        const std::string option = lower(word);
+        if (option == "nx")
+            conditions.if_none = true;
+        else if (option == "xx")
+            conditions.if_any = true;
+        else if (option == "gt")
+            conditions.if_later = true;
+        else if (option == "lt")
+            conditions.if_earlier = true;
+        else
             return Reply::error("ERR Unsupported option " + word);
     }
-    if (conditions.contains("nx") && conditions.size() > 1)
+    if (conditions.if_none && (conditions.if_any || conditions.if_later || conditions.if_earlier))
         return Reply::error("ERR NX and XX, GT or LT options at the same time are not compatible");
-    if (conditions.contains("gt") && conditions.contains("lt"))
+    if (conditions.if_later && conditions.if_earlier)
         return Reply::error("ERR GT and LT options at the same time are not compatible");
     const auto expiry = expiry_in(words[0], words[2], words[0]);
     if (!expiry) return expiry.error();
     return Plan(std::move(words[1]),
                 [conditions, expiry = *expiry](Entry& entry) {
-                    if (!entry.value || !allows_expiry(conditions, entry.ends_ms, expiry.at(entry)))
+                    if (!entry.value || !conditions.allow(entry.ends_ms, expiry.at(entry)))
                         return Reply::integer(0);
                     expiry.apply_to(entry);
                     return Reply::integer(1);
                 })
-        .atomic(!conditions.empty());
+        .with(expiry->effect())
+        .atomic(words.size() > 3);
 }
 
-Reply persist(Entry& entry) {
+Reply remove_expiry(Entry& entry) {
     const bool had_expiry = entry.ends_ms != 0;
     entry.expire_at(std::nullopt);
     return Reply::integer(had_expiry ? 1 : 0);
+}
+
+Plan persist(Words& words) {
+    return for_one_key<remove_expiry>(words).with(Step::Effect::sets_expiry);
 }
 
 Plan ttl(Words& words) {
@@ -316,7 +375,7 @@ constexpr auto all_key_commands = std::to_array<KeyCommand>({
     {writes("pexpire", -3), expire},
     {writes("expireat", -3), expire},
     {writes("pexpireat", -3), expire},
-    {writes("persist", 2), for_one_key<persist>},
+    {writes("persist", 2), persist},
     {reads("ttl", 2), ttl},
     {reads("pttl", 2), ttl},
     {reads("expiretime", 2), ttl},

@@ -1,235 +1,193 @@
 #include "cli/redis/keyspace.h"
 
 #include <algorithm>
-#include <map>
-#include <ranges>
+#include <set>
 
-#include "libdynamo/async/strict_add.h"
-#include "libdynamo/os/cluster_clock.h"
-#include "libdynamo/recipes/read_modify_write.h"
+#include "cli/redis/failures.h"
+#include "libdynamo/base/check.h"
 
 namespace dynamo::cli::redis {
 namespace {
 
-using recipes::Next;
-using Deciding = async::Task<Result<Next>>;
-
-constexpr std::size_t max_keys_at_once = 64;
-constexpr std::size_t max_turns_per_batch = 256;
-/// So the sum of a batch is within the limits of a counter.
-constexpr std::int64_t max_addition = std::int64_t{1} << 37;
 /// The wait before the next attempt is random, up to twice as long each time.
 constexpr std::chrono::microseconds first_wait{500};
 constexpr unsigned max_doublings = 6;
-
-/// A TTL counts from the coordinator's clock, which an idle gateway has not heard for long.
-std::chrono::milliseconds ttl_of(const Entry& entry) {
-    const std::chrono::milliseconds left(entry.ends_ms - entry.now_ms);
-    return entry.is_relative && left < std::chrono::years(100) ? left : expire_at(entry.ends_ms);
-}
+constexpr auto deadline_interval = std::chrono::milliseconds(20);
 
 bool may_pass(const Error& error) {
     return error.code == Code::conflict || is_retryable(error.code);
 }
 
+Result<Reply> result_of(Execution& execution) {
+    if (!execution.failure) return execution.plan.combine(std::move(execution.replies));
+    Error error = *execution.failure;
+    if (execution.has_written) {
+        error.applied = Applied::maybe;
+        error.message += "; the command's other keys may have changed";
+    }
+    return std::unexpected(std::move(error));
+}
+
 }  // namespace
 
-struct Keyspace::Execution {
-    Plan plan;
-    std::function<void(Reply)> done;
-    std::vector<Reply> replies = std::vector<Reply>(plan.steps.size());
-    std::map<std::string_view, std::vector<std::size_t>> waiting = {};  ///< steps by key
-    std::size_t keys = 0;
-    std::size_t running = 0;
-    std::size_t bytes = 0;  ///< of the replies
-    std::optional<Reply> failure = {};
-};
-
-std::optional<std::int64_t> Keyspace::Turn::addition() const {
-    const auto by = execution->plan.steps[steps.front()].adds;
-    if (steps.size() > 1 || !by || *by > max_addition || *by < -max_addition) return std::nullopt;
-    return by;
+bool Keyspace::has_time_until(SteadyClock::time_point deadline) const {
+    constexpr int min_share = 8;
+    return deadline - SteadyClock::now() > timeout() / min_share;
 }
 
-/// The turns of one key that share a read and a write.
-class Keyspace::Batch final : public recipes::Modifier {
-  public:
-    Batch(Keyspace& keyspace, const KeyQueue& queue)
-        : keyspace_(keyspace),
-          key_(queue.first),
-          queue_(queue.second),
-          deadline_(serve::Caller::Clock::now() + keyspace.client_.options().timeout) {}
-
-    async::Task<Result<void>> run() {
-        if (keyspace_.is_consistent_ && queue_.turns.front().addition()) return add();
-        return recipes::read_modify_write(*keyspace_.io_, key_, *this);
-    }
-
-    async::Task<Result<Got>> read() override {
-        return is_blind() ? async::Task<Result<Got>>(Got()) : keyspace_.io_->get(key_, {});
-    }
-
-    Deciding modify(Result<Got>& got) override {
-        if (!got) return on_error(got.error());
-        // Neither kind of key shows siblings.
-        const auto live = std::ranges::find(got->versions, false, &Version::tombstone);
-        entry_ = {.now_ms = cluster_now_ms()};
-        if (live != got->versions.end()) {
-            entry_.ends_ms = live->ends_ms;
-            entry_.value = std::move(live->value);
-        }
-        const bool was_absent = !is_blind() && !entry_.value;
-        run_steps();
-        if (entry_.change == Entry::Change::none || (was_absent && !entry_.value))
-            return Deciding(Next());
-        const bool overwrites = !keyspace_.is_consistent_ || is_blind();
-        if (!entry_.value)
-            return Deciding(Next{.kind = Next::Kind::remove, .overwrites = overwrites});
-        // A put of the value that was read would undo a concurrent write.
-        if (!keyspace_.is_consistent_ && entry_.change == Entry::Change::expiry) return touch();
-        return Deciding(Next{Next::Kind::put, &*entry_.value, ttl_of(entry_), overwrites});
-    }
-
-    Deciding on_written(const Got& /*got*/, const Result<Stored>& stored) override {
-        return stored ? Deciding(Next()) : on_error(stored.error());
-    }
-
-  private:
-    [[nodiscard]] bool is_blind() const {
-        const Turn& first = queue_.turns.front();
-        return first.execution->plan.steps[first.steps.front()].is_blind;
-    }
-
-    async::Task<Result<void>> add() {
-        std::int64_t sum = 0;
-        for (const Turn& turn : queue_.turns | std::views::take(queue_.batch))
-            sum += turn.addition().value_or(0);
-        while (true) {
-            const auto total = co_await async::strict_add(keyspace_.client_, key_, sum);
-            if (total) {
-                entry_.value = std::to_string(*total - sum);
-                run_steps();
-                co_return Result<void>();
-            }
-            // The steps have Redis' errors, and its larger numbers.
-            if (total.error().code == Code::refused && total.error().applied == Applied::no)
-                co_return co_await recipes::read_modify_write(*keyspace_.io_, key_, *this);
-            const Result<Next> waited = co_await on_error(total.error());
-            if (!waited) co_return std::unexpected(waited.error());
-        }
-    }
-
-    void run_steps() {
-        for (const Turn& turn : queue_.turns | std::views::take(queue_.batch)) {
-            Execution& execution = *turn.execution;
-            for (const std::size_t at : turn.steps) {
-                Reply& reply = execution.replies[at];
-                execution.bytes -= reply.kind == Reply::Kind::null ? 0 : reply.bytes();
-                reply = execution.plan.steps[at].run(entry_);
-                if (execution.bytes + reply.bytes() > max_reply_bytes)
-                    execution.failure = reply = reply_too_large();
-                execution.bytes += reply.kind == Reply::Kind::null ? 0 : reply.bytes();
-            }
-        }
-    }
-
-    Deciding touch() {
-        const async::Task<Result<bool>> touching;
-        keyspace_.client_.touch_async(key_, ttl_of(entry_), {}, touching);
-        const Result<bool> touched = co_await touching;
-        if (touched) co_return Next();
-        co_return co_await on_error(touched.error());
-    }
-
-    Deciding on_error(Error error) {
-        if (error.applied != Applied::no || !may_pass(error))
-            return Deciding(std::unexpected(std::move(error)));
-        if (serve::Caller::Clock::now() >= deadline_) {
-            if (error.code == Code::conflict)
-                error = {
-                    error.code,
-                    "other writers of the key came first until --timeout; nothing was written"};
-            return Deciding(std::unexpected(std::move(error)));
-        }
-        const auto longest = first_wait * (1U << std::min(attempts_++, max_doublings));
-        const std::chrono::microseconds wait(
-            std::uniform_int_distribution<std::int64_t>(0, longest.count())(keyspace_.random_));
-        const Deciding later;
-        keyspace_.server_.after(wait, [later] { later(Next{Next::Kind::read}); });
-        return later;
-    }
-
-    Keyspace& keyspace_;
-    const std::string& key_;
-    const Queue& queue_;
-    serve::Caller::Clock::time_point deadline_;
-    Entry entry_;
-    unsigned attempts_ = 0;
-};
-
-void Keyspace::run(Plan plan, std::function<void(Reply)> done) {
-    if (plan.steps.empty()) return done(plan.combine({}));
-    const auto execution = std::make_shared<Execution>(std::move(plan), std::move(done));
-    for (std::size_t at = 0; at < execution->plan.steps.size(); ++at)
-        execution->waiting[execution->plan.steps[at].key].push_back(at);
-    execution->keys = execution->waiting.size();
-    while (!execution->waiting.empty() && execution->running < max_keys_at_once)
-        submit_next(execution);
+void Keyspace::submit(Execution execution, SteadyClock::time_point deadline) {
+    const auto shared = std::make_shared<Execution>(std::move(execution));
+    const std::vector<Step>& steps = shared->plan.steps;
+    DYN_CHECK(!steps.empty());
+    for (std::size_t at = 0; at < steps.size(); ++at) shared->unqueued[steps[at].key].push_back(at);
+    while (!shared->unqueued.empty() && shared->queued_keys < max_keys_at_once)
+        queue_next_key(shared, deadline);
+    watch_deadlines();
 }
 
-void Keyspace::submit_next(const std::shared_ptr<Execution>& execution) {
-    auto next = execution->waiting.extract(execution->waiting.begin());
-    ++execution->running;
-    const auto [queue, is_new] = queues_.try_emplace(prefix_ + std::string(next.key()));
-    queue->second.turns.push_back({execution, std::move(next.mapped())});
-    if (is_new) begin(*queue);
+void Keyspace::queue_next_key(const std::shared_ptr<Execution>& execution,
+                              SteadyClock::time_point deadline) {
+    auto next = execution->unqueued.extract(execution->unqueued.begin());
+    ++execution->queued_keys;
+    const auto [queue, is_new] = queues_.try_emplace(std::string(next.key()));
+    queue->second.waiting.push_back({execution, std::move(next.mapped()), deadline});
+    if (is_new) due_.push_back(&*queue);
 }
 
-/// The turns are of different connections, so any order is linearizable.
-std::size_t Keyspace::gather(std::deque<Turn>& turns) const {
-    const std::size_t count = std::min(turns.size(), max_turns_per_batch);
-    if (!is_consistent_) return count;
-    const bool adds = turns.front().addition().has_value();
-    const auto others = std::ranges::stable_partition(
-        turns | std::views::take(count),
-        [adds](const Turn& turn) { return turn.addition().has_value() == adds; });
-    return count - others.size();
+void Keyspace::flush() {
+    // A connection that gets a reply submits its next commands, and calls this again.
+    if (std::exchange(is_flushing_, true)) return;
+    while (!ended_.empty() || !due_.empty()) {
+        for (const auto& execution : std::exchange(ended_, {}))
+            execution->done(result_of(*execution));
+        for (KeyQueue* const queue : std::exchange(due_, {})) begin(*queue);
+    }
+    is_flushing_ = false;
+}
+
+/// Beside other writers, additions form batches of their own, so that they cannot starve.
+std::vector<KeySteps> Keyspace::take_batch(Queue& queue) {
+    std::size_t max_commands = Batch::max_commands;
+    if (queue.alone > 0) {
+        --queue.alone;
+        max_commands = 1;
+    }
+    const bool adds = queue.waiting.front().addition().has_value();
+    std::vector<KeySteps> batch;
+    std::set<std::uint64_t> passed_connections;
+    for (auto at = queue.waiting.begin();
+         at != queue.waiting.end() && batch.size() < max_commands;) {
+        const std::uint64_t connection = at->execution->connection;
+        if (queue.is_contended && at->addition().has_value() != adds)
+            passed_connections.insert(connection);
+        if (passed_connections.contains(connection)) {
+            ++at;
+            continue;
+        }
+        batch.push_back(std::move(*at));
+        at = queue.waiting.erase(at);
+    }
+    return batch;
 }
 
 void Keyspace::begin(KeyQueue& queue) {
-    Queue& own = queue.second;
-    own.batch = own.alone > 0 ? 1 : gather(own.turns);
-    own.alone -= std::min<std::size_t>(own.alone, 1);
-    const auto batch = std::make_shared<Batch>(*this, queue);
-    const auto running = batch->run();
-    running.then([this, &queue, batch, running] { finish(queue, running.take()); });
+    auto& [key, own] = queue;
+    DYN_CHECK(own.batch == nullptr);
+    end_overdue(own);
+    if (own.waiting.empty()) {
+        queues_.erase(queues_.find(key));
+        return;
+    }
+    own.batch = std::make_unique<Batch>(*io_, is_consistent_, key, take_batch(own));
+    const auto running = own.batch->run();
+    running.then([this, &queue, running] {
+        finish(queue, running.take());
+        flush();
+    });
 }
 
-void Keyspace::finish(KeyQueue& queue, const Result<void>& ended) {
-    if (!ended && ended.error().applied == Applied::no && !may_pass(ended.error()) &&
-        queue.second.batch > 1) {
+void Keyspace::finish(KeyQueue& queue, const Result<void>& result) {
+    Queue& own = queue.second;
+    std::vector<KeySteps> commands = std::move(own.batch->commands());
+    own.batch.reset();
+    const bool was_shared = commands.size() > 1;
+    std::erase_if(commands, [](const KeySteps& command) { return command.has_ended; });
+    if (!result && result.error().applied == Applied::no &&
+        (may_pass(result.error()) || was_shared)) {
         // A value that is too large, say, fails only its own command.
-        queue.second.alone = queue.second.batch;
-        return begin(queue);
+        if (!may_pass(result.error())) own.alone = commands.size();
+        own.waiting.insert(own.waiting.begin(), commands.begin(), commands.end());
+        return retry(queue, result.error());
     }
-    for (std::size_t left = queue.second.batch; left > 0; --left) {
-        const std::shared_ptr<Execution> execution =
-            std::move(queue.second.turns.front().execution);
-        queue.second.turns.pop_front();
-        if (!ended) execution->failure = Reply::error(ended.error());
-        --execution->running;
-        if (!execution->failure && !execution->waiting.empty()) submit_next(execution);
-        if (execution->running > 0) continue;
-        if (execution->failure && execution->keys > 1)
-            execution->failure->text += "; the command's other keys may have changed";
-        execution->done(execution->failure
-                            ? *execution->failure
-                            : execution->plan.combine(std::move(execution->replies)));
+    if (result) monitor_.note_success();
+    own.failed_attempts = 0;
+    own.last_error.reset();
+    for (KeySteps& command : commands) end(command, result);
+    due_.push_back(&queue);
+}
+
+void Keyspace::retry(KeyQueue& queue, const Error& error) {
+    Queue& own = queue.second;
+    if (error.code == Code::conflict) {
+        own.is_contended = true;
+        own.last_error = {error.code, "other writers of the key came first until --timeout"};
+    } else if (may_pass(error)) {
+        own.last_error = error;
     }
-    if (queue.second.turns.empty())
-        queues_.erase(queues_.find(queue.first));
-    else
-        begin(queue);
+    end_overdue(own);
+    const auto max_wait = first_wait * (1U << std::min(own.failed_attempts++, max_doublings));
+    const std::chrono::microseconds wait(
+        std::uniform_int_distribution<std::int64_t>(0, max_wait.count())(random_));
+    server_.after(wait, [this, &queue] {
+        due_.push_back(&queue);
+        flush();
+    });
+}
+
+void Keyspace::end(KeySteps& command, Result<void> result) {
+    Execution& execution = *command.execution;
+    DYN_CHECK(!command.has_ended && execution.queued_keys > 0);
+    command.has_ended = true;
+    --execution.queued_keys;
+    if (result && command.is_reply_too_large)
+        result = fail(Code::too_large, std::string(reply_too_large_text), Applied::yes);
+    if (result) {
+        execution.has_written = execution.has_written || command.may_write();
+        monitor_.stats().hits += command.hits;
+        monitor_.stats().misses += command.misses;
+    } else if (!execution.failure || execution.failure->applied == Applied::no) {
+        execution.failure = result.error();
+        // The write of the batch was that of another command.
+        if (!command.may_write()) execution.failure->applied = Applied::no;
+    }
+    if (!execution.failure && !execution.unqueued.empty())
+        queue_next_key(command.execution, SteadyClock::now() + timeout());
+    if (execution.queued_keys == 0) ended_.push_back(command.execution);
+}
+
+void Keyspace::end_overdue(Queue& queue) {
+    for (KeySteps& command : queue.waiting)
+        if (!has_time_until(command.deadline))
+            end(command, std::unexpected(queue.last_error.value_or(waited_too_long())));
+    std::erase_if(queue.waiting, [](const KeySteps& command) { return command.has_ended; });
+    if (queue.batch == nullptr) return;
+    const auto now = SteadyClock::now();
+    // The batch is about to end by itself, with an error that says more.
+    if (now + deadline_interval >= queue.batch->deadline()) return;
+    for (KeySteps& command : queue.batch->commands())
+        if (!command.has_ended && now >= command.deadline)
+            end(command, fail(Code::timed_out, waited_too_long().message, Applied::maybe));
+}
+
+/// A command may be in a batch, or behind one, that has a later deadline.
+void Keyspace::watch_deadlines() {
+    if (std::exchange(is_watching_, true)) return;
+    server_.after(deadline_interval, [this] {
+        is_watching_ = false;
+        for (auto& [key, queue] : queues_) end_overdue(queue);
+        flush();
+        if (!queues_.empty()) watch_deadlines();
+    });
 }
 
 }  // namespace dynamo::cli::redis

@@ -1,74 +1,80 @@
-// Runs steps on the keys of the cluster.
+// Runs plans on the keys of the cluster.
 //
-//     queue of a key ──► read ──► all steps that wait, in order ──► compare-and-set ──► replies
-//                          ▲                                              │ conflict
-//                          └──────────────────────────────────────────────┘
+//     queue of a key ──► batch (batch.h) ──► replies
+//          ▲               │ not applied
+//          └─── back-off ──┘
 //
-// A key has one such batch at a time, so a hot key costs one write for many commands. A batch that
-// changes nothing needs no write, and one that begins with a blind step needs no read.
-//
-// Additions to a consistent key form batches of their own, whose sum the daemon adds. They cannot
-// conflict, so other writers do not starve them.
+// A key has one batch at a time, so a hot key costs one write for many commands. The commands of
+// one connection keep their order on each key.
 //
 // Threads: the server's
-// Errors:  what was not applied is tried again until the timeout
+// Errors:  what was not applied is tried again until its deadline
 #pragma once
 
-#include <deque>
-#include <memory>
+#include <list>
 #include <random>
 #include <unordered_map>
 
 #include "cli/common/serve/server.h"
-#include "cli/redis/plan.h"
+#include "cli/redis/batch.h"
 #include "dynamo/client.h"
-#include "libdynamo/async/io.h"
 
 namespace dynamo::cli::redis {
 
 class Keyspace {
   public:
-    Keyspace(Client& client, serve::Server& server, std::string prefix, bool is_consistent)
-        : client_(client),
-          io_(async::io_of(client)),
+    /// The further keys of a plan enter their queues later, each with a deadline of its own.
+    static constexpr std::size_t max_keys_at_once = 64;
+
+    Keyspace(Client& client, serve::Server& server, Monitor& monitor, bool is_consistent)
+        : io_(async::io_of(client)),
           server_(server),
-          prefix_(std::move(prefix)),
+          monitor_(monitor),
           is_consistent_(is_consistent) {}
 
-    /// The steps of each key take effect together. `done` may be called at once.
-    void run(Plan plan, std::function<void(Reply)> done);
+    [[nodiscard]] std::chrono::milliseconds timeout() const { return io_->options().timeout; }
+    /// Returns whether a request is still worth sending. Shortly before its deadline, a write would
+    /// only end with an unknown outcome.
+    [[nodiscard]] bool has_time_until(SteadyClock::time_point deadline) const;
+
+    /// The plan has steps, with the cluster's names of their keys. Those of each key take effect
+    /// together. Nothing runs before flush(), so that several plans can share a batch.
+    void submit(Execution execution, SteadyClock::time_point deadline);
+    /// Begins the batches that are due, and calls `done` of the plans that have ended.
+    void flush();
 
   private:
-    struct Execution;
-    class Batch;
-    /// The steps of one plan for one key.
-    struct Turn {
-        std::shared_ptr<Execution> execution;
-        std::vector<std::size_t> steps;
-        /// Returns what it adds, if the daemon can do that.
-        [[nodiscard]] std::optional<std::int64_t> addition() const;
-    };
     struct Queue {
-        std::deque<Turn> turns;
-        std::size_t batch = 0;  ///< the first so many are running
-        std::size_t alone = 0;  ///< the next so many run one by one
+        std::list<KeySteps> waiting;
+        std::unique_ptr<Batch> batch;  ///< that is running
+        std::size_t alone = 0;         ///< the next so many run one by one
+        bool is_contended = false;     ///< a batch has met another writer
+        unsigned failed_attempts = 0;  ///< in a row
+        std::optional<Error> last_error;
     };
     using Queues = std::unordered_map<std::string, Queue>;
-    /// Stays where it is while the map grows.
+    /// Stays where it is while the map grows. It is either due, running or backing off.
     using KeyQueue = Queues::value_type;
 
-    void submit_next(const std::shared_ptr<Execution>& execution);
-    /// Brings the turns of the next batch to the front, and returns their number.
-    [[nodiscard]] std::size_t gather(std::deque<Turn>& turns) const;
+    void queue_next_key(const std::shared_ptr<Execution>& execution,
+                        SteadyClock::time_point deadline);
+    [[nodiscard]] static std::vector<KeySteps> take_batch(Queue& queue);
     void begin(KeyQueue& queue);
-    void finish(KeyQueue& queue, const Result<void>& ended);
+    void finish(KeyQueue& queue, const Result<void>& result);
+    void retry(KeyQueue& queue, const Error& error);
+    void end(KeySteps& command, Result<void> result);
+    void end_overdue(Queue& queue);
+    void watch_deadlines();
 
-    Client& client_;
     std::unique_ptr<async::Io> io_;
     serve::Server& server_;
-    std::string prefix_;
+    Monitor& monitor_;
     bool is_consistent_;
     Queues queues_;
+    std::vector<KeyQueue*> due_;
+    std::vector<std::shared_ptr<Execution>> ended_;
+    bool is_flushing_ = false;
+    bool is_watching_ = false;
     std::minstd_rand random_{std::random_device()()};
 };
 

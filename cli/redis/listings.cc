@@ -12,16 +12,23 @@ namespace {
 /// Takes a class off the pattern, from behind its bracket. Returns whether it has the byte.
 bool take_class(std::string_view& pattern, char byte) {
     const bool is_negated = pattern.starts_with('^');
+    if (is_negated) pattern.remove_prefix(1);
     bool has = false;
-    for (pattern.remove_prefix(is_negated ? 1 : 0); !pattern.empty() && pattern.front() != ']';) {
-        const bool is_escape = pattern.front() == '\\' && pattern.size() > 1;
-        const bool is_range = !is_escape && pattern.size() > 2 && pattern[1] == '-';
-        const char first = pattern[is_escape ? 1 : 0];
-        const char last = is_range ? pattern[2] : first;
+    while (!pattern.empty() && pattern.front() != ']') {
+        char first = pattern[0];
+        char last = first;
+        if (first == '\\' && pattern.size() > 1) {
+            first = last = pattern[1];
+            pattern.remove_prefix(2);
+        } else if (pattern.size() > 2 && pattern[1] == '-') {
+            last = pattern[2];
+            pattern.remove_prefix(3);
+        } else {
+            pattern.remove_prefix(1);
+        }
         has = has || (byte >= std::min(first, last) && byte <= std::max(first, last));
-        pattern.remove_prefix(is_range ? 3 : is_escape ? 2 : 1);
     }
-    pattern.remove_prefix(pattern.empty() ? 0 : 1);
+    if (!pattern.empty()) pattern.remove_prefix(1);
     return has != is_negated;
 }
 
@@ -34,43 +41,59 @@ bool take_item(std::string_view& pattern, char byte) {
     return std::exchange(pattern, pattern.substr(1)).front() == byte;
 }
 
+Result<void> for_each_page(SharedClient& client, KeyQuery query,
+                           const std::function<Result<void>(const KeyPage&)>& take) {
+    while (true) {
+        const auto page = client.keys(query);
+        if (!page) return std::unexpected(page.error());
+        if (auto taken = take(*page); !taken || page->cursor.empty()) return taken;
+        query.cursor = page->cursor;
+    }
+}
+
 class Listing {
   public:
-    Listing(SharedClient& client, const std::string& prefix, std::string pattern)
+    Listing(SharedClient& client, const Database& database, std::string pattern)
         : client_(client),
-          prefix_(prefix),
+          database_(database),
           pattern_(std::move(pattern)),
-          query_{.prefix = prefix + pattern_.substr(0, pattern_.find_first_of("*?[\\"))} {}
+          query_{.prefix = database.name_of(pattern_.substr(0, pattern_.find_first_of("*?[\\")))} {}
 
-    Reply keys() {
-        const auto listed = each_page([this](const Words& keys) { return collect(keys); });
-        return listed ? Reply::array(std::move(found_)) : Reply::error(listed.error());
+    Result<Reply> keys() {
+        if (auto listed = collect_all(); !listed) return std::unexpected(listed.error());
+        return Reply::array(std::move(found_));
     }
 
-    Reply count() {
+    Result<Reply> count() {
         std::int64_t count = 0;
-        const auto listed = each_page([&count](const Words& keys) {
-            count += std::ssize(keys);
+        const auto listed = for_each_page(client_, query_, [&](const KeyPage& page) {
+            count += std::ssize(keys_of(page));
             return Result<void>{};
         });
-        return listed ? Reply::integer(count) : Reply::error(listed.error());
+        if (!listed) return std::unexpected(listed.error());
+        return Reply::integer(count);
     }
 
-    Reply flush() {
-        const auto listed = each_page([this](const Words& keys) -> Result<void> {
-            for (const auto& deleted : client_.del_all(keys))
-                if (!deleted) return std::unexpected(deleted.error());
-            return {};
-        });
-        return listed ? Reply::ok()
-                      : Reply::error("ERR some keys are left: " + listed.error().message);
+    Result<Reply> flush() {
+        Applied applied = Applied::no;
+        const auto listed =
+            for_each_page(client_, query_, [&](const KeyPage& page) -> Result<void> {
+                Words names;
+                for (const std::string& key : keys_of(page))
+                    names.push_back(database_.name_of(key));
+                if (!names.empty()) applied = Applied::maybe;
+                for (const auto& deleted : client_.del_all(names))
+                    if (!deleted) return std::unexpected(deleted.error());
+                return {};
+            });
+        if (listed) return Reply::ok();
+        return fail(listed.error().code, "some keys are left: " + listed.error().message, applied);
     }
 
-    Reply scan(std::uint64_t cursor, std::int64_t count) {
+    Result<Reply> scan(std::uint64_t cursor, std::int64_t count) {
         const auto next = scan_from(cursor, count);
-        return next ? Reply::array(
-                          {Reply::bulk(std::to_string(*next)), Reply::array(std::move(found_))})
-                    : Reply::error(next.error());
+        if (!next) return std::unexpected(next.error());
+        return Reply::array({Reply::bulk(std::to_string(*next)), Reply::array(std::move(found_))});
     }
 
   private:
@@ -79,52 +102,46 @@ class Listing {
         if (partition == 0) {
             const auto page = client_.keys(query_);
             if (!page) return std::unexpected(page.error());
-            if (page->cursor.empty())
-                return collect(keys_of(*page)) ? 0 : Result<std::uint64_t>(too_many());
+            if (page->cursor.empty()) {
+                if (auto taken = collect(*page); !taken) return std::unexpected(taken.error());
+                return 0;
+            }
         }
         const auto ring = client_.cached_ring();
         if (!ring) return std::unexpected(ring.error());
-        for (; partition < (*ring)->partitions && examined_ < count; ++partition) {
+        for (; partition < (*ring)->partitions; ++partition) {
+            if (examined_ >= count) return partition;
             query_.partition = partition;
-            if (auto listed = each_page([this](const Words& keys) { return collect(keys); });
-                !listed)
-                return std::unexpected(listed.error());
+            if (auto listed = collect_all(); !listed) return std::unexpected(listed.error());
         }
-        return partition < (*ring)->partitions ? partition : 0;
+        return 0;
     }
 
     Words keys_of(const KeyPage& page) {
         Words keys;
         examined_ += std::ssize(page.keys);
-        for (const KeyInfo& one : page.keys)
-            if (one.values > 0 &&
-                matches(pattern_, std::string_view(one.key).substr(prefix_.size())))
-                keys.push_back(one.key);
+        for (const KeyInfo& one : page.keys) {
+            const auto key = database_.key_of(one.key);
+            if (key && one.values > 0 && matches(pattern_, *key)) keys.emplace_back(*key);
+        }
         return keys;
     }
 
-    Result<void> each_page(const std::function<Result<void>(const Words&)>& take) {
-        for (KeyQuery query = query_;;) {
-            const auto page = client_.keys(query);
-            if (!page) return std::unexpected(page.error());
-            if (auto taken = take(keys_of(*page)); !taken || page->cursor.empty()) return taken;
-            query.cursor = page->cursor;
-        }
-    }
-
-    static std::unexpected<Error> too_many() {
+    Result<void> collect(const KeyPage& page) {
+        for (const std::string& key : keys_of(page))
+            bytes_ += found_.emplace_back(Reply::bulk(key)).bytes();
+        if (bytes_ <= max_reply_bytes) return {};
         return fail(Code::too_large,
                     "the keys exceed 64 MiB; use SCAN with a smaller COUNT, or dyn-keys");
     }
 
-    Result<void> collect(const Words& keys) {
-        for (const std::string& key : keys)
-            bytes_ += found_.emplace_back(Reply::bulk(key.substr(prefix_.size()))).bytes();
-        return bytes_ > max_reply_bytes ? too_many() : Result<void>{};
+    Result<void> collect_all() {
+        return for_each_page(client_, query_,
+                             [this](const KeyPage& page) { return collect(page); });
     }
 
     SharedClient& client_;
-    const std::string& prefix_;
+    const Database& database_;
     std::string pattern_;
     KeyQuery query_;
     std::vector<Reply> found_;
@@ -132,7 +149,7 @@ class Listing {
     std::int64_t examined_ = 0;
 };
 
-Reply scan(SharedClient& client, const std::string& prefix, const Words& words) {
+Result<Reply> scan(SharedClient& client, const Database& database, const Words& words) {
     constexpr std::int64_t usual_count = 10;
     std::uint64_t cursor = 0;
     const char* const end = std::to_address(words[1].end());
@@ -140,19 +157,26 @@ Reply scan(SharedClient& client, const std::string& prefix, const Words& words) 
         read.ec != std::errc() || read.ptr != end)
         return Reply::error("ERR invalid cursor");
     std::string pattern = "*";
-    std::optional<std::int64_t> count = usual_count;
+    std::int64_t count = usual_count;
     bool wants_strings = true;
     for (std::size_t at = 2; at < words.size(); at += 2) {
-        const std::string option = at + 1 < words.size() ? lower(words[at]) : "";
-        if (option == "match") pattern = words[at + 1];
-        if (option == "type") wants_strings = lower(words[at + 1]) == "string";
-        if (option == "count") count = integer_in(words[at + 1]);
-        if (!count) return no_integer();
-        if (*count < 1 || (option != "match" && option != "type" && option != "count"))
+        if (at + 1 == words.size()) return syntax_error();
+        const std::string option = lower(words[at]);
+        if (option == "match") {
+            pattern = words[at + 1];
+        } else if (option == "type") {
+            wants_strings = lower(words[at + 1]) == "string";
+        } else if (option == "count") {
+            const auto given = integer_in(words[at + 1]);
+            if (!given) return no_integer();
+            if (*given < 1) return syntax_error();
+            count = *given;
+        } else {
             return syntax_error();
+        }
     }
-    return wants_strings ? Listing(client, prefix, pattern).scan(cursor, *count)
-                         : Reply::array({Reply::bulk("0"), Reply::array({})});
+    if (!wants_strings) return Reply::array({Reply::bulk("0"), Reply::array({})});
+    return Listing(client, database, pattern).scan(cursor, count);
 }
 
 }  // namespace
@@ -176,14 +200,29 @@ bool matches(std::string_view pattern, std::string_view text) {
     return pattern.find_first_not_of('*') == std::string_view::npos;
 }
 
-Reply run_listing(SharedClient& client, const std::string& prefix, const Words& words) {
-    if (words.front() == "scan") return scan(client, prefix, words);
-    if (words.front() == "keys") return Listing(client, prefix, words[1]).keys();
-    if (words.front() == "dbsize") return Listing(client, prefix, "*").count();
-    const std::string how = words.size() > 1 ? lower(words[1]) : "sync";
-    return words.size() > 2 || (how != "sync" && how != "async")
-               ? syntax_error()
-               : Listing(client, prefix, "*").flush();
+Result<Reply> run_listing(SharedClient& client, const Database& database, const Words& words) {
+    if (words.front() == "scan") return scan(client, database, words);
+    if (words.front() == "keys") return Listing(client, database, words[1]).keys();
+    if (words.front() == "dbsize") return Listing(client, database, "*").count();
+    DYN_CHECK(words.front() == "flushdb");
+    if (words.size() > 2) return syntax_error();
+    if (words.size() == 2 && lower(words[1]) != "sync" && lower(words[1]) != "async")
+        return syntax_error();
+    return Listing(client, database, "*").flush();
+}
+
+Result<KeyCounts> count_all(SharedClient& client, const std::string& prefix) {
+    KeyCounts counts;
+    const auto listed = for_each_page(client, {.prefix = prefix}, [&](const KeyPage& page) {
+        for (unsigned number = 0; number < database_count; ++number) {
+            const Database database(prefix, number);
+            for (const KeyInfo& one : page.keys)
+                if (one.values > 0 && database.key_of(one.key)) ++counts[number];
+        }
+        return Result<void>{};
+    });
+    if (!listed) return std::unexpected(listed.error());
+    return counts;
 }
 
 }  // namespace dynamo::cli::redis

@@ -6,6 +6,7 @@
 // Threads: value types
 #pragma once
 
+#include <algorithm>
 #include <functional>
 #include <span>
 
@@ -41,9 +42,15 @@ struct Entry {
 };
 
 struct Step {
+    enum class Effect : std::uint8_t {
+        reads,
+        sets_expiry,    ///< to a time in the future, or to never
+        changes_value,  ///< or may do so
+        replaces,       ///< the value and the expiry, without looking at them
+    };
     std::string key;
     std::function<Reply(Entry&)> run;
-    bool is_blind = false;  ///< it replaces the value and the expiry without looking at them
+    Effect effect = Effect::changes_value;
     std::optional<std::int64_t> adds = {};  ///< if that is all that it does
 };
 
@@ -63,10 +70,18 @@ struct Plan {
         needs_atomicity = is;
         return std::move(*this);
     }
+    [[nodiscard]] Plan with(Step::Effect effect) && {
+        for (Step& step : steps) step.effect = effect;
+        return std::move(*this);
+    }
+    [[nodiscard]] bool has_several_keys() const {
+        return std::ranges::adjacent_find(steps, std::not_equal_to(), &Step::key) != steps.end();
+    }
 
     std::vector<Step> steps;
     std::function<Reply(std::vector<Reply>)> combine;
     bool needs_atomicity = false;
+    std::size_t held_bytes = 0;  ///< of the commands of a transaction
 };
 
 /// As COMMAND shows it.

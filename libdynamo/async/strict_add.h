@@ -14,6 +14,7 @@
 namespace dynamo::async {
 
 /// Returns the total.
-Task<Result<std::int64_t>> strict_add(Client& client, std::string key, std::int64_t by);
+Task<Result<std::int64_t>> strict_add(Client& client, std::string key, std::int64_t by,
+                                      std::chrono::milliseconds timeout);
 
 }  // namespace dynamo::async

@@ -281,7 +281,8 @@ void Client::add_async(std::string key, std::int64_t by, const AddOptions& optio
 }
 
 async::Task<Result<std::int64_t>> async::strict_add(Client& client, std::string key,
-                                                    std::int64_t by) {
+                                                    std::int64_t by,
+                                                    std::chrono::milliseconds timeout) {
     const Task<Result<std::int64_t>> total;
     const auto finish = [total](Session::Completion completion) {
         const auto reply = reply_as<wire::AddReply>(std::move(completion));
@@ -289,7 +290,7 @@ async::Task<Result<std::int64_t>> async::strict_add(Client& client, std::string 
         total(reply->total);
     };
     wire::AddRequest request{.key = std::move(key), .by = by, .strict = true};
-    ClientAccess::parts(client).enqueue(sendable(std::move(request)), {}, finish);
+    ClientAccess::parts(client).enqueue(sendable(std::move(request)), timeout, finish);
     return total;
 }
 

@@ -3,19 +3,22 @@
 
     usage: [DYN_SEED=N] [DYN_COMMANDS=N] differential_test.py BIN [TEST...]
 """
+import math
 import os
 import random
 import subprocess
+import time
 import unittest
 
 from gateway import Gateways, encoded
 
 SEED = int(os.environ.get("DYN_SEED", 2009))
 COMMANDS = int(os.environ.get("DYN_COMMANDS", 2500))
-KEYS = (b"a", b"b", b"ab", b"[x]*", b"\0\xff\r\n", b"")
+DATES_FROM = 4_000_000_000
+KEYS = (b"a", b"b", b"ab", b"[x]*", b"\0\xff\r\n", b"", b".redis-db/1/a")
 NUMBERS = (0, 1, -1, 7, 2 ** 46, 2 ** 63 - 1, -2 ** 63, 2 ** 63, "007", "+1", " 1", "-0", "1.5", "1e3", "0.1", "x", "")
 VALUES = (*NUMBERS, "inf", "nan", "0x10", b"\0\r\n\xff", "v" * 3000)
-PATTERNS = ("*", "a*", "?", "[ab]", "[^a]*", "[b-a]?", "\\[x\\]*", "*b", "a**b", "[", "*[\\]]\\*", "a\\")
+PATTERNS = ("*", "a*", "?", "[ab]", "[^a]*", "[b-a]?", "\\[x\\]*", "*b", "a**b", "[", "*[\\]]\\*", "a\\", ".r*", ".redis-db/1*")
 SCRIPTS = (
     "return {KEYS[1], ARGV[1], 3.9, true, false, {1, {redis.sha1hex('')}}, nil, 5}",
     "if redis.call('get', KEYS[1]) == ARGV[1] then return redis.call('del', KEYS[1]) end return 0",
@@ -39,7 +42,7 @@ class Commands:
     def time(self, unit):
         if self.chance.random() < 0.25:
             return self.pick((0, -1, "x", "1.5", 2 ** 63 - 1 if unit != "pxat" and unit != "pexpireat" else -5))
-        seconds = next(self.seconds) + (4_000_000_000 if unit.endswith("at") else 0)
+        seconds = next(self.seconds) + (DATES_FROM if unit.endswith("at") else 0)
         return seconds * 1000 if unit.startswith("p") else seconds
 
     def options(self, *names):
@@ -72,24 +75,66 @@ class Commands:
             return [pick(("exec", "exec", "exec", "discard", "multi") if is_queued else ("multi", "multi", "exec", "discard"))]
         if not is_queued and self.chance.random() < 0.15:
             return pick((
-                ["ping", *pick(([], ["x"], ["x", "y"]))], ["echo", pick(VALUES)], ["select", pick((0, "x"))],
+                ["ping", *pick(([], ["x"], ["x", "y"]))], ["echo", pick(VALUES)], ["select", pick((0, 0, 1, 15, "x"))], ["unwatch"],
                 ["keys", pick(PATTERNS)], ["dbsize"], ["flushdb", *pick(([], ["async"], ["x"]))],
                 ["scan", pick((0, 0, "x")), "count", pick((1000, 1000, 0, "x")), *pick(([], ["match", pick(PATTERNS)], ["type", "list"], ["x"]))],
                 ["script", "load", pick(SCRIPTS)], ["evalsha", "0" * 40, 0], ["script", "exists", "0" * 40],
                 ["client", "setname", pick(("me", "", "a b"))], ["client", "getname"], ["auth", "x"], ["hello", pick((1, "x"))]))
+        if is_queued and self.chance.random() < 0.03:
+            return ["select", pick((0, 1))]
         words = self.on_keys()
         return words[:pick((1, 2))] if self.chance.random() < 0.03 else words
 
 
-def comparable(words, reply):
+class Times:
+    """An expiry may differ by the time between the two servers, when it was set and when it is read."""
+    CLOCK_ERROR_MS = 100  # of the gateway's estimate of the cluster's clock
+
+    def __init__(self):
+        self.began, self.lag_ms, self.lags_ms = time.time(), 0, {}
+
+    def note(self, commands, since):
+        """Each TTL is given once, so its thousands of seconds name it."""
+        self.lag_ms = (time.monotonic() - since) * 1000
+        for number in (word for words in commands for word in words if isinstance(word, int)):
+            for thousands in (number / 1000, number / 1000 ** 2):
+                self.lags_ms[thousands] = max(self.lag_ms, self.lags_ms.get(thousands, 0))
+
+    def about(self, name, number):
+        unit_ms = 1 if name.startswith("p") else 1000
+        seconds = number * unit_ms / 1000
+        if name.endswith("time") and seconds > DATES_FROM:
+            return number
+        thousands = round((seconds - self.began * name.endswith("time")) / 1000)
+        return About(number, math.ceil((self.lags_ms.get(thousands, 0) + self.lag_ms + self.CLOCK_ERROR_MS) / unit_ms))
+
+
+def comparable(words, reply, times):
     if reply[0] == "*" and words[0] == "keys":
         return sorted(reply[1])
     if reply[0] == "*" and words[0] == "scan":
         return reply[1][0], sorted(reply[1][1][1])
-    # Time passes between the two servers. Expiries are 1,000 seconds apart.
     if reply[0] == ":" and reply[1] > 0 and ("ttl" in words[0] or words[0].endswith("time")):
-        return About(reply[1], 300_000 if words[0].startswith("p") else 300)
+        return times.about(words[0], reply[1])
+    if reply[0] == "-":
+        # Redis does not name the unknown command of a script.
+        return "-", reply[1].replace(b": 'nothing'", b"")
     return reply
+
+
+def takes_a_value(commands, replies):
+    """Whether a transaction has returned the value of a key as it was, and then deleted that key."""
+    seen, written = set(), set()
+    for words, reply in zip(commands, replies, strict=True):
+        if words[0] == "select":
+            return False
+        if words[0] in ("del", "unlink") and seen & set(words[1:]):
+            return True
+        if words[0] in ("get", "mget", "getex") and reply[0] != "-":
+            seen |= set(words[1:]) - written
+        else:
+            written |= set(words[1:])
+    return False
 
 
 class About:
@@ -104,37 +149,45 @@ class About:
 
 
 class Differential(Gateways):
-    def pair(self, prefix):
+    def pair(self, prefix, *options):
         place = f"{self.scratch}/{self.id()}.sock"
         server = self.enterContext(subprocess.Popen(["redis-server", "--port", "0", "--unixsocket", place, "--save", ""],
                                                     cwd=self.scratch, stdout=subprocess.DEVNULL))
         self.addCleanup(server.kill)
         self.eventually(lambda: self.tool("redis-cli", "-s", place, "ping").returncode == 0, "redis listens")
-        self.places = self.serve(prefix, "--allow-flush"), place
+        self.places = self.serve(prefix, "--allow-flush", *options), place
         return [self.connect(place) for place in self.places]
 
-    def compare(self, prefix, protocol):
-        ours, theirs = self.pair(prefix)
+    def compare(self, prefix, protocol, depth=1, options=()):
+        """`depth`: commands that are sent together."""
+        ours, theirs = self.pair(prefix, *options)
         hellos = [one("hello", protocol) for one in (ours, theirs)]
         self.assertEqual(*((mark, items[::2], items[5]) for mark, items in hellos))
-        commands, queued, last = Commands(random.Random(SEED + protocol)), None, []
-        for _ in range(COMMANDS):
-            words = commands.next(queued is not None)
-            if prefix.startswith("last") and words[0] == "multi":
-                continue
-            got = ours(*words)
-            if got[0] == "-" and b"one atomic step" in got[1] and prefix.startswith("last"):
-                continue
-            expected, last = theirs(*words), [*last[-12:], [str(word)[:60] for word in words]]
-            if words[0] == "exec" and got[0] == expected[0] == "*":
-                got, expected = ([comparable(*pair) for pair in zip(queued, one[1], strict=True)] for one in (got, expected))
-            else:
-                got, expected = (comparable(words, one) for one in (got, expected))
-            self.assertEqual(got, expected, f"seed {SEED}, after {last}")
-            if expected == ("+", b"QUEUED"):
-                queued.append(words)
-            elif words[0] in ("exec", "discard") or (words[0] == "multi" and queued is None):
-                queued = [] if words[0] == "multi" else None
+        commands, times, queued, last = Commands(random.Random(SEED + protocol + depth)), Times(), None, []
+        is_queued = False
+        for _ in range(COMMANDS // depth):
+            sent, since = [], time.monotonic()
+            for _ in range(depth):
+                sent.append(commands.next(is_queued))
+                is_queued = sent[-1][0] == "multi" or (is_queued and sent[-1][0] not in ("exec", "discard"))
+            for words, got in zip(sent, ours.pipeline(sent), strict=True):
+                if got[0] == "-" and b"one atomic step" in got[1] and prefix.startswith("last"):
+                    if words[0] == "exec":
+                        theirs("discard")
+                        queued = None
+                    continue
+                expected, last = theirs(*words), [*last[-12:], [str(word)[:60] for word in words]]
+                times.note([words, *(queued or ())], since)
+                if words[0] == "exec" and got[0] == expected[0] == "*":
+                    self.assertFalse(prefix.startswith("last") and takes_a_value(queued, got[1]), last)
+                    both = ([comparable(*pair, times) for pair in zip(queued, one[1], strict=True)] for one in (got, expected))
+                else:
+                    both = (comparable(words, one, times) for one in (got, expected))
+                self.assertEqual(*both, f"seed {SEED}, after {last}")
+                if expected == ("+", b"QUEUED"):
+                    queued.append(words)
+                elif words[0] in ("exec", "discard") or (words[0] == "multi" and queued is None):
+                    queued = [] if words[0] == "multi" else None
 
     def test_resp2(self):
         self.compare("one:2:", 2)
@@ -143,7 +196,16 @@ class Differential(Gateways):
         self.compare("one:3:", 3)
 
     def test_last_write_wins(self):
-        self.compare("last:", 2)
+        self.compare("last:2:", 2)
+
+    def test_pipelines(self):
+        self.compare("one:ordered:", 2, 25)
+
+    def test_overlapping_pipelines(self):
+        self.compare("one:overlap:", 3, 25, ["--overlap"])
+
+    def test_overlapping_pipelines_where_the_last_write_wins(self):
+        self.compare("last:overlap:", 2, 25, ["--overlap"])
 
     def test_inline_commands_pipelines_and_broken_input(self):
         self.pair("one:inline:")

@@ -3,6 +3,7 @@ import pathlib
 import socket
 import subprocess
 import sys
+import tempfile
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "cli"))
 
@@ -47,6 +48,10 @@ class Caller:
     def __call__(self, *words):
         return self.send(encoded(*words))
 
+    def pipeline(self, commands):
+        self.socket.sendall(b"".join(encoded(*words) for words in commands))
+        return [self.read() for _ in commands]
+
 
 OK = ("+", b"OK")
 NULL = ("$", -1)
@@ -64,10 +69,13 @@ class Gateways(Tools):
 
     def serve(self, prefix, *words, before=()):
         """Returns its port or socket. `before`: a command that runs it."""
+        log = self.enterContext(tempfile.NamedTemporaryFile(dir=self.scratch))
+        self.log = pathlib.Path(log.name).read_text
+        self.addCleanup(lambda read=self.log: sys.stderr.write(read()))
         self.server = self.enterContext(subprocess.Popen(
             [*before, "dyn-redis", "--prefix", prefix,
              *(() if "--listen" in words else ("--listen", "127.0.0.1:0")), *words],
-            env=self.environment, cwd=self.scratch, stdout=subprocess.PIPE, text=True))
+            env=self.environment, cwd=self.scratch, stdout=subprocess.PIPE, stderr=log, text=True))
         self.addCleanup(self.server.terminate)
         url = self.server.stdout.readline().strip()
         return int(url.rpartition(":")[2]) if url.startswith("redis://") else url

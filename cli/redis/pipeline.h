@@ -1,0 +1,67 @@
+// The commands of one connection, from their arrival to their replies, which keep that order.
+//
+// A command starts when all before it have ended, or when those that run are on the same single
+// key: the key's queue keeps their order. With --overlap, commands on different keys do not wait
+// either.
+//
+// Its timeout counts from its arrival, so in an outage all commands end together. It counts anew
+// whenever the cluster serves one of the connection, so a bulk load does not fail for its length.
+//
+// Shape:   bounded in the bytes that wait, and in the keys that are read or written at a time
+// Threads: the server's
+#pragma once
+
+#include <deque>
+
+#include "cli/redis/session.h"
+
+namespace dynamo::cli::redis {
+
+class Pipeline {
+  public:
+    /// `on_reply` is called when a command has ended, maybe within start(). The pipeline must live
+    /// until it is empty.
+    Pipeline(Gateway& gateway, std::uint64_t connection, std::function<void()> on_reply)
+        : gateway_(gateway), connection_(connection), on_reply_(std::move(on_reply)) {}
+
+    [[nodiscard]] bool is_empty() const { return slots_.empty(); }
+    [[nodiscard]] bool is_full() const;
+    /// Returns whether the cluster has a command of it.
+    [[nodiscard]] bool is_running() const { return running_ > 0; }
+
+    /// `protocol` is that of its reply.
+    void add(Call call, int protocol);
+    /// Starts the commands that may start.
+    void start();
+    /// The commands have waited for the caller up to now, and not for the cluster.
+    void restart_timeouts() { progressed_at_ = SteadyClock::now(); }
+    /// Returns the bytes of the replies that are next.
+    [[nodiscard]] std::string take_replies();
+
+  private:
+    struct Slot {
+        Call call;
+        int protocol = 0;
+        std::size_t steps = 0;
+        SteadyClock::time_point arrived_at = SteadyClock::now();
+        std::optional<Reply> reply = {};
+    };
+    [[nodiscard]] bool may_start(const Slot& slot) const;
+    void run(Slot& slot);
+    void end(Slot& slot, Result<Reply> result);
+
+    Gateway& gateway_;
+    std::uint64_t connection_;
+    std::function<void()> on_reply_;
+    std::deque<Slot> slots_;
+    std::size_t bytes_ = 0;
+    std::size_t started_ = 0;  ///< the first so many slots
+    std::size_t started_steps_ = 0;
+    std::size_t running_ = 0;
+    // Of the command that was started last:
+    std::optional<std::string> single_key_;
+    bool runs_alone_ = false;
+    SteadyClock::time_point progressed_at_;
+};
+
+}  // namespace dynamo::cli::redis
