@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "dynamo/error.h"
@@ -13,7 +14,20 @@
 namespace dynamo::cli::redis {
 
 struct Reply {
-    enum class Kind : std::uint8_t { null, status, error, integer, bulk, array, map };
+    enum class Kind : std::uint8_t {
+        null,
+        status,
+        error,
+        integer,
+        bulk,
+        array,
+        // RESP2 lacks the rest, and gets an array or a bulk string.
+        map,
+        set,
+        double_number,  ///< in `text`
+        big_number,     ///< in `text`
+        verbatim,       ///< `text` begins with the format, such as "txt:"
+    };
     Kind kind = Kind::null;
     std::string text = {};
     std::int64_t number = 0;
@@ -26,11 +40,14 @@ struct Reply {
     [[nodiscard]] static Reply error(const Error& error);
     [[nodiscard]] static Reply integer(std::int64_t number) { return {Kind::integer, {}, number}; }
     [[nodiscard]] static Reply bulk(std::optional<std::string> bytes) {
-        return bytes ? Reply{Kind::bulk, std::move(*bytes)} : Reply{};
+        if (!bytes) return {};
+        return {Kind::bulk, std::move(*bytes)};
     }
     [[nodiscard]] static Reply array(std::vector<Reply> items) {
         return {Kind::array, {}, 0, std::move(items)};
     }
+    /// Cuts or pads the format to three bytes.
+    [[nodiscard]] static Reply verbatim(std::string_view format, std::string_view text);
 
     [[nodiscard]] bool is_error() const { return kind == Kind::error; }
     /// Returns about how much memory it takes.
@@ -41,5 +58,7 @@ struct Reply {
 
 inline constexpr std::size_t max_reply_bytes = 64U << 20;
 [[nodiscard]] Reply reply_too_large();
+/// For TIME: seconds since 1970, and microseconds.
+[[nodiscard]] Reply time_reply(std::int64_t now_ms);
 
 }  // namespace dynamo::cli::redis
