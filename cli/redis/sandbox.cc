@@ -3,67 +3,94 @@
 #include <algorithm>
 #include <cstdlib>
 #include <ctime>
-#include <lua.hpp>
 #include <new>
-#include <string_view>
+#include <utility>
+
+#include "libdynamo/base/check.h"
 
 namespace dynamo::cli::redis {
 namespace {
 
 constexpr std::size_t max_script_memory = 32U << 20;
 constexpr std::uint64_t max_instructions = 1'000'000;
-constexpr int instructions_between_looks = 100;
-/// One instruction may copy megabytes.
-constexpr std::int64_t max_script_us = 250'000;
-constexpr double max_library_steps = 3e7;
-/// Matching recurses for each item of a pattern.
-constexpr std::size_t max_pattern_bytes = 512;
+constexpr std::chrono::milliseconds max_script_time{250};
+constexpr std::size_t source_piece_bytes = 256;
 
-std::int64_t cpu_us() {
+std::chrono::nanoseconds read_clock(clockid_t clock) {
     timespec time{};
-    ::clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time);
-    return time.tv_sec * 1'000'000 + time.tv_nsec / 1000;
+    ::clock_gettime(clock, &time);
+    return std::chrono::seconds(time.tv_sec) + std::chrono::nanoseconds(time.tv_nsec);
 }
 
-/// Returns in how many ways the pattern can be laid over so many bytes, at worst.
-double ways_to_match(std::string_view pattern, std::size_t bytes) {
-    double ways = 1;
-    double places = 0;
-    const auto choose_place = [&] {
-        ++places;
-        ways *= (static_cast<double>(bytes) + places) / places;
-    };
-    if (!pattern.starts_with('^')) choose_place();
-    for (bool is_escaped = false; const char item : pattern) {
-        if (is_escaped && std::string_view("b123456789").contains(item))
-            ways *= static_cast<double>(bytes + 1);
-        if (!is_escaped && std::string_view("*+-").contains(item)) choose_place();
-        if (!is_escaped && item == '?') ways *= 2;
-        is_escaped = !is_escaped && item == '%';
-    }
-    return ways;
+/// The compiler calls no hook, and takes quadratic time for a chain such as `a or a or ...`.
+/// So it gets the source in small pieces, with a check before each.
+const char* read_source_piece(lua_State* lua, void* unread, std::size_t* size) {
+    Sandbox::of(lua).check_limits();
+    std::string_view& source = *static_cast<std::string_view*>(unread);
+    const char* const piece = source.data();
+    *size = std::min(source.size(), source_piece_bytes);
+    source.remove_prefix(*size);
+    return piece;
 }
 
 }  // namespace
 
-Sandbox::Sandbox() : began_us_(cpu_us()), state_(lua_newstate(allocate, this)) {
+Sandbox::Sandbox()
+    : cpu_deadline_(read_clock(CLOCK_THREAD_CPUTIME_ID) + max_script_time),
+      last_tick_(read_clock(CLOCK_MONOTONIC_COARSE)),
+      state_(lua_newstate(allocate, this)) {
     if (state_ == nullptr) throw std::bad_alloc();
-    lua_sethook(state_, count, LUA_MASKCOUNT, instructions_between_looks);
+    // One instruction may compare megabytes, and library functions may call each other without any
+    // instruction between them.
+    lua_sethook(state_, on_instruction_or_call, LUA_MASKCOUNT | LUA_MASKCALL, 1);
 }
 
 Sandbox::~Sandbox() { lua_close(state_); }
 
-Sandbox& Sandbox::of(lua_State* state) {
+Sandbox& Sandbox::of(lua_State* lua) {
     void* self = nullptr;
-    lua_getallocf(state, &self);
+    const lua_Alloc allocator = lua_getallocf(lua, &self);
+    DYN_CHECK(allocator == allocate);
     return *static_cast<Sandbox*>(self);
+}
+
+bool Sandbox::compile(std::string_view source) {
+    // Lua would load bytecode, which can reach all memory. A syntax error takes its place.
+    if (source.starts_with(LUA_SIGNATURE[0])) source = "?";
+    // The parser holds the script's name where the collector does not see it.
+    lua_gc(state_, LUA_GCSTOP, 0);
+    const int status = lua_load(state_, read_source_piece, &source, "@user_script");
+    lua_gc(state_, LUA_GCRESTART, 0);
+    return status == 0;
+}
+
+void Sandbox::check_limits() {
+    unchecked_steps_ = 0;
+    if (!exceeded_ && instructions_ > max_instructions) exceeded_ = Limit::instructions;
+    if (!exceeded_ && is_out_of_time()) exceeded_ = Limit::time;
+    if (!exceeded_) return;
+    // A message would need memory, which may be used up.
+    lua_pushnil(state_);
+    lua_error(state_);
+}
+
+std::string_view Sandbox::describe(Limit limit) {
+    switch (limit) {
+        case Limit::memory:
+            return "32 MiB of memory";
+        case Limit::instructions:
+            return "a million instructions";
+        case Limit::time:
+            return "250 ms";
+    }
+    std::unreachable();
 }
 
 // NOLINTBEGIN(*-no-malloc, *-owning-memory): Lua asks for realloc()
 void* Sandbox::allocate(void* self, void* block, std::size_t before, std::size_t after) {
     Sandbox& sandbox = *static_cast<Sandbox*>(self);
     if (after > before && after - before > max_script_memory - sandbox.bytes_) {
-        sandbox.exceeded_ = "32 MiB of memory";
+        sandbox.exceeded_ = Limit::memory;
         return nullptr;
     }
     sandbox.bytes_ += after - before;
@@ -73,95 +100,19 @@ void* Sandbox::allocate(void* self, void* block, std::size_t before, std::size_t
 }
 // NOLINTEND(*-no-malloc, *-owning-memory)
 
-void Sandbox::count(lua_State* state, lua_Debug* /*where*/) {
-    Sandbox& sandbox = of(state);
-    sandbox.instructions_ += instructions_between_looks;
-    if (sandbox.exceeded_ == nullptr && sandbox.instructions_ > max_instructions)
-        sandbox.exceeded_ = "a million instructions";
-    if (sandbox.exceeded_ == nullptr && cpu_us() - sandbox.began_us_ > max_script_us)
-        sandbox.exceeded_ = "250 ms";
-    if (sandbox.exceeded_ == nullptr) return;
-    // At each instruction from now on, so that pcall() cannot outlast it.
-    lua_sethook(state, count, LUA_MASKCOUNT, 1);
-    lua_pushnil(state);
-    lua_error(state);
+void Sandbox::on_instruction_or_call(lua_State* lua, lua_Debug* event) {
+    Sandbox& sandbox = of(lua);
+    if (event->event == LUA_HOOKCOUNT) ++sandbox.instructions_;
+    sandbox.check_limits();
 }
 
-int Sandbox::charge_and_call(double steps) {
-    library_steps_ += steps;
-    if (library_steps_ > max_library_steps) {
-        exceeded_ = "the work for patterns, strings and tables";
-        count(state_, nullptr);
-    }
-    lua_pushvalue(state_, lua_upvalueindex(1));
-    lua_insert(state_, 1);
-    lua_call(state_, lua_gettop(state_) - 1, LUA_MULTRET);
-    return lua_gettop(state_);
-}
-
-int Sandbox::bounded_match(lua_State* state) {
-    std::size_t bytes = 0;
-    std::size_t size = 0;
-    luaL_checklstring(state, 1, &bytes);
-    const char* const pattern = luaL_checklstring(state, 2, &size);
-    return of(state).charge_and_call(size > max_pattern_bytes
-                                         ? 2 * max_library_steps
-                                         : ways_to_match({pattern, size}, bytes) *
-                                               static_cast<double>(size));
-}
-
-int Sandbox::bounded_repeat(lua_State* state) {
-    return of(state).charge_and_call(std::max(static_cast<int>(luaL_checkinteger(state, 2)), 0));
-}
-
-/// The length of a table with holes can be far above its size.
-int Sandbox::bounded_shift(lua_State* state) {
-    luaL_checktype(state, 1, LUA_TTABLE);
-    const auto length = static_cast<double>(lua_objlen(state, 1));
-    return of(state).charge_and_call(
-        lua_isnumber(state, 2) == 0
-            ? 0
-            : std::max(length - static_cast<int>(lua_tointeger(state, 2)), 0.0));
-}
-
-int Sandbox::bounded_insert(lua_State* state) {
-    return lua_gettop(state) > 2 ? bounded_shift(state) : of(state).charge_and_call(0);
-}
-
-int Sandbox::bounded_sort(lua_State* state) {
-    luaL_checktype(state, 1, LUA_TTABLE);
-    const auto length = static_cast<double>(lua_objlen(state, 1));
-    return of(state).charge_and_call(length * length / 4);
-}
-
-void Sandbox::open_libraries() {
-    for (const lua_CFunction open : {luaopen_base, luaopen_table, luaopen_string, luaopen_math}) {
-        lua_pushcfunction(state_, open);
-        lua_call(state_, 0, 0);
-    }
-    // The handler of xpcall(), and finalizers, would run without the count.
-    for (const char* name : {"collectgarbage", "coroutine", "dofile", "gcinfo", "getfenv", "load",
-                             "loadfile", "loadstring", "newproxy", "print", "setfenv", "xpcall"}) {
-        lua_pushnil(state_);
-        lua_setglobal(state_, name);
-    }
-    // Without a bound the function goes.
-    const auto replace = [this](const char* library, const char* name, lua_CFunction bound) {
-        lua_getglobal(state_, library);
-        lua_getfield(state_, -1, name);
-        bound == nullptr ? lua_pushnil(state_) : lua_pushcclosure(state_, bound, 1);
-        lua_setfield(state_, bound == nullptr ? -3 : -2, name);
-        lua_pop(state_, bound == nullptr ? 2 : 1);
-    };
-    for (const char* name : {"find", "gmatch", "gsub", "match"})
-        replace("string", name, bounded_match);
-    replace("string", "rep", bounded_repeat);
-    replace("string", "dump", nullptr);
-    replace("string", "gfind", nullptr);
-    replace("table", "insert", bounded_insert);
-    replace("table", "remove", bounded_shift);
-    replace("table", "sort", bounded_sort);
-    replace("table", "foreachi", nullptr);
+bool Sandbox::is_out_of_time() {
+    // CPU time does not blame a script for a busy host, but reading it is a system call. The coarse
+    // clock needs none, and ticks every few milliseconds.
+    const std::chrono::nanoseconds tick = read_clock(CLOCK_MONOTONIC_COARSE);
+    if (tick == last_tick_) return false;
+    last_tick_ = tick;
+    return read_clock(CLOCK_THREAD_CPUTIME_ID) > cpu_deadline_;
 }
 
 }  // namespace dynamo::cli::redis

@@ -8,6 +8,8 @@
 #include <cmath>
 #include <lua.hpp>
 
+#include "cli/redis/lua_library.h"
+#include "cli/redis/lua_stack.h"
 #include "cli/redis/sandbox.h"
 #include "libdynamo/os/cluster_clock.h"
 
@@ -23,26 +25,10 @@ std::string sha1_of(std::string_view bytes) {
     return SHA1Data(reinterpret_cast<const std::uint8_t*>(bytes.data()), bytes.size(), text.data());
 }
 
-std::string text_at(lua_State* lua, int index) {
+std::string string_at(lua_State* lua, int index) {
     std::size_t size = 0;
     const char* const text = lua_tolstring(lua, index, &size);
     return text == nullptr ? "" : std::string(text, size);
-}
-
-void push_text(lua_State* lua, std::string_view text) {
-    lua_pushlstring(lua, text.data(), text.size());
-}
-
-/// Leaves the function, or the error.
-bool compile(lua_State* lua, const std::string& source) {
-    // Lua takes what begins so for bytecode, which can reach all memory.
-    const std::string_view text =
-        source.starts_with(LUA_SIGNATURE[0]) ? "?" : std::string_view(source);
-    // The parser of Lua 5.1 holds the script's name where the collector does not see it.
-    lua_gc(lua, LUA_GCSTOP, 0);
-    const int status = luaL_loadbuffer(lua, text.data(), text.size(), "@user_script");
-    lua_gc(lua, LUA_GCRESTART, 0);
-    return status == 0;
 }
 
 // NOLINTNEXTLINE(misc-no-recursion): no command that a script may call nests its arrays
@@ -66,7 +52,7 @@ void push_reply(lua_State* lua, const Reply& reply) {
 std::optional<std::string> field_of(lua_State* lua, const char* name) {
     lua_pushstring(lua, name);
     lua_rawget(lua, -2);
-    auto text = lua_type(lua, -1) == LUA_TSTRING ? std::optional(text_at(lua, -1)) : std::nullopt;
+    auto text = lua_type(lua, -1) == LUA_TSTRING ? std::optional(string_at(lua, -1)) : std::nullopt;
     lua_pop(lua, 1);
     return text;
 }
@@ -88,12 +74,12 @@ class Run {
                 lua_,
                 [](lua_State* lua) { return static_cast<Run*>(lua_touserdata(lua, 1))->run(); },
                 this) != 0)
-            result_ = Reply::error("ERR " + text_at(lua_, -1));
-        if (sandbox_.exceeded() == nullptr) return std::move(result_);
+            result_ = Reply::error("ERR " + string_at(lua_, -1));
+        if (!sandbox_.exceeded()) return std::move(result_);
         entry_ = before;
         return Reply::error(
             fmt::format("ERR the script has exceeded its limit of {}; nothing was written",
-                        sandbox_.exceeded()));
+                        Sandbox::describe(*sandbox_.exceeded())));
     }
 
   private:
@@ -122,7 +108,7 @@ class Run {
     }
 
     int run() {
-        sandbox_.open_libraries();
+        open_safe_libraries(lua_);
         add_global("KEYS", keys_);
         add_global("ARGV", arguments_);
         lua_newtable(lua_);
@@ -136,14 +122,14 @@ class Run {
         add_function<&Run::missing_global>("__index");
         lua_setmetatable(lua_, LUA_GLOBALSINDEX);
         push_function<&Run::note_line>();
-        if (!compile(lua_, script_.source)) return lua_error(lua_);
+        if (!sandbox_.compile(script_.source)) return lua_error(lua_);
         if (lua_pcall(lua_, 0, 1, -2) == 0) {
             result_ = take_reply(0);
             return 0;
         }
         const std::string why = lua_istable(lua_, -1)
                                     ? field_of(lua_, "err").value_or("ERR unknown error")
-                                    : "ERR " + text_at(lua_, -1);
+                                    : "ERR " + string_at(lua_, -1);
         result_ = Reply::error(
             fmt::format("{} script: {}, on @user_script:{}.", why, script_.sha1, line_));
         return 0;
@@ -159,13 +145,13 @@ class Run {
     int missing_global() {
         luaL_where(lua_, 1);
         push_text(lua_, "Script attempted to access nonexistent global variable '" +
-                            text_at(lua_, 2) + "'");
+                            string_at(lua_, 2) + "'");
         lua_concat(lua_, 2);
         return lua_error(lua_);
     }
 
     int sha1hex() {
-        push_text(lua_, sha1_of(text_at(lua_, 1)));
+        push_text(lua_, sha1_of(string_at(lua_, 1)));
         return 1;
     }
 
@@ -205,7 +191,7 @@ class Run {
                     "ERR Lua redis lib command arguments must be strings or integers");
             words.push_back(lua_type(lua_, index) == LUA_TNUMBER
                                 ? fmt::format("{:.17g}", lua_tonumber(lua_, index))
-                                : text_at(lua_, index));
+                                : string_at(lua_, index));
             take_bytes(words.back().size());
         }
         if (words.empty())
@@ -232,7 +218,7 @@ class Run {
     // NOLINTNEXTLINE(misc-no-recursion): up to max_reply_depth
     Reply take_reply(int depth) {
         take_bytes(sizeof(Reply) + (lua_type(lua_, -1) == LUA_TSTRING ? lua_objlen(lua_, -1) : 0));
-        if (lua_type(lua_, -1) == LUA_TSTRING) return Reply::bulk(text_at(lua_, -1));
+        if (lua_type(lua_, -1) == LUA_TSTRING) return Reply::bulk(string_at(lua_, -1));
         if (lua_type(lua_, -1) == LUA_TBOOLEAN)
             return lua_toboolean(lua_, -1) != 0 ? Reply::integer(1) : Reply{};
         if (lua_type(lua_, -1) == LUA_TNUMBER) {
@@ -276,9 +262,9 @@ class Run {
 Reply Scripts::load(std::string source) {
     const std::string sha1 = sha1_of(source);
     if (known_.contains(sha1)) return Reply::bulk(sha1);
-    if (const Sandbox sandbox; !compile(sandbox.state(), source))
+    if (Sandbox sandbox; !sandbox.compile(source))
         return Reply::error("ERR Error compiling script (new function): " +
-                            text_at(sandbox.state(), -1));
+                            string_at(sandbox.state(), -1));
     for (bytes_ += source.size() + bytes_per_script; bytes_ > max_known_bytes && !order_.empty();
          order_.pop_front())
         bytes_ -= known_.extract(order_.front()).mapped()->source.size() + bytes_per_script;
