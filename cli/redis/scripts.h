@@ -4,6 +4,7 @@
 #pragma once
 
 #include <deque>
+#include <functional>
 #include <map>
 #include <memory>
 
@@ -13,9 +14,14 @@ namespace dynamo::cli::redis {
 
 class Scripts {
   public:
-    explicit Scripts(bool is_read_only) : is_read_only_(is_read_only) {}
+    /// Gets the notices and warnings of redis.log(): at most 10 lines a run, each cut after 256
+    /// bytes and then made printable.
+    using Log = std::function<void(const std::string&)>;
 
-    /// For EVAL and EVALSHA.
+    explicit Scripts(bool is_read_only, Log log = {})
+        : is_read_only_(is_read_only), log_(std::move(log)) {}
+
+    /// For EVAL and EVALSHA. The plan refers to this object.
     [[nodiscard]] Plan eval(Words& words);
     /// For SCRIPT.
     [[nodiscard]] Reply manage(Words& words);
@@ -28,11 +34,13 @@ class Scripts {
   private:
     /// Returns the SHA-1, or why it does not compile.
     [[nodiscard]] Reply load(std::string source);
+    /// Clients load it again after NOSCRIPT.
+    void evict_oldest();
 
     bool is_read_only_;
+    Log log_;
     std::map<std::string, std::shared_ptr<const Script>> known_;
-    std::deque<std::string>
-        order_;  ///< the oldest goes first; clients load it again after NOSCRIPT
+    std::deque<std::string> order_;  ///< the keys of `known_`, oldest first
     std::size_t bytes_ = 0;
 };
 
