@@ -50,7 +50,7 @@ dynamo_layer(cli_http ${CMAKE_CURRENT_BINARY_DIR}/openapi.cc FOLDERS http
              LINKS cli_common cli_serve ${HTTP_PARSER})
 add_executable(dyn-http dyn-http.cc)
 target_link_libraries(dyn-http PRIVATE dynamo_client dynamo_wire cli_http)
-dynamo_layer(cli_redis FOLDERS redis LINKS cli_serve PkgConfig::LUA md)
+dynamo_layer(cli_redis FOLDERS redis redis/commands redis/lua LINKS cli_serve PkgConfig::LUA md)
 add_executable(dyn-redis dyn-redis.cc)
 target_link_libraries(dyn-redis PRIVATE dynamo_client dynamo_wire cli_redis)
 if(NOT DYNAMO_SANITIZE)

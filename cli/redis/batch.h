@@ -11,8 +11,8 @@
 
 #include <memory>
 
+#include "cli/redis/commands/plan.h"
 #include "cli/redis/monitor.h"
-#include "cli/redis/plan.h"
 #include "libdynamo/recipes/read_modify_write.h"
 
 namespace dynamo::cli::redis {

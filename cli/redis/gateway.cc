@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "cli/redis/failures.h"
+#include "cli/redis/commands/failures.h"
 #include "libdynamo/text/rule_commands.h"
 #include "libdynamo/text/utf8.h"
 
@@ -37,7 +37,8 @@ Gateway::Gateway(Settings settings, bool is_consistent, serve::Server& server, C
       server_(server),
       blocking_(blocking),
       keyspace_(client, server, monitor_, is_consistent),
-      scripts_(settings_.is_read_only),
+      scripts_(settings_.is_read_only,
+               [this](const std::string& line) { monitor_.log_of_script(line); }),
       threads_(listing_threads) {
     watch_rules();
     tick();

@@ -7,7 +7,7 @@
 
 #include "cli/redis/keyspace.h"
 #include "cli/redis/listings.h"
-#include "cli/redis/scripts.h"
+#include "cli/redis/lua/scripts.h"
 #include "dynamo/shared_client.h"
 #include "libdynamo/os/thread_pool.h"
 

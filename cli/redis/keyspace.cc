@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <set>
 
-#include "cli/redis/failures.h"
+#include "cli/redis/commands/failures.h"
 #include "libdynamo/base/check.h"
 
 namespace dynamo::cli::redis {

@@ -7,8 +7,8 @@
 
 #include <map>
 
+#include "cli/redis/commands/plan.h"
 #include "cli/redis/database.h"
-#include "cli/redis/plan.h"
 #include "dynamo/shared_client.h"
 
 namespace dynamo::cli::redis {

@@ -6,7 +6,7 @@
 #include <array>
 #include <utility>
 
-#include "cli/redis/failures.h"
+#include "cli/redis/commands/failures.h"
 #include "libdynamo/text/utf8.h"
 
 namespace dynamo::cli::redis {
@@ -20,7 +20,7 @@ constexpr unsigned max_script_lines_per_tick = 20;
 
 constexpr auto refusal_beginnings = std::to_array<std::string_view>(
     {"NOPERM ", "READONLY ", "TOOBIG ", "MISCONF ", "ERR unknown command", "ERR unknown subcommand",
-     "ERR Unknown Redis command", "ERR DB index", "ERR the script has exceeded"});
+     "ERR Unknown Redis command", "ERR DB index"});
 
 /// Returns its first word, if that can be a part of a field of INFO.
 std::string class_in(const std::string& error) {
@@ -54,7 +54,7 @@ void Monitor::log_if_refusal(std::string_view command, const std::string& error)
     if (beginning == refusal_beginnings.end() || logged_refusals_.size() >= max_kinds) return;
     const std::string text = error.substr(0, max_logged_bytes);
     // Other texts may name a key or a size.
-    const bool names_command = command.empty() || beginning->starts_with("ERR Unknown");
+    const bool names_command = command.empty() || text.contains("Unknown Redis command");
     const std::string kind = names_command ? text : fmt::format("{} {}", command, *beginning);
     if (!logged_refusals_.insert(kind).second) return;
     reporter_.warn(fmt::format("refused {} (logged once): {}",

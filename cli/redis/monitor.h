@@ -11,7 +11,7 @@
 #include <set>
 
 #include "cli/common/io/exit.h"
-#include "cli/redis/reply.h"
+#include "cli/redis/commands/reply.h"
 
 namespace dynamo::cli::redis {
 

@@ -1,6 +1,6 @@
 #include "cli/redis/pipeline.h"
 
-#include "cli/redis/failures.h"
+#include "cli/redis/commands/failures.h"
 #include "libdynamo/base/check.h"
 
 namespace dynamo::cli::redis {

@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <array>
 
-#include "cli/redis/failures.h"
+#include "cli/redis/commands/failures.h"
 #include "libdynamo/os/cluster_clock.h"
 
 namespace dynamo::cli::redis {
@@ -17,11 +17,6 @@ Reply ping(const Words& words) {
     if (words.size() > 2) return wrong_arity(words.front());
     if (words.size() == 2) return Reply::bulk(words[1]);
     return {Reply::Kind::status, "PONG"};
-}
-
-Reply time_reply(std::int64_t ms) {
-    return Reply::array(
-        {Reply::bulk(std::to_string(ms / 1000)), Reply::bulk(std::to_string(ms % 1000 * 1000))});
 }
 
 Reply no_database() {

@@ -1,7 +1,7 @@
 // MULTI, EXEC and DISCARD. The plans of a transaction become one, which is atomic on each key.
 #include <algorithm>
 
-#include "cli/redis/failures.h"
+#include "cli/redis/commands/failures.h"
 #include "cli/redis/session.h"
 
 namespace dynamo::cli::redis {

@@ -8,7 +8,7 @@ option(DYNAMO_FUZZ "Build the libFuzzer targets (clang only)" OFF)
 option(DYNAMO_FUZZ_FAST "Without sanitizers: many more executions, broken promises only" OFF)
 
 set(entries entries.cc tree.cc mutate.cc wire_entries.cc node_entries.cc session.cc
-            file_entries.cc salvage_entries.cc resp_entry.cc ${PROJECT_SOURCE_DIR}/cli/redis/parser.cc)
+            file_entries.cc salvage_entries.cc resp_entry.cc ${PROJECT_SOURCE_DIR}/cli/redis/commands/parser.cc)
 
 set(test_program fuzz_tests)
 dynamo_test(fuzz_corpus_test fuzz_corpus_test.cc ${entries}

@@ -1,6 +1,6 @@
 #include "tests/fuzz/resp_entry.h"
 
-#include "cli/redis/parser.h"
+#include "cli/redis/commands/parser.h"
 
 namespace dynamo::fuzz {
 namespace {

@@ -1,7 +1,7 @@
 # dyn-redis against real daemons, one class a test. Debian's python3 has the modules; another one that
 # comes first on the PATH may not.
 foreach(one differential:Differential guards:RedisGuards guards:RedisFailures clients:RedisClients
-            clients:RedisLargeClients pipelines:RedisPipelines pipelines:RedisOutages)
+            clients:RedisLargeClients pipelines:RedisPipelines pipelines:RedisOutages scripts:RedisScripts)
     string(REPLACE ":" ";" one ${one})
     list(POP_FRONT one script class)
     string(TOLOWER ${class} name)

@@ -66,7 +66,7 @@ class RedisPipelines(Gateways):
         self.ok("dyn-cluster", "pause", "n1")
         self.addCleanup(self.tool, "dyn-cluster", "resume", "n1")
         replies = redis.pipeline([*(("set", number, 1) for number in range(50)), ("keys", "*")])
-        self.assertEqual([text.split()[0] for _, text in replies], [b"UNKNOWN"] + [b"CLUSTERDOWN"] * 50)
+        self.assertEqual([text.split()[0] for _, text in replies], [b"UNKNOWN"] + [b"UNAVAILABLE"] * 50)
         self.ok("dyn-cluster", "resume", "n1")
         self.eventually(lambda: redis("exists", *range(1, 50)) == (":", 0), "none was written")
 
@@ -121,6 +121,11 @@ class RedisPipelines(Gateways):
                      "connected_clients:1"):
             self.assertIn(line, lines)
 
+    def test_a_script_writes_single_lines_to_the_log(self):
+        redis = self.connect(self.serve("one:"))
+        self.assertEqual(redis("eval", "redis.log(redis.LOG_WARNING, ARGV[1])", 0, "one\ntwo"), NULL)
+        self.assertRegex(self.log(), r"\Adyn-redis: script: .*one.+two.*\n\Z")
+
 
 class RedisOutages(Gateways):
     def test_an_outage_has_its_class_of_errors_and_two_lines_in_the_log(self):
@@ -129,7 +134,7 @@ class RedisOutages(Gateways):
         for node in ("n1", "n2"):
             self.ok("dyn-cluster", "kill", node)
         for reply in redis.pipeline([("get", "k"), ("mget", "k", "j"), ("append", "k", "x"), ("scan", 0)]):
-            self.assertRegex(reply[1], b"^CLUSTERDOWN ")
+            self.assertRegex(reply[1], b"^UNAVAILABLE ")
         self.assertEqual(self.log().count("outage"), 1)
         self.assertNotIn(b"Keyspace", redis("info", "all")[1])
         for node in ("n1", "n2"):

@@ -148,7 +148,7 @@ class RedisScripts(Gateways):
         self.fails(self.run_script("return redis.call('time', 1)"), "Wrong number of args")
 
     def test_an_unknown_command_is_named(self):
-        self.fails(self.run_script("return redis.call('HSET')"), "ERR Unknown Redis command called from script: 'HSET'")
+        self.fails(self.run_script("return redis.call('HSET')"), "NOPERM Unknown Redis command called from script: 'HSET'")
         self.assertLess(len(self.run_script("return redis.call(('x'):rep(9999))")[1]), 300)
 
     def test_cheap_work_on_large_data_is_served(self):

@@ -91,7 +91,9 @@ TOOLS = [f"cli/{name}" for name in
 LAYERS |= {tool: ["cli/common/cluster", "cli/common/dumps"] for tool in TOOLS}
 LAYERS |= {"cli/ring/view": ["cli/common/report"], "cli/ring": ["cli/ring/view", "cli/common/dumps"]}
 LAYERS["cli/http"] = ["cli/common/report", "cli/common/serve"]
-LAYERS["cli/redis"] = ["cli/common/serve"]
+LAYERS["cli/redis/commands"] = ["cli/common/io", "libdynamo/base"]
+LAYERS["cli/redis/lua"] = ["cli/redis/commands"]
+LAYERS["cli/redis"] = ["cli/redis/lua", "cli/common/serve"]
 LAYERS["cli"] = [*TOOLS, "cli/http", "cli/redis"]
 
 # Single files that see more than their folder: the one that chooses an engine, and the one that
@@ -125,8 +127,8 @@ LIBRARIES = {
     "nlohmann": ["cli/*", "libdynamo/recipes/holder.*"],
     "http_parser": ["cli/http/*"],
     "event2": ["cli/common/serve/*", "cli/http/*", "cli/redis/connection.cc"],
-    "lua": ["cli/redis/sandbox.*", "cli/redis/scripts.cc"],
-    "sha1": ["cli/redis/scripts.cc"],
+    "lua": ["cli/redis/lua/*"],
+    "sha1": ["cli/redis/lua/run.cc"],
     "fmt": ["cli/*", "daemon/config/*", "daemon/main.cc", "daemon/shell/*", "daemon/storage/*",
             "daemon/fs/*"],
     "md5": ["libdynamo/base/hash.cc"],

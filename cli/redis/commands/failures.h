@@ -1,13 +1,14 @@
 // The errors that Redis itself would not give.
 //
 // Clients act on the first word of an error. phpredis returns false for ERR, as for a missing key,
-// and raises for other words. Some clients repeat a command after CLUSTERDOWN or TRYAGAIN, so only
-// a command that has changed nothing gets those.
+// and raises for other words. CLUSTERDOWN and TRYAGAIN are not used: if one of them is the first
+// reply, go-redis repeats the whole pipeline, with the writes that were applied.
 //
 // Threads: thread-safe
 #pragma once
 
-#include "cli/redis/reply.h"
+#include "cli/redis/commands/reply.h"
+#include "dynamo/error.h"
 
 namespace dynamo::cli::redis {
 
@@ -18,6 +19,8 @@ inline constexpr std::string_view reply_too_large_text =
 [[nodiscard]] Reply failure(const Error& error);
 /// For a command that the kind of prefix or an option rules out.
 [[nodiscard]] Reply not_permitted(const std::string& why);
+/// Returns whether Redis has this command on data, and the gateway does not.
+[[nodiscard]] bool is_unserved(const std::string& lower_case_name);
 /// The name is in lower case.
 [[nodiscard]] Reply unknown_command(const std::string& name);
 

@@ -1,8 +1,9 @@
-#include "cli/redis/scripts.h"
+#include "cli/redis/lua/scripts.h"
 
 #include <algorithm>
 
-#include "cli/redis/lua_run.h"
+#include "cli/redis/commands/failures.h"
+#include "cli/redis/lua/run.h"
 #include "libdynamo/base/check.h"
 #include "libdynamo/os/cluster_clock.h"
 
@@ -43,8 +44,8 @@ Plan Scripts::eval(Words& words) {
         return run_script(call, log_, none);
     }
     if (std::ranges::count(call.keys, *first_key) != *key_count)
-        return Reply::error(
-            "ERR a script may touch only one key, because a compare-and-set of that key commits "
+        return not_permitted(
+            "a script may touch only one key, because a compare-and-set of that key commits "
             "it");
     auto run = [this, call = std::move(call)](Entry& entry) {
         return run_script(call, log_, entry);

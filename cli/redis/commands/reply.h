@@ -9,8 +9,6 @@
 #include <string_view>
 #include <vector>
 
-#include "dynamo/error.h"
-
 namespace dynamo::cli::redis {
 
 struct Reply {
@@ -36,8 +34,6 @@ struct Reply {
     [[nodiscard]] static Reply ok() { return {Kind::status, "OK"}; }
     /// The text begins with a code in capitals, such as ERR.
     [[nodiscard]] static Reply error(std::string text) { return {Kind::error, std::move(text)}; }
-    /// Says whether a write may have been applied.
-    [[nodiscard]] static Reply error(const Error& error);
     [[nodiscard]] static Reply integer(std::int64_t number) { return {Kind::integer, {}, number}; }
     [[nodiscard]] static Reply bulk(std::optional<std::string> bytes) {
         if (!bytes) return {};
@@ -57,7 +53,6 @@ struct Reply {
 };
 
 inline constexpr std::size_t max_reply_bytes = 64U << 20;
-[[nodiscard]] Reply reply_too_large();
 /// For TIME: seconds since 1970, and microseconds.
 [[nodiscard]] Reply time_reply(std::int64_t now_ms);
 

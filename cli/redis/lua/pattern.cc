@@ -1,9 +1,9 @@
-#include "cli/redis/lua_pattern.h"
+#include "cli/redis/lua/pattern.h"
 
 #include <algorithm>
 #include <cctype>
 
-#include "cli/redis/lua_stack.h"
+#include "cli/redis/lua/stack.h"
 #include "libdynamo/base/check.h"
 
 namespace dynamo::cli::redis {

@@ -1,4 +1,4 @@
-#include "cli/redis/sandbox.h"
+#include "cli/redis/lua/sandbox.h"
 
 #include <algorithm>
 #include <cstdlib>

@@ -6,7 +6,7 @@
 
 #include <lua.hpp>
 
-#include "cli/redis/reply.h"
+#include "cli/redis/commands/reply.h"
 
 namespace dynamo::cli::redis {
 

@@ -4,7 +4,7 @@
 // Errors:  are replies. A script that exceeds a limit of the sandbox leaves the entry as it was.
 #pragma once
 
-#include "cli/redis/scripts.h"
+#include "cli/redis/lua/scripts.h"
 
 namespace dynamo::cli::redis {
 

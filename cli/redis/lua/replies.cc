@@ -1,11 +1,11 @@
-#include "cli/redis/lua_replies.h"
+#include "cli/redis/lua/replies.h"
 
 #include <fmt/format.h>
 
 #include <cmath>
 
-#include "cli/redis/lua_stack.h"
-#include "cli/redis/sandbox.h"
+#include "cli/redis/lua/sandbox.h"
+#include "cli/redis/lua/stack.h"
 #include "libdynamo/base/check.h"
 
 namespace dynamo::cli::redis {

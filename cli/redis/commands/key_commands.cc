@@ -8,7 +8,7 @@
 #include <cstdlib>
 #include <expected>
 
-#include "cli/redis/plan.h"
+#include "cli/redis/commands/plan.h"
 #include "libdynamo/os/cluster_clock.h"
 
 namespace dynamo::cli::redis {

@@ -1,4 +1,4 @@
-#include "cli/redis/reply.h"
+#include "cli/redis/commands/reply.h"
 
 #include <algorithm>
 
@@ -72,17 +72,6 @@ void encode_resp3_head(const Reply& reply, std::string& out) {
 }
 
 }  // namespace
-
-Reply Reply::error(const Error& error) {
-    return Reply::error((error.applied == Applied::no
-                             ? "ERR "
-                             : "ERR the outcome is unknown, so the write may be applied: ") +
-                        error.message);
-}
-
-Reply reply_too_large() {
-    return Reply::error("ERR the reply would exceed 64 MiB; ask for fewer keys at once");
-}
 
 Reply time_reply(std::int64_t now_ms) {
     const std::int64_t seconds = now_ms / 1000;

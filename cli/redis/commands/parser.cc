@@ -1,4 +1,4 @@
-#include "cli/redis/parser.h"
+#include "cli/redis/commands/parser.h"
 
 #include <algorithm>
 #include <charconv>

@@ -1,10 +1,10 @@
-#include "cli/redis/lua_library.h"
+#include "cli/redis/lua/library.h"
 
 #include <tuple>
 
-#include "cli/redis/lua_stack.h"
-#include "cli/redis/lua_strings.h"
-#include "cli/redis/sandbox.h"
+#include "cli/redis/lua/sandbox.h"
+#include "cli/redis/lua/stack.h"
+#include "cli/redis/lua/strings.h"
 #include "libdynamo/base/check.h"
 
 namespace dynamo::cli::redis {

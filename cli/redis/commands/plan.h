@@ -10,8 +10,8 @@
 #include <functional>
 #include <span>
 
-#include "cli/redis/parser.h"
-#include "cli/redis/reply.h"
+#include "cli/redis/commands/parser.h"
+#include "cli/redis/commands/reply.h"
 
 namespace dynamo::cli::redis {
 

@@ -1,7 +1,7 @@
 // A Lua state for one run of one script, bounded in memory, instructions and CPU time.
 //
 // The limits are checked before each instruction and each call, while compiling, and in the loops
-// of lua_library.h. So a script is stopped for the work that it has done, never for an estimate.
+// of library.h. So a script is stopped for the work that it has done, never for an estimate.
 //
 // Debian's Lua 5.1.5 lacks most fixes that Redis carries. Redis' advisories for Lua:
 //

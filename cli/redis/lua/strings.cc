@@ -1,4 +1,4 @@
-#include "cli/redis/lua_strings.h"
+#include "cli/redis/lua/strings.h"
 
 #include <fmt/format.h>
 
@@ -6,8 +6,8 @@
 #include <climits>
 #include <cstring>
 
-#include "cli/redis/lua_pattern.h"
-#include "cli/redis/lua_stack.h"
+#include "cli/redis/lua/pattern.h"
+#include "cli/redis/lua/stack.h"
 
 namespace dynamo::cli::redis {
 namespace {

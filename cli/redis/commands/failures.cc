@@ -1,4 +1,4 @@
-#include "cli/redis/failures.h"
+#include "cli/redis/commands/failures.h"
 
 #include "cli/common/io/output.h"
 
@@ -24,9 +24,6 @@ constexpr std::string_view unserved_commands =
 
 std::string class_of(Code code) {
     switch (code) {
-        case Code::conflict:
-        case Code::busy:
-            return "TRYAGAIN";
         case Code::too_large:
         case Code::object_full:
             return "TOOBIG";
@@ -39,7 +36,9 @@ std::string class_of(Code code) {
         case Code::unreachable:
         case Code::not_joined:
         case Code::too_few_nodes:
-            return "CLUSTERDOWN";
+        case Code::conflict:
+        case Code::busy:
+            return "UNAVAILABLE";
         default:
             return "MISCONF";
     }
@@ -56,11 +55,15 @@ Reply failure(const Error& error) {
 
 Reply not_permitted(const std::string& why) { return Reply::error("NOPERM " + why); }
 
+bool is_unserved(const std::string& lower_case_name) {
+    return unserved_commands.contains(' ' + lower_case_name + ' ');
+}
+
 Reply unknown_command(const std::string& name) {
     const std::string text = "unknown command '" + shortened(name) +
                              "': dyn-redis serves strings, and no lists, hashes, sets, streams, "
                              "pub/sub or WATCH; see dyn-redis(1)";
-    if (unserved_commands.contains(' ' + name + ' ')) return not_permitted(text);
+    if (is_unserved(name)) return not_permitted(text);
     return Reply::error("ERR " + text);
 }
 

@@ -10,7 +10,7 @@
 #include <optional>
 #include <string_view>
 
-#include "cli/redis/sandbox.h"
+#include "cli/redis/lua/sandbox.h"
 
 namespace dynamo::cli::redis {
 

@@ -1,14 +1,15 @@
-#include "cli/redis/lua_run.h"
+#include "cli/redis/lua/run.h"
 
 #include <fmt/format.h>
 #include <sha1.h>
 
 #include <array>
 
-#include "cli/redis/lua_library.h"
-#include "cli/redis/lua_replies.h"
-#include "cli/redis/lua_stack.h"
-#include "cli/redis/sandbox.h"
+#include "cli/redis/commands/failures.h"
+#include "cli/redis/lua/library.h"
+#include "cli/redis/lua/replies.h"
+#include "cli/redis/lua/sandbox.h"
+#include "cli/redis/lua/stack.h"
 #include "libdynamo/base/quote.h"
 #include "libdynamo/text/utf8.h"
 
@@ -22,7 +23,7 @@ constexpr std::size_t max_script_log_bytes = 256;
 
 Reply script_limit_error(Sandbox::Limit limit) {
     return Reply::error(
-        fmt::format("ERR the script has exceeded its limit of {}; nothing was written",
+        fmt::format("TOOBIG the script has exceeded its limit of {}; nothing was written",
                     Sandbox::describe(limit)));
 }
 
@@ -226,9 +227,12 @@ class ScriptRun {
             return time_reply(entry_.now_ms);
         }
         const KeyCommand* const command = find_key_command(name);
-        if (command == nullptr)
-            return Reply::error("ERR Unknown Redis command called from script: " +
-                                quote(words->front()));
+        if (command == nullptr) {
+            const std::string text =
+                "Unknown Redis command called from script: " + quote(words->front());
+            if (is_unserved(name)) return not_permitted(text);
+            return Reply::error("ERR " + text);
+        }
         if (!command->signature.fits(*words)) return script_arity_error();
         if (call_.is_read_only && command->signature.access == Signature::Access::writes)
             return read_only_error();
@@ -239,8 +243,8 @@ class ScriptRun {
     Reply run_plan(const Plan& plan) {
         for (const Step& step : plan.steps) {
             if (call_.keys.empty() || step.key != call_.keys.front())
-                return Reply::error(
-                    "ERR a script may touch only the one key that it was given as KEYS[1]");
+                return not_permitted(
+                    "a script may touch only the one key that it was given as KEYS[1]");
         }
         std::vector<Reply> replies;
         for (const Step& step : plan.steps) {

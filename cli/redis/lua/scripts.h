@@ -8,7 +8,7 @@
 #include <map>
 #include <memory>
 
-#include "cli/redis/plan.h"
+#include "cli/redis/commands/plan.h"
 
 namespace dynamo::cli::redis {
 
