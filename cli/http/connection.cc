@@ -45,7 +45,7 @@ void Connection::read() {
         }
         method_ = parser_.request.method;
         if (parser_.refusal) {
-            send(*parser_.refusal);
+            send(error_response(parser_.refusal->error, parser_.refusal->status));
         } else if (parser_.is_complete) {
             state_ = State::answering;
             deadline_ = Clock::time_point::max();

@@ -96,8 +96,8 @@ std::size_t RequestParser::feed(std::string_view bytes) {
 }
 
 int RequestParser::refuse(int status, const std::string& message) {
-    refusal =
-        error_response({status == 413 ? Code::too_large : Code::bad_request, message}, status);
+    const Code code = status == 413 ? Code::too_large : Code::bad_request;
+    refusal = Refusal{status, {code, message}};
     return -1;
 }
 

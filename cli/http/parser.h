@@ -10,12 +10,17 @@
 #include <string_view>
 #include <utility>
 
-#include "cli/http/message.h"
+#include "cli/http/request.h"
 
 namespace dynamo::cli::http {
 
 class RequestParser {
   public:
+    struct Refusal {
+        int status;
+        Error error;
+    };
+
     explicit RequestParser(std::size_t max_body_bytes);
 
     /// Returns how many bytes it has used. It stops at the end of the request, or at a refusal.
@@ -24,7 +29,7 @@ class RequestParser {
     Request request;
     std::string target;  ///< as it was sent
     /// Where the next request begins is unknown then, so the connection has to end.
-    std::optional<Response> refusal;
+    std::optional<Refusal> refusal;
     bool has_begun = false;
     bool wants_continue = false;
     bool is_complete = false;
