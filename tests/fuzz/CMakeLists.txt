@@ -8,18 +8,19 @@ option(DYNAMO_FUZZ "Build the libFuzzer targets (clang only)" OFF)
 option(DYNAMO_FUZZ_FAST "Without sanitizers: many more executions, broken promises only" OFF)
 
 set(entries entries.cc tree.cc mutate.cc wire_entries.cc node_entries.cc session.cc
-            file_entries.cc salvage_entries.cc resp_entry.cc ${PROJECT_SOURCE_DIR}/cli/redis/commands/parser.cc)
+            file_entries.cc salvage_entries.cc resp_entry.cc ${PROJECT_SOURCE_DIR}/cli/redis/commands/parser.cc
+            http_entry.cc ${PROJECT_SOURCE_DIR}/cli/http/parser.cc ${PROJECT_SOURCE_DIR}/cli/http/request.cc)
+find_package(fmt REQUIRED)
 
 set(test_program fuzz_tests)
 dynamo_test(fuzz_corpus_test fuzz_corpus_test.cc ${entries}
-            LINKS dynamo_wire_samples dynamo_client dynamo_node dynamo_config)
+            LINKS dynamo_wire_samples dynamo_client dynamo_node dynamo_config fmt::fmt ${HTTP_PARSER})
 
 if(DYNAMO_FUZZ)
     if(NOT CMAKE_CXX_COMPILER_ID MATCHES "Clang")
         message(FATAL_ERROR "DYNAMO_FUZZ needs clang: libFuzzer comes with it")
     endif()
 
-    find_package(fmt REQUIRED)
     # The layers once more, so that libFuzzer sees which of their branches an input takes.
     if(DYNAMO_FUZZ_FAST)
         set(checks -O2)
@@ -58,7 +59,8 @@ if(DYNAMO_FUZZ)
     endforeach()
     # Its folder has the name of a layer, whose private names it repeats.
     set_source_files_properties(../libdynamo/wire/samples.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
-    target_link_libraries(dynamo_fuzzed PUBLIC dynamo_source_path dynamo_release md xxhash zmq fmt::fmt)
+    target_link_libraries(dynamo_fuzzed PUBLIC dynamo_source_path dynamo_release md xxhash zmq fmt::fmt
+                                               ${HTTP_PARSER})
     target_include_directories(dynamo_fuzzed SYSTEM PRIVATE
         ${MSGPACK_INCLUDE_DIR} ${TOMLPLUSPLUS_INCLUDE_DIR})
     target_compile_definitions(dynamo_fuzzed PRIVATE DYNAMO_VERSION="${PROJECT_VERSION}"
@@ -105,7 +107,7 @@ if(DYNAMO_FUZZ_CLANG AND NOT DYNAMO_FUZZ AND NOT DYNAMO_SANITIZE)
     # As many executions as take a few seconds.
     foreach(one requests:20000 replies:20000 peer:20000 message:20000 context:20000 object:20000
                 epoch:20000 ring:5000 gossip:4000 text:40000 resp:40000 dump:20000 record:20000 session:1000 config:2000 access:2000
-                identity:3000 ring_file:20000 mark:20000 format:20000 table:5000 log:1000)
+                identity:3000 ring_file:20000 mark:20000 format:20000 table:5000 log:1000 http:40000)
         string(REPLACE ":" ";" one ${one})
         list(GET one 0 entry)
         list(GET one 1 runs)

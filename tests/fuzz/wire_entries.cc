@@ -12,6 +12,7 @@
 #include "libdynamo/ring/route.h"
 #include "libdynamo/wire/state_codec.h"
 #include "tests/fuzz/entries.h"
+#include "tests/fuzz/http_entry.h"
 #include "tests/fuzz/resp_entry.h"
 #include "tests/fuzz/tree.h"
 #include "tests/libdynamo/wire/samples.h"
@@ -360,6 +361,7 @@ const std::vector<Entry>& wire_entries() {
         {"gossip", gossip_seeds, run_gossip, Layout::frames},
         {"text", text_seeds, run_text},
         {"resp", resp_seeds, run_resp},
+        {"http", http_seeds, run_http},
         {"dump", dump_seeds, run_file<DumpReader>},
         {"saved_tree", saved_tree_seeds, run_file<TreeFileReader>},
     };
