@@ -21,7 +21,9 @@ struct Route {
     [[nodiscard]] bool matches(std::string_view given) const {
         return path.size() > 1 && path.ends_with('/') ? given.starts_with(path) : given == path;
     }
-    [[nodiscard]] bool writes() const { return method != "GET" && method != "HEAD"; }
+    [[nodiscard]] bool writes() const {
+        return method != "GET" && method != "HEAD" && method != "OPTIONS";
+    }
 };
 
 constexpr std::array routes = {
@@ -36,6 +38,7 @@ constexpr std::array routes = {
     Route{"GET", "/watch", "prefix,since,current,timeout", watch_keys},
     Route{"GET", "/health", "degraded", show_health},
     Route{"HEAD", "/health", "degraded", show_health},
+    Route{"OPTIONS", "/health", "degraded", show_health},  // HAProxy's default method
     Route{"GET", "/metrics", "", show_metrics},
     Route{"HEAD", "/metrics", "", show_metrics},
     Route{"GET", "/openapi.json", "", show_description},

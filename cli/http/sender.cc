@@ -20,6 +20,10 @@ Result<void> check_sender(const Request& request, const std::vector<std::string>
         return fail(Code::refused,
                     "web pages may not use dyn-http; call it from a program or a server");
     }
+    // HAProxy's check has no Host. A browser always sends one, so this is no web page.
+    if (request.path == "/health" && !request.header("Host")) {
+        return {};
+    }
     // A page whose name is made to point here would be of the same origin. An address is no name.
     const std::string host = serve::host_in(request.header("Host").value_or(""));
     in6_addr address{};

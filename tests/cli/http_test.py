@@ -3,6 +3,7 @@
 
     usage: http_test.py BIN [TEST...]
 """
+import csv
 import http.client
 import json
 import pathlib
@@ -17,6 +18,7 @@ from harness import Tools, free_base_port
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 API = json.loads((ROOT / "cli/http/openapi.json").read_text())
+HAPROXY = shutil.which("haproxy") or shutil.which("/usr/sbin/haproxy")
 TYPES = {"string": str, "integer": int, "number": (int, float), "boolean": bool, "array": list, "object": dict}
 FETCH = """
 const url = process.argv[1] + "/keys/node", put = (body, query, headers) => fetch(url + query, {method: "PUT", body, headers});
@@ -213,6 +215,16 @@ class HttpStandard(Gateway):
             connection.sendall(request)
             return answer.read()
 
+    def test_only_health_checks_need_no_host(self) -> None:
+        self.serve("--read-only")
+        for method in ("GET", "HEAD", "OPTIONS"):
+            self.assertEqual(self.answer_to(f"{method} /health?degraded HTTP/1.0\r\n\r\n".encode())[9:12], b"200")
+        self.ask(200, "OPTIONS", "/health?degraded")
+        for target in ("/", "/metrics", "/keys", "/keys/health", "/health/../keys/a", "http://other.example/health"):
+            self.assertEqual(self.answer_to(f"GET {target} HTTP/1.0\r\n\r\n".encode())[9:12], b"403", target)
+        self.ask(403, "GET", "/health", Host="other.example")
+        self.ask(403, "OPTIONS", "/health", Origin="null")
+
     def test_a_batch_has_a_line_for_each_item(self):
         self.serve()
         items = [{"op": "put", "key": "b", "value_b64": "/w==", "ttl": 60}, {"op": "touch", "key": "b", "ttl": "9h"},
@@ -321,6 +333,80 @@ class Scrapes(Gateway):
         self.addCleanup(prometheus.kill)
         self.eventually(lambda: b'"3"]' in self.tool(
             "curl", "-s", f"http://{address}/api/v1/query?query=sum(dynamo_up)").stdout, "three nodes are up")
+
+
+@unittest.skipUnless(HAPROXY, "./check --long installs it")
+class Haproxy(Gateway):
+    def start_proxy(self) -> None:
+        """Requests go to the manual's backend, or to the one that the header Backend names."""
+        gateway = self.url.removeprefix("http://")
+        [backend] = re.findall(r"^(backend .*?)^\.Ed", (ROOT / "man/dyn-http.1").read_text(), re.S | re.M)
+        listener = self.enterContext(socket.create_server(("127.0.0.1", 0)))
+        pathlib.Path(self.scratch, "haproxy.cfg").write_text(f"""
+            global
+                maxconn 100
+            defaults
+                mode http
+                timeout connect 60s
+                timeout client 60s
+                timeout server 60s
+                timeout check 60s
+            frontend callers
+                bind fd@{listener.fileno()}
+                stats uri /stats
+                use_backend %[req.hdr(Backend)]
+                default_backend dynamo
+            {backend.replace("127.0.0.1:7080", gateway)}
+            backend bare
+                option httpchk /health
+                server gateway1 {gateway} check
+            backend unchecked
+                server gateway1 {gateway}\n""")
+        proxy = self.enterContext(subprocess.Popen(
+            [HAPROXY, "-db", "-f", "haproxy.cfg"], cwd=self.scratch, pass_fds=[listener.fileno()]))
+        self.addCleanup(proxy.kill)
+        self.url = f"http://127.0.0.1:{listener.getsockname()[1]}"
+
+    def wait_for_checks(self, **wanted: str) -> None:
+        def checks() -> dict[str, str]:
+            with self.open("GET", "/stats;csv", Connection="close") as response:
+                rows = csv.DictReader(response.read().decode().splitlines())
+            return {row["# pxname"]: f"{row['status']} {row['check_code']}" for row in rows if row["check_code"]}
+        self.eventually(lambda: checks() == wanted, f"the checks are {wanted}", 120)
+
+    def expect_only_errors(self, backend: str) -> None:
+        for prefix in ("plain:", "session:", "seat:"):
+            for request in ("GET /keys/{}kept", "HEAD /keys/{}kept", "GET /keys/{}absent", "PUT /keys/{}new",
+                            "DELETE /keys/{}absent", "POST /touch/{}absent?ttl=1h", "GET /keys?prefix={}"):
+                with self.subTest(backend=backend, request=request.format(prefix)):
+                    response = self.open(*request.format(prefix).split(), Backend=backend)
+                    self.assertIn(response.status, (503, 504), response.read())
+
+    def test_a_loss_of_the_majority_fails_the_check_and_looks_like_no_result(self) -> None:
+        self.ok("dyn-ring", "prefix", "seat:", "--consistent")
+        self.ok("dyn-ring", "prefix", "session:", "--last-write-wins", "--commit")
+        self.serve()
+        self.start_proxy()
+        self.wait_for_checks(dynamo="UP 200", bare="UP 200")
+
+        self.ok("dyn-cluster", "kill", "n2")
+        self.wait_for_checks(dynamo="UP 200", bare="DOWN 503")
+        kept = ("/keys/plain:kept", "/keys/session:kept", "/keys/seat:kept")
+        for target in kept:
+            self.ask(204, "PUT", target, b"anna")
+
+        self.ok("dyn-cluster", "kill", "n3")
+        # This is what callers get until the check has failed.
+        self.expect_only_errors("unchecked")
+        self.wait_for_checks(dynamo="DOWN 503", bare="DOWN 503")
+        self.expect_only_errors("dynamo")
+
+        self.ok("dyn-cluster", "restart", "n2")
+        self.ok("dyn-cluster", "restart", "n3", "--wait", "60s")
+        self.wait_for_checks(dynamo="UP 200", bare="UP 200")
+        for target in kept:
+            self.assertEqual(self.ask(200, "GET", target).body, b"anna")
+        self.ask(404, "GET", "/keys/plain:absent")
 
 
 if __name__ == "__main__":
