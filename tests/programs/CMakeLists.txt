@@ -18,7 +18,8 @@ set(tests programs_test.py:Cpp)
 if(NOT DYNAMO_SANITIZE)
     list(APPEND tests programs_test.py:Manuals programs_test.py:Carts programs_test.py:Interface
                       programs_test.py:FromGit python_test.py:Python web_test.py:Frameworks
-                      web_test.py:Shop)
+                      web_test.py:Shop django_test.py:DjangoCalls django_test.py:DjangoLastWriteWins
+                      django_test.py:DjangoConsistent django_test.py:DjangoSiblings django_test.py:DjangoOutage)
 endif()
 foreach(test ${tests})
     string(REPLACE ":" ";" test ${test})

@@ -23,6 +23,7 @@ DJANGO = """
 import django, importlib
 from concurrent.futures import ThreadPoolExecutor
 from django.conf import settings
+SESSION_ENGINE = "django.contrib.sessions.backends.cache"
 settings.configure(SECRET_KEY="test", CACHES=CACHES, SESSION_ENGINE=SESSION_ENGINE)
 django.setup()
 from django.core.cache import cache

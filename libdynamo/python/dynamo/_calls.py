@@ -4,7 +4,7 @@ import inspect
 import math
 import operator
 import warnings
-from collections.abc import Awaitable, Callable, Iterable, Mapping
+from collections.abc import Awaitable, Callable, Container, Iterable, Mapping
 from typing import Any
 
 from . import _native as native
@@ -154,8 +154,9 @@ def each_key(keys: Iterable[Data]) -> list[bytes]:
     return [encoded(key) for key in keys]
 
 
-def all_of(calls: list[Call], writes: bool) -> Steps[None]:
-    """Waits for all. An error says "no" only if none of them can have written."""
+def all_of(calls: list[Call], writes: bool, tolerated: Container[str] = ()) -> Steps[None]:
+    """Waits for all. An error says "no" only if none of them can have written.
+    Errors with a `tolerated` code are left to the caller."""
     try:
         for call in calls:
             yield call
@@ -167,6 +168,8 @@ def all_of(calls: list[Call], writes: bool) -> Steps[None]:
         try:
             call.checked()
         except Error as error:
+            if error.code in tolerated:
+                continue
             if not (writes and any(lib.dynamo_applied(other.future) for other in calls)):
                 raise
             raise type(error)(f"{error}; other keys may be written", error.code, "maybe") from None
@@ -181,13 +184,16 @@ def get_many(client: BaseClient, keys: Iterable[Data], *, r: int = 0,
     return list(map(got_of, calls, names))
 
 
+def start_puts(client: BaseClient, pairs: Mapping[Any, Data], given: Options | None) -> list[Call]:
+    items = [(encoded(key), encoded(data)) for key, data in pairs.items()]
+    return [Call(lib.dynamo_put(*client._keyed(key), data, len(data), given)) for key, data in items]
+
+
 def put_many(client: BaseClient, pairs: Mapping[Any, Data], *, ttl: Ttl | None = None,
              overwrite: bool = False, w: int = 0, timeout: Seconds | None = None) -> Steps[None]:
     """Stores each value under its key, side by side; not atomically."""
     given = options(overwrite * native.OVERWRITE, 0, w, timeout, ttl)
-    items = [(encoded(key), encoded(data)) for key, data in pairs.items()]
-    yield from all_of([Call(lib.dynamo_put(*client._keyed(key), data, len(data), given))
-                       for key, data in items], True)
+    yield from all_of(start_puts(client, pairs, given), True)
 
 
 def delete_many(client: BaseClient, keys: Iterable[Data], *, w: int = 0,
