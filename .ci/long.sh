@@ -4,6 +4,8 @@
 
 long_parts=(tests timeouts last_upgrade upgrades gate tidy packages debian13 asan_unit asan asan_tools
             tsan fuzz hostile soak damage tools backups troubles seeds1 seeds2 seeds3)
+long_test_packages=(chromium haproxy prometheus prometheus-redis-exporter php-cli php-redis
+                    php-laravel-framework php-symfony-cache ruby ruby-redis ruby-rack-attack)
 last_release=4d7ecbe4
 mapfile -t engines <tests/support/engines.txt
 
@@ -14,7 +16,7 @@ build_preset() {
 }
 
 long_tests() {
-    need_packages chromium prometheus php-cli php-redis
+    need_packages "${long_test_packages[@]}"
     build_release
     test_release -L long -E '^released_'
 }
@@ -77,7 +79,7 @@ long_asan() {
 }
 
 long_asan_tools() {
-    need_packages chromium prometheus php-cli php-redis
+    need_packages "${long_test_packages[@]}"
     build_preset asan
     run_ctest asan -j 4 -L cluster -E '^released_(upgrade|repair|missed_node|deadlines|registers)'
 }

@@ -90,7 +90,7 @@ void Connection::read_commands() {
             state_ = State::finishing;
             return;
         }
-        Call call = session_.prepare(std::move(*command));
+        Call call = session_.prepare(std::move(*command), !pipeline_.is_empty());
         pipeline_.add(std::move(call), session_.protocol());
         if (session_.has_quit()) state_ = State::finishing;
     }

@@ -21,11 +21,10 @@ bool has_to_run_alone(const Call& call) {
 bool Pipeline::is_full() const { return bytes_ >= max_pipeline_bytes; }
 
 void Pipeline::add(Call call, int protocol) {
-    const std::size_t steps = call.plan.steps.size();
-    slots_.push_back({std::move(call), protocol, steps});
+    slots_.push_back({std::move(call), protocol});
     Slot& slot = slots_.back();
-    slot.call.bytes += bytes_per_slot + steps * sizeof(Step) + slot.call.plan.held_bytes;
-    if (steps == 0 && !slot.call.job) {
+    slot.call.bytes += bytes_per_slot + slot.steps * sizeof(Step) + slot.call.plan.held_bytes;
+    if (slot.steps == 0 && !slot.call.job) {
         slot.reply = slot.call.plan.combine({});
         slot.call.bytes += slot.reply->bytes();
     }
@@ -76,6 +75,8 @@ void Pipeline::end(Slot& slot, Result<Reply> result) {
     } else {
         gateway_.monitor().note_failure(result.error());
         slot.reply = failure(result.error());
+        if (slot.error_replies > 0)
+            slot.reply = Reply::array(std::vector(slot.error_replies, *slot.reply));
     }
     on_reply_();
 }

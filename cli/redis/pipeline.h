@@ -42,7 +42,9 @@ class Pipeline {
     struct Slot {
         Call call;
         int protocol = 0;
-        std::size_t steps = 0;
+        // Of its plan, which moves on when it starts:
+        std::size_t steps = call.plan.steps.size();
+        std::size_t error_replies = call.plan.error_replies;
         SteadyClock::time_point arrived_at = SteadyClock::now();
         std::optional<Reply> reply = {};
     };

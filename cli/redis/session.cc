@@ -125,7 +125,8 @@ std::expected<Plan, Reply> Session::plan_of(Words& words) {
     return plan;
 }
 
-Call Session::prepare(Words words) {
+Call Session::prepare(Words words, bool is_pipelined) {
+    if (transaction_ && is_pipelined) transaction_->is_pipelined = true;
     words.front() = lower(std::move(words.front()));
     const Signature* const signature = signature_of(words.front());
     const Command* const command = find(words.front());

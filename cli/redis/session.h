@@ -29,7 +29,8 @@ class Session {
           database_(Database(gateway.settings().prefix, 0)) {}
 
     /// Takes the commands in their order. Those about the session take effect at once.
-    [[nodiscard]] Call prepare(Words words);
+    /// `is_pipelined`: the command has arrived before the reply to the last one was sent.
+    [[nodiscard]] Call prepare(Words words, bool is_pipelined);
 
     [[nodiscard]] int protocol() const { return protocol_; }
     [[nodiscard]] bool is_admitted() const { return is_admitted_; }
@@ -48,6 +49,7 @@ class Session {
         std::vector<Words> commands = {};
         std::size_t bytes = 0;
         bool has_failed = false;
+        bool is_pipelined = false;
     };
     [[nodiscard]] static std::span<const Command> commands();
     [[nodiscard]] static const Command* find(std::string_view name);

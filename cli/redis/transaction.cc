@@ -94,6 +94,9 @@ Plan Session::exec() {
     Plan all = joined(std::move(plans));
     all.needs_atomicity = reads_and_writes(all, gateway_.settings().is_atomic_only);
     all.held_bytes = transaction->bytes + bytes;
+    // phpredis, which awaits each QUEUED, hangs or returns false after one error for all commands.
+    // ioredis, which pipelines, raises only after such an error.
+    if (!transaction->is_pipelined) all.error_replies = transaction->commands.size();
     if (const auto refused = gateway_.refusal("exec", all)) return refuse(*refused);
     return all;
 }

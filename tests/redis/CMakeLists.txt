@@ -1,7 +1,8 @@
 # dyn-redis against real daemons, one class a test. Debian's python3 has the modules; another one that
 # comes first on the PATH may not.
 foreach(one differential:Differential guards:RedisGuards guards:RedisFailures clients:RedisClients
-            clients:RedisLargeClients pipelines:RedisPipelines pipelines:RedisOutages scripts:RedisScripts)
+            clients:RedisLargeClients pipelines:RedisPipelines pipelines:RedisOutages
+            scripts:RedisScripts frameworks:RedisFrameworks)
     string(REPLACE ":" ";" one ${one})
     list(POP_FRONT one script class)
     string(TOLOWER ${class} name)
@@ -12,5 +13,5 @@ foreach(one differential:Differential guards:RedisGuards guards:RedisFailures cl
     set_tests_properties(redis_${name} PROPERTIES LABELS cluster TIMEOUT 600)
 endforeach()
 # PHP and the packages of npm take longer to install than most tests to run.
-set_tests_properties(redis_largeclients PROPERTIES LABELS "cluster;long")
+set_tests_properties(redis_largeclients redis_frameworks PROPERTIES LABELS "cluster;long")
 dynamo_claims_no_errors(redis_failures)

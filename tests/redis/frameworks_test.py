@@ -56,12 +56,6 @@ def successes(*values):
 
 
 class RedisFrameworks(Gateways):
-    def serve(self, prefix, *words):
-        port = super().serve(prefix, *words)
-        # Without a port, a client would turn to 6379, which is not ours.
-        self.assertIsInstance(port, int, "the gateway has not started")
-        return port
-
     def spawn(self, *words, **options):
         process = self.enterContext(subprocess.Popen(words, cwd=self.scratch, text=True, **options))
         self.addCleanup(process.kill)
@@ -168,8 +162,10 @@ class RedisFrameworks(Gateways):
             for command in (["keys", "*"], ["scan", 0], ["dbsize"]):
                 self.read_fails(*hasty("together", command))
             self.write_fails(*hasty("together", ["double", "other"]))
-            unknown = sum(self.write_fails(outcome) for way in ("together", "pipeline", "multi")
-                          for outcome in hasty(way, *[["incr", "n"]] * 5))
+            increments = [["incr", "n"]] * 5
+            unknown = sum(self.write_fails(outcome) for way in ("together", "pipeline") for outcome in hasty(way, *increments))
+            # The promise is rejected: many callers ignore the errors of single commands.
+            unknown += 5 * self.write_fails(hasty.attempt("multi", *increments))
         self.eventually(reads, "the same connection reads again")
         self.assertIn(int(app("together", ["get", "n"])[0]["value"]), range(10, 11 + unknown))
 

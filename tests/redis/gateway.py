@@ -78,6 +78,8 @@ class Gateways(Tools):
             env=self.environment, cwd=self.scratch, stdout=subprocess.PIPE, stderr=log, text=True))
         self.addCleanup(self.server.terminate)
         url = self.server.stdout.readline().strip()
+        # Without a port, a client would turn to 6379, which is not ours.
+        self.assertTrue(url, self.log())
         return int(url.rpartition(":")[2]) if url.startswith("redis://") else url
 
     def connect(self, place):

@@ -82,6 +82,8 @@ struct Plan {
     std::function<Reply(std::vector<Reply>)> combine;
     bool needs_atomicity = false;
     std::size_t held_bytes = 0;  ///< of the commands of a transaction
+    /// If not 0, a failure of the cluster is answered with an array of so many errors.
+    std::size_t error_replies = 0;
 };
 
 /// As COMMAND shows it.
