@@ -41,7 +41,8 @@ Batch::Batch(async::Io& io, bool is_consistent, const std::string& key,
     for (const KeySteps& command : commands_) deadline_ = std::max(deadline_, command.deadline);
 }
 
-async::Task<Result<void>> Batch::run() {
+async::Task<Result<void>> Batch::run(std::int64_t default_ttl_ms) {
+    default_ttl_ms_ = default_ttl_ms;
     std::int64_t sum = 0;
     for (const KeySteps& command : commands_) {
         const auto addition = command.addition();
@@ -79,9 +80,9 @@ Batch::Deciding Batch::modify(Result<Got>& got) {
         entry_.ends_ms = live->ends_ms;
         entry_.value = std::move(live->value);
     }
-    const bool was_absent = !is_blind() && !entry_.value;
-    for (KeySteps& command : commands_)
-        if (!command.has_ended) run_steps(command);
+    // Where the last write wins, the read may have missed a value.
+    const bool was_absent = is_consistent_ && !is_blind() && !entry_.value;
+    run_commands();
     if (entry_.change == Entry::Change::none || (was_absent && !entry_.value))
         return Deciding(Next());
 
@@ -108,6 +109,20 @@ Batch::Deciding Batch::touch() {
     const Result<bool> touched = co_await touching;
     if (!touched) co_return std::unexpected(touched.error());
     co_return Next();
+}
+
+/// Each command sees the key as if the one before had been written, with the TTL of its rule.
+void Batch::run_commands() {
+    std::int64_t default_ends_ms = 0;
+    for (KeySteps& command : commands_) {
+        if (command.has_ended) continue;
+        const bool is_written = entry_.value && entry_.change != Entry::Change::none;
+        if (is_written && entry_.ends_ms == 0 && default_ttl_ms_ != 0)
+            entry_.ends_ms = default_ends_ms = entry_.now_ms + default_ttl_ms_;
+        run_steps(command);
+    }
+    // The daemon decides: the rule may just have changed.
+    if (entry_.ends_ms == default_ends_ms && !entry_.is_relative) entry_.ends_ms = 0;
 }
 
 void Batch::run_steps(KeySteps& command) {

@@ -54,7 +54,8 @@ class Batch final : private recipes::Modifier {
     Batch(async::Io& io, bool is_consistent, const std::string& key,
           std::vector<KeySteps> commands);
 
-    async::Task<Result<void>> run();
+    /// `default_ttl_ms`: what the key's rule gives to a write without a TTL; 0: none.
+    async::Task<Result<void>> run(std::int64_t default_ttl_ms);
     [[nodiscard]] std::vector<KeySteps>& commands() { return commands_; }
     /// The last one of its commands.
     [[nodiscard]] SteadyClock::time_point deadline() const { return deadline_; }
@@ -68,6 +69,7 @@ class Batch final : private recipes::Modifier {
 
     async::Task<Result<void>> add(std::int64_t sum);
     Deciding touch();
+    void run_commands();
     void run_steps(KeySteps& command);
     [[nodiscard]] bool is_blind() const;
     [[nodiscard]] std::chrono::milliseconds time_left() const;
@@ -77,6 +79,7 @@ class Batch final : private recipes::Modifier {
     const std::string& key_;
     std::vector<KeySteps> commands_;
     SteadyClock::time_point deadline_;
+    std::int64_t default_ttl_ms_ = 0;
     Entry entry_;
 };
 

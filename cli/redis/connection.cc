@@ -157,6 +157,8 @@ void Connection::tick(Clock::time_point now, bool is_crowded) {
     if (interrupted()) go_on();
     const bool waits = state_ == State::lingering ||
                        (!pipeline_.is_running() && (parser_.has_begun() || unsent_bytes() > 0));
+    if (unsent_bytes() < unsent_at_tick_) has_progressed_ = true;
+    unsent_at_tick_ = unsent_bytes();
     if (std::exchange(has_progressed_, false) || !waits) waits_since_ = now;
     const bool is_late = now - waits_since_ >= settings_.caller_time ||
                          (!session_.is_admitted() && now - accepted_at_ >= settings_.caller_time);

@@ -45,6 +45,7 @@ class Connection final : public serve::Caller {
     /// The last tick at which it did not wait for the caller, or the caller had made progress.
     Clock::time_point waits_since_ = accepted_at_;
     bool has_progressed_ = false;
+    std::size_t unsent_at_tick_ = 0;
 };
 
 }  // namespace dynamo::cli::redis

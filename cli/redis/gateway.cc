@@ -2,7 +2,10 @@
 
 #include <fmt/format.h>
 
+#include <atomic>
+
 #include "cli/redis/commands/failures.h"
+#include "dynamo/admin.h"
 #include "libdynamo/text/rule_commands.h"
 #include "libdynamo/text/utf8.h"
 
@@ -14,6 +17,11 @@ constexpr auto monitor_interval = std::chrono::seconds(2);
 /// A count reads all keys, so a pause follows that is so many times as long.
 constexpr int count_pause_factor = 100;
 constexpr auto rules_interval = std::chrono::seconds(2);
+
+std::chrono::microseconds time_until(SteadyClock::time_point deadline) {
+    const auto now = SteadyClock::now();
+    return std::chrono::ceil<std::chrono::microseconds>(std::max(deadline, now) - now);
+}
 
 }  // namespace
 
@@ -40,6 +48,7 @@ Gateway::Gateway(Settings settings, bool is_consistent, serve::Server& server, C
       scripts_(settings_.is_read_only,
                [this](const std::string& line) { monitor_.log_of_script(line); }),
       threads_(listing_threads) {
+    if (const auto ring = client.cached_ring()) keyspace_.set_rules((*ring)->rules);
     watch_rules();
     tick();
 }
@@ -55,7 +64,9 @@ void Gateway::watch_rules() {
         const auto begun =
             threads_.run([this, needed, client = blocking_, prefix = settings_.prefix,
                           mailbox = server_.mailbox()]() mutable {
-                mailbox->post(0, [this, fit = client.require(prefix, needed)](serve::Caller*) {
+                const auto fit = client.require(prefix, needed);
+                mailbox->post(0, [this, fit, ring = client.cached_ring()](serve::Caller*) {
+                    if (ring) keyspace_.set_rules((*ring)->rules);
                     if (fit) wrong_rules_.reset();
                     if (!fit && fit.error().code == Code::refused) wrong_rules_ = fit.error();
                     watch_rules();
@@ -82,12 +93,19 @@ std::optional<Reply> Gateway::refusal(const std::string& command, const Plan& pl
 void Gateway::list(const Database& database, const Words& words, SteadyClock::time_point deadline,
                    const Done& done) {
     if (!keyspace_.has_time_until(deadline)) return done(std::unexpected(waited_too_long()));
+    // Either a thread takes it or its deadline does, so a FLUSHDB that has failed never runs.
+    const auto is_taken = std::make_shared<std::atomic<bool>>(false);
     const auto begun = threads_.run([=, client = blocking_, mailbox = server_.mailbox()]() mutable {
-        Result<Reply> result = std::unexpected(waited_too_long());
-        if (SteadyClock::now() < deadline) result = run_listing(client, database, words);
-        mailbox->post(0, [done, result = std::move(result)](serve::Caller*) { done(result); });
+        if (is_taken->exchange(true)) return;
+        mailbox->post(0, [done, result = run_listing(client, database, words)](serve::Caller*) {
+            done(result);
+        });
     });
-    if (!begun) done(std::unexpected(begun.error()));
+    if (!begun) return done(std::unexpected(begun.error()));
+    server_.after(time_until(deadline), [is_taken, done] {
+        if (!is_taken->exchange(true))
+            done(fail(Code::busy, "other listings have run until --timeout; try again"));
+    });
 }
 
 void Gateway::count_keys(SteadyClock::time_point deadline, std::function<void()> done) {
@@ -96,7 +114,7 @@ void Gateway::count_keys(SteadyClock::time_point deadline, std::function<void()>
     // It takes only the first of the two calls.
     const async::Task<> answer;
     answer.then(std::move(done));
-    server_.after(std::chrono::ceil<std::chrono::microseconds>(deadline - began_at), answer);
+    server_.after(time_until(deadline), answer);
     const auto on_counted = [this, began_at, answer](const Result<KeyCounts>& counts) {
         const auto now = SteadyClock::now();
         key_counts_.reset();

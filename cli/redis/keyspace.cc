@@ -5,6 +5,7 @@
 
 #include "cli/redis/commands/failures.h"
 #include "libdynamo/base/check.h"
+#include "libdynamo/ring/rules.h"
 
 namespace dynamo::cli::redis {
 namespace {
@@ -16,6 +17,12 @@ constexpr auto deadline_interval = std::chrono::milliseconds(20);
 
 bool may_pass(const Error& error) {
     return error.code == Code::conflict || is_retryable(error.code);
+}
+
+std::int64_t default_ttl_ms(const std::vector<PrefixRule>& rules, const std::string& key) {
+    const PrefixRule* const rule = rule_for(rules, key);
+    if (rule == nullptr) return 0;
+    return static_cast<std::int64_t>(rule->ttl_ms);
 }
 
 Result<Reply> result_of(Execution& execution) {
@@ -99,7 +106,7 @@ void Keyspace::begin(KeyQueue& queue) {
         return;
     }
     own.batch = std::make_unique<Batch>(*io_, is_consistent_, key, take_batch(own));
-    const auto running = own.batch->run();
+    const auto running = own.batch->run(default_ttl_ms(rules_, key));
     running.then([this, &queue, running] {
         finish(queue, running.take());
         flush();

@@ -32,6 +32,7 @@ class Keyspace {
           monitor_(monitor),
           is_consistent_(is_consistent) {}
 
+    void set_rules(std::vector<PrefixRule> rules) { rules_ = std::move(rules); }
     [[nodiscard]] std::chrono::milliseconds timeout() const { return io_->options().timeout; }
     /// Returns whether a request is still worth sending. Shortly before its deadline, a write would
     /// only end with an unknown outcome.
@@ -70,6 +71,7 @@ class Keyspace {
     serve::Server& server_;
     Monitor& monitor_;
     bool is_consistent_;
+    std::vector<PrefixRule> rules_;
     Queues queues_;
     std::vector<KeyQueue*> due_;
     std::vector<std::shared_ptr<Execution>> ended_;

@@ -34,6 +34,7 @@ void Pipeline::add(Call call, int protocol) {
 bool Pipeline::may_start(const Slot& slot) const {
     if (started_steps_ > 0 && started_steps_ + slot.steps > max_started_steps) return false;
     if (running_ == 0) return true;
+    if (slot.has_script && running_ >= script_window_) return false;
     if (runs_alone_ || has_to_run_alone(slot.call)) return false;
     if (gateway_.settings().overlaps) return true;
     const Plan& plan = slot.call.plan;
@@ -54,6 +55,7 @@ void Pipeline::run(Slot& slot) {
     Keyspace& keyspace = gateway_.keyspace();
     Call& call = slot.call;
     ++running_;
+    slot.started_at = SteadyClock::now();
     started_steps_ += slot.steps;
     runs_alone_ = has_to_run_alone(call);
     const auto done = [this, &slot](Result<Reply> result) { end(slot, std::move(result)); };
@@ -69,8 +71,15 @@ void Pipeline::run(Slot& slot) {
 void Pipeline::end(Slot& slot, Result<Reply> result) {
     DYN_CHECK(running_ > 0 && !slot.reply);
     --running_;
+    const auto now = SteadyClock::now();
+    if (slot.has_script) {
+        const bool was_quick = now - slot.started_at < gateway_.keyspace().timeout() / 8;
+        const std::size_t window = was_quick ? script_window_ + 1 : script_window_ / 2;
+        script_window_ = std::clamp(window, min_script_window, max_started_steps);
+    }
     if (result) {
-        progressed_at_ = SteadyClock::now();
+        // INFO has a reply in an outage too.
+        if (slot.call.name != "info") progressed_at_ = now;
         slot.reply = std::move(*result);
     } else {
         gateway_.monitor().note_failure(result.error());

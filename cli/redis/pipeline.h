@@ -39,12 +39,16 @@ class Pipeline {
     [[nodiscard]] std::string take_replies();
 
   private:
+    static constexpr std::size_t min_script_window = 2;
+
     struct Slot {
         Call call;
         int protocol = 0;
         // Of its plan, which moves on when it starts:
         std::size_t steps = call.plan.steps.size();
         std::size_t error_replies = call.plan.error_replies;
+        bool has_script = call.plan.has_script;
+        SteadyClock::time_point started_at = {};
         SteadyClock::time_point arrived_at = SteadyClock::now();
         std::optional<Reply> reply = {};
     };
@@ -60,6 +64,9 @@ class Pipeline {
     std::size_t started_ = 0;  ///< the first so many slots
     std::size_t started_steps_ = 0;
     std::size_t running_ = 0;
+    /// A script starts only while fewer commands run. Scripts take the one thread, so many slow
+    /// ones at a time would all miss their deadline. It grows while they are quick.
+    std::size_t script_window_ = min_script_window;
     // Of the command that was started last:
     std::optional<std::string> single_key_;
     bool runs_alone_ = false;

@@ -116,6 +116,7 @@ std::expected<Plan, Reply> Session::plan_of(Words& words) {
     const KeyCommand* const on_keys = find_key_command(words.front());
     Plan plan = on_keys != nullptr ? on_keys->plan(words) : find(words.front())->plan(*this, words);
     if (plan.steps.empty()) return plan;
+    plan.has_script = on_keys == nullptr;
     if (!database_) return std::unexpected(no_database());
     if (auto refused = gateway_.refusal(words.front(), plan))
         return std::unexpected(std::move(*refused));

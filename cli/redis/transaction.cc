@@ -91,7 +91,9 @@ Plan Session::exec() {
             return refuse(failure({Code::too_large, std::string(reply_too_large_text)}));
         plans.push_back(std::move(*plan));
     }
+    const bool has_script = std::ranges::any_of(plans, &Plan::has_script);
     Plan all = joined(std::move(plans));
+    all.has_script = has_script;
     all.needs_atomicity = reads_and_writes(all, gateway_.settings().is_atomic_only);
     all.held_bytes = transaction->bytes + bytes;
     // phpredis, which awaits each QUEUED, hangs or returns false after one error for all commands.

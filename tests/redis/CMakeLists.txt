@@ -2,7 +2,7 @@
 # comes first on the PATH may not.
 foreach(one differential:Differential guards:RedisGuards guards:RedisFailures clients:RedisClients
             clients:RedisLargeClients pipelines:RedisPipelines pipelines:RedisOutages
-            scripts:RedisScripts frameworks:RedisFrameworks)
+            pipelines:RedisLongPipelines scripts:RedisScripts frameworks:RedisFrameworks)
     string(REPLACE ":" ";" one ${one})
     list(POP_FRONT one script class)
     string(TOLOWER ${class} name)
@@ -13,5 +13,5 @@ foreach(one differential:Differential guards:RedisGuards guards:RedisFailures cl
     set_tests_properties(redis_${name} PROPERTIES LABELS cluster TIMEOUT 600)
 endforeach()
 # PHP and the packages of npm take longer to install than most tests to run.
-set_tests_properties(redis_largeclients redis_frameworks PROPERTIES LABELS "cluster;long")
+set_tests_properties(redis_largeclients redis_frameworks redis_longpipelines PROPERTIES LABELS "cluster;long")
 dynamo_claims_no_errors(redis_failures)

@@ -22,6 +22,12 @@ class RedisPipelines(Gateways):
         self.assertEqual(replies, [OK, (":", 6), (":", 1), ("$", b"6")])
         self.assertEqual(self.stat("registers.requests"), before + 1)
 
+    def test_a_shared_request_shows_the_ttl_of_the_rule(self):
+        self.ok("dyn-ring", "prefix", "hour:", "--last-write-wins", "--ttl", "1h", "--commit")
+        redis = self.connect(self.serve("hour:"))
+        self.assertEqual(redis.pipeline([("set", "k", 1), ("ttl", "k")]), [OK, (":", 3600)])
+        self.assertIn(redis("ttl", "k")[1], range(3400, 3601))
+
     def test_only_overlap_lets_different_keys_share_messages(self):
         def messages(*options):
             redis = self.connect(self.serve("last:", *options))
@@ -62,7 +68,7 @@ class RedisPipelines(Gateways):
 
     def test_commands_behind_a_silent_cluster_time_out_together_and_are_never_sent(self):
         redis = self.connect(self.serve("last:silent:", "--timeout", "2s"))
-        self.eventually(lambda: redis("get", "k") == NULL, "it is connected")
+        self.eventually(lambda: redis("set", "k", 1) == OK, "it is connected")
         self.ok("dyn-cluster", "pause", "n1")
         self.addCleanup(self.tool, "dyn-cluster", "resume", "n1")
         replies = redis.pipeline([*(("set", number, 1) for number in range(50)), ("keys", "*")])
@@ -125,6 +131,15 @@ class RedisPipelines(Gateways):
         redis = self.connect(self.serve("one:"))
         self.assertEqual(redis("eval", "redis.log(redis.LOG_WARNING, ARGV[1])", 0, "one\ntwo"), NULL)
         self.assertRegex(self.log(), r"\Adyn-redis: script: .*one.+two.*\n\Z")
+
+
+class RedisLongPipelines(Gateways):
+    nodes = 1
+
+    def test_a_pipeline_of_slow_scripts_may_take_longer_than_the_timeout(self):
+        redis = self.connect(self.serve("one:", "--timeout", "3s"))
+        script = "for i = 1, 500000 do end return redis.call('incr', KEYS[1])"
+        self.assertEqual(redis.pipeline([("eval", script, 1, "slow")] * 300), [(":", total) for total in range(1, 301)])
 
 
 class RedisOutages(Gateways):

@@ -93,7 +93,7 @@ LAYERS |= {"cli/ring/view": ["cli/common/report"], "cli/ring": ["cli/ring/view",
 LAYERS["cli/http"] = ["cli/common/report", "cli/common/serve"]
 LAYERS["cli/redis/commands"] = ["cli/common/io", "libdynamo/base"]
 LAYERS["cli/redis/lua"] = ["cli/redis/commands"]
-LAYERS["cli/redis"] = ["cli/redis/lua", "cli/common/serve"]
+LAYERS["cli/redis"] = ["cli/redis/lua", "cli/common/serve", "libdynamo/ring"]
 LAYERS["cli"] = [*TOOLS, "cli/http", "cli/redis"]
 
 # Single files that see more than their folder: the one that chooses an engine, and the one that

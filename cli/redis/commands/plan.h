@@ -81,6 +81,7 @@ struct Plan {
     std::vector<Step> steps;
     std::function<Reply(std::vector<Reply>)> combine;
     bool needs_atomicity = false;
+    bool has_script = false;
     std::size_t held_bytes = 0;  ///< of the commands of a transaction
     /// If not 0, a failure of the cluster is answered with an array of so many errors.
     std::size_t error_replies = 0;
