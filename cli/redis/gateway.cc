@@ -85,7 +85,7 @@ std::optional<Reply> Gateway::refusal(const std::string& command, const Plan& pl
             "was written");
     if (is_consistent_ || !plan.needs_atomicity) return std::nullopt;
     return not_permitted(fmt::format(
-        "this '{}' has to read and write in one atomic step, but the last write wins under "
+        "this form of '{}' has to read and write in one atomic step, but the last write wins under "
         "'{}'; serve a prefix that is consistent (dyn-ring prefix PREFIX --consistent)",
         command, printable(settings_.prefix)));
 }

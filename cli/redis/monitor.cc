@@ -49,13 +49,15 @@ void Monitor::note_reply(std::string_view command, const Reply& reply, SteadyClo
 }
 
 void Monitor::log_if_refusal(std::string_view command, const std::string& error) {
-    const auto* const beginning = std::ranges::find_if(
-        refusal_beginnings, [&](std::string_view one) { return error.starts_with(one); });
-    if (beginning == refusal_beginnings.end() || logged_refusals_.size() >= max_kinds) return;
     const std::string text = error.substr(0, max_logged_bytes);
-    // Other texts may name a key or a size.
-    const bool names_command = command.empty() || text.contains("Unknown Redis command");
-    const std::string kind = names_command ? text : fmt::format("{} {}", command, *beginning);
+    const auto begins_with = [&](std::string_view one) { return text.starts_with(one); };
+    // That is how a script learns that there is no cjson.
+    const bool is_refusal =
+        std::ranges::any_of(refusal_beginnings, begins_with) || text.contains("nonexistent global");
+    if (!is_refusal || logged_refusals_.size() >= max_kinds) return;
+    // Errors of the cluster may name a key or a size.
+    const bool has_details = begins_with("TOOBIG ") || begins_with("MISCONF ");
+    const std::string kind = std::string(command) + (has_details ? class_in(text) : text);
     if (!logged_refusals_.insert(kind).second) return;
     reporter_.warn(fmt::format("refused {} (logged once): {}",
                                command.empty() ? "a command" : command, printable(text)));

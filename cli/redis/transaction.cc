@@ -78,7 +78,7 @@ Plan Session::exec() {
         return Reply::error("EXECABORT Transaction discarded because of previous errors.");
     const std::optional<Database> selected = database_;
     const auto refuse = [&](const Reply& why) {
-        database_ = selected;
+        if (database_) database_ = selected;
         return why;
     };
     std::vector<Plan> plans;

@@ -131,6 +131,8 @@ class RedisPipelines(Gateways):
         redis = self.connect(self.serve("one:"))
         self.assertEqual(redis("eval", "redis.log(redis.LOG_WARNING, ARGV[1])", 0, "one\ntwo"), NULL)
         self.assertRegex(self.log(), r"\Adyn-redis: script: .*one.+two.*\n\Z")
+        self.fails(redis("eval", "return cjson.encode(1)", 0), "nonexistent global")
+        self.assertIn("'cjson'", self.log())
 
 
 class RedisLongPipelines(Gateways):

@@ -60,9 +60,10 @@ bool is_unserved(const std::string& lower_case_name) {
 }
 
 Reply unknown_command(const std::string& name) {
-    const std::string text = "unknown command '" + shortened(name) +
-                             "': dyn-redis serves strings, and no lists, hashes, sets, streams, "
-                             "pub/sub or WATCH; see dyn-redis(1)";
+    const std::string text =
+        "unknown command '" + shortened(name) +
+        "': dyn-redis serves most commands on strings, and no lists, hashes, sets, streams, "
+        "pub/sub or WATCH; see dyn-redis(1)";
     if (is_unserved(name)) return not_permitted(text);
     return Reply::error("ERR " + text);
 }
