@@ -5,41 +5,35 @@
 """
 import pathlib
 import re
-import shlex
 import unittest
 
 from harness import BIN, Tools
+from support.engines import ENGINE
+from support.readme import README, ReadmeSession, comparable
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-README = (ROOT / "README.md").read_text()
-SHOWN_DIRECTORY = "/tmp/dyn-cluster-0"  # the default for root
 
 
 class Readme(Tools):
     maxDiff = None
 
     def test_the_session_prints_what_it_shows(self):
-        [session] = re.findall(r"^```console\n(.*?)^```$", README, re.MULTILINE | re.DOTALL)
-        self.assertIn("$ dyn-cluster kill ", session)
-        # The session starts its own cluster, in the directory and on the ports of this one.
+        # Python cannot load a library that needs a sanitizer's runtime.
+        is_sanitized = "-fsanitize" in (BIN.parent / "build.ninja").read_text()
+        session = ReadmeSession(ENGINE, self.base, without=("python3",) if is_sanitized else ())
+        script = session.script()
+        self.assertEqual(script.count(f"--engine {ENGINE}"), session.shown().count(" start "))
+        self.assertIn("dyn-repair", script)
+        # The session starts its own clusters, on the ports of this one.
         self.ok("dyn-cluster", "clean")
-        script = ["set -e -o pipefail", "exec 2>&1"]
-        for command in re.findall(r"^\$ (.*)$", session, re.MULTILINE):
-            script.append(f"echo {shlex.quote('$ ' + command)}")
-            script.append(command.replace("dyn-cluster start",
-                                          f"dyn-cluster start --base-port {self.base}"))
-        done = self.shell("\n".join(script))
-        self.assertEqual(done.stdout.decode().replace(self.directory, SHOWN_DIRECTORY), session)
+        pathlib.Path(self.scratch, "build").symlink_to(BIN.parent)
+        done = self.tool("timeout", "600", "bash", "-c", script, timeout=700)
+        self.assertEqual(comparable(done.stdout.decode()), session.shown())
         self.assertEqual(done.returncode, 0)
 
-    def test_the_python_line_works_after_the_export_line(self):
-        [export] = re.findall(r"^    (export .*)$", README, re.MULTILINE)
-        [line] = re.findall(r"^    (python3 .*)$", README, re.MULTILINE)
-        if "-fsanitize" in (BIN.parent / "build.ninja").read_text():
-            self.skipTest("Python cannot load a library that needs a sanitizer's runtime")
-        pathlib.Path(self.scratch, "build").symlink_to(BIN.parent)
-        self.ok("dyn-put", "session:7", "anna")
-        self.assertEqual(self.ok("bash", "-ec", f"{export}; {line}"), b"b'anna'\n")
+    def test_no_example_stands_outside_the_session(self):
+        self.assertEqual(re.findall(r"(?m)^    (\S+)", README), ["./quickstart", "./check"])
+        self.assertEqual(set(re.findall(r"(?ms)^```(\w*)\n.*?^```$", README)), {"console"})
 
     def test_it_names_this_version(self):
         version = re.search(r"\d+\.\d+\.\d+", self.ok("dynamod", "--version").decode()).group()

@@ -25,6 +25,8 @@ from debs import newer, pack, run  # noqa: E402
 from private import become_private, is_private, make_devices  # noqa: E402
 from project import make_project, program_in  # noqa: E402
 from support import TIMEOUT, clean_environment  # noqa: E402
+from support.engines import ENGINES  # noqa: E402
+from support.readme import ReadmeSession, comparable  # noqa: E402
 
 SCRATCH = pathlib.Path("/mnt")
 ENVIRONMENT = clean_environment(inherited={}, PATH="/usr/sbin:/usr/bin:/sbin:/bin")
@@ -63,8 +65,8 @@ class Packages(unittest.TestCase):
     # ------------------------------------------------------------------------------ the machine
 
     @classmethod
-    def inside(cls, *words):
-        return run("chroot", cls.root, *words, timeout=TIMEOUT,
+    def inside(cls, *words, timeout=TIMEOUT):
+        return run("chroot", cls.root, *words, timeout=timeout,
                    env=dict(ENVIRONMENT, DEBIAN_FRONTEND="noninteractive", HOME="/root"))
 
     def install(self, *packages):
@@ -165,6 +167,18 @@ class Packages(unittest.TestCase):
             redis-cli -u "$url" incr visits
             kill $!
             dyn-get app:visits"""), "1\n1")
+
+    def test_4_they_run_the_session_of_the_readme_with_each_engine(self):
+        without = ("export PATH",) if "libdynamo-dev" in self.packages else ("export PATH", "python3")
+        for engine in ENGINES:
+            with self.subTest(engine):
+                session = ReadmeSession(engine, 7400, without)
+                folder = f"/run/readme-{engine}"
+                self.inside("mkdir", folder)
+                printed = self.inside("env", "--chdir", folder, f"TMPDIR={folder}", "DYN_TIMEOUT=20s",
+                                      "PYTHONDONTWRITEBYTECODE=1", "bash", "-c", session.script(),
+                                      timeout=600)
+                self.assertEqual(comparable(printed), session.shown())
 
     def test_5_programs_find_the_library(self):
         if "libdynamo-dev" not in self.packages:
