@@ -52,7 +52,11 @@ int RingProbe::run() const {
     auto admin = Admin::open(options);
     if (!admin) return reporter.error(admin.error());
     const auto hello = admin->hello_at(address);
-    if (!hello) return reporter.error(hello.error(), {}, "see the log of that daemon");
+    if (!hello) {
+        // "Is dynamod running there?" is advice already.
+        const bool has_advice = hello.error().message.ends_with('?');
+        return reporter.error(hello.error(), {}, has_advice ? "" : "see the log of that daemon");
+    }
     const std::string reason = why_not_ready(*admin, address, *hello);
     const std::string name = printable(hello->node.name);
     const nlohmann::ordered_json object = {{"schema", reporter.schema()},

@@ -133,8 +133,8 @@ Result<void> TableLayout::take(Cells& row, Line& line) const {
     for (std::size_t at = 0; at < std::min(row.size(), titles_.size()); ++at) {
         if (!is_utf8(row[at]) || !is_utf8(titles_[at]))
             return fail(Code::bad_request,
-                        "or its titles are not UTF-8, which JSON needs; convert the file, for "
-                        "example with iconv -f windows-1252 -t utf-8");
+                        "has a cell or a column title that is not UTF-8, which JSON needs; convert "
+                        "the file, for example with iconv -f windows-1252 -t utf-8");
         object[titles_[at]] = std::move(row[at]);
     }
     line.value = dumped(object);

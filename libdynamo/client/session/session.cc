@@ -465,12 +465,12 @@ void Session::on_deadline(Ticket ticket, Request& request, Instant now) {
         // too.
         const EndpointIndex index = *request.waiting_on;
         const Duration spent = now - endpoints_[index].connecting_since;
-        note(request, index, "did not take the connection");
+        note(request, index, "did not accept the connection");
         if (spent >= timeout_) {
             request.waiting_on.reset();
             endpoints_.suspect(index, now);
             outbox_.closes.push_back(index);
-            release_waiting(index, "did not take the connection within " + text_of(spent), now);
+            release_waiting(index, "did not accept the connection within " + text_of(spent), now);
         }
     }
     complete(ticket, std::unexpected(unanswered(request, true)), {}, now);
@@ -687,7 +687,7 @@ void Session::on_slow_connect(Ticket ticket, Request& request, Instant now) {
         // The connection may still come. Another endpoint is connected too, and the request goes to
         // the first that is ready.
         if (!other || now >= request.patient_until || is_ready(*other, request, now)) {
-            note(request, index, is_connected ? "did not answer" : "did not take the connection");
+            note(request, index, is_connected ? "did not answer" : "did not accept the connection");
             endpoints_.suspect(index, now);
             request.waiting_on.reset();
             request.again = true;
@@ -699,7 +699,7 @@ void Session::on_slow_connect(Ticket ticket, Request& request, Instant now) {
     const Duration spent = now - endpoints_[index].connecting_since;
     endpoints_.suspect(index, now);
     outbox_.closes.push_back(index);
-    release_waiting(index, "did not take the connection within " + text_of(spent), now);
+    release_waiting(index, "did not accept the connection within " + text_of(spent), now);
 }
 
 // ------------------------------------------------------------------------------------ own requests

@@ -80,7 +80,7 @@ TEST_F(session_connect, ends_unreachable_when_the_only_connection_does_not_come_
     const auto error = failure(ticket);
     EXPECT_EQ(error.code, Code::unreachable);
     EXPECT_EQ(error.applied, Applied::no);
-    EXPECT_THAT(error.message, HasSubstr("s1:7100 did not take the connection within 2000 ms"));
+    EXPECT_THAT(error.message, HasSubstr("s1:7100 did not accept the connection within 2000 ms"));
     EXPECT_THAT(closes(), ElementsAre("s1:7100"));
 }
 
