@@ -12,6 +12,7 @@
 #include "cli/cluster/local_cluster.h"
 #include "cli/common/tool/options.h"
 #include "cli/common/tool/spec.h"
+#include "libdynamo/text/rule_commands.h"
 
 namespace dynamo::cli {
 namespace {
@@ -301,7 +302,7 @@ int ClusterTool::start() {
     if (formed) {
         reporter.remark(fmt::format(
             "{} nodes form a healthy cluster; next: eval \"$(dyn-cluster --dir {} env)\"", nodes,
-            cluster.directory().path().string()));
+            shell_word(cluster.directory().path().string(), "DIR")));
     }
     return report(formed);
 }
@@ -322,7 +323,7 @@ int ClusterTool::env() {
     }
     const std::string seeds = fmt::format("{}", fmt::join(running.empty() ? all : running, ","));
     const std::string profile = local_profile(cluster->directory().path());
-    const std::string keys = profile.empty() ? "" : fmt::format(" DYN_PROFILE='{}'", profile);
+    const std::string keys = profile.empty() ? "" : " DYN_PROFILE=" + shell_quoted(profile);
     return say("DYN_SEEDS", seeds, fmt::format("export DYN_SEEDS={}{}", seeds, keys));
 }
 

@@ -215,14 +215,14 @@ Result<std::vector<Pair>> MerkleDiff::pairs(const RingView& ring) const {
         const auto names = std::views::keys(silent_);
         return all_pairs(ring, partitions_, {names.begin(), names.end()}, rebuilding_);
     }
-    const auto first = member_named(ring, nodes_[0].text);
+    const auto first = node_of_side(ring, nodes_[0].text);
     if (!first) {
         return std::unexpected(first.error());
     }
     if (all_replicas_) {
         return pairs_of(ring, *first, partitions_);
     }
-    const auto second = member_named(ring, nodes_[1].text);
+    const auto second = node_of_side(ring, nodes_[1].text);
     if (!second) {
         return std::unexpected(second.error());
     }
@@ -433,7 +433,8 @@ int MerkleDiff::run() {
     if (all_replicas_ != (nodes_.size() <= 1)) {
         return reporter.usage(
             Error{Code::bad_request, all_replicas_ ? "--all-replicas takes one node"
-                                                   : "name a second node, or --all-replicas"});
+                                                   : "name a second node, or --all-replicas" +
+                                                         path_advice(nodes_.front().text)});
     }
     return compare_nodes();
 }

@@ -95,6 +95,13 @@ int print_help(std::span<char*> words) {
     return print("\nMore: dyn TOOL --help, man dyn\n");
 }
 
+/// Words from other stores go by their meaning: by spelling, "set" would lead to "get".
+std::string meant_by(const std::string& name, const std::vector<std::string>& names) {
+    if (name == "set") return "dyn put";
+    if (name == "status") return "dyn ring status";
+    return nearest(name, names);
+}
+
 int run_subcommand(std::span<char*> words) {
     const bool completes = std::getenv("DYN_COMPLETE") != nullptr;
     std::string help = "--help";
@@ -117,7 +124,7 @@ int run_subcommand(std::span<char*> words) {
     if (!completes && (name == "--help" || name == "-h" || name == "help"))
         return print_help(words);
     if (name == "--version") return print(std::string("dyn ") + release_text() + "\n");
-    const std::string near = nearest(name, names);
+    const std::string near = meant_by(name, names);
     return Reporter("dyn", false)
         .usage({Code::bad_request, name.empty() || name.starts_with('-')
                                        ? "name a tool first, as in dyn get KEY"

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <filesystem>
 #include <nlohmann/json.hpp>
 #include <utility>
 
@@ -11,6 +12,7 @@
 #include "cli/common/dumps/chain_files.h"
 #include "cli/common/dumps/folder.h"
 #include "cli/common/io/interrupt.h"
+#include "libdynamo/text/rule_commands.h"
 
 namespace dynamo::cli {
 namespace {
@@ -37,6 +39,18 @@ DumpSettings settings_of(const RingView& ring) {
 
 bool is_file(const std::string& side) { return side == "-" || side.starts_with("@"); }
 
+std::string path_advice(const std::string& side) {
+    std::error_code unknown;
+    if (!std::filesystem::exists(side, unknown)) return "";
+    return "; for a dump or a folder of dumps, write @" + shell_word(side, "PATH");
+}
+
+Result<NodeInfo> node_of_side(const RingView& ring, const std::string& side) {
+    auto node = member_named(ring, side);
+    if (!node) node.error().message += path_advice(side);
+    return node;
+}
+
 const std::string& FileSides::file() const { return *std::ranges::find_if(wanted_.sides, is_file); }
 
 std::string FileSides::file_name() const { return file_in(file()); }
@@ -46,7 +60,7 @@ Result<std::optional<NodeInfo>> FileSides::other_node(const RingView& ring) cons
     if (at == wanted_.sides.end()) {
         return std::nullopt;
     }
-    return member_named(ring, *at);
+    return node_of_side(ring, *at);
 }
 
 Result<SideScope> FileSides::scope_in(const RingView& ring) const {

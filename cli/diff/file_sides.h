@@ -21,6 +21,10 @@ namespace dynamo::cli {
 
 /// Whether an argument names a dump or a saved tree. The file itself says which of them it is.
 [[nodiscard]] bool is_file(const std::string& side);
+/// Returns the end of a message, with its semicolon, if the side is a path that lacks its @.
+[[nodiscard]] std::string path_advice(const std::string& side);
+/// Returns the member with this name or address, even if a file has the same name.
+[[nodiscard]] Result<NodeInfo> node_of_side(const RingView& ring, const std::string& side);
 
 class FileSides {
   public:

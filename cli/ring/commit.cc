@@ -15,6 +15,7 @@
 #include "cli/common/tool/connected.h"
 #include "cli/ring/estimate.h"
 #include "libdynamo/text/phrases.h"
+#include "libdynamo/text/rule_commands.h"
 
 namespace dynamo::cli {
 namespace {
@@ -84,9 +85,9 @@ Result<std::string> plan_id_from(const std::string& text) {
     }
     const auto id = plan_id_in(*octets);
     if (!id) {
-        return fail(
-            Code::bad_request,
-            fmt::format("{} does not hold a plan; dyn-ring plan -o {} writes one", text, text));
+        return fail(Code::bad_request,
+                    fmt::format("{} does not hold a plan; dyn-ring plan -o {} writes one", text,
+                                shell_word(text, "FILE")));
     }
     return *id;
 }
@@ -399,8 +400,8 @@ int RingCommit::make(Admin& admin, const std::string& id, const DownReceivers* d
     }
     if (wait_) {
         common_.reporter().remark(
-            fmt::format("ring v{} is committed; waiting for its data to move, which continues "
-                        "without this command",
+            fmt::format("ring v{} is committed; waiting until all nodes have applied it, which "
+                        "they also do without this command",
                         *number));
         const auto at_rest = wait_for(admin, *number);
         if (!at_rest) {

@@ -11,6 +11,7 @@
 #include "cli/common/cluster/wait.h"
 #include "cli/common/kv/key_list.h"
 #include "cli/ring/rule_effects.h"
+#include "libdynamo/text/rule_commands.h"
 
 namespace dynamo::cli {
 namespace {
@@ -145,7 +146,17 @@ int RingPrefix::list(const RingView& ring) const {
         common_.reporter().remark("no prefix has a rule");
         return exits::done;
     }
-    return print(plain ? table.tsv() : table.text());
+    if (plain) return print(table.tsv());
+    const int exit = print(table.text());
+    const auto is_ordinary = [](const PrefixRule& rule) {
+        return rule.consistency == Consistency::ordinary;
+    };
+    if (!std::ranges::all_of(ring.rules, is_ordinary)) {
+        common_.reporter().remark(
+            "open: the keys are strongly consistent; closed: they refuse writes until their change "
+            "of kind is finished");
+    }
+    return exit;
 }
 
 std::optional<PrefixRule> RingPrefix::with_options(PrefixRule rule) const {
@@ -264,10 +275,9 @@ int RingPrefix::make_consistent(Admin& admin, const RingView& ring) {
     }
     return reporter.error(
         done.error(), quoted(),
-        back
-            ? ""
-            : fmt::format("its keys refuse writes until dyn-ring prefix '{}' --remove succeeds: {}",
-                          printable(prefix_), back.error().message));
+        back ? ""
+             : fmt::format("its keys refuse writes until dyn-ring prefix {} --remove succeeds: {}",
+                           shell_word(prefix_, "PREFIX"), back.error().message));
 }
 
 PrefixRule RingPrefix::rule_of(Consistency consistency) const {

@@ -14,6 +14,7 @@
 #include "cli/common/tool/connected.h"
 #include "cli/common/tool/only_seed.h"
 #include "dynamo/health.h"
+#include "libdynamo/text/rule_commands.h"
 
 namespace dynamo::cli {
 namespace {
@@ -293,7 +294,8 @@ int RingStaging::leave(CommonOptions::Operator& with) {
                       node->client_address},
                 {},
                 check_members_reached(common_)
-                    ? "start it first, or do without it: dyn-ring remove " + name.text
+                    ? "start it first, or do without it: dyn-ring remove " +
+                          shell_word(name.text, "NODE")
                     : "");
         }
         steps.push_back(leaving(with.admin, *node, Admin::Leaving::hands_over));
@@ -315,7 +317,8 @@ int RingStaging::remove(CommonOptions::Operator& with) {
                 Error{Code::refused, name.text + " answers, and may hold what nobody else does",
                       node->client_address},
                 {},
-                fmt::format("have it hand over: dyn-ring leave {}; or stop it first", name.text));
+                fmt::format("have it hand over: dyn-ring leave {}; or stop it first",
+                            shell_word(name.text, "NODE")));
         }
         nodes.push_back(*node);
     }

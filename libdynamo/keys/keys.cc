@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "libdynamo/base/bytes.h"
+#include "libdynamo/text/rule_commands.h"
 
 namespace dynamo {
 namespace {
@@ -94,9 +95,9 @@ Result<KeyPair> load_key(const std::string& file) {
     if (!stream || ::stat(file.c_str(), &status) != 0) return file_error(file, "read");
     // Kubernetes and systemd hand a secret to a service by its group.
     if ((status.st_mode & (S_IWGRP | S_IRWXO)) != 0)
-        return fail(Code::bad_request, "the key file " + file +
-                                           " is open to other users; run chmod 600 " + file +
-                                           ", or mount it with mode 0440");
+        return fail(Code::bad_request,
+                    "the key file " + file + " is open to other users; run chmod 600 " +
+                        shell_word(file, "FILE") + ", or mount it with mode 0440");
     for (std::string line; std::getline(stream, line);) {
         const auto equals = line.find('=');
         if (line.starts_with('#') || equals == std::string::npos) continue;

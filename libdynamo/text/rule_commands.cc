@@ -17,14 +17,23 @@ std::string prefix_command(std::string_view prefix, const std::string& option) {
 
 }  // namespace
 
-std::string shell_word(std::string_view text, std::string_view placeholder) {
+std::string shell_quoted(std::string_view text) {
     const auto is_plain = [](char byte) {
         return (byte >= 'a' && byte <= 'z') || (byte >= 'A' && byte <= 'Z') ||
                (byte >= '0' && byte <= '9') || std::string_view("_-.:/").contains(byte);
     };
-    std::string word(text);
-    if (printable(word) != word || word.contains('\'')) return std::string(placeholder);
-    return !word.empty() && std::ranges::all_of(word, is_plain) ? word : "'" + word + "'";
+    if (!text.empty() && std::ranges::all_of(text, is_plain)) return std::string(text);
+    std::string word = "'";
+    for (const char byte : text) {
+        word += byte;
+        // Without a backslash, which logs and JSON would double.
+        if (byte == '\'') word += R"("'"')";
+    }
+    return word + "'";
+}
+
+std::string shell_word(std::string_view text, std::string_view placeholder) {
+    return printable(text) == text ? shell_quoted(text) : std::string(placeholder);
 }
 
 std::string_view usual_prefix(std::string_view key) {

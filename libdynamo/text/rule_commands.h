@@ -8,7 +8,9 @@
 
 namespace dynamo {
 
-/// Returns the text as one word for a shell, or `placeholder` if that would be hard to read.
+/// Returns the text as one word for a shell, in quotes only if it needs them.
+[[nodiscard]] std::string shell_quoted(std::string_view text);
+/// As shell_quoted(), but returns `placeholder` for bytes that a message cannot show.
 [[nodiscard]] std::string shell_word(std::string_view text, std::string_view placeholder);
 
 /// Returns the key up to its first colon or slash, or all of it.

@@ -54,6 +54,7 @@ set_tests_properties(cli_cluster_examples PROPERTIES COST 200)
 dynamo_cluster_tests(access_test.py ClusterWithKeys ClusterThatGetsKeys NodesWithOtherClients
                      RevokedNodes)
 dynamo_cluster_tests(arguments_test.py Lists Arguments Waits)
+dynamo_cluster_tests(advice_test.py Advice)
 dynamo_cluster_tests(alerts_test.py Alerts)
 dynamo_cluster_tests(apply_test.py Apply Aliases OnlySeed)
 dynamo_cluster_tests(modes_test.py Modes DryRuns)

@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "cli/common/args/tool_profile.h"
+#include "libdynamo/text/rule_commands.h"
 #include "libdynamo/text/words.h"
 
 namespace dynamo::cli {
@@ -36,6 +37,14 @@ std::unexpected<Error> unknown_option(const App& app, const std::string& written
     }
     return fail(Code::bad_request,
                 fmt::format("unknown option {}; did you mean {}?", written, near));
+}
+
+std::unexpected<Error> unwanted_operand(const App& app, const std::string& word) {
+    std::string message = fmt::format("one word too many: '{}'", word);
+    if (std::ranges::count(names_of_options(app), "--prefix") > 0) {
+        message += "; if it is a prefix of keys, write --prefix " + shell_word(word, "PREFIX");
+    }
+    return fail(Code::bad_request, message);
 }
 
 std::vector<std::string> names_of_verbs(const App& app) {
@@ -150,7 +159,8 @@ class Scanner {
             }
             if (value.front() == '=') {
                 return fail(Code::bad_request,
-                            fmt::format("write {0} {1}, without '='", letter, value.substr(1)));
+                            fmt::format("write {0} {1}, without '='", letter,
+                                        shell_word(value.substr(1), option->text.value)));
             }
             take_value(*option, value);
             return {};
@@ -161,7 +171,7 @@ class Scanner {
     Result<void> take_operand(const std::string& word) {
         if (out_.command->verbs().empty()) {
             if (!out_.command->operand_text()) {
-                return fail(Code::bad_request, fmt::format("one word too many: '{}'", word));
+                return unwanted_operand(*out_.command, word);
             }
             given_.operands.push_back({word});
             return {};

@@ -15,6 +15,7 @@
 #include "cli/common/dumps/chain_files.h"
 #include "cli/common/dumps/chain_input.h"
 #include "cli/common/io/output.h"
+#include "libdynamo/text/rule_commands.h"
 
 namespace dynamo::cli {
 namespace {
@@ -150,7 +151,8 @@ std::vector<FoundChain> DumpFolder::chains() const {
 }
 
 Result<FoundChain> DumpFolder::state_at(std::optional<std::int64_t> wall_ms) const {
-    const std::string earlier = "see dyn-load --verify " + path + ", and choose a state with --at";
+    const std::string earlier =
+        "see dyn-load --verify " + shell_word(path, "DIR") + ", and choose a state with --at";
     const auto is_later = [&](const FoundDump& dump) {
         return dump.is_backup() && dump.head.wall_ms > unreadable_ms;
     };

@@ -17,6 +17,7 @@
 #include "cli/common/io/interrupt.h"
 #include "cli/common/io/output_file.h"
 #include "libdynamo/os/descriptor.h"
+#include "libdynamo/text/rule_commands.h"
 
 namespace dynamo::cli {
 namespace {
@@ -77,7 +78,7 @@ Result<ContextSource> read_context(const std::string& file_or_token) {
         return fail(Code::bad_request,
                     fmt::format("there is no context file {}; dyn-get -C {} KEY writes one when it "
                                 "succeeds",
-                                file_or_token, file_or_token));
+                                file_or_token, shell_word(file_or_token, "FILE")));
     }
     constexpr std::size_t most = 1u << 20;
     const auto text = read_file(file_or_token, most);

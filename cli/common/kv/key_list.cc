@@ -9,6 +9,7 @@
 #include "cli/common/lists/json_item.h"
 #include "cli/common/lists/printed_lists.h"
 #include "cli/common/lists/text_finder.h"
+#include "libdynamo/text/rule_commands.h"
 #include "libdynamo/text/text_decoder.h"
 
 namespace dynamo::cli {
@@ -103,9 +104,12 @@ Result<std::string> prefix_from_text(const CommonOptions& common, const std::str
         return {};
     }
     if (keys_are_raw(common) && text.ends_with('*')) {
+        const std::string prefix = text.substr(0, text.find_last_not_of('*') + 1);
+        std::string word = shell_word(prefix, "PREFIX");
+        // Without quotes, a final colon or dot would read as part of the message.
+        if (word == prefix) word = "'" + word + "'";
         common.reporter().warn(fmt::format(
-            "the * is taken literally; for all keys with this prefix write {}'{}'", option,
-            printable(std::string_view(text).substr(0, text.find_last_not_of('*') + 1))));
+            "the * is taken literally; for all keys with this prefix write {}{}", option, word));
     }
     return common.key_from_text(text);
 }

@@ -9,6 +9,7 @@
 #include "libdynamo/base/address.h"
 #include "libdynamo/base/quote.h"
 #include "libdynamo/ring/transition.h"
+#include "libdynamo/text/rule_commands.h"
 
 namespace dynamo {
 namespace {
@@ -82,7 +83,7 @@ Result<void> check_unique(const Member& member, const MembersById& members, bool
                             *address + " is already an address of " + other.name +
                                 "; if the data of that node is gone for good: dyn-ring "
                                 "replace " +
-                                other.name + " " + member.client_address + " --lost");
+                                other.name + " " + shell_quoted(member.client_address) + " --lost");
     }
     return {};
 }

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "libdynamo/base/quote.h"
+#include "libdynamo/text/rule_commands.h"
 
 namespace dynamo {
 namespace {
@@ -102,8 +103,8 @@ void Identity::on(const wire::IdentityNotice& notice) {
              "if its disk is not mounted, mount it and start the daemon again; if the data of " +
                  notice.member + " is gone for good" +
                  (is_new ? "" : ", start the daemon with an empty --data-dir (keep the old one)") +
-                 ": dyn-ring --seed " + notice.address + " replace " + notice.member + " " + here +
-                 " --lost, then dyn-ring commit"});
+                 ": dyn-ring --seed " + shell_quoted(notice.address) + " replace " + notice.member +
+                 " " + shell_quoted(here) + " --lost, then dyn-ring commit"});
     } else if (!is_new && notice.members > 1) {
         refuse(misplaced_,
                {"it is the only member of a cluster that it created when it was started without "
@@ -111,7 +112,7 @@ void Identity::on(const wire::IdentityNotice& notice) {
                     cluster,
                 "to join that cluster, start it with an empty --data-dir (keep the old one), then "
                 "dyn-ring --seed " +
-                    notice.address + " join " + here +
+                    shell_quoted(notice.address) + " join " + shell_quoted(here) +
                     "; to keep its own cluster, start it without --seeds"});
     }
 }

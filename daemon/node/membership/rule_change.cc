@@ -4,6 +4,7 @@
 
 #include "daemon/node/runtime/runtime.h"
 #include "libdynamo/base/quote.h"
+#include "libdynamo/text/rule_commands.h"
 
 namespace dynamo {
 namespace {
@@ -29,7 +30,8 @@ std::optional<Consistency> consistency_of(const std::vector<PrefixRule>& rules,
 }
 
 std::unexpected<Error> still_consistent(const Bytes& prefix) {
-    return fail(Code::refused, quote(prefix) + " is consistent; dyn-ring prefix " + quote(prefix) +
+    return fail(Code::refused, quote(prefix) + " is consistent; dyn-ring prefix " +
+                                   shell_word(prefix, "PREFIX") +
                                    " --remove makes it ordinary again, once it has no keys");
 }
 
@@ -68,9 +70,8 @@ Result<PrefixRule> check_rule_change(const RingState& ring, const wire::StageReq
         return still_consistent(rule.prefix);
     if (rule.consistency == Consistency::open && !was_closed)
         return fail(Code::refused, quote(rule.prefix) +
-                                       " must refuse writes before it can become consistent: "
-                                       "dyn-ring prefix " +
-                                       quote(rule.prefix) + " --consistent does both");
+                                       " must refuse writes before it can become consistent: " +
+                                       consistent_command(rule.prefix) + " does both");
     std::erase_if(rules, [&](const PrefixRule& other) { return other.prefix == rule.prefix; });
     rules.insert(std::ranges::upper_bound(rules, rule.prefix, {}, &PrefixRule::prefix), rule);
     if (auto valid = validate(rules); !valid) return std::unexpected(valid.error());

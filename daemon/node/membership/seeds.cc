@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "libdynamo/base/address.h"
+#include "libdynamo/text/rule_commands.h"
 
 namespace dynamo {
 namespace {
@@ -78,7 +79,8 @@ Result<void> Seeds::check_may_create() const {
 }
 
 std::string Seeds::waits_for() const {
-    const std::string join = "on a member: dyn-ring join " + runtime_.options.self.client_address;
+    const std::string join =
+        "on a member: dyn-ring join " + shell_quoted(runtime_.options.self.client_address);
     if (std::ranges::any_of(seeds_, [](const Seed& s) { return s.answers && s.is_member; }))
         return "it has not been joined to a cluster yet; " + join;
     if (std::ranges::any_of(seeds_, &Seed::answers))

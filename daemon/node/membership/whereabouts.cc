@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "libdynamo/text/rule_commands.h"
+
 namespace dynamo {
 namespace {
 
@@ -29,8 +31,8 @@ wire::Warning moved_warning(const Member& named, const std::string& client_addre
     return {named.name + " is at " + client_address + " (peers: " + peer_address +
                 "), and the ring names " + named.client_address + " (peers: " + named.peer_address +
                 ")",
-            "dyn-ring set " + named.name + " --client-address " + client_address +
-                " --peer-address " + peer_address + ", then dyn-ring commit"};
+            "dyn-ring set " + named.name + " --client-address " + shell_quoted(client_address) +
+                " --peer-address " + shell_quoted(peer_address) + ", then dyn-ring commit"};
 }
 
 bool Whereabouts::is_from_member(const wire::PeerEnvelope& from) {

@@ -16,6 +16,7 @@
 
 #include "daemon/fs/input_file.h"
 #include "daemon/shell/process/process.h"
+#include "libdynamo/text/rule_commands.h"
 #include "libdynamo/wire/state_codec.h"
 
 namespace dynamo {
@@ -122,9 +123,10 @@ Result<void> refuse_foreign(const std::filesystem::path& directory) {
         if (has_own)
             return fail(Code::refused,
                         fmt::format("{0} holds '{1}' but no identity, so it is incomplete; {2}, or "
-                                    "save its data with dyn-repair salvage {0} -o FILE, move the "
+                                    "save its data with dyn-repair salvage {3} -o FILE, move the "
                                     "directory aside to start a new node, and run dyn-load FILE",
-                                    directory.string(), name, identity_advice));
+                                    directory.string(), name, identity_advice,
+                                    shell_word(directory.string(), "DIR")));
         return fail(Code::refused,
                     fmt::format("{} is not a data directory: it holds '{}' and no identity; give "
                                 "--data-dir an empty or a new directory",
@@ -323,7 +325,7 @@ std::unexpected<Error> DataDirectory::with_advice(Error error, std::string_view 
         error.message += fmt::format(
             "; the data is not affected, so keep the directory: {}; if that is not possible, "
             "dyn-repair salvage {} -o FILE writes the data to a dump for dyn-load",
-            advice, directory_.string());
+            advice, shell_word(directory_.string(), "DIR"));
     return std::unexpected(std::move(error));
 }
 

@@ -17,6 +17,7 @@
 #include "daemon/fs/input_file.h"
 #include "daemon/node/runtime/options.h"
 #include "daemon/storage/format/format.h"
+#include "libdynamo/text/rule_commands.h"
 
 namespace dynamo {
 
@@ -318,7 +319,7 @@ Result<std::unique_ptr<Storage>> ShardDirectories::open_one(const StorageOptions
         opened.error().message += fmt::format(
             "; start again when the disk works; if the error lasts, dyn-repair salvage {} -o FILE "
             "saves the readable records for dyn-load",
-            directory_.string());
+            shell_word(directory_.string(), "DIR"));
     return opened;
 }
 
@@ -331,7 +332,7 @@ Result<void> ShardDirectories::replace(const StorageOptions& options, const Erro
             fmt::format(
                 "{}; {}. The shard is unchanged: dyn-repair salvage {} -o FILE saves its records "
                 "for dyn-load, and the daemon starts without them if it is moved away",
-                damage.message, why, shard));
+                damage.message, why, shell_word(shard, "DIR")));
     };
     if (const auto reason = reason_to_keep(recovery); !reason.empty())
         return stays(Code::corrupt, reason);
