@@ -91,9 +91,9 @@ TOOLS = [f"cli/{name}" for name in
 LAYERS |= {tool: ["cli/common/cluster", "cli/common/dumps"] for tool in TOOLS}
 LAYERS |= {"cli/ring/view": ["cli/common/report"], "cli/ring": ["cli/ring/view", "cli/common/dumps"]}
 LAYERS["cli/http"] = ["cli/common/report", "cli/common/serve"]
-LAYERS["cli/redis/commands"] = ["cli/common/io", "libdynamo/base"]
+LAYERS["cli/redis/commands"] = ["cli/common/io"]
 LAYERS["cli/redis/lua"] = ["cli/redis/commands"]
-LAYERS["cli/redis"] = ["cli/redis/lua", "cli/common/serve", "libdynamo/ring"]
+LAYERS["cli/redis"] = ["cli/redis/lua", "cli/common/serve"]
 LAYERS["cli"] = [*TOOLS, "cli/http", "cli/redis"]
 
 # Single files that see more than their folder: the one that chooses an engine, and the one that
@@ -112,6 +112,12 @@ DOORS["cli/dyn-dump.cc"] = ["libdynamo/admin/run_reader.h"]
 DOORS |= {name: ["libdynamo/ring/rules.h"]
           for name in ("libdynamo/recipes/update.cc", "libdynamo/recipes/client_base.cc",
                        "cli/common/kv/siblings_advice.cc", "cli/http/keys.cc", "cli/ring/rule_effects.cc")}
+DOORS |= {f"cli/redis/{name}": ["libdynamo/base/check.h"]
+          for name in ("batch.cc", "commands/reply.cc", "connection.cc", "database.h", "keyspace.cc",
+                       "lua/library.cc", "lua/pattern.cc", "lua/replies.cc", "lua/sandbox.cc",
+                       "lua/scripts.cc", "pipeline.cc")}
+DOORS["cli/redis/keyspace.cc"].append("libdynamo/ring/rules.h")
+DOORS["cli/redis/lua/run.cc"] = ["libdynamo/base/quote.h"]
 
 # Outside libraries, and the files that may know them.
 LIBRARIES = {
