@@ -128,7 +128,7 @@ Result<void> BdbEnvironment::open_once() {
         const auto log = check_log(options_.directory);
         if (!log) return std::unexpected(log.error());
         if (versions.origin() == PageVersions::Origin::elsewhere) {
-            notice(StorageNotice::info, place_ + " is a copy, so its tables are read once");
+            notice(StorageNotice::info, place_ + " was copied, so its tables are read once");
             if (auto checked = check_copy(options_.directory, *log); !checked) return checked;
         }
         versions.compare_horizon(recovered_from_ = log->horizon);

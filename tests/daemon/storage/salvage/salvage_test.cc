@@ -285,9 +285,9 @@ TEST_F(SalvageTest, only_the_first_start_of_a_copy_reads_all_tables) {
     options_.directory = copy;
     open();
     close();
-    EXPECT_THAT(std::exchange(notices_, {}), HasSubstr("is a copy"));
+    EXPECT_THAT(std::exchange(notices_, {}), HasSubstr("was copied"));
     expect_all_but({});
-    EXPECT_THAT(notices_, testing::Not(HasSubstr("is a copy")));
+    EXPECT_THAT(notices_, testing::Not(HasSubstr("was copied")));
 }
 
 TEST_F(SalvageTest, garbage_in_one_value_costs_only_that_value_and_its_key_is_known) {
