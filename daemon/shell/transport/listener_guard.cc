@@ -49,15 +49,20 @@ void Listener::guard(std::uint64_t resident) {
     drained_since_look_ = false;
     taken_since_look_ = 0;
     bool counted = options_.can_measure;
+    bool holds_bytes = false;
     for (const int descriptor : to_look_at(resident)) {
         Connection& connection = connections_.at(descriptor);
         const bool is_counted = counted && look(descriptor, connection, settled);
+        holds_bytes = holds_bytes || connection.held > 0;
         // Afterwards, because libzmq's thread may close it at any time.
         if (cookie_of(descriptor) != connection.cookie)
             on_closed(descriptor);
         else
             counted = is_counted && connection.cookie;
     }
+    // While libzmq has messages, it looks for those of other connections only every 100 frames, or
+    // when asked. Without their turn they would seem unfinished at the next check.
+    if (holds_bytes && (socket_.get(zmq::sockopt::events) & ZMQ_POLLIN) != 0) messages_.signalled();
 
     if (baseline_ == 0) baseline_ = resident;
     if (counted) {

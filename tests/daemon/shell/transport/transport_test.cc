@@ -313,6 +313,39 @@ TEST(transport, keeps_large_messages_of_honest_clients) {
     EXPECT_EQ(rig.transport->client_counters().cut, 0u);
 }
 
+TEST(transport, keeps_large_messages_that_wait_behind_those_of_another_connection) {
+    const auto message = [](std::size_t bytes) {
+        return RawClient::frame("DYN1", true) + RawClient::frame("h", true) +
+               RawClient::frame(std::string(bytes, 'x'), false);
+    };
+    TestCluster rig;
+    RawClient busy(rig.client_port());
+    RawClient waiting(rig.client_port());
+    for (RawClient* client : {&busy, &waiting}) {
+        client->greet();
+        client->send(message(1));
+    }
+    ASSERT_TRUE(rig.until([&] { return rig.clients.size() == 2; }));
+
+    std::size_t taken = 0;
+    const auto take = [&](const Received&) { ++taken; };
+    std::string burst;
+    for (int i = 0; i < 20; ++i) burst += message(1);
+    busy.send(burst);
+    while (taken == 0) {
+        rig.transport->wait(1ms, -1);
+        rig.transport->receive_clients(1, mebi, take);
+    }
+    for (int i = 0; i < 8; ++i) waiting.send(message(8 * mebi));
+    // Each iteration of this loop is so slow that a check of the connections is due.
+    for (int iteration = 0; iteration < 2; ++iteration) {
+        std::this_thread::sleep_for(100ms);
+        rig.transport->wait(0ms, -1);
+        rig.transport->receive_clients(5, 64 * mebi, take);
+    }
+    EXPECT_EQ(rig.transport->client_counters().cut, 0U);
+}
+
 TEST(transport, moves_a_large_frame_in_pieces) {
     std::array<int, 2> ends{};
     ASSERT_EQ(socketpair(AF_UNIX, SOCK_STREAM, 0, ends.data()), 0);
