@@ -22,6 +22,30 @@
 namespace dynamo::cli {
 namespace {
 
+struct Seed {
+    std::string name;
+    std::string address;  ///< as given, because the node's own may be out of reach
+};
+
+Result<Seed> first_live_seed(Admin& admin) {
+    const auto fastest = admin.hello();
+    if (!fastest) {
+        return std::unexpected(fastest.error());
+    }
+    // The order decides, not the speed: two calls of a script must show the same node.
+    for (const std::string& address : admin.options().seeds) {
+        if (const auto hello = admin.hello_at(address)) {
+            return Seed{hello->node.name, address};
+        }
+    }
+    return Seed{fastest->node.name, fastest->node.client_address};
+}
+
+NodeStats stats_of(Admin& admin, const std::string& name, const std::string& address) {
+    auto stats = admin.stats_at(address);
+    return {name, std::move(stats), std::chrono::steady_clock::now()};
+}
+
 class StatsTool {
   public:
     Spec spec();
@@ -30,8 +54,9 @@ class StatsTool {
     void build(App& app);
     int run();
     int watch(Admin& admin);
-    [[nodiscard]] Result<Sample> gather(Admin& admin) const;
-    [[nodiscard]] Result<std::vector<NodeStats>> ask(Admin& admin) const;
+    [[nodiscard]] Result<Sample> gather(Admin& admin);
+    [[nodiscard]] Result<std::vector<NodeStats>> ask(Admin& admin);
+    [[nodiscard]] Result<NodeStats> ask_seed(Admin& admin);
     [[nodiscard]] int show(const Sample& now, const Sample* before);
     [[nodiscard]] bool wanted(const std::string& name) const;
     [[nodiscard]] bool finds_any(const Sample& sample) const;
@@ -47,6 +72,7 @@ class StatsTool {
     bool printed_ = false;
     std::chrono::milliseconds interval_{1000};
     std::set<std::string> silent_;  ///< nodes that did not answer last time
+    std::optional<Seed> seed_;
 };
 
 Spec StatsTool::spec() {
@@ -123,21 +149,30 @@ void StatsTool::build(App& app) {
     app.action([this] { return run(); });
 }
 
-Result<std::vector<NodeStats>> StatsTool::ask(Admin& admin) const {
-    const auto stats_of = [&admin](const std::string& name, const std::string& address) {
-        auto stats = admin.stats_at(address);
-        return NodeStats{name, std::move(stats), std::chrono::steady_clock::now()};
-    };
+/// A watch stays with its seed as long as that answers.
+Result<NodeStats> StatsTool::ask_seed(Admin& admin) {
+    if (seed_) {
+        NodeStats node = stats_of(admin, seed_->name, seed_->address);
+        if (node.stats) {
+            return node;
+        }
+    }
+    const auto seed = first_live_seed(admin);
+    if (!seed) {
+        return std::unexpected(seed.error());
+    }
+    seed_ = *seed;
+    return stats_of(admin, seed->name, seed->address);
+}
+
+Result<std::vector<NodeStats>> StatsTool::ask(Admin& admin) {
     std::vector<NodeStats> nodes;
     if (!all_ && nodes_.empty()) {
-        const auto hello = admin.hello();
-        if (!hello) {
-            return std::unexpected(hello.error());
+        auto node = ask_seed(admin);
+        if (!node) {
+            return std::unexpected(node.error());
         }
-        // Its own address may be out of reach.
-        const auto& seeds = admin.options().seeds;
-        nodes.push_back(stats_of(hello->node.name,
-                                 seeds.size() == 1 ? seeds.front() : hello->node.client_address));
+        nodes.push_back(std::move(*node));
         return nodes;
     }
     const auto is_address = [](const std::string& node) { return node.contains(':'); };
@@ -148,7 +183,7 @@ Result<std::vector<NodeStats>> StatsTool::ask(Admin& admin) const {
     }
     if (all_) {
         for (const NodeInfo& node : ring->nodes) {
-            nodes.push_back(stats_of(node.name, node.client_address));
+            nodes.push_back(stats_of(admin, node.name, node.client_address));
         }
     }
     for (const std::string& name : nodes_) {
@@ -156,7 +191,7 @@ Result<std::vector<NodeStats>> StatsTool::ask(Admin& admin) const {
         if (!is_address(name) && node == ring->nodes.end()) {
             return fail(Code::bad_request, fmt::format("the ring has no node '{}'", name));
         }
-        nodes.push_back(stats_of(name, is_address(name) ? name : node->client_address));
+        nodes.push_back(stats_of(admin, name, is_address(name) ? name : node->client_address));
     }
     return nodes;
 }
@@ -179,7 +214,7 @@ bool StatsTool::finds_any(const Sample& sample) const {
     });
 }
 
-Result<Sample> StatsTool::gather(Admin& admin) const {
+Result<Sample> StatsTool::gather(Admin& admin) {
     auto nodes = ask(admin);
     if (!nodes) {
         return std::unexpected(nodes.error());

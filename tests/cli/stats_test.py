@@ -210,6 +210,18 @@ class Statistics(Tools):
         self.assertEqual(sorted(line[0] for line in lines), [line[0] for line in lines])
         self.assertEqual(len({line[0] for line in lines}), 3)
 
+    def test_a_watch_changes_its_node_only_when_that_fails(self):
+        watch = self.enterContext(subprocess.Popen(["dyn-stats", "--watch", "50ms", "ring.number", "--format", "tsv"],
+                                                   env=self.environment, stdout=subprocess.PIPE, text=True))
+        self.addCleanup(watch.kill)
+        nodes = (line.split("\t")[1] for line in watch.stdout)
+        self.assertEqual(next(nodes), "n1")
+        self.ok("dyn-cluster", "kill", "n1")
+        self.assertEqual(next(node for node in nodes if node != "n1"), "n2")
+        self.ok("dyn-cluster", "restart", "n1", "--wait", "60s")
+        watch.send_signal(signal.SIGINT)
+        self.assertLessEqual(set(nodes), {"n2"})
+
     def test_a_terminal_is_drawn_over(self):
         ours, theirs = pty.openpty()
         self.addCleanup(os.close, ours)
