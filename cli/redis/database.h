@@ -4,8 +4,7 @@
 //     key k of database 3:   PREFIX.redis-db/3/k
 //
 // So all have the rule and the credential of the prefix. A key of database 0 that itself begins
-// with
-// ".redis-db/" gets the long form too, and no two keys share a name.
+// with ".redis-db/" gets the long form too, and no two keys share a name.
 //
 // Threads: value type
 #pragma once

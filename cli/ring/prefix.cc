@@ -273,11 +273,10 @@ int RingPrefix::make_consistent(Admin& admin, const RingView& ring) {
     if (!back && is_open_now()) {
         return say("the prefix is consistent already");
     }
-    return reporter.error(
-        done.error(), quoted(),
-        back ? ""
-             : fmt::format("its keys refuse writes until dyn-ring prefix {} --remove succeeds: {}",
-                           shell_word(prefix_, "PREFIX"), back.error().message));
+    return reporter.error(done.error(), quoted(),
+                          back ? ""
+                               : fmt::format("its keys refuse writes until {} succeeds: {}",
+                                             remove_rule_command(prefix_), back.error().message));
 }
 
 PrefixRule RingPrefix::rule_of(Consistency consistency) const {

@@ -48,6 +48,10 @@ std::string consistent_command(std::string_view prefix) {
     return prefix_command(prefix, "--consistent");
 }
 
+std::string remove_rule_command(std::string_view prefix) {
+    return prefix_command(prefix, "--remove");
+}
+
 std::string siblings_advice(std::string_view key, const PrefixRule* rule) {
     std::string_view prefix = usual_prefix(key);
     // The longest prefix decides alone.

@@ -18,6 +18,7 @@ namespace dynamo {
 /// Return lines for a shell, in which the prefix stays one word.
 [[nodiscard]] std::string last_write_wins_command(std::string_view prefix);
 [[nodiscard]] std::string consistent_command(std::string_view prefix);
+[[nodiscard]] std::string remove_rule_command(std::string_view prefix);
 /// Returns the end of every message about siblings, with its semicolon. `rule`: that of the key;
 /// null if it has none, or that is unknown.
 [[nodiscard]] std::string siblings_advice(std::string_view key, const PrefixRule* rule);

@@ -30,9 +30,8 @@ std::optional<Consistency> consistency_of(const std::vector<PrefixRule>& rules,
 }
 
 std::unexpected<Error> still_consistent(const Bytes& prefix) {
-    return fail(Code::refused, quote(prefix) + " is consistent; dyn-ring prefix " +
-                                   shell_word(prefix, "PREFIX") +
-                                   " --remove makes it ordinary again, once it has no keys");
+    return fail(Code::refused, quote(prefix) + " is consistent; " + remove_rule_command(prefix) +
+                                   " makes it ordinary again, once it has no keys");
 }
 
 }  // namespace

@@ -26,7 +26,7 @@ constexpr std::string_view unknown = "no name server or hosts file knows the nam
 constexpr std::string_view locked =
     "it does not accept this node's key, or has none of the keys that --access names for peers";
 constexpr std::string_view closed =
-    "it closed the connection at once; it may accept only nodes with a --key";
+    "it did not finish the handshake; it may hang, or accept only nodes with a --key";
 constexpr std::string_view no_socket = "this daemon has no descriptors left for it";
 
 }  // namespace
