@@ -87,6 +87,7 @@ class Listing {
                 return {};
             });
         if (listed) return Reply::ok();
+        if (applied == Applied::no) return std::unexpected(listed.error());
         return fail(listed.error().code, "some keys are left: " + listed.error().message, applied);
     }
 
