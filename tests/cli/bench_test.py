@@ -268,7 +268,7 @@ class BenchmarksOfFailures(Bench):
 
     def test_without_a_cluster_errors_are_counted_at_leisure(self):
         process = subprocess.Popen(
-            ["dyn-bench", "run", "--prefix", "gone:", "--load", "--keys", "50", "--for", "1h",
+            ["dyn-bench", "run", "--prefix", "gone:", "--keys", "50", "--for", "1h",
              "--slo", "errors<1", "--format", "json"],
             env=self.environment, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
         try:
