@@ -12,6 +12,7 @@ import os
 import pathlib
 import re
 import shutil
+import signal
 import subprocess
 import sys
 import tempfile
@@ -145,6 +146,8 @@ def main():
     parser.add_argument("commit")
     parser.add_argument("tests", nargs="*", help="only these, by their names in ctest")
     given = parser.parse_args()
+    # A background job ignores SIGINT, and the tools that the tests interrupt would inherit that.
+    signal.signal(signal.SIGINT, signal.default_int_handler)
     listed = tomllib.loads((HERE / "differences.toml").read_text())
     differences = [Difference(**entry) for entry in listed.get(given.commit, [])]
     with tempfile.TemporaryDirectory(prefix="dyn-gate-") as scratch:
