@@ -36,6 +36,8 @@ void Compactor::note_commit(std::uint64_t rows, std::uint64_t bytes, bool has_dr
     changed_rows_ += rows;
     recent_bytes_ += bytes;
     has_drop_ = has_drop_ || has_drop;
+    // A ring change drops one partition after another, and each would rewrite the same files.
+    if (has_drop) busy_at_ = Clock::now();
 }
 
 void Compactor::tidy(Room room) {
