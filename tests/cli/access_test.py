@@ -145,13 +145,13 @@ class ClusterWithKeys(Keys):
         self.key("made-without-a-profile")
 
     def test_a_damaged_access_file_changes_nothing(self):
-        before = self.access.read_text()
-        self.access.write_text("peer nonsense\n")
+        self.addCleanup(self.access.write_text, self.access.read_text())
         log = pathlib.Path(self.directory, "n1.log")
-        self.eventually(lambda: f"{self.access}:1: 'nonsense' is not a key" in log.read_text(),
-                        "the log says so")
-        self.ok("dyn-put", "c", "3")
-        self.access.write_text(before)
+        # A file is empty while it is saved. That error must not hide the next one.
+        for text, error in (("", " names no peer"), ("peer nonsense\n", ":1: 'nonsense' is not a key")):
+            self.access.write_text(text)
+            self.eventually(lambda: f"{self.access}{error}" in log.read_text(), "the log says so")
+            self.ok("dyn-put", "c", "3")
 
 
 class ClusterThatGetsKeys(Keys):

@@ -189,8 +189,9 @@ void Transport::Parts::look_at_access() {
     next_access = now + access_interval;
     const auto looked = keys->access.look();
     has_new_access = has_new_access || looked.value_or(false);
+    // Each error is its own kind: an invalid file is reported once, and must not be left out.
     if (!looked)
-        log.write_rarely("access", Severity::error,
+        log.write_rarely(looked.error().message, Severity::error,
                          looked.error().message + "; the keys before this change stay in force");
     if (!looked.value_or(false)) return;
     wake_all();
