@@ -130,6 +130,8 @@ TEST_F(RocksOnSmallDisk, a_compaction_without_room_is_trouble_and_stops_no_delet
     options_.engine = "rocksdb";
     ASSERT_NO_FATAL_FAILURE(open());
     put_noise(*storage_, 70, 1, 50'000);
+    // A late flush would merge the memtables, and leave no dead rows to compact.
+    reopen();
     put_noise(*storage_, 70, 2, 8);
     close();
     ASSERT_NO_FATAL_FAILURE(open());
