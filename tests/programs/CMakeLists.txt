@@ -31,6 +31,8 @@ foreach(test ${tests})
 endforeach()
 if(NOT DYNAMO_SANITIZE)
     dynamo_claims_no_errors(programs_carts programs_shop)
+    # Its 16 large siblings take the nodes seconds of CPU, all within one request timeout.
+    set_tests_properties(programs_djangocalls PROPERTIES RUN_SERIAL ON)
     # It compiles the library twice.
     set_tests_properties(programs_fromgit PROPERTIES LABELS "cluster;long")
 endif()
