@@ -164,7 +164,7 @@ void Put::advance_observing() {
 Error Put::too_few_read() const {
     return {Code::too_few_nodes,
             "only " + std::to_string(round_->answered()) +
-                " nodes could be asked for the key; nothing was written; see dyn-ring "
+                " of the key's nodes answered; nothing was written; see dyn-ring "
                 "status"};
 }
 
