@@ -366,6 +366,10 @@ class Round:
                 done = disk.damage_extent(chance.choice(extents), chance)
                 self.damages.append(f"{node.name} {table.relative_to(node.directory)}: {name}: {done}")
                 self.covered[f"metadata: {name}"] += 1
+            keys = table.with_suffix(".keys")
+            if keys in disk.before and chance.random() < 0.2:
+                done = disk.damage(keys, "deleted", chance, None)
+                self.damages.append(f"{node.name} {keys.relative_to(node.directory)}: {done}")
 
     def damage_node(self, node, disk, target):
         scope, chance, blind = self.plan.scope, self.chance, {}

@@ -75,6 +75,8 @@ class TableMerge {
         if (update.sequence >= row.sequence) {
             row = {is_put ? State::present : State::erased, update.value, update.sequence, at_,
                    sources_[at_].is_intact};
+            // Nothing proves that the block is of this file, and not of an older one.
+            if (is_put && sources_[at_].is_carved) row.state = State::in_hole;
         } else if (order_ == SourceOrder::older_files_first && update.sequence == 0 && is_put &&
                    row.has_value()) {
             // A compaction has taken its sequence, so either of the two may be the later one.

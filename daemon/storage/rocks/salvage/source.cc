@@ -5,6 +5,7 @@
 
 #include "daemon/storage/rocks/files/key_list.h"
 #include "daemon/storage/rocks/files/records.h"
+#include "daemon/storage/rocks/salvage/carving.h"
 
 namespace dynamo::rocks {
 namespace {
@@ -37,12 +38,13 @@ void read_by_list(Source& source, SortedTable& file, const KeyList& list, const 
 }
 
 void read_by_index(Source& source, SortedTable& file, const KeyRange& keys) {
-    const auto places = file.data_blocks();
+    auto places = file.data_blocks();
     const auto drops = file.drops();
     if (!places || !drops) source.holes.push_back(keys);
     for (const Update& drop : drops.value_or(std::vector<Update>{}))
         keep_in_memory(source, drop, keys);
-    if (!places) return;
+    source.is_carved = !places;
+    if (!places) places = carve_data_blocks(file, keys);
     Bytes last_key = keys.first;
     bool is_in_hole = false;
     for (const BlockPlace place : *places) {

@@ -24,6 +24,7 @@ struct Source {
 
     std::uint64_t number = 0;  ///< of the table file
     bool is_intact = false;    ///< it has the checksum that the manifest has of it
+    bool is_carved = false;    ///< its blocks were found without an index (carving.h)
     std::map<Table, Part> tables;
     std::vector<Drop> drops;
     std::map<std::uint64_t, Commits> commits;  ///< by sequence

@@ -71,6 +71,8 @@ bool StoreSurvey::has_needed_unlisted_file(const Manifest& manifest) {
     });
     if (!lacks_file && !has_gap_) return false;
     const auto is_needed = [&](const Source& source) {
+        // Any file that was being written lacks its index.
+        if (source.is_carved) return false;
         if (lacks_file && !source.tables.empty()) return true;
         return std::ranges::any_of(
             source.commits, [&](const auto& run) { return run.second.last > whole_commits_; });

@@ -200,6 +200,30 @@ TEST_F(Rocks, without_a_key_list_older_rows_stay_and_the_store_is_outdated) {
     EXPECT_FALSE(storage_->is_incomplete(Table::objects(3)));
 }
 
+TEST_F(Rocks, blocks_are_found_without_an_index_and_a_key_list) {
+    Rows rows = write('1');
+    // Plain and compressed blocks, of many rows and of one.
+    for (int row = 0; row < 900; ++row) {
+        const std::size_t bytes = random_.below(row % 50 == 0 ? 70'000 : 300);
+        const Bytes key = std::to_string(row);
+        rows[key] = noise(random_, bytes) + Bytes(row < 500 ? bytes : 0, '\0');
+        ASSERT_TRUE(storage_->put(table, key, rows[key]));
+    }
+    ASSERT_TRUE(storage_->commit(Durability::os));
+    for (const bool has_bad_block : {false, true}) {
+        storage_.reset();
+        const fs::path file = newest(".sst");
+        fs::resize_file(file, fs::file_size(file) - 100);
+        fs::remove(fs::path(file).replace_extension(".keys"));
+        if (has_bad_block) damage(file, 1);
+        ASSERT_NO_FATAL_FAILURE(rebuild());
+        const Rows left = all_rows();
+        ASSERT_TRUE(std::ranges::includes(rows, left));
+        EXPECT_LE(rows.size() - left.size(), has_bad_block ? 80U : 0U);
+        EXPECT_TRUE(rebuilt_.is_outdated && storage_->is_incomplete(table));
+    }
+}
+
 TEST_F(Rocks, key_lists_are_made_again) {
     write('1');
     storage_.reset();
