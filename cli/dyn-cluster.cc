@@ -300,9 +300,10 @@ int ClusterTool::start() {
     LocalCluster cluster(std::move(*directory), std::move(state), reporter, patience_);
     const auto formed = cluster.form(nodes);
     if (formed) {
-        reporter.remark(fmt::format(
-            "{} nodes form a healthy cluster; next: eval \"$(dyn-cluster --dir {} env)\"", nodes,
-            shell_word(cluster.directory().path().string(), "DIR")));
+        reporter.remark(
+            fmt::format("{} {} a healthy cluster; next: eval \"$(dyn-cluster --dir {} env)\"",
+                        nodes, nodes == 1 ? "node forms" : "nodes form",
+                        shell_word(cluster.directory().path().string(), "DIR")));
     }
     return report(formed);
 }

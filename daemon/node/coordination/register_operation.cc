@@ -462,7 +462,7 @@ Error RegisterOperation::too_few() const {
                    (answers ? " (its copy is not complete)" : "");
     }
     return {Code::too_few_nodes,
-            "this key has one winner, so a majority of the nodes that hold it must answer; "
+            "this key is strongly consistent, so a majority of the nodes that hold it must answer; "
             "missing: " +
                 (missing.empty() ? "answers in time" : missing)};
 }
