@@ -188,6 +188,16 @@ class Locks(Tools):
         self.ends(process, 128 + signal.SIGTERM)
         self.exits(1, "dyn-lock", "signals", "--show")
 
+    def test_a_stopped_process_of_a_cron_job_gets_no_signal(self):
+        script = """
+            sleep 600 >&- 2>&- &
+            trap 'kill -9 $!' EXIT
+            kill -STOP $!
+            until ps -o stat= $! | grep -q T; do :; done
+            dyn-lock cron -- sh -c 'while [ $(ps -o pgid= $PPID) = $(ps -o pgid= $$) ]; do :; done' &&
+            ps -o stat= $! | grep -q T"""
+        self.ok("setsid", "--wait", "sh", "-c", script)
+
     def test_one_that_waits_ends_at_once(self):
         holder = self.hold("patient")
         process = self.start("patient", "--", "true")

@@ -82,7 +82,7 @@ void Descendants::signal_other_groups(int signal, pid_t group) {
     for (const pid_t process : processes_below(true)) {
         if (::getpgid(process) != group) {
             send(process, signal);
-            // It is stopped if it has tried to read the terminal.
+            // A stopped process would not handle it.
             send(process, SIGCONT);
         }
     }

@@ -147,7 +147,9 @@ void Guard::start(std::uint64_t token) {
         has_ended_ = true;
     }
     // The command stays in the foreground of the terminal. Ctrl-Z must not stop the guard.
-    ::setpgid(0, 0);
+    // A process group of its own is not enough: under cron the command's exit would then orphan the
+    // caller's group, and the kernel sends that SIGHUP if any process in it is stopped.
+    ::setsid();
     close_others();
 }
 
