@@ -65,14 +65,13 @@ Result<void> link_files(const Plan& plan, const Survey& survey,
 
 /// A gap in the log may have had changes of any table, also of one that has left no trace.
 std::map<Table, Salvage> after_gap(const Survey& survey, const StorageOptions& options) {
-    std::map<Table, Salvage> notes{{Table::notes(), Salvage::incomplete}};
+    std::map<Table, Salvage> notes{{Table::hints(), Salvage::incomplete},
+                                   {Table::notes(), Salvage::incomplete}};
     for (std::uint16_t partition = options.first_partition; partition < options.partitions;
          ++partition)
         notes[Table::objects(partition)] = Salvage::incomplete;
     for (const auto& [table, source] : survey.tables())
-        if (table.kind == Table::Kind::objects
-                ? !source.is_new
-                : table == Table::hints() && survey.has_logged(table))
+        if (table.kind == Table::Kind::objects && !source.is_new)
             notes[table] = Salvage::incomplete;
     return notes;
 }
@@ -110,10 +109,7 @@ Result<Rebuilt> fill(const Plan& plan, const Survey& survey, const StorageOption
         if (!salvaged) return std::unexpected(salvaged.error());
         if (auto copied = copy_rows(table, *salvaged, storage); !copied)
             return std::unexpected(copied.error());
-        // Hints that a gap may have had do not count unless there were others.
-        if (!salvaged->is_complete &&
-            (table != Table::hints() || !survey.has_gap() || !survey.tables().at(table).is_new))
-            notes[table] = Salvage::incomplete;
+        if (!salvaged->is_complete) notes[table] = Salvage::incomplete;
         if (salvaged->damaged_rows > 0) notes.try_emplace(table, Salvage::all_keys);
         rebuilt.damaged_rows += salvaged->damaged_rows;
     }

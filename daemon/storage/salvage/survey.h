@@ -30,7 +30,6 @@ class Survey {
     [[nodiscard]] bool has_gap() const { return log_.gap != 0; }
     /// Returns whether the vital notes are those of the last commit, apart from a gap.
     [[nodiscard]] bool knows_notes() const { return is_clean_ || log_.vital; }
-    [[nodiscard]] bool has_logged(Table table) const { return log_.tables.contains(table); }
     /// Returns a place after the log and the last checkpoint; 0 if both are gone.
     [[nodiscard]] Lsn end() const { return end_; }
 

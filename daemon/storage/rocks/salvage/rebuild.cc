@@ -115,16 +115,14 @@ class StoreRebuild {
             if (survey_.has_gap() || !is_kept_whole(table)) drop_derived(table);
             return {};
         }
-        if (survey_.has_gap() && table != Table::hints()) incomplete_.insert(table);
-        if (is_kept_whole(table) && table != Table::hints()) return {};
+        if (survey_.has_gap()) incomplete_.insert(table);
+        if (is_kept_whole(table)) return {};
         const auto merged = survey_.read(table);
         if (!merged) return std::unexpected(merged.error());
         if (!merged->is_complete) incomplete_.insert(table);
         for (const auto& [key, row] : merged->rows) {
             if (row.state == State::lost) ++rebuilt_.damaged_rows;
             if (row.state == State::in_hole) rebuilt_.is_outdated = true;
-            // Hints that a gap may have had do not count unless there are others.
-            if (survey_.has_gap() && row.has_value()) incomplete_.insert(table);
         }
         return write_rows(*merged);
     }

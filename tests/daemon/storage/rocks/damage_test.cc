@@ -25,6 +25,7 @@ TEST_F(Rocks, a_log_that_ends_early_makes_all_tables_incomplete) {
     ASSERT_NO_FATAL_FAILURE(rebuild());
     EXPECT_GE(all_rows().size(), 900U);
     EXPECT_TRUE(storage_->is_incomplete(table) && storage_->is_incomplete(Table::objects(3)));
+    EXPECT_TRUE(storage_->is_incomplete(Table::hints())) << "all hints may have been in the gap";
 }
 
 TEST_F(Rocks, a_hole_in_the_log_spares_later_commits) {

@@ -599,6 +599,7 @@ TEST_F(SalvageAfterCrash, a_gap_in_the_log_is_reported_and_later_commits_are_kep
     model_[key] = version_of(table, '1')[key];
     EXPECT_TRUE(found() == model_);
     EXPECT_TRUE(storage_->is_incomplete(table));
+    EXPECT_TRUE(storage_->is_incomplete(Table::hints())) << "all hints may have been in the gap";
 }
 
 TEST_F(SalvageTest, a_scrub_reads_the_disk_and_repairs_from_the_cache) {
