@@ -228,6 +228,7 @@ Result<void> serve(const Config& config, int signals, Log& log, bool& restarts) 
     const auto keeps_calls = shards.has_named_calls();
     if (!keeps_calls) return std::unexpected(keeps_calls.error());
     auto storage = open_shards(shards, config, storage_options(config, partitions, rules, log));
+    restarts = shards.needs_restart();
     if (!storage) return std::unexpected(storage.error());
     if (!directory->was_indexed()) {
         if (auto dropped = storage->set.drop_indexes(); !dropped) return dropped;

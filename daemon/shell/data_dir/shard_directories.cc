@@ -189,6 +189,7 @@ Result<OpenShards> ShardDirectories::open_all(const StorageOptions& options,
         (fit && storages.size() > 1 && std::ranges::any_of(set.shards(), was_salvaged)))
         fit = set.rejoin(options.partitions);
     if (!fit) {
+        has_broken_ = fit.error().code == Code::corrupt && set.broken();
         if (fit.error().code == Code::refused)
             fit.error().message += fmt::format(
                 "; they are from different times: move all shards but {} away and keep them, or "
@@ -210,7 +211,7 @@ Result<OpenShards> ShardDirectories::open(const StorageOptions& options, std::ui
     for (unsigned shard = 0, count = present(); shard < count; ++shard)
         if (is_missing(path(shard))) added.push_back(shard);
     auto shards = open_all(options, {limit, now, *trust == Trust::lost});
-    if (shards && *trust >= Trust::suspected)
+    if ((shards || has_broken_) && *trust >= Trust::suspected)
         if (auto noted = *trust == Trust::lost ? forget() : watch(); !noted)
             return std::unexpected(noted.error());
     if (shards)
@@ -221,13 +222,17 @@ Result<OpenShards> ShardDirectories::open(const StorageOptions& options, std::ui
         for (const unsigned shard : added) (void)remove_empty(shard);
         if (shards.error().code == Code::storage_full && !added.empty() && added.front() > 0)
             shards.error().message += "; or start with as many --loops as before";
+        if (has_broken_) return std::unexpected(suspect(shards.error(), now));
         return shards;
     }
     auto divided = divide(std::move(*shards), options, {limit, now});
-    if (!divided && divided.error().code == Code::corrupt)
-        return std::unexpected(suspect(divided.error(), now));
+    has_broken_ = !divided && divided.error().code == Code::corrupt;
+    if (has_broken_) return std::unexpected(suspect(divided.error(), now));
     return divided;
 }
+
+/// Without the note, each start could fail in the same way.
+bool ShardDirectories::needs_restart() const { return has_broken_ && is_there(suspect_note_); }
 
 /// A move that has begun has to end before the node can serve, so it must not run out of space.
 Result<void> ShardDirectories::check_room(const ShardSet& set,
@@ -253,8 +258,9 @@ Result<OpenShards> ShardDirectories::divide(OpenShards shards, const StorageOpti
                                "next start goes on with it",
                                count_ == 1 ? "1 shard" : fmt::format("{} shards", count_)));
         if (auto done = shards.set.divide_into(count_, options.partitions); !done) {
-            done.error().message = "cannot move the data for --loops: " + done.error().message +
-                                   "; nothing is lost, and the next start goes on with it";
+            done.error().message = "cannot move the data for --loops: " + done.error().message;
+            if (done.error().code != Code::corrupt)
+                done.error().message += "; nothing is lost, and the next start goes on with it";
             return std::unexpected(done.error());
         }
     }

@@ -57,6 +57,8 @@ class ShardDirectories {
     /// `limit` of them were kept within the hour before `now`.
     [[nodiscard]] Result<OpenShards> open(const StorageOptions& options, std::uint64_t limit,
                                           WallMs now);
+    /// Returns whether open() has failed on damage that the next start repairs.
+    [[nodiscard]] bool needs_restart() const;
     /// The engine broke while it ran: tells the next open(). Returns the error to end with.
     /// Thread-safe.
     [[nodiscard]] Error suspect(Error error, WallMs now);
@@ -114,6 +116,7 @@ class ShardDirectories {
     StorageDoor door_;
     std::atomic<bool> is_watched_ = false;
     bool has_set_aside_ = false;
+    bool has_broken_ = false;  ///< in open(), after all shards had opened
     std::optional<Instant> runs_since_;
     Log& log_;
 };

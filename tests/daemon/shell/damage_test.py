@@ -23,6 +23,7 @@ sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "cluster"))
 import slow_disk  # noqa: E402
 from private import become_private  # noqa: E402
 from support import fill_disk, free_bytes  # noqa: E402
+from support.blocks import record_blocks, zero  # noqa: E402
 from support.engines import CATALOG, ENGINE, LOGS, TABLES, only_for  # noqa: E402
 
 KEYS = 120
@@ -168,6 +169,47 @@ class DamageTest(DaemonTest):
     def becomes_whole(self, node, keys=range(KEYS)):
         wait_until(lambda: self.is_whole(node, keys), "the node that holds everything again")
         self.assertFalse(os.path.exists(node.note), node.log())
+
+
+class DamageAtTheStart(DamageTest):
+    """No supervisor helps: the first start has to end in a node that serves."""
+
+    def stopped_node(self, loops):
+        nodes = self.form()
+        self.fill(nodes[0])
+        node = nodes[1]
+        node.stop()
+        node.options = (*node.options, "--loops", loops)
+        node.start().stop()
+        return node
+
+    def damage(self, node, shard, partition):
+        for block in record_blocks(pathlib.Path(node.directory, shard), partition):
+            zero(block)
+
+    def recovers_with(self, node, loops):
+        node.options = (*node.options[:-1], loops)
+        node.start()
+        self.becomes_whole(node)
+        self.assertEqual(node.ends, [])
+        self.assertNotIn("nothing is lost", node.log())
+
+    def test_in_records_that_move_to_a_new_shard(self):
+        node = self.stopped_node("1")
+        self.damage(node, "shard-000", 5)
+        self.recovers_with(node, "2")
+
+    def test_in_two_shards_that_are_merged(self):
+        node = self.stopped_node("3")
+        self.damage(node, "shard-001", 4)
+        self.damage(node, "shard-002", 6)
+        self.recovers_with(node, "1")
+
+    def test_in_the_second_shard_while_the_first_is_gone(self):
+        node = self.stopped_node("2")
+        self.damage(node, "shard-001", 4)
+        shutil.rmtree(node.shard)
+        self.recovers_with(node, "2")
 
 
 class FlippedBits(DamageTest):
