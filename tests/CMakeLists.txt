@@ -114,8 +114,8 @@ function(dynamo_test name)
     if(NOT TEST_TIMEOUT)
         set(TEST_TIMEOUT 300)
     endif()
-    # Its deadlock detector follows each of Berkeley DB's thousands of mutexes.
-    if(DYNAMO_SANITIZE STREQUAL thread)
+    # The limit is there to end a hang, and a sanitizer makes a test several times slower.
+    if(DYNAMO_SANITIZE)
         math(EXPR TEST_TIMEOUT "4 * ${TEST_TIMEOUT}")
     endif()
     dynamo_add_test(NAME ${name} COMMAND ${program} ${files})

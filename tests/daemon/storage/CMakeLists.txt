@@ -16,8 +16,6 @@ dynamo_test(storage_bdb_journal_test bdb/journal_test.cc LINKS dynamo_storage)
 dynamo_test(storage_salvage_test APART salvage/salvage_test.cc LINKS dynamo_storage TIMEOUT 900)
 dynamo_test(storage_bdb_kill_test APART bdb/kill_test.cc LINKS dynamo_storage TIMEOUT 900)
 dynamo_test(storage_bdb_fault_test bdb/fault_test.cc LINKS dynamo_storage TIMEOUT 900)
-set_tests_properties(storage_bdb_fault_test storage_bdb_kill_test storage_bdb_repack_test PROPERTIES
-                     ENVIRONMENT LSAN_OPTIONS=suppressions=${CMAKE_CURRENT_SOURCE_DIR}/lsan.supp)
 
 set(test_program sim_tests)
 dynamo_test(storage_buffer_test buffer/buffer_test.cc LINKS dynamo_storage_buffer dynamo_sim)
@@ -26,3 +24,7 @@ dynamo_test(storage_buffer_test buffer/buffer_test.cc LINKS dynamo_storage_buffe
 set(test_program syscall_tests)
 dynamo_test(storage_bdb_system_test bdb/hooks/system_test.cc bdb/hooks/read_error_test.cc
             bdb/hooks/system_faults.cc LINKS dynamo_storage)
+
+set_tests_properties(storage_bdb_fault_test storage_bdb_kill_test storage_bdb_repack_test
+                     storage_bdb_system_test PROPERTIES
+                     ENVIRONMENT LSAN_OPTIONS=suppressions=${CMAKE_CURRENT_SOURCE_DIR}/lsan.supp)
