@@ -199,25 +199,30 @@ class Python(Programs):
         self.assertEqual([self.client.value(key) for key in ("updated", "locked")], [b"12", b"12"])
 
     def test_a_pause_fails_writes_only_without_resends(self):
-        def put(client, number):
+        def put(client, number, context=None):
             try:
-                client.put(f"paused:{number}", "v", overwrite=True)
+                client.put(f"paused:{number}", "v", context=context, overwrite=context is None)
                 return "stored"
             except dynamo.Error as error:
                 return error.applied
 
-        def outcomes(node, **options):
+        def outcomes(node, contexts, **options):
             with (dynamo.Client(self.environment["DYN_SEEDS"], **options) as client,
                   ThreadPoolExecutor(16) as pool):
                 list(pool.map(put, [client] * 64, range(64)))
                 self.ok("dyn-cluster", "pause", node)
                 try:
-                    return set(pool.map(put, [client] * 16, range(16)))
+                    return set(pool.map(put, [client] * 16, range(16), contexts))
                 finally:
                     self.ok("dyn-cluster", "resume", node)
 
-        self.assertEqual(outcomes("n1", timeout=20), {"stored"})
-        self.assertTrue(any("maybe" in outcomes(node, timeout=2, resend=False) for node in ("n1", "n2", "n3")))
+        self.assertEqual(outcomes("n1", [None] * 16, timeout=20), {"stored"})
+        # A context names the coordinator. Without one, each client may prefer a node that is not paused.
+        contexts = [self.client.put(f"paused:{number}", "v", overwrite=True) for number in range(16)]
+        coordinator = next((node for node in ("n1", "n2", "n3")
+                            if "maybe" in outcomes(node, contexts, timeout=2, resend=False)), None)
+        self.assertIsNotNone(coordinator)
+        self.assertEqual(outcomes(coordinator, contexts, timeout=20), {"stored"})
 
     def test_a_lost_lock_is_reported(self):
         with self.assertRaisesRegex(dynamo.Conflict, "lost"), self.client.lock("door"):
