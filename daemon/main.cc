@@ -156,7 +156,7 @@ void announce(const Config& config, const DataDirectory& directory,
                             "option when all nodes have one");
 }
 
-/// A shard that was salvaged or divided has a new format file, and its records still have calls.
+/// A shard that was added for --loops has a new format file, and its records still have calls.
 /// A new one is marked now, so that its first write does not wait for that sync.
 Result<OpenShards> open_shards(ShardDirectories& shards, const Config& config,
                                const StorageOptions& options) {

@@ -93,6 +93,15 @@ Result<void> rename_durably(const std::filesystem::path& from, const std::filesy
     return sync_directory(to.parent_path());
 }
 
+/// Before the shard is replaced: after a kill, nothing else would say that its records have calls.
+Result<void> keep_named_calls(const std::filesystem::path& shard,
+                              const std::filesystem::path& rebuilt) {
+    if (!has_named_calls(shard)) return {};
+    const auto format = read_format(rebuilt);
+    if (!format) return std::unexpected(format.error());
+    return write_format(rebuilt, {.version = format->version, .has_named_calls = true});
+}
+
 /// Leaves only what the new shard does not have: a file that both share goes on changing.
 void remove_shared_files(const std::filesystem::path& directory) {
     for (const std::string& name : names_in(directory).value_or(std::vector<std::string>{})) {
@@ -347,7 +356,10 @@ Result<void> ShardDirectories::replace(const StorageOptions& options, const Erro
     const std::string making = shard + std::string(making_suffix);
     const std::string made = shard + std::string(made_suffix);
     std::error_code ignored;
-    const auto rebuilt = door_.rebuild(options, making, how);
+    auto rebuilt = door_.rebuild(options, making, how);
+    if (rebuilt)
+        if (auto kept = keep_named_calls(shard, making); !kept)
+            rebuilt = std::unexpected(kept.error());
     if (!rebuilt) {
         std::filesystem::remove_all(making, ignored);
         return stays(rebuilt.error().code, rebuilt.error().message);

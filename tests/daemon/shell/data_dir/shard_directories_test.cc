@@ -9,6 +9,7 @@
 #include <optional>
 #include <utility>
 
+#include "daemon/storage/format/format.h"
 #include "daemon/storage/open.h"
 #include "tests/daemon/shell/temporary_directory.h"
 #include "tests/daemon/storage/checked_rows.h"
@@ -139,6 +140,15 @@ TEST_F(shard, that_has_lost_nothing_is_rebuilt_without_a_trace) {
     EXPECT_FALSE((*storage)->is_incomplete(Table::objects(0)));
     EXPECT_EQ(shard_->set_aside(), 0u);
     EXPECT_THAT(logged(), HasSubstr("the rebuild has lost nothing"));
+}
+
+TEST_F(shard, that_is_rebuilt_still_locks_out_older_releases) {
+    for (const bool has_calls : {false, true}) {
+        fill_and_damage();
+        ASSERT_TRUE(set_format(shard_->path(0), format_of(shard_->path(0)), has_calls));
+        ASSERT_TRUE(open());
+        EXPECT_EQ(has_named_calls(shard_->path(0)), has_calls);
+    }
 }
 
 TEST_F(shard, whose_replacement_was_interrupted_is_not_taken_for_empty) {
