@@ -43,12 +43,13 @@ std::string run_table_once(BytesView file) {
 }
 
 Bytes with_record_sums(BytesView input) {
-    constexpr std::size_t head_bytes = 12;
+    constexpr std::size_t record_head_bytes = 12;
     Bytes file(input);
     for (std::uint32_t at = 0, before = 0;;) {
         const std::uint32_t size = native_at(file, at + 4);
-        if (size < head_bytes || size > file.size() - at) return file;
-        const BytesView body = BytesView(file).substr(at + head_bytes, size - head_bytes);
+        if (size < record_head_bytes || size > file.size() - at) return file;
+        const BytesView body =
+            BytesView(file).substr(at + record_head_bytes, size - record_head_bytes);
         set_number(file, at, before);
         set_number(file, at + 8, bdb_checksum(body) ^ before ^ size);
         before = std::exchange(at, at + size);

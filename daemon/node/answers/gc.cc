@@ -8,6 +8,7 @@
 #include "daemon/node/local/partition_key.h"
 #include "daemon/node/repair/tombstone_collector.h"
 #include "daemon/node/runtime/failure_detector.h"
+#include "daemon/node/shards/all_shards.h"
 
 namespace dynamo {
 namespace {
