@@ -694,10 +694,7 @@ void Session::on_slow_connect(Ticket ticket, Request& request, Instant now) {
             return dispatch(ticket, now);
         }
         prepare(*other, now);
-        // Ever more rarely: in an outage every request in flight waits here.
-        const Duration age = request.timeout - (request.deadline - now);
-        const Duration step = std::clamp(age / 25, usual_connect / 10, usual_connect);
-        return set_wake(ticket, request, std::min(request.patient_until, now + step));
+        return set_wake(ticket, request, std::min(request.patient_until, now + usual_connect / 10));
     }
     const Duration spent = now - endpoints_[index].connecting_since;
     endpoints_.suspect(index, now);
