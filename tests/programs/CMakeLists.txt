@@ -34,5 +34,5 @@ if(NOT DYNAMO_SANITIZE)
     # Its 16 large siblings take the nodes seconds of CPU, all within one request timeout.
     set_tests_properties(programs_djangocalls PROPERTIES RUN_SERIAL ON)
     # It compiles the library twice.
-    set_tests_properties(programs_fromgit PROPERTIES LABELS "cluster;long")
+    set_tests_properties(programs_fromgit PROPERTIES LABELS "cluster;long" PROCESSORS 4 TIMEOUT 1800)
 endif()
