@@ -46,10 +46,10 @@ class Directories(Tools):
     def test_can_be_copied_again_and_again(self):
         self.fill({b"a": b"1", b"b": b"2"})
         self.load()
-        context = json.loads(self.ok("dyn-get", "--format", "json", "site/a"))["context"]
+        stat = ("dyn-get", "--stat", "--format", "json", "site/a")
+        versions = json.loads(self.ok(*stat))["versions"]
         self.assertEqual(json.loads(self.load("--format", "json"))["unchanged"], 2)
-        self.assertEqual(json.loads(self.ok("dyn-get", "--format", "json", "site/a"))["context"],
-                         context)
+        self.assertEqual(json.loads(self.ok(*stat))["versions"], versions)
         copy = ("dyn-get", "--prefix", "site/", "--to-dir", "again", "--format", "json")
         self.assertEqual(json.loads(self.ok(*copy))["written"], 2)
         self.assertEqual(json.loads(self.ok(*copy))["unchanged"], 2)
