@@ -11,6 +11,7 @@ mapfile -t engines <tests/support/engines.txt
 
 # build_preset NAME [TARGET...]
 build_preset() {
+    need_packages llvm-19  # without its symbolizer, a sanitizer reports only addresses
     cmake --preset "$1" -Wno-dev >/dev/null
     cmake --build --preset "$1" -- --quiet "${@:2}"
 }

@@ -27,6 +27,9 @@ function(dynamo_add_test)
                                                  SKIP_REGULAR_EXPRESSION "\nOK \\(skipped=[0-9]+\\)\n")
 endfunction()
 
+# The environment of tests that make Berkeley DB panic, or fail its recovery.
+set(known_leaks LSAN_OPTIONS=print_suppressions=0:suppressions=${CMAKE_CURRENT_SOURCE_DIR}/daemon/storage/lsan.supp)
+
 file(STRINGS support/engines.txt DYNAMO_TEST_ENGINES)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS support/engines.txt)
 

@@ -61,6 +61,7 @@ dynamo_cluster_tests(modes_test.py Modes DryRuns)
 dynamo_cluster_tests(orders_test.py Orders)
 dynamo_cluster_tests(pipes_test.py Pipes AmbiguousLines FailedLookups Quiet Tables)
 dynamo_cluster_tests(starts_test.py Starts FirstProcess)
+set_tests_properties(cli_cluster_starts PROPERTIES ENVIRONMENT ${known_leaks})
 dynamo_cluster_tests(verdict_test.py Verdicts ManyVerdicts)
 # promtool comes with a whole Prometheus.
 set_tests_properties(cli_cluster_alerts cli_cluster_manyverdicts PROPERTIES LABELS "cluster;long" TIMEOUT 1800)

@@ -25,6 +25,6 @@ if(NOT DYNAMO_SANITIZE)
 endif()
 
 # The seeds cover each size of cluster, kind of stop and scope of damage.
-dynamo_engine_tests(NAME cluster_campaign LABELS cluster
+dynamo_engine_tests(NAME cluster_campaign LABELS cluster ENVIRONMENT ${known_leaks}
                     COMMAND ${here}/campaign --bin ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} --jobs 2
                             --seeds 2,11,12,20,22,28,31,34,36,37,51)

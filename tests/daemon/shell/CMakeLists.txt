@@ -23,7 +23,6 @@ dynamo_add_test(NAME dynamod_test
 # Loaded into a daemon before the C library, to make its disk fail.
 add_library(failing_disk MODULE failing_disk.cc)
 target_link_libraries(failing_disk PRIVATE ${CMAKE_DL_LIBS})
-set(known_leaks LSAN_OPTIONS=suppressions=${PROJECT_SOURCE_DIR}/tests/daemon/storage/lsan.supp)
 dynamo_engine_tests(NAME dynamod_damage_test ENVIRONMENT ${known_leaks}
                     COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/damage_test.py
                             $<TARGET_FILE:dynamod> $<TARGET_FILE:failing_disk>)

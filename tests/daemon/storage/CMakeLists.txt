@@ -26,5 +26,4 @@ dynamo_test(storage_bdb_system_test bdb/hooks/system_test.cc bdb/hooks/read_erro
             bdb/hooks/system_faults.cc LINKS dynamo_storage)
 
 set_tests_properties(storage_bdb_fault_test storage_bdb_kill_test storage_bdb_repack_test
-                     storage_bdb_system_test PROPERTIES
-                     ENVIRONMENT LSAN_OPTIONS=suppressions=${CMAKE_CURRENT_SOURCE_DIR}/lsan.supp)
+                     storage_bdb_system_test PROPERTIES ENVIRONMENT ${known_leaks})
