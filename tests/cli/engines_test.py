@@ -123,7 +123,8 @@ class OutgrownCache(Filled):
     def test_berkeley_db_names_the_other_engine_once(self):
         self.fill()
         self.assertEqual(self.told(b"--engine rocksdb"), 0)
-        self.ok("dyn-bench", "load", "--keys", "300000", "--in-flight", "256")
+        # Under the sanitizers this takes longer than ok() waits.
+        subprocess.run(["dyn-bench", "load", "--keys", "300000", "--in-flight", "256"], env=self.environment, check=True)
         self.assertEqual(self.told(b"--engine rocksdb"), 1)
 
 
