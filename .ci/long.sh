@@ -75,7 +75,7 @@ long_asan_unit() {
 
 long_asan() {
     build_preset asan
-    run_ctest asan -j 2 -LE cluster
+    run_ctest asan -j 2 -LE 'cluster|unit'
     build-asan/tests/dyn-sim --seeds 200000..201000 --jobs 2
 }
 
