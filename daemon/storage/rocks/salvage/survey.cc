@@ -17,7 +17,7 @@ Result<StoreSurvey> StoreSurvey::open(const StorageOptions& options, const SkipU
     survey.acknowledged_ = *acknowledged;
     survey.manifest_ = Manifest::load(survey.directory_);
     survey.read_sources();
-    if (survey.manifest_ && survey.has_needed_unlisted_file(*survey.manifest_)) {
+    if (survey.manifest_ && !survey.add_unlisted_files(*survey.manifest_)) {
         survey.manifest_.reset();
         survey.read_sources();
     }
@@ -64,12 +64,13 @@ void StoreSurvey::count_commits() {
 
 /// A crash leaves files that the manifest does not list yet, or not any more, and nothing needs
 /// them. But in a copy of a running store they may have taken the place of one that is missing.
-bool StoreSurvey::has_needed_unlisted_file(const Manifest& manifest) {
+/// Returns false if such a file shows that the manifest is from another time.
+bool StoreSurvey::add_unlisted_files(const Manifest& manifest) {
     const std::vector<std::uint64_t> numbers = directory_.numbers(table_suffix);
     const bool lacks_file = std::ranges::any_of(manifest.files(), [&](const ListedFile& file) {
         return !std::ranges::binary_search(numbers, file.number);
     });
-    if (!lacks_file && !has_gap_) return false;
+    if (!lacks_file && !has_gap_) return true;
     const auto is_needed = [&](const Source& source) {
         // Any file that was being written lacks its index.
         if (source.is_carved) return false;
@@ -77,10 +78,32 @@ bool StoreSurvey::has_needed_unlisted_file(const Manifest& manifest) {
         return std::ranges::any_of(
             source.commits, [&](const auto& run) { return run.second.last > whole_commits_; });
     };
-    for (const std::uint64_t number : numbers)
-        if (!manifest.lists(number) && is_needed(Source::of_file(directory_, {.number = number})))
-            return true;
-    return is_needed(Source::of_logs(directory_, 0, manifest.first_log()));
+    for (const std::uint64_t number : numbers) {
+        if (manifest.lists(number)) continue;
+        Source file = Source::of_file(directory_, {.number = number});
+        // A gap stays reported: nothing proves that the file has all rows of its commits.
+        if (is_interrupted_flush(file, manifest))
+            sources_.insert(sources_.end() - 1, std::move(file));
+        else if (is_needed(file))
+            return false;
+    }
+    return !is_needed(Source::of_logs(directory_, 0, manifest.first_log()));
+}
+
+/// A flush begins a new log, writes its file, lists it, and only then deletes the old log. The
+/// commits of that file follow those of all others.
+bool StoreSurvey::is_interrupted_flush(const Source& file, const Manifest& manifest) {
+    if (!file.holes.empty() || file.commits.empty()) return false;
+    std::uint64_t flushed = 0;
+    for (const Source& source : sources().first(sources_.size() - 1)) {
+        if (!source.holes.empty()) return false;
+        for (const auto& [sequence, run] : source.commits) flushed = std::max(flushed, run.last);
+    }
+    const auto earlier_logs = std::ranges::count_if(
+        directory_.numbers(log_suffix),
+        [&](std::uint64_t log) { return log >= manifest.first_log() && log < file.number; });
+    const Commits& first = file.commits.begin()->second;
+    return earlier_logs >= 2 && first.last - first.count == flushed;
 }
 
 bool StoreSurvey::has_hole_in_notes() const {

@@ -23,7 +23,7 @@ class StoreSurvey {
 
     /// Returns none if it is of no use.
     [[nodiscard]] const std::optional<Manifest>& manifest() const { return manifest_; }
-    /// The table files, and last the logs.
+    /// The listed table files, those of interrupted flushes, and last the logs.
     [[nodiscard]] std::span<const Source> sources() const { return sources_; }
     /// Returns whether updates are lost that may be of any table.
     [[nodiscard]] bool has_gap() const { return has_gap_; }
@@ -39,7 +39,8 @@ class StoreSurvey {
 
     void read_sources();
     void count_commits();
-    [[nodiscard]] bool has_needed_unlisted_file(const Manifest& manifest);
+    [[nodiscard]] bool add_unlisted_files(const Manifest& manifest);
+    [[nodiscard]] bool is_interrupted_flush(const Source& file, const Manifest& manifest);
     [[nodiscard]] bool has_hole_in_notes() const;
     void add_vital_notes(const VitalNotes& copy, MergedTable& notes) const;
 

@@ -79,6 +79,61 @@ TEST_F(Rocks, bad_blocks_cost_their_rows_and_bring_no_older_ones_back) {
     EXPECT_FALSE(storage_->is_incomplete(Table::objects(3)));
 }
 
+/// Two listed files, and a third that a kill has kept out of the manifest.
+class RocksKilledInFlush : public Rocks {
+  protected:
+    void SetUp() override {
+        for (const char version : {'1', '2'}) {
+            open();
+            write(version);
+            storage_.reset();
+        }
+        listed_ = newest(".sst");
+        open();
+        for (const char* key : {"a", "b", "c"})
+            ASSERT_TRUE(storage_->put(Table::objects(3), key, "logged") &&
+                        storage_->commit(Durability::os));
+        log_ = newest(".log");
+        const fs::path killed = scratch_.path() / "killed";
+        fs::copy(options_.directory, killed);
+        storage_.reset();
+        for (const char* suffix : {".sst", ".keys", ".log"}) fs::copy(newest(suffix), killed);
+        fs::remove_all(options_.directory);
+        fs::rename(killed, options_.directory);
+    }
+    void expect_no_older_rows() {
+        ASSERT_NO_FATAL_FAILURE(rebuild());
+        EXPECT_FALSE(rebuilt_.is_outdated);
+        EXPECT_TRUE(storage_->is_incomplete(table));
+        EXPECT_EQ(all_rows(Table::objects(3)).size(), 3U);
+        for (const auto& [key, value] : all_rows()) ASSERT_FALSE(value.starts_with('1'));
+    }
+    [[nodiscard]] const fs::path& listed_file() const { return listed_; }
+    [[nodiscard]] const fs::path& flushed_log() const { return log_; }
+
+  private:
+    fs::path listed_;
+    fs::path log_;
+};
+
+TEST_F(RocksKilledInFlush, a_hole_in_the_log_brings_no_older_rows_back) {
+    damage(flushed_log(), 50);
+    damage(listed_file(), 50);
+    expect_no_older_rows();
+}
+
+TEST_F(RocksKilledInFlush, a_missing_file_brings_no_older_rows_back) {
+    fs::remove(listed_file());
+    expect_no_older_rows();
+}
+
+TEST_F(RocksKilledInFlush, without_its_log_the_manifest_counts_as_old) {
+    fs::remove(flushed_log());
+    ASSERT_NO_FATAL_FAILURE(rebuild());
+    EXPECT_TRUE(rebuilt_.is_outdated);
+    EXPECT_EQ(all_rows(Table::objects(3)).size(), 3U);
+}
+
 TEST_F(Rocks, rows_between_bad_blocks_are_found) {
     write('1');
     storage_.reset();
