@@ -68,6 +68,7 @@ class Tools:
         return (self.programs / "dyn-incr").exists()
 
     def write_all_kinds(self):
+        self.expect([0], ["dyn-ring", "wait"])  # n2 and n3 may still be joining
         self.expect([0], ["dyn-ring", "prefix", "last:", "--last-write-wins"])
         self.expect([0], ["dyn-ring", "commit", "--wait"])
         self.expect([0], ["dyn-put", "last:1", "newest"])
