@@ -67,14 +67,15 @@ void StoreSurvey::count_commits() {
 /// Returns false if such a file shows that the manifest is from another time.
 bool StoreSurvey::add_unlisted_files(const Manifest& manifest) {
     const std::vector<std::uint64_t> numbers = directory_.numbers(table_suffix);
-    const bool lacks_file = std::ranges::any_of(manifest.files(), [&](const ListedFile& file) {
-        return !std::ranges::binary_search(numbers, file.number);
+    // A compaction deletes a file with its key list. One that has left its list was lost.
+    const bool may_be_compacted = std::ranges::any_of(sources_, [&](const Source& source) {
+        return !source.holes.empty() && !std::ranges::binary_search(numbers, source.number);
     });
-    if (!lacks_file && !has_gap_) return true;
+    if (!may_be_compacted && !has_gap_) return true;
     const auto is_needed = [&](const Source& source) {
         // Any file that was being written lacks its index.
         if (source.is_carved) return false;
-        if (lacks_file && !source.tables.empty()) return true;
+        if (may_be_compacted && !source.tables.empty()) return true;
         return std::ranges::any_of(
             source.commits, [&](const auto& run) { return run.second.last > whole_commits_; });
     };

@@ -134,6 +134,46 @@ TEST_F(RocksKilledInFlush, without_its_log_the_manifest_counts_as_old) {
     EXPECT_EQ(all_rows(Table::objects(3)).size(), 3U);
 }
 
+/// Two listed files, and one with the rows of the older that is not listed yet, or not any more.
+class RocksKilledInCompaction : public Rocks {
+  protected:
+    void SetUp() override {
+        open();
+        write('1');
+        storage_.reset();
+        older_ = newest(".sst");
+        open();
+        ASSERT_TRUE(storage_->put(Table::objects(3), "newer", "row") &&
+                    storage_->commit(Durability::os));
+        storage_.reset();
+        newer_ = newest(".sst");
+        fs::copy(older_, options_.directory / "000900.sst");
+    }
+    [[nodiscard]] fs::path older_file() const { return older_; }
+    [[nodiscard]] fs::path newer_file() const { return newer_; }
+
+  private:
+    fs::path older_;
+    fs::path newer_;
+};
+
+TEST_F(RocksKilledInCompaction, a_missing_file_costs_only_its_own_rows) {
+    fs::remove(newer_file());
+    ASSERT_NO_FATAL_FAILURE(rebuild());
+    EXPECT_FALSE(rebuilt_.is_outdated);
+    EXPECT_TRUE(storage_->is_incomplete(Table::objects(3)));
+    EXPECT_FALSE(storage_->is_incomplete(table));
+    EXPECT_EQ(all_rows().size(), 2000U);
+}
+
+TEST_F(RocksKilledInCompaction, an_old_manifest_does_not_hide_the_output) {
+    fs::remove(older_file());
+    fs::remove(older_file().replace_extension(".keys"));
+    ASSERT_NO_FATAL_FAILURE(rebuild());
+    EXPECT_TRUE(rebuilt_.is_outdated);
+    EXPECT_EQ(all_rows().size(), 2000U);
+}
+
 TEST_F(Rocks, rows_between_bad_blocks_are_found) {
     write('1');
     storage_.reset();
