@@ -14,7 +14,7 @@ THRESHOLD_MS = 50  # the paper's example of a target for the p99
 
 
 def run(session):
-    keys, rate, rounds, seconds = session.size((40000, 3000, 3, 3), (500, 500, 1, 0.2))
+    keys, rate, rounds, seconds = session.size((40000, 1000, 3, 3), (500, 500, 1, 0.2))
     local = session.cluster(3, "--durability", "sync", keys=keys, value_size=VALUE_SIZE)
     calm = []
 

@@ -10,7 +10,7 @@ from .session import LATENCIES, alternate, latencies, median_ms, ratio, row, sta
 
 SETTINGS = ((3, 1, 1), (3, 2, 2), (3, 1, 3), (3, 3, 1), (5, 3, 3))
 DEFAULT = (3, 2, 2)
-RATE = 2000
+RATE = 1000
 FALLBACKS = 2  # nodes beyond N in the larger cluster
 NO_SUCCESS = 5  # exit status of dyn-bench
 

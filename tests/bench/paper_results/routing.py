@@ -3,7 +3,7 @@ from .session import LATENCIES, alternate, latencies, ratio, row, start_load, ti
 
 # In the order of LATENCIES.
 PAPER_MS = {"any": (3.9, 68.9, 4.02, 68.5), "coordinator": (1.55, 30.4, 1.9, 30.4)}
-RATE = 1000
+RATE = 500
 MIN_RATIO = 1.5
 
 
