@@ -25,6 +25,19 @@ function(dynamo_add_test)
     add_test(NAME ${TEST_NAME} COMMAND ${TEST_COMMAND})
     set_tests_properties(${TEST_NAME} PROPERTIES SKIP_RETURN_CODE 77
                                                  SKIP_REGULAR_EXPRESSION "\nOK \\(skipped=[0-9]+\\)\n")
+    if(DYNAMO_SANITIZE)
+        # Deferred, because the caller sets the timeout after this. EVAL binds the name now.
+        cmake_language(EVAL CODE "cmake_language(DEFER CALL dynamo_extend_timeout ${TEST_NAME})")
+    endif()
+endfunction()
+
+# A timeout is there to end a hang, and a sanitizer makes a test several times slower.
+function(dynamo_extend_timeout name)
+    get_test_property(${name} TIMEOUT seconds)
+    if(seconds)
+        math(EXPR seconds "4 * ${seconds}")
+        set_tests_properties(${name} PROPERTIES TIMEOUT ${seconds})
+    endif()
 endfunction()
 
 # The environment of tests that make Berkeley DB panic, or fail its recovery.
@@ -116,10 +129,6 @@ function(dynamo_test name)
     list(FILTER files INCLUDE REGEX "_test\\.cc$")
     if(NOT TEST_TIMEOUT)
         set(TEST_TIMEOUT 300)
-    endif()
-    # The limit is there to end a hang, and a sanitizer makes a test several times slower.
-    if(DYNAMO_SANITIZE)
-        math(EXPR TEST_TIMEOUT "4 * ${TEST_TIMEOUT}")
     endif()
     dynamo_add_test(NAME ${name} COMMAND ${program} ${files})
     set_tests_properties(${name} PROPERTIES TIMEOUT ${TEST_TIMEOUT} LABELS unit)

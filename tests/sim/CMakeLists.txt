@@ -73,6 +73,3 @@ dynamo_add_test(NAME sim_links_no_transport_and_no_engine
                 COMMAND sh -c "! ldd $<TARGET_FILE:dyn-sim> | grep -E 'zmq|libdb'")
 set_tests_properties(sim_scenarios sim_scenarios_with_shards sim_seeds sim_planted
                      PROPERTIES TIMEOUT 900 LABELS sim)
-if(DYNAMO_SANITIZE)
-    set_tests_properties(sim_seeds sim_planted PROPERTIES TIMEOUT 3600)
-endif()
