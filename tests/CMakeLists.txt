@@ -42,6 +42,9 @@ endfunction()
 
 # The environment of tests that make Berkeley DB panic, or fail its recovery.
 set(known_leaks LSAN_OPTIONS=print_suppressions=0:suppressions=${CMAKE_CURRENT_SOURCE_DIR}/daemon/storage/lsan.supp)
+# That of tests that measure resident memory. By default ASan keeps 256 MiB of freed memory, and the
+# free pages of a size class that has gone idle. Both look like a leak.
+set(prompt_release ASAN_OPTIONS=quarantine_size_mb=8:allocator_release_to_os_interval_ms=0)
 
 file(STRINGS support/engines.txt DYNAMO_TEST_ENGINES)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS support/engines.txt)
