@@ -2,6 +2,7 @@
 // epoch gets a new placement.
 #include <algorithm>
 #include <array>
+#include <limits>
 #include <set>
 #include <span>
 #include <tuple>
@@ -307,13 +308,28 @@ Result<std::map<NodeId, std::uint64_t>> kept_by_cancel(const RingState& state) {
 
 namespace {
 
+/// No cluster counts this far, but a ring from a peer or a disk may have any number.
+Result<std::uint64_t> next_ring_number(const Epoch& head) {
+    if (head.number == std::numeric_limits<std::uint64_t>::max())
+        return fail(Code::refused,
+                    "the ring's number is at its max, so no change can follow; move the data to a "
+                    "new cluster with dyn-dump and dyn-load");
+    return head.number + 1;
+}
+
+Issued just_after(const Issued& time) {
+    if (time.count < std::numeric_limits<std::uint32_t>::max())
+        return {time.wall_ms, time.count + 1};
+    if (time.wall_ms < std::numeric_limits<WallMs>::max()) return {time.wall_ms + 1, 0};
+    return time;
+}
+
 /// Uses a time later than everything that the issuer knows, even when its wall clock is behind.
 void append(RingState& state, MemberOp operation, WallMs wall_ms) {
     operation.issued = {wall_ms, 0};
     for (const auto& [other, operations] : state.history)
         for (const MemberOp& known : operations)
-            if (known.issued >= operation.issued)
-                operation.issued = {known.issued.wall_ms, known.issued.count + 1};
+            if (known.issued >= operation.issued) operation.issued = just_after(known.issued);
     auto& own = state.history[operation.issuer];
     operation.seq = own.size() + 1;
     own.push_back(std::move(operation));
@@ -372,7 +388,9 @@ Result<Epoch> plan(const RingState& state, const Sha256& parent) {
         return std::unexpected(allowed.error());
     next.rules = folded.rules.result();
     if (auto allowed = check_nesting(next.rules); !allowed) return std::unexpected(allowed.error());
-    next.number = head.number + 1;
+    const auto number = next_ring_number(head);
+    if (!number) return std::unexpected(number.error());
+    next.number = *number;
     next.parent = parent;
     next.copies = folded.replication.copies;
     if (folded.replication != first_replication(state.settings)) {
@@ -425,8 +443,10 @@ Result<Epoch> plan_rules(const RingState& state, const Sha256& parent) {
                     "a cancel is staged; run dyn-ring commit or dyn-ring discard first");
     if (std::ranges::none_of(changes, is_rule_issuer, &MemberOp::issuer))
         return fail(Code::refused, "no rule is to be committed");
+    const auto number = next_ring_number(state.head());
+    if (!number) return std::unexpected(number.error());
     Epoch next = state.head();
-    next.number = state.head().number + 1;
+    next.number = *number;
     next.parent = parent;
     next.proposer = {};
     next.issued = {};

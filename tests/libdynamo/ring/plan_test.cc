@@ -2,6 +2,7 @@
 #include <rapidcheck/gtest.h>
 
 #include <algorithm>
+#include <limits>
 
 #include "tests/libdynamo/ring/rings.h"
 #include "tests/libdynamo/ring/settled.h"
@@ -185,6 +186,28 @@ TEST(plan, is_refused_when_one_that_was_removed_would_return) {
     stage(state, issuer, Kind::add, member(3), "", 1);
     EXPECT_EQ(refusal(state).code, Code::refused);
     EXPECT_NE(refusal(state).message.find("cannot return"), std::string::npos);
+}
+
+TEST(plan, is_refused_when_the_ring_number_would_overflow) {
+    RingState state = ring_of(members(2));
+    stage_rule(state, rule_issuer(state, issuer), Kind::set_rule, {.prefix = "a/"}, {}, 1);
+    for (const auto planner : {plan, plan_rules}) {
+        state.epochs.back().number = std::numeric_limits<std::uint64_t>::max() - 1;
+        EXPECT_TRUE(planner(state, {}));
+        ++state.epochs.back().number;
+        const auto next = planner(state, {});
+        ASSERT_FALSE(next);
+        EXPECT_EQ(next.error().code, Code::refused);
+    }
+}
+
+TEST(stage, is_later_than_a_change_whose_counter_is_at_its_max) {
+    RingState state = ring_of(members(2));
+    stage(state, issuer, Kind::add, member(3), "", 1);
+    state.history[issuer].back().issued.count = std::numeric_limits<std::uint32_t>::max();
+    ASSERT_TRUE(validate(state));
+    stage(state, issuer, Kind::add, member(4), "", 1);
+    EXPECT_TRUE(validate(state)) << validate(state).error().message;
 }
 
 TEST(plan, takes_one_that_was_only_staged_and_taken_back_before) {
