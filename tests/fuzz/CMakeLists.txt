@@ -107,7 +107,8 @@ if(DYNAMO_FUZZ_CLANG AND NOT DYNAMO_FUZZ AND NOT DYNAMO_SANITIZE)
     # As many executions as take a few seconds.
     foreach(one requests:20000 replies:20000 peer:20000 message:20000 context:20000 object:20000
                 epoch:20000 ring:5000 gossip:4000 text:40000 resp:40000 dump:20000 record:20000 session:1000 config:2000 access:2000
-                identity:3000 ring_file:20000 mark:20000 format:20000 table:5000 log:1000 http:40000)
+                identity:3000 ring_file:20000 mark:20000 format:20000 table:5000 log:1000 http:40000
+                saved_tree:20000)
         string(REPLACE ":" ";" one ${one})
         list(GET one 0 entry)
         list(GET one 1 runs)
