@@ -146,8 +146,19 @@ std::uint64_t Gc::sum(const std::vector<Kept>& kept, std::uint64_t PurgeStatus::
 }
 
 std::uint64_t Gc::wait(Admin& admin, std::vector<Kept>& kept) const {
+    const auto end = std::chrono::steady_clock::now() + patience_;
+    const std::uint64_t left = run_pass(admin, kept, end);
+    // Owners do not remove a tombstone at the same instant, so anti-entropy can copy it back from
+    // the last one. It then looks like a later delete, which must not fail the command.
+    if (left == 0) {
+        static_cast<void>(run_pass(admin, kept, end));
+    }
+    return left;
+}
+
+std::uint64_t Gc::run_pass(Admin& admin, std::vector<Kept>& kept,
+                           std::chrono::steady_clock::time_point end) const {
     using std::chrono::steady_clock;
-    const auto end = steady_clock::now() + patience_;
     std::vector<NodeInfo> nodes;
     std::uint64_t number = 0;
     for (const Kept& one : kept) {

@@ -8,6 +8,7 @@
 // Errors:  a node that does not answer is reported; without it nothing is removed
 #pragma once
 
+#include <chrono>
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <string>
@@ -36,6 +37,9 @@ class Gc {
     /// Repeats this until everything that was there at first is removed, or waiting is pointless.
     /// Returns the number of records that are left.
     [[nodiscard]] std::uint64_t wait(Admin& admin, std::vector<Kept>& kept) const;
+    /// One pass of `wait`, for the records that `kept` counts now.
+    [[nodiscard]] std::uint64_t run_pass(Admin& admin, std::vector<Kept>& kept,
+                                         std::chrono::steady_clock::time_point end) const;
     [[nodiscard]] bool is_chosen(const NodeInfo& node) const;
     void print(const RingView& ring, const std::vector<Kept>& kept) const;
     /// Returns a sum over the chosen nodes: all records, or those that are due.

@@ -55,7 +55,10 @@ class Forgetting(Tools):
 
         after = self.gc(0, "--wait", "100s")
         for name, node in after.items():
-            self.assertEqual((node["kept"], node["reduced"], node["waits"]), (0, KEYS, []))
+            self.assertEqual((node["kept"], node["waits"]), (0, []))
+            # A tombstone that anti-entropy copies back is reduced again, four fence numbers later.
+            passes = 1 if node["fence"] < before[name]["needed"] + 4 else 2
+            self.assertIn(node["reduced"], range(KEYS, passes * KEYS + 1))
             self.assertGreaterEqual(node["fence"], before[name]["needed"])
         self.assertEqual(self.tombstones(), set())
         for key in sorted(keys)[:5]:

@@ -4,6 +4,9 @@ set(here ${CMAKE_CURRENT_SOURCE_DIR})
 dynamo_add_test(NAME cluster_ledger COMMAND /usr/bin/python3 -B ${here}/ledger_test.py)
 dynamo_add_test(NAME cluster_history COMMAND /usr/bin/python3 -B ${here}/history_test.py)
 dynamo_add_test(NAME cluster_harness COMMAND /usr/bin/python3 -B ${here}/harness_test.py)
+dynamo_add_test(NAME cluster_late_purge
+                COMMAND /usr/bin/python3 -B ${here}/late_purge_test.py ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
+set_tests_properties(cluster_late_purge PROPERTIES LABELS cluster)
 
 # One test for faults of a kind, so that they run side by side. It counts as skipped if one of them
 # lacks what it needs (root, libfaketime). New seeds are for the long form.

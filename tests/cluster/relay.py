@@ -35,6 +35,7 @@ class Relay:
     def __init__(self):
         self.nodes = []
         self.held = frozenset()
+        self.trigger = None  # a pattern: the first link that carries it is held from there on
         self.waiting = 0  # connections with held bytes
         self.changed = asyncio.Event()
         self.servers = []
@@ -107,6 +108,9 @@ class Relay:
         async def deliver():
             while True:
                 piece = await pieces.get()
+                if self.trigger and self.trigger.search(piece):
+                    self.trigger = None
+                    self.held |= {link}
                 self.waiting += 1
                 while link in self.held:
                     await self.changed.wait()
