@@ -114,7 +114,7 @@ Spec RepairTool::spec() {
               "cancel: the job has ended; status: comparisons or scrubs are late, or copies are "
               "being rebuilt; scrub: damage was found; status, scrub and lost: a partition is "
               "lost; rebuild-tree --check: a tree was wrong; hints flush: some hints are left; gc: "
-              "something is kept"},
+              "records from before its start are kept, even if a node did not answer"},
              {exits::refused, "refused by a safety rule; lost accept needs --yes"},
              {exits::partial,
               "some keys could not be repaired or salvaged, some nodes did not answer, or the "

@@ -159,34 +159,35 @@ std::uint64_t Gc::wait(Admin& admin, std::vector<Kept>& kept) const {
 std::uint64_t Gc::run_pass(Admin& admin, std::vector<Kept>& kept,
                            std::chrono::steady_clock::time_point end) const {
     using std::chrono::steady_clock;
-    std::vector<NodeInfo> nodes;
     std::uint64_t number = 0;
     for (const Kept& one : kept) {
-        nodes.push_back(one.node);
         number = std::max(number, one.status ? one.status->needed : 0);
     }
     const auto look = [&](bool now, std::uint64_t at_number) {
-        auto next = ask(admin, nodes, now, at_number);
-        for (std::size_t at = 0; at < next.size(); ++at) {
-            next[at].reduced_before = kept[at].reduced_before;
+        for (Kept& one : kept) {
+            if (one.status) {
+                one.status = ask(admin, {one.node}, now, at_number).front().status;
+            }
         }
-        kept = std::move(next);
     };
     const auto all_answer = [&] {
         return std::ranges::all_of(kept, [](const Kept& one) { return one.status.has_value(); });
     };
     std::uint64_t left = sum(kept, &PurgeStatus::records);
+    if (left == 0) {
+        return 0;
+    }
     while (left > 0 && all_answer() && steady_clock::now() < end && !interrupted()) {
         look(true, number);
         // Later deletes are not waited for; otherwise this might never end.
         left = sum(kept, &PurgeStatus::due);
-        if (left == 0) {
-            look(false, 0);
-        } else {
+        if (left > 0) {
             static_cast<void>(sleep_until(std::min(end, steady_clock::now() + between_looks)));
         }
     }
-    return left;
+    // The table shows what is due at each node's fence, not at the one that was waited for.
+    look(false, 0);
+    return std::min(left, sum(kept, &PurgeStatus::records));
 }
 
 void Gc::print(const RingView& ring, const std::vector<Kept>& kept) const {

@@ -75,6 +75,13 @@ class Forgetting(Tools):
         self.assertEqual(set(after), {"n2"})
         self.assertEqual(after["n2"]["kept"], 0)
 
+    def test_nothing_is_due_after_too_short_a_wait(self):
+        self.delete("young")
+        self.addCleanup(self.gc, 0, "--wait", "100s")
+        # The tool asks for one step in this time, and four are needed.
+        nodes = self.gc(1, "--wait", "400ms")
+        self.assertEqual([node["due"] for node in nodes.values()], [0, 0, 0])
+
     def test_a_node_that_is_away_is_named(self):
         self.ok("dyn-cluster", "kill", "n3")
         try:
