@@ -67,6 +67,16 @@ long_debian13() {
     as_root tests/hosts/quickstart_on trixie
 }
 
+# asan_seeds A..B: they must run as with g++, or a failing seed could not be replayed under ASan.
+asan_seeds() {
+    local traces
+    build_release
+    build-asan/tests/dyn-sim --seeds "$1" --jobs 2 | tee build-asan/seeds.txt
+    traces=$(build/tests/dyn-sim --seeds "$1" --jobs 2 | grep -o 'traces .*')
+    grep -q "$traces" build-asan/seeds.txt ||
+        die "the seeds $1 run differently with g++ and clang; compare their output with --replay"
+}
+
 long_asan_unit() {
     build_preset asan unit_tests dyn-sim
     run_ctest asan -j 3 -L unit
@@ -75,8 +85,8 @@ long_asan_unit() {
 
 long_asan() {
     build_preset asan
+    asan_seeds 200000..201000
     run_ctest asan -j 2 -LE 'cluster|unit'
-    build-asan/tests/dyn-sim --seeds 200000..201000 --jobs 2
 }
 
 long_asan_tools() {

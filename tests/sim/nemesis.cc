@@ -360,9 +360,9 @@ void Nemesis::strike_copies(const Strike& strike) {
     if (strike.fault == Fault::bad_page) {
         wiped_.insert(strike.node);
         Random random(strike.detail);
+        const Random pages(random.bits());
         damage_any_pages(cluster_, strike.node,
-                         "k" + std::to_string(random.below(world_.setup.keys)),
-                         Random(random.bits()));
+                         "k" + std::to_string(random.below(world_.setup.keys)), pages);
         if (random.chance(0.2)) disk.break_engine();
         return;
     }

@@ -133,9 +133,10 @@ void RingChanges::begin(Random random) {
     // the other node knows of it.
     if (random.chance(0.3)) return duel(at, wait, random);
     if (!random.chance(0.4)) return;
-    world_.timeline.after(milliseconds(20 + random.below(1500)), [this, random]() mutable {
+    auto commit_elsewhere = [this, random]() mutable {
         if (const auto other = member_up(random)) commit(*other);
-    });
+    };
+    world_.timeline.after(milliseconds(20 + random.below(1500)), commit_elsewhere);
 }
 
 void RingChanges::weigh(unsigned via, const Member& member, Random& random) {

@@ -326,8 +326,8 @@ void Callers::lock(Caller& caller) {
 
 void Callers::watch(const Bytes& prefix) {
     Watched& watched = watches_[prefix];
-    auto watch =
-        Watch::open(options(), {.prefix = prefix, .current = Host::current().random().chance(0.2)});
+    const bool current = Host::current().random().chance(0.2);
+    auto watch = Watch::open(options(), {.prefix = prefix, .current = current});
     watched.has_begun = true;
     while (watch && !watched.is_ending && !Host::current().is_stopping()) {
         const auto change = watch->next(seconds(1));
