@@ -2,6 +2,9 @@
 # Sourced by ./check: the parts of --long. Each builds what it needs, so each runs by itself.
 # shellcheck disable=SC2154  # ./check and packages.sh set the other variables
 
+# shellcheck source=.ci/sanitizers.sh
+. .ci/sanitizers.sh
+
 long_parts=(tests timeouts last_upgrade upgrades gate tidy packages debian13 asan_unit asan asan_tools
             tsan fuzz hostile soak damage tools backups troubles seeds1 seeds2 seeds3)
 long_test_packages=(chromium haproxy prometheus prometheus-redis-exporter php-cli php-redis
@@ -176,7 +179,7 @@ run_long() {
         : >"$skipped"
         # In a condition, the shell would ignore -e for the whole part.
         set +e
-        (set -e; "long_$part")
+        (set -e; watch_sanitizers; "long_$part")
         case $? in
             0) result=passed ;;
             130) exit 130 ;;
