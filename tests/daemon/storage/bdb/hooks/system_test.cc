@@ -54,6 +54,14 @@ class bdb_system : public BdbTest {
             put(Table::objects(partition), "key", value);
         commit();
     }
+
+    /// A new store checks at once whether a checkpoint is due, and one that early takes no steps.
+    /// A new table may be synced by its writer. Either would race with a test of checkpoints.
+    void open_with_tables(std::uint16_t partitions) {
+        open();
+        put_to_each(partitions, "value");
+        reopen();
+    }
 };
 
 TEST_F(bdb_system, writes_no_page_past_the_guard_after_one_that_failed) {
@@ -180,7 +188,7 @@ TEST_F(bdb_system, ends_the_process_when_a_step_of_a_checkpoint_was_not_taken) {
     if (!tells_failed_writes(directory.get())) GTEST_SKIP() << "not on this file system";
     const auto write_and_wait = [this] {
         options_.log = nullptr;
-        open();
+        open_with_tables(1);
         // The kernel reports a failure once, so the sync that follows would succeed.
         std::atomic<int> synced = 0;
         const SystemFaults faults([&](std::string_view call, int descriptor) {
@@ -197,7 +205,7 @@ TEST_F(bdb_system, ends_the_process_when_a_step_of_a_checkpoint_was_not_taken) {
 
 TEST_F(bdb_system, what_is_written_during_a_checkpoint_still_counts_after_it) {
     options_.checkpoint_bytes = 100'000;
-    open();
+    open_with_tables(2);
     std::atomic<int> begun = 0;
     std::atomic<int> written = 0;
     const SystemFaults faults([&](std::string_view call, int descriptor) {
