@@ -56,11 +56,12 @@ class bdb_system : public BdbTest {
     }
 
     /// A new store checks at once whether a checkpoint is due, and one that early takes no steps.
-    /// A new table may be synced by its writer. Either would race with a test of checkpoints.
+    /// Opening a table may wait for a checkpoint's sync. Either would race with a test.
     void open_with_tables(std::uint16_t partitions) {
         open();
         put_to_each(partitions, "value");
         reopen();
+        put_to_each(partitions, "again");
     }
 };
 
