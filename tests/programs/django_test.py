@@ -8,7 +8,6 @@ import contextlib
 import json
 import os
 import pickle
-import statistics
 import sys
 import threading
 import unittest
@@ -127,15 +126,18 @@ class DjangoSiblings(WithCache):
     def overtaken(self, after_read: Callable[[], Any] = lambda: None) -> Iterator[None]:
         """A write in the block gets a newer sibling before it reads the key again."""
         def get_many(names: Iterator[bytes]) -> list[dynamo.Got]:
-            [own] = self.client.get(self.name).versions
-            self.eventually(lambda: self.cluster_time() > own.timestamp, "a later timestamp")
-            self.client.put(self.name, pickle.dumps("sibling"), blind=True, ttl=3600)
+            self.put_newer_sibling()
             found = self.client.get_many(names)
             after_read()
             return found
 
         with mock.patch.object(self.cache._client, "get_many", get_many):
             yield
+
+    def put_newer_sibling(self, value: str = "sibling") -> None:
+        latest = max(version.timestamp for version in self.client.get(self.name).versions)
+        self.eventually(lambda: self.cluster_time() > latest, "a later timestamp")
+        self.client.put(self.name, pickle.dumps(value), blind=True, ttl=3600)
 
     def cluster_time(self) -> float:
         self.client.put("clock", "")
@@ -150,6 +152,41 @@ class DjangoSiblings(WithCache):
                 write("page", "own", None)
             self.assertEqual(self.values(), ["sibling"])
             self.assertAlmostEqual(self.ttl(), 3600, delta=900)
+
+    def test_a_read_deletes_an_own_version_whose_sibling_came_late(self) -> None:
+        for write in (self.cache.add, self.cache.set):
+            self.cache.delete("page")
+            write("page", "own", None)
+            self.put_newer_sibling()
+            self.assertEqual(self.cache.get("page"), "sibling")
+            self.assertEqual(self.values(), ["sibling"])
+            self.assertAlmostEqual(self.ttl(), 3600, delta=900)
+
+    def test_a_read_keeps_the_newest_version_and_those_of_others(self) -> None:
+        self.cache.set("page", "own")
+        self.assertEqual(self.cache.get("page"), "own")
+        self.assertEqual(self.values(), ["own"])
+        self.put_newer_sibling("other")
+        self.put_newer_sibling("newest")
+        self.assertEqual(self.cache.get("page"), "newest")
+        self.assertCountEqual(self.values(), ["other", "newest"])
+
+    def test_a_read_survives_a_failed_collapse_and_does_not_repeat_it(self) -> None:
+        self.cache.set("page", "own")
+        self.put_newer_sibling()
+        failure = dynamo.Error("1 of 2 replicas answered", "quorum_not_met")
+        with mock.patch.object(self.cache._client, "delete", side_effect=failure) as delete:
+            self.assertEqual([self.cache.get("page") for _ in range(2)], ["sibling"] * 2)
+        delete.assert_called_once()
+
+    def test_a_process_remembers_only_its_latest_writes(self) -> None:
+        limit = dynamo.django.MAX_OWN_WRITES
+        self.cache.set_many({f"filler{number}": 0 for number in range(limit)})
+        self.cache.set("page", "own")
+        self.assertEqual(len(dynamo.django.own_writes), limit)
+        self.put_newer_sibling()
+        self.cache.get("page")
+        self.assertEqual(self.values(), ["sibling"])
 
     def test_a_collapse_hides_no_newer_write(self) -> None:
         with self.overtaken(lambda: self.client.put(self.name, pickle.dumps("newer"), overwrite=True)):
@@ -168,8 +205,7 @@ class DjangoSiblings(WithCache):
             stat = json.loads(self.ok("dyn-get", "--stat", "--format", "json", self.name))
             return sum(not version["tombstone"] for version in stat["versions"])
 
-        # A writer can finish before a newer sibling arrives, so one round proves nothing.
-        self.assertLessEqual(statistics.median(stored_copies() for _ in range(9)), 2)
+        self.assertEqual([stored_copies() for _ in range(9)], [1] * 9)
 
     def test_increments_beside_concurrent_sets_do_not_raise(self) -> None:
         self.cache.set("page", 0)

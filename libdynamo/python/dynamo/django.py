@@ -4,7 +4,10 @@ It needs no rule. On an ordinary prefix concurrent writes leave siblings, which 
 
 1. A write replaces all versions that it finds.
 2. The writer reads the key again. If another sibling is newer, the writer deletes its own version.
-3. A reader takes the newest sibling, and writes nothing.
+3. A reader takes the newest sibling. It deletes older ones that its own process has written, because
+   a writer can be done before the newer sibling arrives.
+
+Only the writer can delete a single version: the context of a read covers all siblings.
 
 No value is written twice, so the newest keeps its timestamp and its TTL. A reader that wrote the
 newest value back would hide a set(), or undo a delete(), that came after its read.
@@ -17,6 +20,7 @@ import itertools
 import logging
 import os
 import pickle
+from collections import OrderedDict
 from collections.abc import Iterable, Mapping
 from typing import Any, NamedTuple
 
@@ -31,14 +35,21 @@ base: Any = importlib.import_module("django.core.cache.backends.base")
 sync_to_async: Any = importlib.import_module("asgiref.sync").sync_to_async
 DEFAULT_TIMEOUT = base.DEFAULT_TIMEOUT
 MAX_KEY_BYTES = 1024  # as in libdynamo/wire/frames.h
+NONCE_BYTES = 8
+MAX_OWN_WRITES = 4096
 
 logger = logging.getLogger(__name__)
+
+# The contexts of the latest writes of this process, by the nonces of their values. Each covers its
+# write and what that has replaced, but no sibling. Each operation on it is atomic, so it has no
+# lock that a fork could inherit.
+own_writes: OrderedDict[bytes, bytes] = OrderedDict()
 
 
 class Write(NamedTuple):
     name: bytes
     value: bytes
-    context: bytes  # covers this write and what it has replaced, but no sibling
+    context: bytes
 
 
 @functools.cache
@@ -69,8 +80,14 @@ def newest(got: Got) -> bytes:
 
 def unique_pickle(value: Any) -> bytes:
     """The client fetches all equal siblings but shows one, so no writer would find its own.
-    Random bytes tell them apart; pickle.loads() ignores what follows a pickle."""
-    return pickle.dumps(value) + os.urandom(8)
+    A nonce tells them apart; pickle.loads() ignores what follows a pickle."""
+    return pickle.dumps(value) + os.urandom(NONCE_BYTES)
+
+
+def remember(write: Write) -> None:
+    own_writes[write.value[-NONCE_BYTES:]] = write.context
+    if len(own_writes) > MAX_OWN_WRITES:
+        own_writes.popitem(last=False)
 
 
 def shortened(name: bytes) -> bytes:
@@ -112,8 +129,15 @@ class DynamoCache(base.BaseCache):  # type: ignore[misc]
                 return
             found = self._client.get_many(write.name for write in writes)
             for write, got in zip(writes, found):
-                if write.value in got.values and write.value != newest(got):
-                    self._client.delete(write.name, context=write.context)
+                remember(write)
+                self._delete_own_older_siblings(got)
+
+    def _delete_own_older_siblings(self, got: Got) -> None:
+        """Tries each version once, so a cluster that takes no writes does not slow down every read."""
+        for value in got.values:
+            if value != newest(got) and (context := own_writes.pop(value[-NONCE_BYTES:], None)):
+                with contextlib.suppress(Error):
+                    self._client.delete(got.key, context=context)
 
     def get(self, key: str, default: Any = None, version: int | None = None) -> Any:
         return self.get_many([key], version).get(key, default)
@@ -121,6 +145,8 @@ class DynamoCache(base.BaseCache):  # type: ignore[misc]
     def get_many(self, keys: Iterable[str], version: int | None = None) -> dict[str, Any]:
         keys = list(keys)
         found = self._client.get_many(self._key(key, version) for key in keys)
+        for got in found:
+            self._delete_own_older_siblings(got)
         return {key: pickle.loads(newest(got)) for key, got in zip(keys, found) if got.values}
 
     def set(self, key: str, value: Any, timeout: Any = DEFAULT_TIMEOUT,
