@@ -683,6 +683,7 @@ int DumpTool::dump() {
     if (const auto prepared = prepare(*client, *with, *head); !prepared) {
         return reporter.error(prepared.error());
     }
+    catch_interrupt();  // first, or an early signal would leave the partial file
     auto file = OutputFile::open(output_, OutputFile::Readers::owner);
     if (!file) {
         return fail_with(file.error());
@@ -690,7 +691,6 @@ int DumpTool::dump() {
     file_.emplace(std::move(*file));
     pipeline_.emplace(*client);
     rate_ = RateLimit(max_rate_);
-    catch_interrupt();
     const auto dumped_all = dump_all(*client, *with, *head);
     progress_.clear();
     if (!dumped_all) {

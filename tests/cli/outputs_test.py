@@ -149,6 +149,17 @@ class Outputs(Tools):
                     self.assertEqual([path.name for path in self.path(".").iterdir()
                                       if path.name.startswith(("slow", "dyn-siblings"))], [])
 
+    def test_a_signal_just_after_a_file_is_created_leaves_nothing_behind(self):
+        for words in (("dyn-dump", "-o"), ("dyn-merkle-diff", "n1", "--save")):
+            with self.subTest(words):
+                # A tool locks its partial file as soon as it has created it.
+                name = words[0] + ".early"
+                tool = self.start("strace", "-o", os.devnull, "-P", self.path(name + ".partial"),
+                                  "-e", "inject=flock:signal=TERM", *words, name)
+                said = tool.communicate(timeout=60)[1]
+                self.assertEqual(tool.returncode, -signal.SIGTERM, said)
+                self.assertEqual(list(self.path(".").glob(name + "*")), [])
+
     def test_ctrl_c_ends_the_loop_around_a_tool(self):
         for tool in ("dyn-keys --rate 20", "dyn-stats --watch 100ms",
                      "dyn-bench run --prefix b: --keys 5 --for 1h"):
