@@ -185,6 +185,11 @@ Measured BenchTool::measure(Bench& bench, const Plan& plan) const {
 }
 
 int BenchTool::run() {
+    const Settings settings = options_.settled(common_.client_options(), false);
+    auto bench = prepare(settings);
+    if (!bench) {
+        return reporter().error(bench.error());
+    }
     if (options_.hgrm) {
         // Report a file that cannot be written before the measurement, not after it.
         auto file = OutputFile::open(*options_.hgrm);
@@ -192,11 +197,6 @@ int BenchTool::run() {
             return reporter().error(file.error());
         }
         hgrm_.emplace(std::move(*file));
-    }
-    const Settings settings = options_.settled(common_.client_options(), false);
-    auto bench = prepare(settings);
-    if (!bench) {
-        return reporter().error(bench.error());
     }
     if (options_.load_first) {
         const Measured loaded = measure(**bench, {.kind = Phase::Kind::load});

@@ -160,6 +160,34 @@ class Outputs(Tools):
                 self.assertEqual(tool.returncode, -signal.SIGTERM, said)
                 self.assertEqual(list(self.path(".").glob(name + "*")), [])
 
+    def test_a_signal_waits_until_a_small_file_is_complete(self):
+        for words in (("dyn-ring", "show", "--svg", "small-svg"),
+                      ("dyn-ring", "report", "--html", "small-html"),
+                      ("dyn-get", "key:1", "-C", "small-context"),
+                      ("dyn-bench", "run", "--prefix", "b:", "--count", "5", "--hgrm", "small-hgrm")):
+            with self.subTest(words):
+                name = words[-1]
+                tool = self.start("strace", "-o", os.devnull, "-P", self.path(name + ".partial"),
+                                  "-e", "inject=flock:signal=TERM", *words, stdout=subprocess.DEVNULL)
+                said = tool.communicate(timeout=60)[1]
+                self.assertEqual(tool.returncode, -signal.SIGTERM, said)
+                self.assertEqual(list(self.path(".").glob(name + "*")), [self.path(name)])
+
+    def test_a_signal_ends_the_wait_for_the_reader_of_a_fifo(self):
+        os.mkfifo(self.path("unread"))
+        for words, message in ((("dyn-dump", "-o"), b"interrupted while waiting for a reader of unread"),
+                               (("dyn-ring", "show", "--svg"), b"")):
+            with self.subTest(words):
+                tool = self.start(*words, "unread")
+                self.addCleanup(tool.kill)
+                waits_in = pathlib.Path(f"/proc/{tool.pid}/syscall")
+                flags = hex(os.O_WRONLY | os.O_CLOEXEC | os.O_NOCTTY)
+                self.eventually(lambda: waits_in.read_text().split()[3:4] == [flags], "the open")
+                tool.terminate()
+                said = tool.communicate(timeout=60)[1]
+                self.assertEqual(tool.returncode, -signal.SIGTERM, said)
+                self.assertIn(message, said)
+
     def test_ctrl_c_ends_the_loop_around_a_tool(self):
         for tool in ("dyn-keys --rate 20", "dyn-stats --watch 100ms",
                      "dyn-bench run --prefix b: --keys 5 --for 1h"):

@@ -12,6 +12,7 @@
 #include <cstdlib>
 #include <cstring>
 #include <ctime>
+#include <optional>
 #include <utility>
 
 #include "cli/common/io/interrupt.h"
@@ -44,6 +45,11 @@ Result<std::string> read_stdin(std::size_t most) {
 }
 
 Result<void> write_file(const std::string& path, std::string_view octets) {
+    // A signal must not leave the partial file. A pipe can block, so it stays interruptible.
+    std::optional<DeferredInterrupt> deferred;
+    if (!is_written_directly(path)) {
+        deferred.emplace();
+    }
     auto file = OutputFile::open(path);
     if (!file) {
         return std::unexpected(file.error());

@@ -108,6 +108,19 @@ bool sleep_until(std::chrono::steady_clock::time_point end) {
     return false;
 }
 
+DeferredInterrupt::DeferredInterrupt() {
+    sigset_t signals;
+    ::sigemptyset(&signals);
+    for (const int signal : {SIGINT, SIGTERM, SIGHUP}) {
+        ::sigaddset(&signals, signal);
+    }
+    ::pthread_sigmask(SIG_BLOCK, &signals, &blocked_before_);
+}
+
+DeferredInterrupt::~DeferredInterrupt() {
+    ::pthread_sigmask(SIG_SETMASK, &blocked_before_, nullptr);
+}
+
 void note_lost_output(int reason) { output_error = reason; }
 
 int lost_output() { return output_error; }

@@ -9,6 +9,7 @@
 #pragma once
 
 #include <chrono>
+#include <csignal>
 #include <cstdint>
 
 namespace dynamo::cli {
@@ -38,6 +39,19 @@ void catch_interrupt(Interrupt what_it_means = Interrupt::breaks_off);
 [[nodiscard]] bool interrupted();
 /// Sleeps until `end` or until interrupted(). Returns true if `end` was reached.
 bool sleep_until(std::chrono::steady_clock::time_point end);
+
+/// While this object exists, Ctrl-C, SIGTERM and SIGHUP wait. It is for short steps that cannot
+/// block, in tools that may not have called catch_interrupt().
+class DeferredInterrupt {
+  public:
+    DeferredInterrupt();
+    DeferredInterrupt(const DeferredInterrupt&) = delete;
+    DeferredInterrupt& operator=(const DeferredInterrupt&) = delete;
+    ~DeferredInterrupt();
+
+  private:
+    sigset_t blocked_before_{};
+};
 
 /// Records that standard output could not be written, with the errno.
 void note_lost_output(int reason);

@@ -162,6 +162,13 @@ std::string behind_links(const std::string& name) {
     return path;
 }
 
+bool is_written_directly(const std::string& name) {
+    const std::string path = behind_links(name);
+    struct stat status{};
+    return name == "-" || named_descriptor(path) ||
+           (::stat(path.c_str(), &status) == 0 && !S_ISREG(status.st_mode));
+}
+
 Result<OutputFile> OutputFile::open(const std::string& name, Readers readers) {
     OutputFile file(name);
     if (name.empty()) {
@@ -171,13 +178,11 @@ Result<OutputFile> OutputFile::open(const std::string& name, Readers readers) {
         return file;
     }
     file.path_ = behind_links(name);
-    struct stat status{};
-    const bool there = ::stat(file.path_.c_str(), &status) == 0;
-    if (named_descriptor(file.path_) || (there && !S_ISREG(status.st_mode))) {
+    if (is_written_directly(name)) {
         const auto opened = file.open_special();
         return opened ? Result<OutputFile>(std::move(file)) : std::unexpected(opened.error());
     }
-    if (there) {
+    if (struct stat status{}; ::stat(file.path_.c_str(), &status) == 0) {
         file.old_ = status;
     }
     const auto begun = file.begin_beside(readers);
@@ -192,6 +197,9 @@ Result<void> OutputFile::open_special() {
         descriptor_ = number ? ::fcntl(*number, F_DUPFD_CLOEXEC, 0)
                              : ::open(path.c_str(), O_WRONLY | O_CLOEXEC | O_NOCTTY);
     } while (descriptor_ < 0 && errno == EINTR && !interrupted());
+    if (descriptor_ < 0 && errno == EINTR) {
+        return fail(Code::storage, "interrupted while waiting for a reader of " + name_);
+    }
     return descriptor_ < 0 ? cannot_write(name_) : Result<void>();
 }
 

@@ -6,7 +6,8 @@
 //   NAME.incomplete  what keep_incomplete() leaves, beside the old NAME
 //
 // "-" is standard output. Devices, pipes and /dev/fd/N are written to directly. A file that
-// replaces another one keeps its owner, group and permissions.
+// replaces another one keeps its owner, group and permissions. Call catch_interrupt() before
+// open(), or a signal leaves the partial file behind.
 //
 // Threads: one owner
 // Errors:  bad_request (exit 2) for a name that cannot be written, storage (exit 8) if the disk is
@@ -56,6 +57,9 @@ class OutputFile {
     std::optional<struct stat> old_;
     int descriptor_ = -1;  ///< -1 for standard output
 };
+
+/// Returns whether OutputFile writes to `name` directly, without a partial file.
+[[nodiscard]] bool is_written_directly(const std::string& name);
 
 /// Makes the directory entry of a new or renamed file or directory durable. Returns false with the
 /// reason in errno.
