@@ -592,11 +592,19 @@ int LoadTool::run_dump(ChainInput& input, ResumeNote& note) {
     return summarise(input);
 }
 
+/// Returns the next step if the dump itself is damaged, else nothing.
+std::string advice_for_dump(const Error& error) {
+    return error.code == Code::corrupt && error.node.empty()
+               ? "use another copy, or see 'Damaged and compressed dumps' in dyn-load(1)"
+               : "";
+}
+
 int LoadTool::run_verify() {
     const Reporter reporter = common_.reporter();
     const auto input = ChainInput::verified(files_);
     if (!input) {
-        return interrupted() ? reporter.partial("interrupted") : reporter.error(input.error());
+        return interrupted() ? reporter.partial("interrupted")
+                             : reporter.error(input.error(), {}, advice_for_dump(input.error()));
     }
     if (input->is_of_files() && input->oldest_head().is_incremental()) {
         if (const auto chain = chain_ending_in(files_.front()); !chain) {
@@ -625,8 +633,12 @@ int LoadTool::run_load() {
     if (interrupted()) {
         return reporter.partial("interrupted; nothing was loaded");
     }
-    return verified ? run_dump(*input, *note)
-                    : reporter.error(verified.error(), {}, "nothing was loaded");
+    if (!verified) {
+        const std::string advice = advice_for_dump(verified.error());
+        return reporter.error(verified.error(), {},
+                              "nothing was loaded" + (advice.empty() ? "" : "; " + advice));
+    }
+    return run_dump(*input, *note);
 }
 
 int LoadTool::run() {
