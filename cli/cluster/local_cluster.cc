@@ -103,12 +103,12 @@ ProcessState LocalCluster::state_of(const LocalNode& node) const {
 }
 
 bool LocalCluster::has_joined(const LocalNode& node) const {
-    if (node.joined || state_of(node) != ProcessState::running) {
+    if (state_of(node) != ProcessState::running) {
         return node.joined;
     }
     auto admin = admin_of({node.address()}, one_call);
-    const auto status = admin ? admin->status_at(node.address()) : std::unexpected(admin.error());
-    return status && status->ring != 0;
+    const auto hello = admin ? admin->hello_at(node.address()) : std::unexpected(admin.error());
+    return hello ? hello->state == "member" : node.joined;
 }
 
 Result<LocalNode*> LocalCluster::find(const std::string& name) {

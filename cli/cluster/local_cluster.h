@@ -44,7 +44,7 @@ class LocalCluster {
     // Operations on one node.
     [[nodiscard]] Result<LocalNode*> find(const std::string& name);
     [[nodiscard]] ProcessState state_of(const LocalNode& node) const;
-    /// Returns whether it is a member. It may have been joined with dyn-ring, so a running node is
+    /// Returns whether it is a member. dyn-ring may have joined or removed it, so a running node is
     /// asked.
     [[nodiscard]] bool has_joined(const LocalNode& node) const;
     void kill(LocalNode& node);

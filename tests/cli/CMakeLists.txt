@@ -49,7 +49,7 @@ function(dynamo_cluster_engine_tests script)
                             COMMAND /usr/bin/python3 -B ${here}/${script} ${bin} ${class})
     endforeach()
 endfunction()
-dynamo_cluster_tests(cluster_test.py Data Batches Operators Clusters Failures Examples)
+dynamo_cluster_tests(cluster_test.py Data Batches Operators Clusters AfterLeave Failures Examples)
 set_tests_properties(cli_cluster_examples PROPERTIES COST 200)
 dynamo_cluster_tests(access_test.py ClusterWithKeys ClusterThatGetsKeys NodesWithOtherClients
                      RevokedNodes)

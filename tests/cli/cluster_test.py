@@ -404,6 +404,17 @@ class Clusters(Tools):
         self.exits(2, "dyn-cluster", "kill", "n9")
 
 
+class AfterLeave(Tools):
+    nodes = 4
+
+    def test_a_node_that_has_left_is_not_listed_as_joined(self):
+        self.ok("dyn-ring", "leave", "n4")
+        self.ok("dyn-ring", "commit", "--wait")
+        self.eventually(lambda: not self.nodes_listed()["n4"]["joined"], "n4 to have left")
+        self.assertEqual([name for name, node in self.nodes_listed().items() if node["joined"]],
+                         ["n1", "n2", "n3"])
+
+
 class Examples(Tools):
     """Every example of every tool's help and page is run as it stands."""
 
