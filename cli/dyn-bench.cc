@@ -194,6 +194,7 @@ int BenchTool::run() {
         // Report a file that cannot be written before the measurement, not after it.
         auto file = OutputFile::open(*options_.hgrm);
         if (!file) {
+            catch_interrupt(Interrupt::breaks_off);  // no report follows that could give the status
             return reporter().error(file.error());
         }
         hgrm_.emplace(std::move(*file));

@@ -175,7 +175,8 @@ class Outputs(Tools):
 
     def test_a_signal_ends_the_wait_for_the_reader_of_a_fifo(self):
         os.mkfifo(self.path("unread"))
-        for words, message in ((("dyn-dump", "-o"), b"interrupted while waiting for a reader of unread"),
+        waiting = b"interrupted while waiting for a reader of unread"
+        for words, message in ((("dyn-dump", "-o"), waiting), (("dyn-bench", "run", "--hgrm"), waiting),
                                (("dyn-ring", "show", "--svg"), b"")):
             with self.subTest(words):
                 tool = self.start(*words, "unread")
