@@ -595,7 +595,8 @@ int LoadTool::run_dump(ChainInput& input, ResumeNote& note) {
 /// Returns the next step if the dump itself is damaged, else nothing.
 std::string advice_for_dump(const Error& error) {
     return error.code == Code::corrupt && error.node.empty()
-               ? "use another copy, or see 'Damaged and compressed dumps' in dyn-load(1)"
+               ? "check the file name, use another copy, or see 'Damaged and compressed dumps' in "
+                 "dyn-load(1)"
                : "";
 }
 

@@ -201,7 +201,7 @@ class Dumps(Tools):
                 refused(bytes(flipped), f"record {number} ", "nothing was loaded")
             refused(whole[:start], f"after record {number - 1}:", "truncated")
             refused(whole[:start + 40], f"within record {number}:", "truncated")
-        refused(whole[:-1], "truncated", "nothing was loaded; use another copy")
+        refused(whole[:-1], "truncated", "nothing was loaded", "use another copy")
         self.assertIn(b"use another copy", self.tool("dyn-load", "--verify", str(bad)).stderr)
         refused(whole + b"x", "data after")
         refused(b"", "empty")
