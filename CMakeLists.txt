@@ -2,7 +2,7 @@
 # house is a link line here, and tests/tidy holds the includes to it.
 cmake_minimum_required(VERSION 3.25)
 # The minor version rises with each new data format or wire feature.
-project(dynamo VERSION 0.17.0 LANGUAGES C CXX)
+project(dynamo VERSION 0.18.0 LANGUAGES C CXX)
 
 set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
