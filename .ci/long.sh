@@ -9,7 +9,7 @@ long_parts=(tests timeouts last_upgrade upgrades gate tidy packages debian13 asa
             tsan fuzz hostile soak damage tools backups troubles seeds1 seeds2 seeds3)
 long_test_packages=(chromium haproxy prometheus prometheus-redis-exporter php-cli php-redis
                     php-laravel-framework php-symfony-cache ruby ruby-redis ruby-rack-attack)
-last_release=4d7ecbe4
+last_release=9fd86d5d
 mapfile -t engines <tests/support/engines.txt
 
 # build_preset NAME [TARGET...]
@@ -45,7 +45,7 @@ long_gate() {
     local commit status=0
     need_packages prometheus
     build_release
-    for commit in f816c226 4d7ecbe4; do
+    for commit in f816c226 4d7ecbe4 9fd86d5d; do
         say "The tests of $commit"
         may_skip tests/release/gate.py build/bin "$commit" || status=1
     done
