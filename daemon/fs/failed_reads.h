@@ -1,7 +1,7 @@
 // Remembers reads that the disk has failed, until they succeed again.
 //
-// So a bad sector stays in the node's health although no request meets it, and an outage leaves it
-// as soon as it is over.
+// So a failing disk stays in the node's health although no request meets it, and an outage leaves
+// it as soon as it is over. A single bad block is not noted here: it is damage (bad_blocks.h).
 //
 // Shape:   the last failed read of each file
 // Threads: thread-safe; one thread calls retry()

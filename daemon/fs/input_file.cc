@@ -8,15 +8,10 @@
 #include <cerrno>
 #include <memory>
 
+#include "daemon/fs/bad_blocks.h"
 #include "daemon/fs/descriptors.h"
 
 namespace dynamo {
-namespace {
-
-/// The kernel reads so much or nothing, and O_DIRECT needs memory that is aligned to it.
-constexpr std::size_t disk_block_bytes = 4096;
-
-}  // namespace
 
 Result<InputFile> InputFile::open(const std::filesystem::path& path, const SkipUnreadable& skip) {
     InputFile input;
@@ -50,7 +45,9 @@ Result<Bytes> InputFile::read(std::uint64_t offset, std::size_t size) const {
             done += static_cast<std::size_t>(count);
             if (static_cast<std::size_t>(count) < wanted) break;
         } else if (!skip_) {
-            return std::unexpected(system_error("read", path_, errno));
+            auto repeated = repeat_read(path_, offset, size);
+            if (!repeated) return std::unexpected(repeated.error());
+            return std::move(repeated->bytes);
         } else if (has_failed) {
             skip_(system_error("read", path_, errno));
             done += wanted;
@@ -60,6 +57,14 @@ Result<Bytes> InputFile::read(std::uint64_t offset, std::size_t size) const {
     }
     bytes.resize(done);
     return bytes;
+}
+
+Result<std::optional<Bytes>> read_stored_file(const std::filesystem::path& path) {
+    auto content = read_small_file(path);
+    if (content) return content;
+    auto repeated = repeat_read(path, 0, SIZE_MAX);
+    if (!repeated || repeated->bytes.empty()) return content;
+    return std::move(repeated->bytes);
 }
 
 ssize_t read_all(int descriptor, char* bytes, std::size_t size, off_t offset) {
@@ -84,6 +89,9 @@ Result<std::optional<Bytes>> read_from_disk(const std::filesystem::path& path, s
     auto* const bytes = static_cast<char*>(std::align(disk_block_bytes, size, begin, capacity));
     for (const int flags : {O_RDONLY | O_DIRECT, O_RDONLY}) {
         const Descriptor file(open_file(path, flags));
+        if (file.is_open() && flags == O_RDONLY)
+            (void)::posix_fadvise(file.get(), static_cast<off_t>(offset), static_cast<off_t>(size),
+                                  POSIX_FADV_DONTNEED);
         const ssize_t count =
             file.is_open() ? read_all(file.get(), bytes, size, static_cast<off_t>(offset)) : -1;
         if (count >= 0) return Bytes(bytes, static_cast<std::size_t>(count));

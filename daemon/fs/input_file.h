@@ -1,7 +1,7 @@
 // Reads parts of a file, and keeps a failed read apart from a file that is short or missing.
 //
-// A read error may pass, so it is no proof of damage. Only a caller that changes nothing may go on
-// without the bytes: the offline salvage.
+// A bad block (bad_blocks.h) reads as zeros. Any other read error may pass, so it is no proof of
+// damage. Only a caller that changes nothing may go on without those bytes: the offline salvage.
 //
 // Threads: one owner at a time
 // Errors:  storage, with the path and the system's error text
@@ -34,7 +34,7 @@ class InputFile {
     [[nodiscard]] bool is_missing() const { return !file_.is_open(); }
     /// As it was when the file was opened.
     [[nodiscard]] std::uint64_t size() const { return size_; }
-    /// Returns fewer bytes only at the end of the file. Blocks that are skipped are zeros.
+    /// Returns fewer bytes only at the end of the file. Bad and skipped blocks are zeros.
     [[nodiscard]] Result<Bytes> read(std::uint64_t offset, std::size_t size) const;
 
   private:
@@ -46,12 +46,16 @@ class InputFile {
     std::uint64_t size_ = 0;
 };
 
+/// Returns a whole file, or none if it is missing. Bad blocks are zeros, so the content needs a
+/// checksum.
+[[nodiscard]] Result<std::optional<Bytes>> read_stored_file(const std::filesystem::path& path);
+
 /// Like pread(), but returns fewer bytes only at the end of the file. The kernel also does when it
 /// has read a part before an error.
 [[nodiscard]] ssize_t read_all(int descriptor, char* bytes, std::size_t size, off_t offset);
 
-/// Reads past the kernel's cache, unless the file system cannot. Returns none if the file is
-/// missing, and fewer bytes only at its end.
+/// Reads past the kernel's cache, and does not repeat a read that fails. Returns none if the file
+/// is missing, and fewer bytes only at its end.
 [[nodiscard]] Result<std::optional<Bytes>> read_from_disk(const std::filesystem::path& path,
                                                           std::uint64_t offset, std::size_t size);
 

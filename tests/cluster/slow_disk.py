@@ -1,7 +1,9 @@
-"""Drives tests/support/slow_disk.cc: disks that take their time, read errors, and loss of power."""
+"""Drives tests/support/slow_disk.cc: disks that take their time, errors, and loss of power."""
 import contextlib
 import os
 import pathlib
+
+BAD_BLOCKS = "user.bad-blocks"
 
 
 def environment(binaries, writes=False, reads=False):
@@ -34,6 +36,37 @@ def failing_reads(directory, period=1):
         yield
     finally:
         control.unlink()
+
+
+@contextlib.contextmanager
+def failing_calls(directory, call, suffix="*", count=2 ** 60, first=0):
+    """Meanwhile `count` calls fail, for the files with that suffix in the shards below the
+    directory. Each process numbers these calls from 0, and fails them from `first` on."""
+    control = pathlib.Path(directory, "call-errors")
+    control.write_text(f"{call} {suffix} {first} {count}", encoding="ascii")
+    try:
+        yield
+    finally:
+        control.unlink()
+
+
+def bad_block(path, offset, proven=True):
+    """Reads of the 4 KiB around the offset fail from now on. If that is `proven`, the file has the
+    daemon's mark (daemon/fs/bad_blocks.h), so the daemon does not wait for the error to pass."""
+    others = os.getxattr(path, BAD_BLOCKS) if BAD_BLOCKS in os.listxattr(path) else b""
+    os.setxattr(path, BAD_BLOCKS, b"%s %d" % (others, offset))
+    if proven:
+        os.setxattr(path, "user.dynamo.bad-block", b"")
+
+
+def mend_blocks(path):
+    with contextlib.suppress(FileNotFoundError):
+        os.removexattr(path, BAD_BLOCKS)
+
+
+def set_size(directory, size):
+    """The engines fit their files to the size of the disk."""
+    pathlib.Path(directory, "disk-size").write_text(str(size), encoding="ascii")
 
 
 def follow_writes(directory):

@@ -7,27 +7,41 @@
 //     undo-journal   gets a line for each write and sync; slow_disk.py undoes what no sync covers
 //     read-delay     a number: each read of a shard's file takes so many milliseconds longer
 //     read-errors    a number N: every Nth read of a shard's file fails with EIO
+//     call-errors    "CALL SUFFIX FIRST COUNT": of the calls of open, stat, rename, unlink or
+//                    ftruncate for files of a shard with that suffix ("*": any), COUNT fail with
+//                    EIO, from number FIRST on
+//     disk-size      a number: the disk seems to have so many bytes, all of them free
 //
-// write-delay and undo-journal need SLOW_DISK_WRITES in the environment, the last two
-// SLOW_DISK_READS.
+// Reads also fail with EIO in the blocks that a file's attribute user.bad-blocks lists by offsets.
+//
+// write-delay and undo-journal need SLOW_DISK_WRITES in the environment. All that follows them
+// needs SLOW_DISK_READS.
 //
 // Threads: any
 #include <dlfcn.h>
 #include <fcntl.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <atomic>
 #include <cerrno>
 #include <chrono>
+#include <cstdarg>
+#include <cstdio>
 #include <filesystem>
 #include <fstream>
 #include <mutex>
 #include <optional>
+#include <sstream>
 #include <string>
+#include <string_view>
 #include <thread>
+#include <utility>
 
 namespace {
 
@@ -101,19 +115,77 @@ std::atomic<long>& shard_reads() {
     return count;
 }
 
-/// Waits for the disk. Returns false and sets errno if the read fails.
-bool begin_read(int descriptor) {
-    static const bool follows_reads = std::getenv("SLOW_DISK_READS") != nullptr;
-    if (!follows_reads) return true;
+bool follows_reads() {
+    static const bool is_set = std::getenv("SLOW_DISK_READS") != nullptr;
+    return is_set;
+}
+
+bool is_shard(const fs::path& directory) {
+    return directory.filename().string().starts_with("shard-");
+}
+
+/// A negative `offset` is the file's position.
+bool meets_bad_block(int descriptor, off_t offset, std::size_t size) {
+    constexpr off_t block_bytes = 4096;
+    std::array<char, 1024> text{};
+    struct stat status{};
+    if (::fgetxattr(descriptor, "user.bad-blocks", text.data(), text.size() - 1) <= 0 ||
+        ::fstat(descriptor, &status) != 0)
+        return false;
+    const off_t first = offset < 0 ? ::lseek(descriptor, 0, SEEK_CUR) : offset;
+    const off_t end = std::min(status.st_size, first + static_cast<off_t>(size));
+    std::istringstream offsets(text.data());
+    for (off_t bad = 0; first < end && offsets >> bad;)
+        if (first / block_bytes <= bad / block_bytes &&
+            bad / block_bytes <= (end - 1) / block_bytes)
+            return true;
+    return false;
+}
+
+/// Waits for the disk, and returns whether the read is one of those that read-errors fails.
+bool meets_read_error(int descriptor) {
     const fs::path directory = path_of(descriptor).parent_path();
-    if (!directory.filename().string().starts_with("shard-")) return true;
+    if (!is_shard(directory)) return false;
     const long number = ++shard_reads();
     delay(directory, "read-delay");
     long period = 0;
     if (const auto file = control_file(directory, "read-errors")) std::ifstream(*file) >> period;
-    if (period == 0 || number % period != 0) return true;
+    // The daemon repeats a failed read with O_DIRECT. If that worked, it would hide the error.
+    thread_local bool has_failed = false;
+    const bool is_repeated = has_failed && (::fcntl(descriptor, F_GETFL) & O_DIRECT) != 0;
+    has_failed = period != 0 && (is_repeated || number % period == 0);
+    return has_failed;
+}
+
+/// Returns false and sets errno if the read fails.
+bool begin_read(int descriptor, off_t offset, std::size_t size) {
+    if (!follows_reads()) return true;
+    if (!meets_read_error(descriptor) && !meets_bad_block(descriptor, offset, size)) return true;
     errno = EIO;
     return false;
+}
+
+/// Returns false and sets errno if the call fails.
+bool begin_call(std::string_view call, const fs::path& path) {
+    if (!follows_reads() || !(is_shard(path) || is_shard(path.parent_path()))) return true;
+    const auto file = control_file(path.parent_path(), "call-errors");
+    if (!file) return true;
+    std::string failing;
+    std::string suffix;
+    long first = 0;
+    long count = 0;
+    std::ifstream(*file) >> failing >> suffix >> first >> count;
+    if (failing != call || (suffix != "*" && !path.string().ends_with(suffix))) return true;
+    static std::atomic<long> calls;
+    const long number = calls++;
+    if (number < first || number - first >= count) return true;
+    errno = EIO;
+    return false;
+}
+
+template <typename Function>
+Function* real_function(const char* name) {
+    return reinterpret_cast<Function*>(::dlsym(RTLD_NEXT, name));
 }
 
 }  // namespace
@@ -157,16 +229,72 @@ extern "C" ssize_t pwrite(int descriptor, const void* bytes, size_t size, off_t 
 
 extern "C" ssize_t read(int descriptor, void* bytes, size_t size) {
     static const auto real = reinterpret_cast<decltype(&read)>(::dlsym(RTLD_NEXT, "read"));
-    return begin_read(descriptor) ? real(descriptor, bytes, size) : -1;
+    return begin_read(descriptor, -1, size) ? real(descriptor, bytes, size) : -1;
 }
 
 extern "C" ssize_t pread(int descriptor, void* bytes, size_t size, off_t offset) {
     static const auto real = reinterpret_cast<decltype(&pread)>(::dlsym(RTLD_NEXT, "pread"));
-    return begin_read(descriptor) ? real(descriptor, bytes, size, offset) : -1;
+    return begin_read(descriptor, offset, size) ? real(descriptor, bytes, size, offset) : -1;
 }
 
 extern "C" ssize_t pread64(int descriptor, void* bytes, size_t size, off64_t offset) {
     return pread(descriptor, bytes, size, offset);
+}
+
+// With _FORTIFY_SOURCE the C library has inline functions of these names.
+extern "C" size_t failing_fread(void* bytes, size_t size, size_t count,
+                                FILE* file) asm("fread_unlocked");
+extern "C" int failing_open(const char* path, int flags, ...) asm("open");
+
+/// RocksDB reads its logs and its manifest so.
+extern "C" size_t failing_fread(void* bytes, size_t size, size_t count, FILE* file) {
+    static const auto real = real_function<size_t(void*, size_t, size_t, FILE*)>("fread_unlocked");
+    if (!follows_reads() || !meets_bad_block(::fileno(file), ::ftello(file), size * count))
+        return real(bytes, size, count, file);
+    errno = EIO;
+    return 0;
+}
+
+extern "C" int failing_open(const char* path, int flags, ...) {
+    static const auto real = real_function<int(const char*, int, ...)>("open");
+    va_list arguments;
+    va_start(arguments, flags);
+    const bool has_mode = (flags & O_CREAT) != 0 || (flags & O_TMPFILE) == O_TMPFILE;
+    const int mode = has_mode ? va_arg(arguments, int) : 0;
+    va_end(arguments);
+    return begin_call("open", path) ? real(path, flags, mode) : -1;
+}
+
+extern "C" int stat(const char* path, struct stat* status) noexcept {
+    static const auto real = real_function<int(const char*, struct stat*)>("stat");
+    return begin_call("stat", path) ? real(path, status) : -1;
+}
+
+extern "C" int rename(const char* before, const char* after) noexcept {
+    static const auto real = real_function<int(const char*, const char*)>("rename");
+    return begin_call("rename", after) ? real(before, after) : -1;
+}
+
+extern "C" int unlink(const char* path) noexcept {
+    static const auto real = real_function<int(const char*)>("unlink");
+    return begin_call("unlink", path) ? real(path) : -1;
+}
+
+extern "C" int ftruncate(int descriptor, off_t length) noexcept {
+    static const auto real = real_function<int(int, off_t)>("ftruncate");
+    return !follows_reads() || begin_call("ftruncate", path_of(descriptor))
+               ? real(descriptor, length)
+               : -1;
+}
+
+extern "C" int statvfs(const char* path, struct statvfs* status) noexcept {
+    static const auto real = real_function<int(const char*, struct statvfs*)>("statvfs");
+    const int result = real(path, status);
+    const auto file =
+        result == 0 && follows_reads() ? control_file(path, "disk-size") : std::nullopt;
+    if (fsblkcnt_t bytes = 0; file && std::ifstream(*file) >> bytes)
+        status->f_blocks = status->f_bfree = status->f_bavail = bytes / status->f_frsize;
+    return result;
 }
 
 /// The daemon tells a slow disk from a busy processor by the blocks that it has read.

@@ -435,13 +435,13 @@ Error ShardDirectories::suspect(Error error, WallMs now) {
 }
 
 Result<ShardDirectories::Trust> ShardDirectories::look_at_notes() {
-    const auto watch_note = read_small_file(watch_note_);
+    const auto watch_note = file_exists(watch_note_);
     if (!watch_note) return std::unexpected(watch_note.error());
-    const auto note = read_small_file(suspect_note_);
+    const auto note = read_stored_file(suspect_note_);
     if (!note) return std::unexpected(note.error());
-    is_watched_ = watch_note->has_value();
+    is_watched_ = *watch_note;
     if (!note->has_value()) return is_watched_ ? Trust::watched : Trust::full;
-    const auto text = note->value().substr(0, note->value().find('\n'));
+    const auto text = note->value().substr(0, note->value().find_first_of({'\n', '\0'}));
     log_.write(Severity::warning,
                fmt::format("the last process ended because its storage engine broke ({})",
                            text.empty() ? "the disk was too full to say more" : text));

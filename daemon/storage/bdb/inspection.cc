@@ -3,6 +3,7 @@
 #include <cerrno>
 #include <cstdio>
 
+#include "daemon/fs/bad_blocks.h"
 #include "daemon/fs/input_file.h"
 #include "daemon/storage/format/checkpoint_note.h"
 #include "daemon/storage/format/high_water.h"
@@ -47,6 +48,12 @@ Result<LogSummary> check_log(const std::filesystem::path& directory) {
         return fail(Code::corrupt, "the log in " + directory.string() + " " + what);
     };
     if (log->end == 0) return lost("is missing");
+    // Also where it has no record: the library reads and writes there.
+    const auto numbers = log_files(directory);
+    if (!numbers) return std::unexpected(numbers.error());
+    for (const std::uint32_t number : *numbers)
+        if (has_bad_block(directory / log_file_name(number)))
+            return lost("has a bad block in " + log_file_name(number));
     if (log->max_commits_before_damage.value_or(UINT64_MAX) < acknowledged)
         return lost("is damaged");
     if (log->commits && log->max_commits < acknowledged)

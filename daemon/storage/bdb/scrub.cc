@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include "daemon/fs/bad_blocks.h"
 #include "daemon/fs/descriptors.h"
 #include "daemon/fs/input_file.h"
 #include "daemon/storage/format/checkpoint_note.h"
@@ -75,8 +76,12 @@ Result<BdbScrub::Step> BdbScrub::step(BytesView cursor) {
 
 Result<BdbScrub::Part> BdbScrub::read(const std::string& name, std::uint64_t offset) {
     if (name.ends_with(".db")) return read_table(name, offset);
-    if (const auto number = parse_log_name(name)) return read_log(*number, offset);
-    return Part{.is_damaged = !is_small_file_intact(name)};
+    const auto number = parse_log_name(name);
+    auto part =
+        number ? read_log(*number, offset) : Part{.is_damaged = !is_small_file_intact(name)};
+    // The zeros in place of a bad block may happen to be right.
+    if (part && has_bad_block(environment_.options().directory / name)) part->is_damaged = true;
+    return part;
 }
 
 Result<BdbScrub::Part> BdbScrub::read_table(const std::string& name, std::uint64_t offset) {
@@ -99,8 +104,16 @@ Result<BdbScrub::Part> BdbScrub::read_table(const std::string& name, std::uint64
     for (const bool is_alone : {false, true}) {
         const auto alone = is_alone ? environment_.page_guard().hold_writes()
                                     : std::unique_lock<std::shared_mutex>();
-        const auto bytes = read_from_disk(path, offset, step_bytes);
-        if (!bytes) return unreadable(offset, bytes.error());
+        auto bytes = read_from_disk(path, offset, step_bytes);
+        if (!bytes) {
+            auto repeated = repeat_read(path, offset, step_bytes);
+            if (!repeated) return unreadable(offset, repeated.error());
+            if (repeated->has_bad_block) {
+                fault = "it has a bad block";
+                break;
+            }
+            bytes = std::move(repeated->bytes);
+        }
         const BytesView read = *bytes ? BytesView(**bytes) : BytesView();
         part = {.bytes = read.size(), .is_last = read.size() < step_bytes};
         fault = !*bytes ? "it is missing" : !meta ? "its first page is damaged" : "";

@@ -1,7 +1,8 @@
 // Reads a store's files from the disk, a little at a time, and finds those that are damaged.
 //
-// A table that cannot be read is an error, and the caller repeats the step. Any other file counts
-// as damaged then, because the engine replaces it from memory, which loses nothing.
+// A bad block is damage (fs/bad_blocks.h). Another read error in a table is an error, and the
+// caller repeats the step. Any other file counts as damaged then, because the engine replaces it
+// from memory, which loses nothing.
 //
 //     cursor:  name of a file | 0 | u64 offset
 //

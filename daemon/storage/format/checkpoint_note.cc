@@ -1,6 +1,6 @@
 #include "daemon/storage/format/checkpoint_note.h"
 
-#include "daemon/fs/files.h"
+#include "daemon/fs/input_file.h"
 #include "daemon/storage/journal_entries.h"
 
 namespace dynamo {
@@ -8,7 +8,7 @@ namespace dynamo {
 /// Four numbers, then journal entries: `drop` names a table, `put` has a note.
 Result<std::optional<CheckpointNote>> CheckpointNote::load(const std::filesystem::path& directory) {
     constexpr std::size_t numbers_bytes = 32;
-    const auto content = read_small_file(directory / checkpoint_note_file);
+    const auto content = read_stored_file(directory / checkpoint_note_file);
     if (!content) return std::unexpected(content.error());
     auto left = *content ? without_seal(**content) : std::nullopt;
     if (!left || left->size() < numbers_bytes) return std::nullopt;

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "daemon/fs/durable.h"
-#include "daemon/fs/files.h"
+#include "daemon/fs/input_file.h"
 #include "daemon/storage/format/checkpoint_note.h"
 #include "daemon/storage/format/high_water.h"
 #include "libdynamo/base/hash.h"
@@ -103,9 +103,9 @@ std::string_view engine_in(const std::filesystem::path& directory) {
 bool holds_data(std::string_view name) { return name == format_file || is_of_library(name); }
 
 Result<BdbFormat> look_at_format(const std::filesystem::path& directory) {
-    const auto content = read_small_file(directory / format_file);
+    const auto content = read_stored_file(directory / format_file);
     if (!content) return std::unexpected(content.error());
-    const auto making = read_small_file(directory / making_file);
+    const auto making = file_exists(directory / making_file);
     if (!making) return std::unexpected(making.error());
     if (*content) {
         if (auto known = check_version(directory, **content); !known)
@@ -130,7 +130,7 @@ Result<BdbFormat> look_at_format(const std::filesystem::path& directory) {
 }
 
 Result<StoredFormat> read_format(const std::filesystem::path& directory) {
-    const auto content = read_small_file(directory / format_file);
+    const auto content = read_stored_file(directory / format_file);
     if (!content) return std::unexpected(content.error());
     if (!*content || !is_whole(**content)) return StoredFormat{};
     const unsigned version = version_in(**content);

@@ -9,6 +9,8 @@
 #include <cstring>
 #include <optional>
 
+#include "daemon/fs/bad_blocks.h"
+#include "daemon/fs/input_file.h"
 #include "libdynamo/base/hash.h"
 
 namespace dynamo {
@@ -76,7 +78,7 @@ Result<std::optional<std::uint64_t>> HighWater::read(const std::filesystem::path
 }
 
 Result<void> HighWater::load() {
-    auto content = read_small_file(file_);
+    auto content = read_stored_file(file_);
     if (!content) return std::unexpected(content.error());
     if (!*content || (*content)->empty()) return {};
     std::optional<Slot> newest;
@@ -108,6 +110,7 @@ Result<void> HighWater::begin(std::uint64_t commit) {
 }
 
 Result<void> HighWater::renew() {
+    if (has_bad_block(file_)) (void)::unlink(file_.c_str());
     const Descriptor fresh(::open(file_.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600));
     // The number stays, because the helper thread may be syncing it.
     if (!fresh.is_open() || ::dup3(fresh.get(), handle_.get(), O_CLOEXEC) < 0)

@@ -3,7 +3,7 @@
 #include <fcntl.h>
 #include <sys/stat.h>
 
-#include "daemon/fs/files.h"
+#include "daemon/fs/input_file.h"
 #include "daemon/storage/format/high_water.h"
 #include "daemon/storage/journal_entries.h"
 
@@ -50,7 +50,7 @@ Result<bool> PageVersions::load(const std::filesystem::path& directory, const Ro
     rules_ = rules;
     files_.clear();
     origin_ = Origin::unknown;
-    const auto content = read_small_file(directory / page_versions_file);
+    const auto content = read_stored_file(directory / page_versions_file);
     if (!content) return std::unexpected(content.error());
     const auto entries = *content ? without_seal(**content) : std::nullopt;
     BytesView left = entries.value_or(BytesView{});

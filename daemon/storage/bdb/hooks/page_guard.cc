@@ -11,6 +11,7 @@
 #include <cstring>
 #include <utility>
 
+#include "daemon/fs/bad_blocks.h"
 #include "daemon/fs/descriptors.h"
 #include "daemon/fs/input_file.h"
 #include "daemon/storage/bdb/hooks/process.h"
@@ -116,8 +117,11 @@ Result<std::unique_ptr<BdbPageGuard>> BdbPageGuard::open(const std::filesystem::
                                                          const Bytes& boot) {
     constexpr std::size_t bytes = header_bytes + slot_count * sizeof(Slot);
     const auto path = directory / "pages-in-flight";
-    auto content = read_small_file(path);
+    auto content = read_stored_file(path);
     if (!content) return std::unexpected(content.error());
+    if (*content && has_bad_block(path))
+        if (auto replaced = replace_file(path, **content); !replaced)
+            return std::unexpected(replaced.error());
     Descriptor file(open_needed_file(path, O_RDWR | O_CREAT));
     if (!file.is_open()) return std::unexpected(system_error("open", path, errno));
     // All blocks are reserved now, because the slots are needed when the disk is full.
@@ -255,6 +259,16 @@ ssize_t BdbPageGuard::write_log(int descriptor, BytesView bytes, off_t offset) {
     if (write_all(descriptor, bytes, offset)) return static_cast<ssize_t>(bytes.size());
     if (serving_) end_process(descriptor, errno);
     return -1;
+}
+
+std::optional<RepeatedRead> BdbPageGuard::repeat_failed_read(const std::string& file, off_t offset,
+                                                             std::size_t size, int number) {
+    auto read = repeat_read(directory_ / file, static_cast<std::uint64_t>(offset), size);
+    // Recovery would cut the log at the zeros. The next start finds the mark, and rebuilds.
+    if (read && (!read->has_bad_block || serving_ || !file.starts_with("log.")))
+        return std::move(*read);
+    note_failed_read(file, offset, size, number);
+    return std::nullopt;
 }
 
 void BdbPageGuard::note_failed_read(const std::string& file, off_t offset, std::size_t size,

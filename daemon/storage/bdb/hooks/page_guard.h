@@ -33,9 +33,11 @@
 #include <filesystem>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <shared_mutex>
 #include <string>
 
+#include "daemon/fs/bad_blocks.h"
 #include "daemon/fs/failed_reads.h"
 #include "daemon/fs/files.h"
 #include "daemon/storage/salvage/page_versions.h"
@@ -71,6 +73,10 @@ class BdbPageGuard {
     void set_serving() { serving_ = true; }
     /// The disk has failed a read of the library with the errno `number`.
     void note_failed_read(const std::string& file, off_t offset, std::size_t size, int number);
+    /// Repeats such a read (fs/bad_blocks.h). If it has no result, notes the read as failed.
+    [[nodiscard]] std::optional<RepeatedRead> repeat_failed_read(const std::string& file,
+                                                                 off_t offset, std::size_t size,
+                                                                 int number);
     [[nodiscard]] FailedReads& failed_reads() { return failed_reads_; }
     /// Whether a read has failed during recovery. The library would take that for the end of the
     /// log, and cut the log there (__log_recover in log.c), so it gets no further access to files.

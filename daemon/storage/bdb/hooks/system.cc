@@ -344,15 +344,20 @@ ssize_t guarded_read(int descriptor, void* bytes, size_t size, off_t offset) {
         return count < 0;
     });
     if (file == nullptr) return count;
+    bool has_bad_block = false;
     if (number != 0) {
-        file->guard->note_failed_read(file->name, offset, size, number);
-        return fail_transfer(EIO);
+        const auto repeated = file->guard->repeat_failed_read(file->name, offset, size, number);
+        if (!repeated) return fail_transfer(EIO);
+        count = static_cast<ssize_t>(repeated->bytes.copy(static_cast<char*>(bytes), size));
+        has_bad_block = repeated->has_bad_block;
     }
     if (file->is_log || size < min_page_bytes) return count;
     PageVersions& versions = file->guard->versions();
     const auto at = static_cast<std::uint64_t>(offset);
-    const std::string_view fault = versions.check(
-        file->name, at, size, {static_cast<const char*>(bytes), static_cast<std::size_t>(count)});
+    const BytesView page(static_cast<const char*>(bytes), static_cast<std::size_t>(count));
+    // The zeros in place of a bad block may happen to be right.
+    const std::string_view fault =
+        has_bad_block ? "has a bad block" : versions.check(file->name, at, size, page);
     if (fault.empty()) return count;
     versions.note_damage(file->name,
                          "page " + std::to_string(at / size) + " " + std::string(fault));

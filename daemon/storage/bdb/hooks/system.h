@@ -6,7 +6,8 @@
 //
 //     open     is not interrupted, is closed on exec, and opens the log when no descriptor is left
 //     pwrite   goes through the directory's page guard
-//     pread    checks each page of a table (salvage/page_versions.h), and notes read errors
+//     pread    checks each page of a table (salvage/page_versions.h), tells bad blocks from other
+//              read errors (fs/bad_blocks.h), and notes the latter
 //     lseek    reports why a pwrite or pread failed: otherwise the library would try again with
 //              write(2) or read(2), which are not guarded
 //     fsync    does nothing for a file that was not written since the last sync; for hundreds of

@@ -1,10 +1,13 @@
 // A read that fails is no proof of damage: when the disk reads again, nothing is lost or salvaged.
+// Only a bad block is damage, and heals like any other.
 #include <gmock/gmock.h>
 
 #include <atomic>
 #include <chrono>
+#include <list>
 #include <thread>
 
+#include "daemon/fs/bad_blocks.h"
 #include "daemon/storage/format/format.h"
 #include "daemon/storage/salvage/survey.h"
 #include "tests/daemon/storage/bdb/fixture.h"
@@ -31,9 +34,12 @@ class BdbReadError : public TmpfsTest {
         return true;
     }
     static bool is_read(std::string_view call) { return call == "pread" || call == "read"; }
+    /// A failed read is repeated with such reads, which would hide a short outage.
+    static bool is_direct(int descriptor) { return (::fcntl(descriptor, F_GETFL) & O_DIRECT) != 0; }
     static Fault reads_fail_in(const std::string& prefix) {
         return [prefix](std::string_view call, int descriptor) {
-            return is_read(call) && name_of(descriptor).starts_with(prefix) ? EIO : 0;
+            if (!is_read(call)) return 0;
+            return is_direct(descriptor) || name_of(descriptor).starts_with(prefix) ? EIO : 0;
         };
     }
 
@@ -72,6 +78,7 @@ class BdbReadError : public TmpfsTest {
             reads = 0;
             {
                 const SystemFaults faults([&](std::string_view call, int descriptor) {
+                    if (is_read(call) && is_direct(descriptor)) return EIO;
                     // Of the many blocks of a small file only the first one counts.
                     if (!is_read(call) || name_of(descriptor) == "boot_id" ||
                         (call == "read" && ::lseek(descriptor, 0, SEEK_CUR) != 0))
@@ -167,7 +174,9 @@ TEST_F(BdbReadError, is_trouble_until_the_disk_reads_again) {
 
 TEST_F(BdbReadError, fails_a_scrub_and_is_trouble) {
     open();
-    const SystemFaults faults(reads_fail_in("objects-"));
+    const SystemFaults faults([](std::string_view call, int descriptor) {
+        return is_read(call) && name_of(descriptor).starts_with("objects-") ? EIO : 0;
+    });
     auto step = storage_->scrub({});
     while (step && !step->next.empty()) step = storage_->scrub(step->next);
     EXPECT_FALSE(step);
@@ -184,6 +193,119 @@ TEST_F(BdbReadError, is_skipped_and_told_by_an_offline_salvage) {
     EXPECT_FALSE(saved.is_complete);
     EXPECT_GE(saved.rows.size(), rows / 2) << "those of the log";
     EXPECT_THAT(told, testing::HasSubstr("objects-0000.db: Input/output error"));
+}
+
+class BdbBadBlock : public BdbReadError {
+  protected:
+    /// With the mark, so that the proof is quick.
+    void spoil(const std::filesystem::path& path, std::uint64_t offset) {
+        blocks_.emplace_back(path, offset);
+        mark_bad_block(path);
+    }
+    /// Opens the store as the daemon does.
+    void open_or_rebuild() {
+        auto opened = open_storage(options_);
+        if (opened) return void(storage_ = std::move(*opened));
+        ASSERT_EQ(opened.error().code, Code::corrupt) << opened.error().message;
+        const auto target = disk_ / "rebuilt";
+        const auto rebuilt = rebuild_storage(options_, target, Rebuild::damaged_files);
+        ASSERT_TRUE(rebuilt) << rebuilt.error().message;
+        std::filesystem::remove_all(options_.directory);
+        std::filesystem::rename(target, options_.directory);
+        open();
+    }
+    /// Returns the number of damaged files.
+    std::uint64_t scrub() {
+        std::uint64_t damaged = 0;
+        Bytes next;
+        do {
+            const auto step = storage_->scrub(next);
+            EXPECT_TRUE(step && storage_->commit(Durability::sync)) << notices();
+            damaged += step ? step->damaged_files : 0;
+            next = step ? step->next : Bytes{};
+        } while (!next.empty());
+        return damaged;
+    }
+    /// Returns how many rows are missing, none of them silently.
+    unsigned missing_rows() {
+        unsigned missing = 0;
+        for (unsigned row = 0; row < rows; ++row) {
+            const auto found = get(table, key_of(row));
+            if (found == value_of(row)) continue;
+            ++missing;
+            EXPECT_TRUE(found ? *found == damaged_value : storage_->is_incomplete(table)) << row;
+        }
+        return missing;
+    }
+    void expect_healed() {
+        EXPECT_EQ(scrub(), 0U) << notices();
+        EXPECT_TRUE(write_rows(*storage_, 0, rows));
+        EXPECT_EQ(storage_->usage()->trouble, "");
+        close();
+        const auto checked = check();
+        EXPECT_TRUE(checked) << checked.error().message;
+        blocks_.clear();
+    }
+
+    /// Runs `work` for the first two blocks, a middle one and the last one of each file.
+    void for_each_block(const std::function<void(const std::string&, std::uint64_t)>& work) {
+        const auto saved = scratch_.path() / "saved";
+        std::filesystem::copy(options_.directory, saved);
+        for (const auto& entry : std::filesystem::directory_iterator(saved)) {
+            const std::string name = entry.path().filename();
+            if (name.ends_with(".db") && name != "catalog.db" && name != "objects-0000.db")
+                continue;
+            const std::uint64_t last = (entry.file_size() - 1) / disk_block_bytes;
+            for (const std::uint64_t block : std::set<std::uint64_t>{0, 1, last / 2, last}) {
+                if (block > last || HasFailure()) continue;
+                SCOPED_TRACE(name + ", block " + std::to_string(block));
+                work(name, block * disk_block_bytes);
+                close();
+                std::filesystem::remove_all(options_.directory);
+                std::filesystem::copy(saved, options_.directory);
+            }
+        }
+    }
+
+    std::list<BadBlock> blocks_;
+};
+
+TEST_F(BdbBadBlock, heals_in_any_file_after_a_kill) {
+    for_each_block([&](const std::string& name, std::uint64_t offset) {
+        spoil(file(name), offset);
+        ASSERT_NO_FATAL_FAILURE(open_or_rebuild());
+        (void)scrub();
+        // A block has parts of four rows at most.
+        const bool has_rows = name.starts_with("objects-") || name.starts_with("log.");
+        EXPECT_LE(missing_rows(), has_rows ? 4U : 0U) << notices();
+        expect_healed();
+    });
+}
+
+TEST_F(BdbBadBlock, heals_in_any_file_of_an_open_store) {
+    for_each_block([&](const std::string& name, std::uint64_t offset) {
+        // It is read only by a start.
+        if (name == "pages-in-flight") return;
+        open();
+        reopen();
+        spoil(file(name), offset);
+        EXPECT_EQ(scrub(), 1U);
+        if (storage_->broken()) {
+            close();
+            ASSERT_NO_FATAL_FAILURE(open_or_rebuild());
+        }
+        EXPECT_LE(missing_rows(), name.starts_with("objects-") ? 4U : 0U) << notices();
+        expect_healed();
+    });
+}
+
+TEST_F(BdbBadBlock, is_salvaged_by_the_read_that_meets_it) {
+    open();
+    reopen();
+    spoil(file("objects-0000.db"), 5 * disk_block_bytes);
+    EXPECT_LE(missing_rows(), 4U);
+    EXPECT_THAT(notices(), testing::HasSubstr("is damaged (page 2 has a bad block)"));
+    expect_healed();
 }
 
 }  // namespace

@@ -4,14 +4,17 @@
 // Threads: any; set between the operations that it is for
 #pragma once
 
+#include <cstdint>
+#include <filesystem>
 #include <functional>
 #include <string>
 #include <string_view>
 
 namespace dynamo {
 
-/// Asked before each pread, read, pwrite, write, fdatasync, syncfs, sync_file_range and readdir;
-/// the descriptor is -1 for the last one. What it returns fails the call, 0 does not.
+/// Asked before each pread, read, pwrite, write, ftruncate, fdatasync, syncfs and sync_file_range,
+/// and with the descriptor -1 before each open, stat, rename, unlink and readdir. What it returns
+/// fails the call, 0 does not.
 using Fault = std::function<int(std::string_view call, int descriptor)>;
 
 /// For as long as it lives.
@@ -21,6 +24,18 @@ class SystemFaults {
     SystemFaults(const SystemFaults&) = delete;
     SystemFaults& operator=(const SystemFaults&) = delete;
     ~SystemFaults();
+};
+
+/// While one exists, each read of the 4 KiB around `offset` in that file fails with EIO.
+class BadBlock {
+  public:
+    BadBlock(const std::filesystem::path& path, std::uint64_t offset);
+    BadBlock(const BadBlock&) = delete;
+    BadBlock& operator=(const BadBlock&) = delete;
+    ~BadBlock();
+
+  private:
+    int descriptor_;  // so that no other file gets the inode
 };
 
 /// "objects-0001.db" for a descriptor; empty when it has none.
