@@ -182,7 +182,7 @@ std::vector<std::string> size_notes(const RingView& ring) {
         std::clamp<std::size_t>(std::bit_ceil(min_per_node * nodes), 256, 16384);
     notes.push_back(
         fmt::format("{} partitions are too few to balance {} nodes: a node holds from {} to {}; a "
-                    "new cluster can have --partitions {}, see SIZING in dynamo-operations(7)",
+                    "new cluster can have --partitions {}, see dynamo-sizing(7)",
                     ring.partitions, nodes, least, most, better));
     return notes;
 }

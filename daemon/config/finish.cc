@@ -52,7 +52,7 @@ Result<void> check_keys(const Config& config) {
     return config.access_file.empty()
                ? fail(Code::bad_request,
                       "--key: --access is missing, the file that says who may "
-                      "connect; see KEYS in dynamo-operations(7)")
+                      "connect; see dynamo-security(7)")
                : fail(Code::bad_request,
                       "--access: --key is missing; make one with dyn-keygen FILE");
 }

@@ -41,8 +41,7 @@ OptionGroup storage_group(Config& config) {
         {"loops", "NUMBER", bind_number(config.loops, 1, most_shards),
          "Threads that serve requests, each with a part of the data; another number moves the "
          "data at the start; up to {max}",
-         "Each has a shard with its own log and tables. See A MACHINE WITH MANY CORES in "
-         "dynamo-operations(7)."},
+         "Each has a shard with its own log and tables. See CORES in dynamo-sizing(7)."},
         {"cache-size", "SIZE",
          with_default(bind_size(config.cache_bytes, mebi, tebi),
                       "an eighth of the machine's memory, up to 4GiB"),
@@ -104,9 +103,8 @@ OptionGroup addresses_group(PartialConfig& draft) {
          "Such a context can delete versions that the client never read."},
     };
     return {"Addresses",
-            "An IPv6 host stands in brackets. The `ready` line shows the ports in use. KEYS in "
-            "dynamo-operations(7) has the steps for "
-            "authentication and encryption.",
+            "An IPv6 host stands in brackets. The `ready` line shows the ports in use. "
+            "dynamo-security(7) has the steps for authentication and encryption.",
             std::move(rows)};
 }
 
@@ -272,7 +270,7 @@ OptionGroup general_group() {
         {"downgrade", "", Binding{},
          "Rewrite the records of a stopped node for releases before 0.15.0, and exit",
          "Run it as the user of the daemon, with its options. It can be interrupted and run again. "
-         "See Downgrades in dynamo(7)."},
+         "See DOWNGRADE in dynamo-upgrade(7)."},
         {"help", "", Binding{}, "Print a summary of the options and exit"},
         {"version", "", Binding{}, "Print the version and exit", "It names the commit too."},
     };

@@ -39,7 +39,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'less than a tenth of the disk of {{ $labels.node }} is free'
-          next: 'free some space, or add a node: ADD A NODE in dynamo-operations(7)'
+          next: 'free some space, or add a node: see "A disk is full" in dynamo-troubleshooting(7)'
       - alert: DynamoOutageFillsDisk
         # In hours; a weekend has 72.
         expr: >-
@@ -71,7 +71,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'the disk of {{ $labels.node }} has damaged data'
-          next: 'RECOVER A DISK in dynamo-operations(7)'
+          next: 'see "A disk has damaged data" in dynamo-troubleshooting(7)'
       - alert: DynamoTablesSalvaged
         # For a day after each salvage. increase() would miss the first one, which creates the counter.
         expr: >-

@@ -15,9 +15,12 @@ MAN = Path(__file__).resolve().parents[1]
 LINKS = "%N.%S.html;https://manpages.debian.org/%N.%S"
 GROUPS = {
     "Start": ("dynamo-tutorial.7", "dynamo-cookbook.7", "dynamo.7"),
-    "Run a cluster": ("dynamo-operations.7", "*.8", "*.5"),
+    "Run a cluster": (*(f"dynamo-{guide}.7" for guide in (
+        "operations", "sizing", "install", "security", "containers", "ring", "repair", "backup",
+        "monitoring", "upgrade", "troubleshooting")), "*.8", "*.5"),
     "Write a program": ("libdynamo.3", "libdynamo-*.3", "dynamo-wire.7", "dynamo-wire-admin.7"),
-    "Measurements and sources": ("dynamo-performance.7", "dynamo-paper.7", "dynamo-hacking.7"),
+    "Measurements and sources": ("dynamo-performance.7", "dynamo-paper.7", "dynamo-internals.7",
+                                 "dynamo-hacking.7"),
     "Tools": ("dyn.1", "dyn-*.1"),
 }
 FRONT = """<!DOCTYPE html>

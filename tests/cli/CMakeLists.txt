@@ -89,6 +89,7 @@ dynamo_cluster_tests(engines_test.py RocksNode EngineChange OutgrownCache StuckT
 set_tests_properties(cli_cluster_outgrowncache PROPERTIES LABELS "cluster;long")
 dynamo_cluster_tests(exits_test.py Exits)
 dynamo_cluster_tests(gc_test.py Forgetting)
+dynamo_cluster_tests(guides_test.py RingGuide RepairGuide BackupGuide InstallGuide)
 dynamo_cluster_tests(http_test.py Http HttpStandard HttpFailures Scrapes Haproxy)
 set_tests_properties(cli_cluster_scrapes cli_cluster_haproxy PROPERTIES LABELS "cluster;long")
 dynamo_cluster_tests(keys_test.py Keys)

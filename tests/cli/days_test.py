@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""THE WORST DAYS of dynamo-operations(7), typed as the page says, while a checked writer runs.
+"""The worst days of an operator, typed as the guides say, while a checked writer runs.
 
     usage: days_test.py BIN [TEST...]
 """
@@ -21,19 +21,23 @@ from harness import Tools
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "hosts"))
 
-from page import rows  # noqa: E402
+from page import commands  # noqa: E402
 
-DAYS = rows("THE WORST DAYS")
 KEYS = {f"key:{number}": f"value {number}" for number in range(200)}
+
+
+def typed(title, example=0):
+    """The commands of one example of a task, with the names that dyn-cluster gives its nodes."""
+    return re.sub(r"\bh(\d)\b", r"n\1", commands(title)[example]).splitlines()
 
 
 class Day(Tools):
     """The tests of a class go on with the cluster that the one before has left."""
 
-    def types(self, title, **places):
+    def types(self, title, example=0, **places):
         """Returns all that the commands print. `places`: texts to replace."""
         said = ""
-        for command in DAYS[title]:
+        for command in typed(title, example):
             for old, new in places.items():
                 command = command.replace(old, new)
             done = self.shell(command)
@@ -148,10 +152,10 @@ class MajorityGone(Day):
         with self.checked_writer("-r", "1", "-w", "3", may_fail=True):
             self.kill("n2", "n3")
             self.assertRegex(self.status()["verdict"], "^degraded: reads fail without -r 1; writes fail .*no majority")
-            self.assertIn(DAYS["Half of the members or more are gone for good"][1], self.says(1, "dyn-ring", "check"))
+            self.assertIn(typed("The majority is gone for good")[1], self.says(1, "dyn-ring", "check"))
             self.assertEqual(self.values("key:", "-r", "1", code=7), KEYS)
             self.assertIn("only some owners answered", self.says(7, "dyn-keys", "-r", "1", "--count"))
-            said = self.types("Half of the members or more are gone for good")
+            said = self.types("The majority is gone for good")
         self.assertIn("acknowledged writes may be missing: 256 partitions", said)
         self.assertRegex(said, "consistent keys lose their majority: 256 partitions .*seat:1")
         self.assertIn("saved:1", self.says(7, "dyn-load", "--dry-run", "--prefix", "seat:", "--to-prefix", "saved:",
@@ -167,7 +171,7 @@ class MajorityGone(Day):
         self.eventually(lambda: "dyn-repair salvage" in pathlib.Path(self.directory, "n2.log").read_text(),
                         "n2 says that it is shut out")
         self.ok("dyn-cluster", "kill", "n2")
-        self.types("A node that was removed without a majority comes back",
+        self.types("A removed node comes back",
                    **{"/var/lib/dynamo": f"{self.directory}/n2"})
         self.assertEqual(self.values("key:"), KEYS | {"key:1": "newer"})
         self.ok("dyn-ring", "check")
@@ -192,7 +196,7 @@ class Replication(Day):
         self.ok("dyn-put", "seat:1", "anna")
         self.ok("dyn-incr", "visits", "42")
         with self.checked_writer():
-            self.assertIn("moves 32/48 replicas (minimum 32)", self.types("The cluster was created with one copy"))
+            self.assertIn("moves 32/48 replicas (minimum 32)", self.types("Change N, R or W"))
             self.no_member_needs_old_owners()
         self.assertEqual(self.ok("dyn-ring", "replication"), b"N=3 R=2 W=2\n")
         self.ok("dyn-cluster", "kill", "n1")
@@ -210,7 +214,7 @@ class Replication(Day):
         self.ok("dyn-ring", "wait")
         self.assertEqual(self.ok("dyn-ring", "replication"), b"N=3 R=2 W=2\n")
         with self.checked_writer():
-            self.types("Reads should ask only one node")
+            self.types("Change N, R or W", 1)
         for name in ("n2", "n3"):
             self.ok("dyn-cluster", "kill", name)
         self.assertEqual(self.ok("dyn-get", "missed"), b"by n1")
@@ -254,9 +258,9 @@ class Mistakes(Day):
         self.ok("dyn-cluster", "kill", "n2")
         self.assertEqual(len(self.exits(1, "dyn-load", "--restore", "deleted", "--dry-run", "monday.dump").split()), 7)
         with self.checked_writer():
-            self.assertIn("6 of 7 keys restored", self.types("Keys were deleted by mistake"))
+            self.assertIn("6 of 7 keys restored", self.types("Get deleted keys back"))
         self.ok("dyn-cluster", "restart", "n2")
-        self.assertIn("0 of 7 keys restored", self.types("Keys were deleted by mistake"))
+        self.assertIn("0 of 7 keys restored", self.types("Get deleted keys back"))
         self.is_as_dumped()
         self.assertEqual(self.ok("dyn-get", "cart:kept"), b"new")
         self.exits(1, "dyn-get", "other")
@@ -266,7 +270,7 @@ class Mistakes(Day):
             self.ok("dyn-put", "--overwrite", key, "wrong")
         self.assertEqual(self.ok("dyn-incr", "cart:count", "1000"), b"1042\n")
         with self.checked_writer():
-            self.types("Keys were overwritten by mistake")
+            self.types("Get overwritten keys back")
         self.is_as_dumped()
         self.is_as_dumped("old/")
 
@@ -279,7 +283,7 @@ class Mistakes(Day):
 
     def test_4_the_hottest_and_the_largest_keys_are_found(self):
         def sampled():
-            said = self.types("One node is busier than the others, or a disk fills up")
+            said = self.types("Find hot keys and large keys")
             return "CLIENT" in said and said
 
         self.ok("dyn-put", "big/1", "x" * 100_000)
@@ -292,10 +296,6 @@ class Mistakes(Day):
         for row in (r"KEY\n +\d+ +100.0% +0% +cart:plain", r"CLIENT\n.* 127.0.0.1", r"PREFIX\n *97.7 KiB +1 +big/",
                     r"KEY\n *97.7 KiB +big/1"):
             self.assertRegex(said, row)
-
-    def test_5_every_day_is_typed(self):
-        here = pathlib.Path(__file__).read_text()
-        self.assertEqual([title for title in DAYS if f'self.types("{title}"' not in here], [])
 
 
 if __name__ == "__main__":

@@ -1,7 +1,7 @@
 # Hosts with addresses of their own; skipped where no network namespace can be made. One class a test,
 # so that they run side by side. Debian's python3 has the modules; another one that comes first on
 # the PATH may not.
-foreach(class Operations Beginnings Page)
+foreach(class Operations Beginnings)
     string(TOLOWER ${class} name)
     dynamo_add_test(NAME hosts_${name}
                     COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/operations_test.py

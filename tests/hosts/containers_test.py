@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""CONTAINERS of dynamo-operations(7), by its own command lines, with namespaces for pods.
+"""dynamo-containers(7), by its own command lines, with namespaces for pods.
 
     usage: containers_test.py BIN [ROOT]
 
@@ -31,12 +31,13 @@ from support import Daemon, Programs, eventually  # noqa: E402
 NET = "10.98.0"
 BIN = pathlib.Path(sys.argv[1]).resolve() if len(sys.argv) > 1 else sys.exit(__doc__)
 ROOT = sys.argv[2] if len(sys.argv) > 2 else None
-USER = int(re.search(r"USER (\d+)", page.commands("The image")[0])[1])
-SPECS = {one["kind"]: one["spec"] for one in yaml.safe_load_all(page.commands("The StatefulSet")[0])}
+USER = int(re.search(r"USER (\d+)", page.commands("Build the image")[0])[1])
+SPECS = {one["kind"]: one["spec"] for one in yaml.safe_load_all(page.commands("Deploy the StatefulSet")[0])}
 POD = SPECS["StatefulSet"]["template"]["spec"]
 CONTAINER = POD["containers"][0]
 JOB = SPECS["Job"]["template"]["spec"]["containers"][0]["command"]
-SHRINK, REPLACE = (["bash", "-c", line.split(" -- ")[1]] for line in page.commands("Changing the pods"))
+SHRINK, REPLACE = (["bash", "-c", line.split(" -- ")[1]]
+                   for line in page.commands("Add or remove pods") + page.commands("Replace a lost volume"))
 NUMBERS = itertools.count(1)
 
 
@@ -101,7 +102,7 @@ class Containers(unittest.TestCase):
         """As the kubelet does it: behind two symbolic links, and readable by the group."""
         files = self.scratch / "secret/..2026"
         files.mkdir(parents=True)
-        self.programs.ok("sh", "-ec", f"cd {files}; kubectl() {{ :; }}\n" + page.commands("The secret")[0])
+        self.programs.ok("sh", "-ec", f"cd {files}; kubectl() {{ :; }}\n" + page.commands("Create the secret")[0])
         (files.parent / "..data").symlink_to(files.name)
         for file in files.iterdir():
             file.chmod(POD["volumes"][0]["secret"]["defaultMode"])

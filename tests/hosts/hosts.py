@@ -87,7 +87,7 @@ class OnHosts(unittest.TestCase):
     # ------------------------------------------------------------------------------ daemons
 
     def start(self, number, *options, disk=None, name=None):
-        """The daemon of a host, as dynamo-operations(7) starts it. Returns once it is ready."""
+        """The daemon of a host, as dynamo-install(7) starts it. Returns once it is ready."""
         host = self.hosts[number]
         host.kill()
         self.log(number).unlink(missing_ok=True)

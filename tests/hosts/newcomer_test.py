@@ -1,5 +1,5 @@
 #!/usr/bin/python3 -B
-"""Five clean Debian hosts, packages, and dynamo-operations(7): what it says is typed word for word.
+"""Five clean Debian hosts, packages, and the guides: what they say is typed word for word.
 
     usage: newcomer_test.py PACKAGES [TEST...]
 
@@ -20,12 +20,11 @@ sys.path[:0] = [str(HERE.parent / "cluster"), str(HERE.parent / "packages"), str
 import cleanup  # noqa: E402
 from debs import newer  # noqa: E402
 from debian import ENVIRONMENT, MEMORY, Host, Operator, lacks, make_root, take_memory  # noqa: E402
-from page import commands, rows  # noqa: E402
+from page import commands, lines  # noqa: E402
 from private import MARK, become_private, is_private  # noqa: E402
 from support import eventually  # noqa: E402
 
-ROWS = rows()
-[SET_UP, JOIN], [KEYS, *_] = commands("SET UP SEVERAL HOSTS"), commands("KEYS")
+[SET_UP, JOIN], [KEYS, *_] = commands("Set up several hosts"), commands("Make key pairs")
 
 
 class Newcomer(unittest.TestCase):
@@ -62,8 +61,8 @@ class Newcomer(unittest.TestCase):
         self.assertGreater(report["ops"], 0, report)
         self.assertEqual(report["verify"]["lost"], 0, report)
 
-    def follow(self, row):
-        for command in ROWS[row]:
+    def follow(self, title):
+        for command in lines(title):
             self.type(command)
 
     def test_1_from_packages_to_a_cluster_with_keys(self):
@@ -79,14 +78,16 @@ class Newcomer(unittest.TestCase):
         self.begin_writing()
         [daemon] = (self.operator.root / "root").glob("dynamod_*.deb")
         shutil.copy(newer(daemon, MEMORY), daemon)
-        self.type(*commands("Upgrade"))
+        self.type(*commands("Upgrade the nodes"))
         for number in range(1, 5):
             self.assertIn("+1", self.type(f"ssh h{number} dpkg-query -W dynamod"))
         self.end_writing()
 
     def test_3_backed_up_and_restored(self):
-        self.type(commands("BACK UP")[0])
-        changes, from_nothing, load, proof = commands("RESTORE")
+        self.type(*commands("Back up once"))
+        [changes] = commands("See what has changed since a backup")
+        [from_nothing] = commands("Start over after losing all disks")
+        load, proof = lines("Restore a whole cluster")
         self.type("dyn-put greeting changed")
         self.assertIn("greeting", self.type(f"! {changes}"))
         self.type(from_nothing)
@@ -98,35 +99,35 @@ class Newcomer(unittest.TestCase):
 
     def test_4_disk_lost(self):
         self.begin_writing()
-        [empty] = commands("An empty data directory")
+        [empty] = commands("Empty a data directory")
         self.type(f"ssh h2 '{empty}'")
-        self.follow("The disk of a host is gone; the host, its name and its address are the same")
+        self.follow("Replace a dead disk")
         self.end_writing()
 
     def test_5_host_replaced(self):
         self.begin_writing()
         self.hosts[3].switch_off()
         self.type(SET_UP.replace("1 2 3 4", "5"))
-        self.follow("A host is gone for good, and another takes its place")
+        self.follow("Replace a dead node")
         self.end_writing()
 
     def test_6_host_removed(self):
         self.begin_writing()
-        self.type(commands("REMOVE A NODE")[0])
+        self.type("".join(commands("Remove a node")))
         self.assertNotIn("h2", self.type("dyn-ring status"))
-        self.type("ssh h2 apt purge -y dynamod")
+        self.type("ssh h2 " + lines("Uninstall")[0] + " -y")
         self.end_writing()
 
     def test_7_host_with_two_nodes(self):
         self.begin_writing()
-        [start] = commands("Several nodes on one machine")
-        join, zone = commands("Add the machine")
+        [start] = commands("Run several nodes on one machine")
+        [join] = commands("Add a machine with several nodes")
         for number in (1, 4, 5):
-            self.type(zone.replace("h1", f"h{number}"))
+            self.type(f"dyn-ring set h{number} --zone h{number}")
         self.type(SET_UP.replace("1 2 3 4", "2").replace("systemctl enable --now dynamod",
                                                          start.strip()))
         self.type(join.replace("h5", "h2"))
-        [reboot] = commands("Reboot the machine")
+        *_, reboot = commands("Reboot a node")
         self.type(reboot.replace("h5", "h2").replace(" reboot", " true"))
         before = self.type("ssh h2 pidof dynamod").split()
         # An installation of the same package restarts them, as an upgrade does.

@@ -1,71 +1,53 @@
 #!/usr/bin/python3 -B
-"""What operators meet, and that the commands in dynamo-operations(7) settle it, word for word.
+"""What operators meet, and that the commands of the guides settle it, word for word.
 
     usage: operations_test.py BIN [TEST...]
 """
 import json
 import re
 import shutil
-import unittest
 
 from hosts import OnHosts, main
-from page import rows
-
-ROWS = rows()
-RUN = set()
-
-
-def row(title):
-    """The test is one of this row."""
-    RUN.add(title)
-
-    def mark(test):
-        test.row = title
-        return test
-    return mark
+from page import lines
 
 
 class Operations(OnHosts):
-    def follow(self, *, advised=True, seeds=()):
-        """Types what the row says, at `seeds` in turn. `dyn-ring check` names the same commands."""
-        commands = ROWS[getattr(self, self._testMethodName).row]
-        self.assertTrue(commands)
-        changes = [command for command in commands if " commit" not in command]
+    def follow(self, title, *, advised=True, seeds=()):
+        """Types what the guide says, at `seeds` in turn. `dyn-ring check` names the same changes."""
+        typed = lines(title)
+        self.assertTrue(typed)
+        changes = [command for command in typed if command.split()[1] not in ("status", "plan", "commit")]
         if advised:
             self.eventually(lambda: all(command in self.check() for command in changes),
                             lambda: f"{changes} in {self.check()}")
-        for at, command in enumerate(commands):
+        for at, command in enumerate(typed):
             seed = f" --seed {seeds[at % len(seeds)]}" if seeds else ""
             self.tool(0, "bash", "-c", command + seed)
 
-    @row("The disk of a host is gone; the host, its name and its address are the same")
     def test_lost_disk(self):
         self.begin_writing()
         self.hosts[2].kill()
         shutil.rmtree(self.disk(2))
         self.start(2, "--seeds", "h1:7101")
-        self.follow()
+        self.follow("Replace a dead disk")
         self.healthy()
         self.end_writing()
 
-    @row("A host is gone for good, and another takes its place")
     def test_replaced_host(self):
         self.begin_writing()
         self.hosts[3].kill()
         self.start(5, "--seeds", "h1:7101")
-        self.follow(advised=False)
+        self.follow("Replace a dead node", advised=False)
         self.healthy()
         self.end_writing()
 
-    @row("A host is gone for good, and none takes its place")
     def test_lost_host(self):
         self.begin_writing()
         self.hosts[4].kill()
-        self.follow()
+        self.follow("Remove a dead node")
         self.healthy()
         self.end_writing()
 
-    @row("A daemon was started before the disk of its data directory was mounted")
     def test_unmounted_disk(self):
         self.begin_writing()
         self.hosts[1].kill()
@@ -79,16 +61,15 @@ class Operations(OnHosts):
         shutil.rmtree(self.disk(1))
         mounted.rename(self.disk(1))
         self.start(1)
-        self.follow(advised=False)
+        self.follow("The disk was not mounted", advised=False)
         self.end_writing()
 
-    @row("A host has a new address")
     def test_new_address(self):
         self.begin_writing()
         self.hosts[3].kill()
         self.move(3, 13)
         self.start(3, "--seeds", "h1:7101")
-        self.follow()
+        self.follow("A host has a new address")
         self.healthy()
         self.end_writing()
 
@@ -100,22 +81,19 @@ class Operations(OnHosts):
         for number in (2, 3):
             self.start(number, "--seeds", "h1:7101")
 
-    @row("Two hosts have exchanged their addresses")
     def test_exchanged_addresses(self):
         self.begin_writing()
         self.exchange_addresses()
-        self.follow()
+        self.follow("Two hosts have exchanged their addresses")
         self.healthy()
         self.end_writing()
 
-    @row("Two hosts have exchanged their addresses")
     def test_change_staged_at_a_moved_host(self):
         """The others ignore a host at a new address at first, and a tool may ask any seed."""
         self.exchange_addresses()
-        self.follow(seeds=("h1:7100", "h2:7100"))
+        self.follow("Two hosts have exchanged their addresses", seeds=("h1:7100", "h2:7100"))
         self.healthy()
 
-    @row("A data directory was copied to another host and started there")
     def test_copied_directory(self):
         self.begin_writing()
         self.hosts[3].kill()
@@ -131,12 +109,11 @@ class Operations(OnHosts):
         self.hosts[5].kill()
         shutil.rmtree(self.disk(5))
         self.start(5, "--seeds", "h1:7101")
-        self.follow(advised=False)
+        self.follow("A data directory was copied", advised=False)
         self.healthy()
         self.assertEqual(self.tool(0, "dyn-get", "clone"), "x")
         self.end_writing()
 
-    @row("A host was started without --seeds, and created a cluster of its own")
     def test_own_cluster(self):
         self.begin_writing()
         self.start(5)
@@ -147,25 +124,24 @@ class Operations(OnHosts):
         self.hosts[5].kill()
         shutil.rmtree(self.disk(5))
         self.start(5, "--seeds", "h1:7101")
-        self.follow(advised=False)
+        self.follow("A daemon has created its own cluster", advised=False)
         self.healthy()
         self.end_writing()
 
-    @row("A disk is full")
     def test_full_disk(self):
         self.begin_writing()
         self.start(2, "--seeds", "h1:7101", "--min-free", "100TiB")
         self.eventually(lambda: "h2 refuses writes" in self.check(), lambda: self.check())
         for number in range(60):
             self.tool(0, "dyn-put", f"full{number}", "x")
-        self.follow()
+        self.follow("Rebalance a node that is fuller")
         self.end_writing()
 
-    @row("A host is to be rebooted")
     def test_reboot(self):
         self.begin_writing()
-        drain, undrain = ROWS[getattr(self, self._testMethodName).row]
-        self.tool(0, "bash", "-c", drain)
+        reboot, undrain, may_stop, _ = lines("Reboot a node")
+        self.tool(0, "bash", "-c", may_stop)
+        self.tool(0, "bash", "-c", "ssh() { :; }; " + reboot)
         self.assertIn(undrain, self.check())
         self.hosts[2].kill()
         self.start(2, "--seeds", "h1:7101")
@@ -173,12 +149,10 @@ class Operations(OnHosts):
         self.healthy()
         self.end_writing()
 
-    @row("A daemon was started with the name of another one")
     def test_other_name(self):
         self.start(4, "--seeds", "h1:7101", name="db4")
-        self.follow()
+        self.follow("A daemon has another name")
         self.healthy()
-
 
     def test_each_next_step_can_be_typed(self):
         """Whatever check names as a command is one, with the names and addresses of this cluster."""
@@ -203,7 +177,6 @@ class Beginnings(OnHosts):
     """Before there is a cluster, and when no address is what it was."""
     members = ()
 
-    @row("All daemons wait for each other")
     def test_same_seeds(self):
         seeds = ",".join(f"h{number}:7101" for number in (1, 2, 3))
         for number in (1, 2, 3):
@@ -211,7 +184,7 @@ class Beginnings(OnHosts):
         self.eventually(lambda: "no member exists yet" in
                         self.run_tool("dyn-ring", "status").stderr, "it is said")
         self.start(1)
-        for command in ROWS[getattr(self, self._testMethodName).row]:
+        for command in lines("All daemons wait for each other"):
             self.tool(0, "bash", "-c", command)
         self.healthy()
 
@@ -221,7 +194,6 @@ class Beginnings(OnHosts):
             self.start(number, "--seeds", "h1:7101")
         self.tool(0, "dyn-ring", "join", "h2:7100", "h3:7100")
 
-    @row("All hosts have new addresses")
     def test_all_addresses_new(self):
         self.form(1, 2, 3)
         self.tool(0, "dyn-put", "kept", "value")
@@ -232,11 +204,11 @@ class Beginnings(OnHosts):
             self.start(number, "--seeds", "10.0.0.11:7101")
         self.environment["DYN_SEEDS"] = "10.0.0.11:7100"
         self.eventually(lambda: self.run_tool("dyn-get", "kept").stdout == "value", "it serves")
-        commands = ROWS[getattr(self, self._testMethodName).row]
-        for command in commands:
+        typed = lines("All hosts have new addresses")
+        for command in typed:
             if " set " in command:
                 self.eventually(lambda: command in self.check(), lambda: self.check())
-        for command in commands:
+        for command in typed:
             self.tool(0, "bash", "-c", command)
         self.healthy()
 
@@ -273,11 +245,6 @@ class Beginnings(OnHosts):
         self.tool(0, "dyn-ring", "join", "h4:7100")
         self.assertIn("disk h4 too full", self.tool(0, "dyn-ring", "plan"))
         self.assertIn("no room on the disk of h4", self.tool(6, "dyn-ring", "commit"))
-
-
-class Page(unittest.TestCase):
-    def test_every_row_is_run(self):
-        self.assertEqual(set(ROWS), RUN)
 
 
 if __name__ == "__main__":

@@ -1,28 +1,39 @@
-"""The commands in dynamo-operations(7), so that tests type what the page says."""
+"""The commands in the guides of dynamo-operations(7), so that tests type what the pages say."""
 import pathlib
 import re
 
-PAGE = pathlib.Path(__file__).resolve().parents[2] / "man" / "dynamo-operations.7"
+MAN = pathlib.Path(__file__).resolve().parents[2] / "man"
+GUIDES = [MAN / f"dynamo-{name}.7" for name in (
+    "backup", "containers", "install", "monitoring", "repair", "ring", "security", "sizing",
+    "troubleshooting", "upgrade")]
+PROMPT = re.compile(r"^[$#] ", re.MULTILINE)
 
 
-def literal(text):
-    """What a passage shows as typed, without prompts: its blocks, and its single lines."""
-    found = re.findall(r"^(?:\.Bd -literal.*?\n(.*?)^\.Ed|\.Dl (.*?\n))", text, re.MULTILINE | re.DOTALL)
-    return [re.sub(r"^[$#] ", "", (block or line).replace("\\-", "-").replace("\\e", "\\"),
-                   flags=re.MULTILINE) for block, line in found]
+def tasks(guide):
+    """The text of each subsection, by its title."""
+    found = re.findall(r"(?ms)^\.Ss (.*?)\n(.*?)(?=^\.S[hs] )", guide.read_text())
+    return {title.replace("\\&", ""): text for title, text in found}
+
+
+def blocks(title):
+    """The examples of a task as they are shown."""
+    [text] = [found[title] for found in map(tasks, GUIDES) if title in found]
+    return [block.replace("\\-", "-").replace("\\e", "\\")
+            for block in re.findall(r"(?ms)^\.Bd -literal.*?\n(.*?)^\.Ed", text)]
+
+
+def steps(block):
+    """Each command of a block with prompts, and the lines of output that are shown after it."""
+    parts = PROMPT.split(re.sub(r" \\\n +", " ", block))[1:]
+    return [(command, output) for command, *output in map(str.splitlines, parts)]
 
 
 def commands(title):
-    """The blocks of a section or subsection."""
-    _, passage = PAGE.read_text().split(f" {title}\n", 1)
-    return literal(re.split(r"^\.S[hs] ", passage, 1, re.MULTILINE)[0])
+    """Each example of a task as a script: without prompts and output."""
+    return ["".join(f"{command}\n" for command, _ in steps(block)) if PROMPT.match(block) else block
+            for block in blocks(title)]
 
 
-def rows(section="WHAT HAPPENED, WHAT TO TYPE"):
-    """The rows of the table "what happened, what to type": title, and the commands of each."""
-    table = PAGE.read_text().split(f".Sh {section}\n")[1].split("\n.Sh ")[0]
-    found = {}
-    for item in re.split(r"^\.It ", table, flags=re.MULTILINE)[1:]:
-        title, _, text = item.partition("\n")
-        found[title] = "".join(literal(text)).splitlines()
-    return found
+def lines(title):
+    """All commands of a task whose examples have one a line."""
+    return "".join(commands(title)).splitlines()

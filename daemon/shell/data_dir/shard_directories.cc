@@ -385,7 +385,7 @@ Result<void> ShardDirectories::replace(const StorageOptions& options, const Erro
                fmt::format("{} is rebuilt; tables that may lack rows: {}, damaged rows: {}. Other "
                            "owners, if any, make up for them. The replaced files are kept in {}, "
                            "and may hold the only copy of some records; see Quarantined files in "
-                           "dynamo-operations(7)",
+                           "dynamo-troubleshooting(7)",
                            shard, rebuilt->incomplete_tables, rebuilt->damaged_rows, aside));
     return {};
 }

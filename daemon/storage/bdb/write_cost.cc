@@ -33,7 +33,7 @@ void BdbWriteCost::look(BdbEnvironment& environment) {
     environment.notice(StorageNotice::warning,
                        "the data has outgrown the cache: a put writes " + std::to_string(per_row) +
                            " bytes of pages; raise --cache-size, or replace this node by one with "
-                           "--engine rocksdb (dyn-ring replace; SIZING in dynamo-operations(7))");
+                           "--engine rocksdb (dyn-ring replace; see dynamo-sizing(7))");
 }
 
 }  // namespace dynamo
