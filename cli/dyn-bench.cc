@@ -74,6 +74,8 @@ Spec BenchTool::spec() {
             "the value before them, as with dyn-put; blind puts create siblings instead, and "
             "measure their growth.",
         .build = [this](App& app) { build(app); },
+        .common = {"run", "load", "canary", "run --reads", "run --rate", "run --for", "run --load",
+                   "run --slo", "run --verify", "--keys"},
         .examples = {{"dyn-bench run --load --keys 10000 --for 10s",
                       "Store 10,000 keys, then get and put them for ten seconds."},
                      {"dyn-bench run --rate 2000 --reads 95 --distribution zipf --for 30s --slo "

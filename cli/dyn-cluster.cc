@@ -72,6 +72,7 @@ Spec ClusterTool::spec() {
             "after that. Data and logs are in --dir, which identifies the cluster in every "
             "command.",
         .build = [this](App& app) { build(app); },
+        .common = {"start", "env", "list", "kill", "restart", "add", "stop", "clean", "--dir"},
         .examples = {{"dyn-cluster start --nodes 3", "Start a cluster of three nodes."},
                      {"eval \"$(dyn-cluster env)\"", "Let the other tools find the cluster."},
                      {"dyn-cluster kill n3", "Kill a node."},
@@ -112,7 +113,7 @@ void ClusterTool::build(App& app) {
         zones_);
     start.flag({.letter = "",
                 .name = "--keys",
-                .help = "make keys; daemons and tools then need one, see dynamo-operations(7)"},
+                .help = "make keys; daemons and tools then need one, see dynamo-security(7)"},
                keys_);
     start.operands({.name = "-- DAEMON OPTIONS",
                     .help = "options for every daemon, see dynamod(8)",

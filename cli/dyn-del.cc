@@ -64,6 +64,7 @@ Spec DelTool::spec() {
             "--context exactly those that were read. A concurrent write that it has not seen "
             "survives.",
         .build = [this](App& app) { build(app); },
+        .common = {"-w", "--batch", "--prefix", "--context", "--dry-run", "--yes"},
         .examples = {{"dyn-del cart:7", "Delete a key."},
                      {"dyn-del --if-present cart:7 cart:8", "Delete keys that may be absent."},
                      {"dyn-get -C cart.ctx cart:7 && dyn-del -C cart.ctx cart:7",

@@ -122,6 +122,8 @@ Spec DumpTool::spec() {
             "the dump is in it as it was before or after that write. A dump also has the rules for "
             "prefixes, and N, R and W.",
         .build = [this](App& app) { build(app); },
+        .common = {"--output", "--since", "--into", "--prefix", "--max-rate", "--full-every",
+                   "--keep"},
         .examples = {{"dyn-dump -o monday.dump", "Back up the cluster."},
                      {"dyn-dump --into backups --full-every 7d --keep 4",
                       "Add the next dump to a folder that keeps four chains."},

@@ -85,6 +85,7 @@ Spec GetTool::spec() {
             "differing siblings dyn-get prints nothing and exits 3: list them with --all, choose "
             "one with --resolve, or merge them with dyn-merge(1).",
         .build = [this](App& app) { build(app); },
+        .common = {"-r", "--batch", "--prefix", "--context", "--all", "--resolve", "--ttl"},
         .examples = {{"dyn-get cart:7", "Print a value."},
                      {"dyn-get -C cart.ctx cart:7 | sed s/milk/tea/ | dyn-put -C cart.ctx cart:7 -",
                       "Change a value; if any step fails, nothing is written."},

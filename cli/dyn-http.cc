@@ -35,6 +35,7 @@ Spec HttpTool::spec() {
             "/health, /metrics and / show the cluster. All callers "
             "get the rights of this process. It prints its URL, and runs until Ctrl-C or SIGTERM.",
         .build = [this](App& app) { build(app); },
+        .common = {"--listen", "--read-only", "--log-requests", "--allow-remote"},
         .examples = {{"dyn-http --listen 127.0.0.1:7080",
                       "Serve this host; try curl 127.0.0.1:7080/health."},
                      {"dyn-http --listen ./dynamo.sock --read-only",

@@ -90,6 +90,7 @@ Spec IncrTool::spec() {
             "key counts as 0. Any number of processes can add to one counter at the same time, and "
             "every addition counts once. dyn-get prints the total, dyn-del removes the counter.",
         .build = [this](App& app) { build(app); },
+        .common = {"--ttl", "--batch", "--set"},
         .examples = {{"dyn-incr visits", "Count one."},
                      {"dyn-incr stock:7 -3", "Subtract three."},
                      {"dyn-incr --set 0 visits", "Start again at 0."},

@@ -32,9 +32,10 @@ Spec KeygenTool::spec() {
         .brief = "make a key for a client, an operator or a cluster",
         .about =
             "Writes a new pair of keys to FILE, which only its owner can read, and prints the "
-            "public key. An existing file is never replaced. KEYS in dynamo-operations(7) shows "
+            "public key. An existing file is never replaced. dynamo-security(7) shows "
             "how a cluster gets keys.",
         .build = [this](App& app) { build(app); },
+        .common = {"--public"},
         .examples = {{"dyn-keygen shop.key", "Make a key, and print its public half."},
                      {"echo \"client $(dyn-keygen shop.key) shop\" >>access",
                       "Make a key for a client, and let it in."},

@@ -70,6 +70,8 @@ Spec KeysTool::spec() {
             "needs little memory. Deleted keys are left out unless --tombstones is given. A key "
             "that is written or deleted during the listing may or may not be listed.",
         .build = [this](App& app) { build(app); },
+        .common = {"--prefix", "--count", "--sorted", "--limit", "--largest", "--by-prefix",
+                   "--format"},
         .examples = {{"dyn-keys --prefix cart:", "List the keys with a prefix."},
                      {"dyn-keys --conflicts-only -0 | dyn-merge --batch - -0 --with 'sort -u'",
                       "Merge all conflicts."},

@@ -116,6 +116,7 @@ Spec LoadTool::spec() {
             "the first bad record; a file is checked completely before anything is loaded. To undo "
             "a delete or a wrong write, --restore writes the values of the dump as new versions.",
         .build = [this](App& app) { build(app); },
+        .common = {"--dry-run", "--verify", "--max-rate", "--at", "--restore", "--prefix"},
         .examples = {{"dyn-load monday.dump", "Restore a backup."},
                      {"dyn-load --verify backups", "Check and list the dumps of a folder."},
                      {"dyn-load -q --verify --max-age 26h backups >/dev/null",

@@ -67,6 +67,7 @@ Spec LockTool::spec() {
             "the lock when CMD has ended. If the host or dyn-lock dies, another process gets the "
             "lock after 15 seconds (--ttl). Exits with the exit status of CMD.",
         .build = [this](App& app) { build(app); },
+        .common = {"--show", "--break", "--wait", "--nonblock", "--command", "--ttl"},
         .examples = {{"dyn-lock backup -- tar -czf etc.tgz /etc/hosts",
                       "Let one host at a time do it."},
                      {"dyn-lock --wait 0 -E 0 report -- sh -c 'date >report.txt'",

@@ -72,6 +72,7 @@ Spec MergeTool::spec() {
             "CMD fails or prints nothing, nothing is written. A write that arrives meanwhile "
             "survives as a sibling: the exit status is then 3, and another run merges it.",
         .build = [this](App& app) { build(app); },
+        .common = {"--with", "--batch"},
         .examples = {{"dyn-merge cart:7 --with 'sort -u'", "Keep each line of any sibling once."},
                      {"dyn-merge cart:7 --with 'jq -s add'", "Merge JSON objects or arrays."},
                      {"dyn-merge note --with 'cat \"$1\"; :'",

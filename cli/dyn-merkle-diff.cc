@@ -99,6 +99,8 @@ Spec MerkleDiff::spec() {
             "that --save wrote earlier; then ? marks each key that may have changed since. Two "
             "dumps, and two clusters, are compared key by key; between clusters only values count.",
         .build = [this](App& app) { build(app); },
+        .common = {"--all-replicas", "--prefix", "--with-cluster", "--summary", "--keys",
+                   "--values"},
         .examples = {{"dyn-merkle-diff n1 n3", "Print the keys in which two nodes differ."},
                      {"dyn-merkle-diff n1 --all-replicas --keys -0 | "
                       "dyn-repair run --keys-from - -0",

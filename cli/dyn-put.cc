@@ -138,6 +138,7 @@ Spec PutTool::spec() {
             "the key holds, so repeated puts leave one value. If the key has several differing "
             "siblings, nothing is written and the exit status is 3.",
         .build = [this](App& app) { build(app); },
+        .common = {"-w", "--create", "--overwrite", "--ttl", "--batch", "--context"},
         .examples = {{"dyn-put cart:7 milk", "Store a value."},
                      {"dyn-put photo:1 @photo.jpg", "Store a file."},
                      {"dyn-get -C cart.ctx cart:7 | sed s/milk/tea/ | dyn-put -C cart.ctx cart:7 -",

@@ -50,6 +50,8 @@ Spec RedisTool::spec() {
             "transactions and Lua scripts on one key. All callers get the rights of this process. "
             "It prints its URL, and runs until Ctrl-C or SIGTERM.",
         .build = [this](App& app) { build(app); },
+        .common = {"--prefix", "--listen", "--password-file", "--read-only", "--allow-flush",
+                   "--allow-remote"},
         .examples = {{"dyn-redis --prefix app:",
                       "Serve this host, after dyn-ring prefix app: --consistent; try redis-cli "
                       "incr visits."},

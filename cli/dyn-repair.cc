@@ -87,6 +87,9 @@ Spec RepairTool::spec() {
             "costs next to nothing. scrub finds damage on disks; lost lists the partitions that "
             "have lost data; salvage saves the records of a stopped node; gc removes tombstones.",
         .build = [this](App& app) { build(app); },
+        .common = {"run", "list", "status", "hints", "throttle", "scrub", "lost", "salvage", "gc",
+                   "run --scope", "run --dry-run", "run --detach", "run --max-rate",
+                   "run --pause-if"},
         .examples = {{"dyn-repair run", "Repair all differences between replicas."},
                      {"dyn-repair status || mail -s 'replicas are late' operator < /dev/null",
                       "Send a mail from cron when comparisons are late."},

@@ -63,6 +63,8 @@ Spec RingTool::spec() {
             "commit is refused if the ring has changed since its plan. Node failures never change "
             "which nodes own what; only these commands do.",
         .build = [this](App& app) { build(app); },
+        .common = {"status", "check", "where", "join", "leave", "remove", "replace", "set", "plan",
+                   "commit", "transfers", "cancel", "drain"},
         .examples = {{"dyn-ring status", "Show the whole cluster on one screen."},
                      {"dyn-ring check || dyn-ring status", "Check the cluster in a script."},
                      {"dyn-ring ok-to-stop n2 --wipe || dyn-ring status",

@@ -84,6 +84,7 @@ Spec StatsTool::spec() {
             "select statistics by name. Latencies are in microseconds, and in seconds with "
             "--format prom. dyn-stats(1) lists all statistics.",
         .build = [this](App& app) { build(app); },
+        .common = {"--node", "--all", "--watch", "--delta", "--format"},
         .examples = {{"dyn-stats --all 'put.*'", "Print the put statistics of every node."},
                      {"dyn-stats --node n1 hints.held --format tsv",
                       "Print one number for a script."},

@@ -59,6 +59,7 @@ Spec TopTool::spec() {
             "is wrong with the cluster and what to do about it. A "
             "terminal is redrawn until Ctrl-C.",
         .build = [this](App& app) { build(app); },
+        .common = {"--once", "--keys", "--interval", "--format"},
         .examples = {{"dyn-top --once", "Look for a second, and print the table once."},
                      {"dyn-top --keys --once", "Find the keys with the most requests."},
                      {"dyn-top --once --format tsv | awk '$2 != \"up\" { print $1 }'",

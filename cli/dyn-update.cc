@@ -49,6 +49,7 @@ Spec UpdateTool::spec() {
             "lost; CMD runs again if the value has changed meanwhile. If CMD fails or prints "
             "nothing, nothing is written.",
         .build = [this](App& app) { build(app); },
+        .common = {"--resolve", "--ttl", "--persist", "--print", "--if-present"},
         .examples = {{"dyn-update visits -- awk '{n=$1} END {print n+1}'",
                       "Count, from any number of processes and machines."},
                      {"dyn-update note -- sed s/milk/tea/", "Edit a text."},

@@ -80,6 +80,7 @@ Spec WatchTool::spec() {
             "of a key that quickly follow each other may be printed as one; its last state always "
             "is. A token tells another call where to continue, so that none is missed in between.",
         .build = [this](App& app) { build(app); },
+        .common = {"--prefix", "--resume", "--current", "--once", "--wait-for", "--format"},
         .examples = {{"dyn-watch --prefix cart:", "Print every change of some keys."},
                      {"dyn-watch --current --resume motd.place motd -- tee /etc/motd",
                       "Keep a file equal to a value, also after a restart."},

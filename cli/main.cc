@@ -13,6 +13,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "cli/common/args/parse.h"
@@ -30,32 +31,39 @@ Main cluster_main, del_main, dump_main, get_main, incr_main, keygen_main, keys_m
 namespace {
 
 struct Tool {
+    std::string_view group;
     std::string_view name;
     Main* main;  ///< null: a program of its own, beside this one
 };
 
+constexpr std::string_view key_tools = "Tools to read and write keys";
+constexpr std::string_view operator_tools = "Tools to operate a cluster";
+constexpr std::string_view gateways = "Tools to serve other protocols";
+constexpr std::string_view trial_tools = "Tools to try and measure";
+
+/// In the order of the help: by group, and the most used first.
 constexpr std::array tools = {
-    Tool{"dyn-bench", nullptr},
-    Tool{"dyn-cluster", cluster_main},
-    Tool{"dyn-del", del_main},
-    Tool{"dyn-dump", dump_main},
-    Tool{"dyn-get", get_main},
-    Tool{"dyn-http", nullptr},
-    Tool{"dyn-incr", incr_main},
-    Tool{"dyn-keygen", keygen_main},
-    Tool{"dyn-keys", keys_main},
-    Tool{"dyn-load", load_main},
-    Tool{"dyn-lock", lock_main},
-    Tool{"dyn-merge", merge_main},
-    Tool{"dyn-merkle-diff", merkle_diff_main},
-    Tool{"dyn-put", put_main},
-    Tool{"dyn-redis", nullptr},
-    Tool{"dyn-repair", repair_main},
-    Tool{"dyn-ring", ring_main},
-    Tool{"dyn-stats", stats_main},
-    Tool{"dyn-top", top_main},
-    Tool{"dyn-update", update_main},
-    Tool{"dyn-watch", watch_main},
+    Tool{key_tools, "dyn-get", get_main},
+    Tool{key_tools, "dyn-put", put_main},
+    Tool{key_tools, "dyn-del", del_main},
+    Tool{key_tools, "dyn-keys", keys_main},
+    Tool{key_tools, "dyn-update", update_main},
+    Tool{key_tools, "dyn-incr", incr_main},
+    Tool{key_tools, "dyn-merge", merge_main},
+    Tool{key_tools, "dyn-lock", lock_main},
+    Tool{key_tools, "dyn-watch", watch_main},
+    Tool{operator_tools, "dyn-ring", ring_main},
+    Tool{operator_tools, "dyn-merkle-diff", merkle_diff_main},
+    Tool{operator_tools, "dyn-repair", repair_main},
+    Tool{operator_tools, "dyn-dump", dump_main},
+    Tool{operator_tools, "dyn-load", load_main},
+    Tool{operator_tools, "dyn-top", top_main},
+    Tool{operator_tools, "dyn-stats", stats_main},
+    Tool{operator_tools, "dyn-keygen", keygen_main},
+    Tool{gateways, "dyn-http", nullptr},
+    Tool{gateways, "dyn-redis", nullptr},
+    Tool{trial_tools, "dyn-cluster", cluster_main},
+    Tool{trial_tools, "dyn-bench", nullptr},
 };
 
 /// Follows symbolic links, so that a link of any name to a tool runs that tool.
@@ -80,19 +88,36 @@ int start(const Tool& tool, std::span<char*> words) {
     return exits::not_found;
 }
 
-/// Each tool describes itself.
+constexpr std::string_view help_head =
+    "dyn: run one of the tools of a Dynamo cluster\n\n"
+    "  dyn put cart:7 milk\n  dyn get cart:7\n\n"
+    "Usage: dyn TOOL [ARGUMENT]...\n"
+    "   or: dyn-TOOL [ARGUMENT]...\n";
+
+/// Each tool describes itself. No blank line parts the groups: scripts read the list up to one.
 int print_help(std::span<char*> words) {
-    print(
-        "dyn: run one of the tools of a Dynamo cluster\n\n  dyn put cart:7 milk\n  dyn get "
-        "cart:7\n\n"
-        "Usage: dyn TOOL [ARGUMENT]...\n\nTools, also installed as dyn-TOOL:\n");
+    print(std::string(help_head) + "\n");
     ::setenv("DYN_DOC", "brief", 1);
+    std::string_view group;
     for (const Tool& tool : tools) {
+        if (std::exchange(group, tool.group) != tool.group) print(std::string(group) + ":\n");
         const pid_t child = ::fork();
         if (child == 0) ::_exit(start(tool, words));
         ::waitpid(child, nullptr, 0);
     }
-    return print("\nMore: dyn TOOL --help, man dyn\n");
+    return print("\nMore: dyn TOOL -h, man dyn, man dynamo-operations\n");
+}
+
+/// Only the names, so that it fits a screen.
+int print_short_help() {
+    std::string text(help_head);
+    std::string_view group;
+    for (const Tool& tool : tools) {
+        if (std::exchange(group, tool.group) != tool.group)
+            text += "\n" + std::string(group) + ":\n";
+        text += "  " + std::string(tool.name.substr(4));
+    }
+    return print(text + "\n\nMore: dyn TOOL -h; what each tool does: dyn --help\n");
 }
 
 /// Words from other stores go by their meaning: by spelling, "set" would lead to "get".
@@ -121,8 +146,8 @@ int run_subcommand(std::span<char*> words) {
     if (const auto* const tool = std::ranges::find(tools, "dyn-" + name, &Tool::name);
         tool != tools.end())
         return start(*tool, words.subspan(1));
-    if (!completes && (name == "--help" || name == "-h" || name == "help"))
-        return print_help(words);
+    if (!completes && name == "-h") return print_short_help();
+    if (!completes && (name == "--help" || name == "help")) return print_help(words);
     if (name == "--version") return print(std::string("dyn ") + release_text() + "\n");
     const std::string near = meant_by(name, names);
     return Reporter("dyn", false)

@@ -92,8 +92,8 @@ void LoadArguments::declare_selection(App& app) {
         .excludes = {"--verify", "--from-dir"};
     app.option({.letter = "",
                 .name = "--prefix",
-                .help = "with --from-dir the beginning of the keys, such as site/; else only keys "
-                        "with this prefix",
+                .help = "only keys with this prefix; with --from-dir, the beginning of the keys, "
+                        "such as site/",
                 .value = "PREFIX"},
                selected.prefixes)
         .excludes = {"--verify", "--resume"};

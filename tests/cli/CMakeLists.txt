@@ -25,6 +25,7 @@ dynamo_add_test(NAME cli_golden
                         ${here}/golden/help.txt)
 # The manual pages and the completions say what --help says.
 dynamo_add_test(NAME cli_docs COMMAND dyn-docgen --check ${DYNAMO_DOCGEN_PLACES})
+dynamo_add_test(NAME cli_help COMMAND /usr/bin/python3 -B ${here}/help_test.py ${bin})
 dynamo_add_test(NAME cli_man COMMAND ${here}/man.sh ${PROJECT_SOURCE_DIR}/man)
 foreach(shell bash zsh fish)
     dynamo_add_test(NAME cli_completion_${shell}

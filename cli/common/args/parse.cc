@@ -150,6 +150,7 @@ class Scanner {
                                       at == 1 ? word : fmt::format("{} in {}", letter, word));
             }
             if (option->text.value.empty()) {
+                out_.is_help_short = out_.is_help_short || option->display() == "--help";
                 take_value(*option, "");
                 continue;
             }

@@ -19,6 +19,7 @@ namespace dynamo::cli {
 struct Parsed {
     App* command = nullptr;
     bool help = false;
+    bool is_help_short = false;  ///< it was asked for with -h
     bool version = false;
     std::map<std::string, std::string> warnings = {};  ///< by option
 };

@@ -1,4 +1,4 @@
-// Generates --help and parts of the manual pages from the tree of commands.
+// Generates -h, --help and parts of the manual pages from the tree of commands.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -11,6 +11,7 @@ namespace dynamo::cli {
 namespace {
 
 constexpr std::size_t columns = 88;
+constexpr std::size_t screen_columns = 80;   // of -h
 constexpr std::size_t source_columns = 100;  // of a manual page
 /// The page of a tool shows its most important examples; --help of a command shows the others.
 constexpr std::size_t examples_on_a_page = 8;
@@ -111,11 +112,14 @@ std::string synopsis(const App& app) {
     return line;
 }
 
-std::string rows_of(const std::vector<std::pair<std::string, std::string>>& rows) {
-    constexpr std::size_t meaning_column = 28;
+/// Names, each with its meaning.
+using Rows = std::vector<std::pair<std::string, std::string>>;
+
+std::string rows_of(const Rows& rows, std::size_t width = columns,
+                    std::size_t meaning_column = 28) {
     std::string out;
     for (const auto& [name, help] : rows) {
-        const std::string text = wrapped(help, meaning_column);
+        const std::string text = wrapped(help, meaning_column, width);
         const std::string head = "  " + name;
         if (width_of(head) + 2 > meaning_column) {
             out += head;
@@ -135,13 +139,65 @@ bool is_shared(const App& app, const Option& option) {
 }
 
 std::string option_rows(const App& app, bool shared, const std::string& heading = "") {
-    std::vector<std::pair<std::string, std::string>> rows;
+    Rows rows;
     for (const auto& option : app.options()) {
         if (is_shared(app, *option) == shared && heading_of(app, *option) == heading) {
             rows.emplace_back(written(*option), meaning_of(app, *option, heading));
         }
     }
     return rows_of(rows);
+}
+
+/// Returns what both kinds of help begin with: the purpose, two examples and the synopsis.
+std::string head_of(const Spec& spec, const App& app, const std::string& title,
+                    std::size_t max_example_width) {
+    std::string out = title + "\n";
+    int shown = 0;
+    for (const Example& example : spec.examples) {
+        if (shown < 2 && width_of(example.command) <= max_example_width &&
+            (app.parent() == nullptr || example.command.contains(app.path()))) {
+            out += fmt::format("  {}\n", example.command);
+            ++shown;
+        }
+    }
+    return out + fmt::format("{}Usage: {}\n", shown > 0 ? "\n" : "", synopsis(app));
+}
+
+// ---------------------------------------------------------------------------------------- -h
+
+/// Cuts a help text after its first statement. A few words before a colon are only a label, as in
+/// "what to repair: all", so the text goes on after them.
+std::string first_clause(const std::string& help) {
+    constexpr std::size_t max_label = 24;
+    return help.substr(0, std::min({help.find("; "), help.find(". "), help.find(": ", max_label)}));
+}
+
+std::pair<std::string, std::string> short_row(const Option& option) {
+    const std::string clause = first_clause(option.text.help);
+    const auto& choices = option.text.choices;
+    return {written(option),
+            choices.empty() ? clause : fmt::format("{}: {}", clause, fmt::join(choices, ", "))};
+}
+
+Rows common_option_rows(const Spec& spec, const App& app) {
+    Rows rows;
+    for (const App* command = &app; command != nullptr; command = command->parent()) {
+        const std::string subcommand = command->parent() != nullptr ? command->name() + " " : "";
+        const auto is_common = [&](const auto& option) {
+            return option->display() == "--seed" ||
+                   std::ranges::count(spec.common, subcommand + option->display()) > 0;
+        };
+        const bool shows_all =
+            !subcommand.empty() && std::ranges::none_of(command->options(), is_common);
+        for (const bool shared : {false, true}) {
+            for (const auto& option : command->options()) {
+                if (is_shared(*command, *option) == shared && (shows_all || is_common(option))) {
+                    rows.push_back(short_row(*option));
+                }
+            }
+        }
+    }
+    return rows;
 }
 
 // -------------------------------------------------------------------------------------- mdoc
@@ -322,23 +378,16 @@ std::string mdoc_exits(const Spec& spec) {
 }  // namespace
 
 std::string help_of(const Spec& spec, const App& app) {
-    std::string out = fmt::format("{}: {}\n\n", app.path(), app.brief());
+    std::string out =
+        head_of(spec, app, fmt::format("{}: {}\n", app.path(), app.brief()), std::string::npos);
     const bool whole = app.parent() == nullptr;
-    int shown = 0;
-    for (const Example& example : spec.examples) {
-        if (shown < 2 && (whole || example.command.find(app.path()) != std::string::npos)) {
-            out += fmt::format("  {}\n", example.command);
-            ++shown;
-        }
-    }
-    out += fmt::format("{}Usage: {}\n", shown > 0 ? "\n" : "", synopsis(app));
     if (whole && !spec.about.empty()) {
         out += "\n" + wrapped(spec.about, 0);
     }
     if (app.operand_text()) {
         out += "\n" + rows_of({{app.operand_text()->name, app.operand_text()->help}});
     }
-    std::vector<std::pair<std::string, std::string>> verbs;
+    Rows verbs;
     for (const auto& verb : app.verbs()) {
         verbs.emplace_back(verb->name(), verb->brief());
     }
@@ -354,11 +403,31 @@ std::string help_of(const Spec& spec, const App& app) {
     out += fmt::format("\nOptions of every {}:\n", root.verbs().empty() ? "tool" : "command") +
            option_rows(root, true);
     out += "\nExit status:\n";
-    std::vector<std::pair<std::string, std::string>> exits;
+    Rows exits;
     for (const ExitRow& row : spec.exits) {
         exits.emplace_back(fmt::format("{}", row.code), row.meaning);
     }
     return out + rows_of(exits) + fmt::format("\nMore: man {}\n", spec.name);
+}
+
+std::string short_help_of(const Spec& spec, const App& app) {
+    const std::string title = app.path() + ": " + first_clause(app.brief());
+    Rows rows;
+    for (const auto& verb : app.verbs()) {
+        if (std::ranges::count(spec.common, verb->name()) > 0) {
+            rows.emplace_back(verb->name(), first_clause(verb->brief()));
+        }
+    }
+    std::string out =
+        head_of(spec, app, wrapped(title, 0, screen_columns), screen_columns - 2) + "\n";
+    if (!rows.empty()) {
+        // Names of subcommands are short, which leaves most briefs a single line.
+        constexpr std::size_t brief_column = 13;
+        return out + rows_of(rows, screen_columns, brief_column) +
+               fmt::format("\nMore: {0} COMMAND -h; all commands: {0} --help\n", spec.name);
+    }
+    return out + rows_of(common_option_rows(spec, app), screen_columns) +
+           fmt::format("\nAll options: {} --help\n", app.path());
 }
 
 std::string manual_of(const Spec& spec, const App& app, const std::string& part) {
@@ -378,7 +447,8 @@ std::string manual_of(const Spec& spec, const App& app, const std::string& part)
     }
     // For dyn --help.
     if (part == "brief") {
-        return rows_of({{spec.name.substr(spec.name.find('-') + 1), spec.brief}});
+        return rows_of({{spec.name.substr(spec.name.find('-') + 1), spec.brief}}, screen_columns,
+                       15);
     }
     // For dyn(1).
     if (part == "common") {

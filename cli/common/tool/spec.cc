@@ -32,7 +32,11 @@ void add_own_options(App& app, bool& help, bool& version) {
                    silence_notes();
                    return {};
                });
-    app.flag({.letter = "-h", .name = "--help", .help = "print this help", .shared = true}, help);
+    app.flag({.letter = "-h",
+              .name = "--help",
+              .help = "print the common options (-h), or all (--help)",
+              .shared = true},
+             help);
     app.flag({.letter = "", .name = "--version", .help = "print the version", .shared = true},
              version);
 }
@@ -127,7 +131,8 @@ int run_words(const Spec& spec, const std::vector<std::string>& arguments,
         return reporter.usage(parsed.error(), fmt::format("see {} --help", spec.name));
     }
     if (parsed->help) {
-        return print(help_of(spec, *parsed->command));
+        return print(parsed->is_help_short ? short_help_of(spec, *parsed->command)
+                                           : help_of(spec, *parsed->command));
     }
     if (parsed->version) {
         return print(fmt::format("{} {}\n", spec.name, release_text()));

@@ -1,6 +1,6 @@
 // Describes a tool, and has the main() of all tools.
 //
-// --help, --version, the generated parts of the manual pages
+// -h, --help, --version, the generated parts of the manual pages
 // (DYN_DOC=options|exits|examples|common) and the candidates of a completion (DYN_COMPLETE=1 tool
 // words...) all come from one Spec.
 //
@@ -31,6 +31,9 @@ struct Spec {
     std::string brief;  ///< "print the value of a key", without capital and full stop
     std::string about;  ///< a paragraph or two for --help
     std::function<void(App&)> build;
+    /// What -h shows beside --seed: options, subcommands, and their options as "run --scope". A
+    /// subcommand shows all its options if none is named here.
+    std::vector<std::string> common;
     std::vector<Example> examples;  ///< --help shows the first two
     std::vector<ExitRow> exits;
 };
@@ -44,6 +47,9 @@ struct Spec {
 
 /// Returns the text of --help for a command.
 [[nodiscard]] std::string help_of(const Spec& spec, const App& app);
+
+/// Returns the text of -h for a command. It fits a screen of 24 lines and 80 columns.
+[[nodiscard]] std::string short_help_of(const Spec& spec, const App& app);
 
 /// Returns one generated part of the manual page in mdoc: "options", "exits", "examples" or
 /// "common", the last for dyn(1). Empty for an unknown part.
