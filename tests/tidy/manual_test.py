@@ -105,7 +105,7 @@ class Guides(unittest.TestCase):
         self.assertEqual(len(titles), len(set(titles)))
         for guide in GUIDES:
             opening = guide.read_text().partition(".Sh DESCRIPTION")[2].partition("\n.Sh ")[0].replace("\\&", "")
-            linked = re.findall(r"(?m)Sx (.*?)(?: Ta .*)?$", opening)
+            linked = re.findall(r"(?m)Sx (.*?)(?: Ta .*| [,.])?$", opening)
             self.assertEqual([title for title in tasks(guide) if title not in linked], [], guide.name)
 
     def test_a_command_in_a_table_is_that_of_its_task(self):
