@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "daemon/fs/bad_blocks.h"
 #include "daemon/storage/format/table_files.h"
 
 namespace dynamo::rocks {
@@ -49,8 +50,17 @@ Bytes StoreDirectory::read_whole(std::string_view name) {
     return file.read(0, file.size());
 }
 
+void StoreDirectory::note_unknown(std::string_view name, std::string_view what) {
+    note_error({Code::refused, (path_ / name).string() + " is intact, but has " +
+                                   std::string(what) +
+                                   " that this release does not know; use the release of Dynamo "
+                                   "that wrote it, or a later one"});
+}
+
 StoreFile::StoreFile(StoreDirectory& directory, std::string_view name)
-    : directory_(directory), file_(InputFile::open(directory.path_ / name, directory.skip_)) {
+    : directory_(directory),
+      name_(name),
+      file_(InputFile::open(directory.path_ / name, directory.skip_)) {
     if (!file_) directory_.note_error(file_.error());
 }
 
@@ -62,6 +72,8 @@ Bytes StoreFile::read(std::uint64_t offset, std::uint64_t bytes) {
     directory_.note_error(content.error());
     return {};
 }
+
+bool StoreFile::has_bad_block() const { return dynamo::has_bad_block(directory_.path_ / name_); }
 
 Bytes StoreFile::checksum() {
     constexpr std::uint64_t step_bytes = 1U << 20;

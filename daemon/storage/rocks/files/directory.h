@@ -1,7 +1,8 @@
 // Reads the files of a store without RocksDB, which gives up a whole file for one bad byte.
 //
 // What cannot be read looks like damage to the parsers. But it may be intact, so the error is kept:
-// ask for it before you act on what was read.
+// ask for it before you act on what was read. The same holds for content that has its checksum but
+// is unknown to the parsers; that error is `refused`. A bad block is damage, and reads as zeros.
 //
 // Threads: one owner at a time
 #pragma once
@@ -36,6 +37,8 @@ class StoreDirectory {
     /// A missing file is empty.
     [[nodiscard]] Bytes read_whole(std::string_view name);
     [[nodiscard]] const std::optional<Error>& error() const { return error_; }
+    /// The file has `what`, which is intact, but which the parsers do not know.
+    void note_unknown(std::string_view name, std::string_view what);
 
   private:
     friend class StoreFile;
@@ -58,9 +61,12 @@ class StoreFile {
     [[nodiscard]] Bytes read(std::uint64_t offset, std::uint64_t bytes);
     /// Returns the checksum of all bytes, as the manifest has it.
     [[nodiscard]] Bytes checksum();
+    [[nodiscard]] bool has_bad_block() const;
+    void note_unknown(std::string_view what) { directory_.note_unknown(name_, what); }
 
   private:
     StoreDirectory& directory_;
+    std::string name_;
     Result<InputFile> file_;
 };
 

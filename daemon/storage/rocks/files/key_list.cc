@@ -41,6 +41,7 @@ KeyList::Block take_block(Decoder& in) {
 std::optional<Bytes> encode_list(StoreDirectory& directory, std::uint64_t number,
                                  const RowRules& rules) {
     SortedTable source(directory, number);
+    if (!source.has_known_layout()) return std::nullopt;
     const auto places = source.data_blocks();
     auto drops = source.drops();
     if (!places || !drops) return std::nullopt;
@@ -107,8 +108,8 @@ Result<void> KeyList::make(const std::filesystem::path& directory, std::uint64_t
     const auto content = encode_list(files, number, rules);
     if (const auto& error = files.error()) return std::unexpected(*error);
     if (!content)
-        return fail(Code::corrupt,
-                    (directory / numbered(number, table_suffix)).string() + " is damaged");
+        return fail(Code::corrupt, (directory / numbered(number, table_suffix)).string() +
+                                       " is damaged, or has an unknown format");
     const auto path = directory / numbered(number, key_list_suffix);
     if (!leaves_room_for_log(directory, content->size()))
         return std::unexpected(system_error("write", path, ENOSPC));

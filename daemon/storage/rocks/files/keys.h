@@ -54,6 +54,8 @@ struct Update {
     std::uint64_t sequence = 0;
     Bytes key;
     Bytes value;
+
+    [[nodiscard]] bool has_known_kind() const { return kind <= Kind::merge || kind == Kind::drop; }
 };
 
 }  // namespace dynamo::rocks

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "daemon/storage/rocks/files/coding.h"
-#include "daemon/storage/rocks/files/records.h"
 #include "libdynamo/base/check.h"
 
 namespace dynamo::rocks {
@@ -50,23 +49,41 @@ ListedFile take_file(Decoder& in) {
 std::optional<Manifest> Manifest::load(StoreDirectory& directory) {
     std::optional<Manifest> newest;
     for (const std::string& name : directory.names()) {
-        if (!name.starts_with("MANIFEST-") && name != manifest_copy_file) continue;
-        Manifest found;
-        found.content_ = directory.read_whole(name);
-        const Records edits = decode_records(found.content_);
-        const auto applies = [&](const Bytes& edit) { return found.apply(edit); };
-        // Only the last edit has the next number, so a manifest without one has lost its end.
-        if (edits.has_damage || !std::ranges::all_of(edits.intact, applies) ||
-            found.next_number_ == 0)
-            continue;
-        if (!newest || std::pair(found.next_number_, found.content_.size()) >
-                           std::pair(newest->next_number_, newest->content_.size()))
+        if (!name.starts_with(manifest_prefix) && name != manifest_copy_file) continue;
+        auto found = load_one(directory, name);
+        if (found && (!newest || std::pair(found->next_number_, found->content_.size()) >
+                                     std::pair(newest->next_number_, newest->content_.size())))
             newest = std::move(found);
     }
     return newest;
 }
 
-bool Manifest::apply(BytesView edit) {
+std::optional<Manifest> Manifest::load_one(StoreDirectory& directory, const std::string& name) {
+    Manifest found;
+    found.content_ = directory.read_whole(name);
+    const Records edits = decode_records(found.content_);
+    if (edits.has_unknown_kind) directory.note_unknown(name, "a kind of record");
+    if (edits.has_unknown_kind || edits.has_damage) return std::nullopt;
+    for (const Record& edit : edits.intact) {
+        const Edit result = found.apply(edit.bytes);
+        if (result == Edit::unknown && edit.is_certain && found.has_comparator_)
+            directory.note_unknown(name, "a field");
+        if (result != Edit::applied) return std::nullopt;
+    }
+    // Only the last edit has the next number, so a manifest without one has lost its end.
+    if (found.next_number_ == 0) return std::nullopt;
+    return found;
+}
+
+bool Manifest::has_checksum_of(StoreDirectory& directory, std::uint64_t number) {
+    const auto manifest = load(directory);
+    if (!manifest || !manifest->lists(number)) return false;
+    StoreFile file(directory, numbered(number, table_suffix));
+    const ListedFile& listed = manifest->files_.at(number);
+    return file.size() == listed.bytes && file.checksum() == listed.checksum;
+}
+
+Manifest::Edit Manifest::apply(BytesView edit) {
     Decoder in(edit);
     while (!in.is_at_end()) {
         const auto tag = static_cast<Tag>(in.varint());
@@ -86,13 +103,15 @@ bool Manifest::apply(BytesView edit) {
         } else if (tag == Tag::compaction_cursor) {
             in.varint();
             in.sized();
-        } else if (tag == Tag::comparator || tag >= Tag::first_ignorable) {
+        } else if (tag == Tag::comparator) {
+            has_comparator_ = in.sized() == "leveldb.BytewiseComparator";
+        } else if (tag >= Tag::first_ignorable) {
             in.sized();
-        } else {
-            in.fail();
+        } else if (!in.has_failed()) {
+            return Edit::unknown;
         }
     }
-    return !in.has_failed();
+    return in.has_failed() ? Edit::damaged : Edit::applied;
 }
 
 std::vector<ListedFile> Manifest::files() const {
@@ -116,7 +135,7 @@ void Manifest::remove(std::uint64_t number) {
 }
 
 Result<void> Manifest::save(const std::filesystem::path& directory) const {
-    const std::string name = "MANIFEST-000001";
+    const std::string name = std::string(manifest_prefix) + "000001";
     if (auto saved = replace_file(directory / name, content_); !saved) return saved;
     return replace_file(directory / "CURRENT", name + "\n");
 }

@@ -43,6 +43,18 @@ std::optional<Fragment> first_fragment(BytesView block) {
     return fragment;
 }
 
+bool is_of_unknown_kind(BytesView block) {
+    // The fragments of a log that is reused have its number behind their head.
+    constexpr std::size_t log_number_bytes = 4;
+    Decoder in(block);
+    const std::uint64_t sum = in.fixed(4);
+    const std::uint64_t length = in.fixed(2);
+    const auto place = static_cast<Fragment::Place>(in.fixed(1));
+    if (place >= Fragment::Place::whole && place <= Fragment::Place::last) return false;
+    return sum == checksum_of({place, in.rest().substr(0, length)}) ||
+           sum == checksum_of({place, in.rest().substr(0, length + log_number_bytes)});
+}
+
 }  // namespace
 
 Records decode_records(BytesView file) {
@@ -57,6 +69,10 @@ Records decode_records(BytesView file) {
             continue;
         }
         const auto fragment = first_fragment(file.substr(at, room));
+        if (!fragment && !records.has_damage && is_of_unknown_kind(file.substr(at, room))) {
+            records.has_unknown_kind = true;
+            return records;
+        }
         if (!fragment) {
             // Its length may be what is wrong, so the next one may begin at any byte.
             records.has_damage = true;
@@ -71,7 +87,7 @@ Records decode_records(BytesView file) {
         if (begins) record.clear();
         record += fragment->bytes;
         has_begun = fragment->place == first || fragment->place == middle;
-        if (!has_begun) records.intact.push_back(record);
+        if (!has_begun) records.intact.push_back({record, begins && !records.has_damage});
     }
     if (has_begun) records.has_damage = true;
     return records;
@@ -97,20 +113,21 @@ void append_record(Bytes& file, BytesView record) {
 
 std::uint64_t first_sequence(BytesView record) { return Decoder(record).fixed(8); }
 
-std::vector<Update> decode_commit(BytesView record) {
+std::optional<std::vector<Update>> decode_commit(BytesView record) {
     Decoder in(record);
     const std::uint64_t sequence = in.fixed(8);
     const std::uint64_t count = in.fixed(4);
     std::vector<Update> updates;
+    if (count > record.size()) return updates;
     while (!in.is_at_end()) {
         Update update{.kind = static_cast<Update::Kind>(in.fixed(1)),
                       .sequence = sequence + updates.size(),
                       .key = Bytes(in.sized())};
-        if (update.kind > Update::Kind::merge && update.kind != Update::Kind::drop) in.fail();
+        if (!update.has_known_kind()) return std::nullopt;
         if (update.kind != Update::Kind::erase) update.value = in.sized();
         updates.push_back(std::move(update));
     }
-    if (in.has_failed() || updates.size() != count) return {};
+    if (in.has_failed() || updates.size() != count) updates.clear();
     return updates;
 }
 

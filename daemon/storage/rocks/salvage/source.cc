@@ -50,6 +50,7 @@ void read_by_index(Source& source, SortedTable& file, const KeyRange& keys) {
     for (const BlockPlace place : *places) {
         std::set<Table> tables;
         const auto visit = [&](const Update& update) {
+            if (!update.has_known_kind()) file.file().note_unknown("a kind of update");
             if (is_in_hole) source.holes.push_back({last_key, update.key});
             is_in_hole = false;
             last_key = update.key;
@@ -71,6 +72,12 @@ Source Source::of_file(StoreDirectory& directory, const ListedFile& file) {
     Source source{.number = file.number};
     source.is_intact =
         table.file().size() == file.bytes && table.file().checksum() == file.checksum;
+    if (source.is_intact && !table.has_known_layout()) {
+        table.file().note_unknown("a table format");
+        return source;
+    }
+    // The zeros of a bad block may happen to be right, but the file still has to be replaced.
+    if (table.file().has_bad_block()) source.is_intact = false;
     std::optional<KeyList> list;
     if (!source.is_intact) list = KeyList::load(directory, file.number);
     // After a crash an older release may have given the number to another file.
@@ -87,13 +94,20 @@ Source Source::of_logs(StoreDirectory& directory, std::uint64_t first, std::uint
     std::map<std::uint64_t, Update> updates;  // by sequence
     for (const std::uint64_t number : directory.numbers(log_suffix)) {
         if (number < first || number >= end) continue;
-        const Records records = decode_records(directory.read_whole(numbered(number, log_suffix)));
+        const std::string name = numbered(number, log_suffix);
+        const Records records = decode_records(directory.read_whole(name));
+        if (records.has_unknown_kind) directory.note_unknown(name, "a kind of record");
         if (records.intact.empty()) continue;
         // After a power loss, recovery ends at the first hole. The log keeps the commits behind it,
         // which nobody has acknowledged, and the next log uses their sequences again.
-        updates.erase(updates.lower_bound(first_sequence(records.intact.front())), updates.end());
-        for (const Bytes& record : records.intact)
-            for (const Update& update : decode_commit(record)) updates[update.sequence] = update;
+        updates.erase(updates.lower_bound(first_sequence(records.intact.front().bytes)),
+                      updates.end());
+        for (const Record& record : records.intact) {
+            const auto commit = decode_commit(record.bytes);
+            if (!commit && record.is_certain) directory.note_unknown(name, "a kind of update");
+            if (!commit) continue;
+            for (const Update& update : *commit) updates[update.sequence] = update;
+        }
     }
     Source source;
     while (!updates.empty()) keep_in_memory(source, updates.extract(updates.begin()).mapped(), {});
