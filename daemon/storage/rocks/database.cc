@@ -17,17 +17,21 @@
 #include "daemon/fs/hidden_cause.h"
 #include "daemon/storage/format/checkpoint_note.h"
 #include "daemon/storage/format/high_water.h"
-#include "daemon/storage/rocks/file_system.h"
-#include "daemon/storage/rocks/files/directory.h"
+#include "daemon/storage/rocks/files/sorted_table.h"
 
 namespace dynamo::rocks {
 namespace {
 
 constexpr std::uint64_t mebibyte = 1U << 20;
+constexpr std::string_view bad_block_text = " has a block that the disk cannot read";
 
 /// The library wraps errors of the system in others, also in "Corruption", and keeps only the text.
 bool mentions(const rocksdb::Status& status, int number) {
     return status.ToString().contains(std::generic_category().message(number));
+}
+
+bool has_system_error(const rocksdb::Status& status) {
+    return status.ToString().contains("IO error") || mentions(status, EIO);
 }
 
 class CommitCounter final : public rocksdb::AssociativeMergeOperator {
@@ -60,8 +64,8 @@ void set_memory(rocksdb::Options& settings, std::uint64_t cache_bytes) {
     rocksdb::BlockBasedTableOptions tables;
     tables.block_cache = rocksdb::NewLRUCache(cache_bytes, 1, false, share_for_indexes);
     tables.cache_index_and_filter_blocks = true;
-    // files/sorted_table.cc reads only this variant.
-    tables.format_version = 5;
+    // The libraries of all supported systems read this variant, and so does files/sorted_table.cc.
+    tables.format_version = written_table_format;
     tables.checksum = rocksdb::kXXH3;
     tables.index_type = rocksdb::BlockBasedTableOptions::kTwoLevelIndexSearch;
     tables.index_block_restart_interval = 1;
@@ -106,6 +110,9 @@ void set_compaction(rocksdb::Options& settings) {
     settings.level0_slowdown_writes_trigger = settings.level0_stop_writes_trigger = never;
     settings.soft_pending_compaction_bytes_limit = settings.hard_pending_compaction_bytes_limit = 0;
     settings.max_write_buffer_number = 8;
+    // One thread flushes, and one compacts. Before 8.7 a flush that fails can delete the file of
+    // another one.
+    settings.max_background_jobs = 2;
 }
 
 }  // namespace
@@ -140,13 +147,25 @@ Result<std::uint64_t> check_commits(rocksdb::DB& database, const std::filesystem
     return found.last;
 }
 
-rocksdb::Options settings_for(const StorageOptions& options) {
+/// These features have given wrong results or lost rows in some version from 7.8 to 9.10, so none
+/// may be turned on before RocksDB's HISTORY.md was read for it:
+///
+///     reads          MultiGet, async_io, row_cache, kBlockCacheTier, kBinarySearchWithFirstKey
+///     prefixes       prefix_extractor, whole_key_filtering = false, insert hints of memtables
+///     the log        recycle_log_file_num, wal_compression, manual_wal_flush,
+///                    track_and_verify_wals_in_manifest
+///     flushes        atomic_flush, a second column family, a second thread that flushes
+///     compactions    change_level, preclude_last_level_data_seconds, ingested files, blob files
+///     files          block_align, which spoils the checksum that the scrub compares
+///
+/// scan_watch.h needs a scan to read one block at a time: no readahead_size, direct I/O or mmap.
+rocksdb::Options settings_for(const StorageOptions& options, rocksdb::Env& environment) {
     constexpr rlim_t max_open_tables = 8192;
     rocksdb::Options settings;
     set_memory(settings, options.cache_bytes);
     set_sizes(settings, options);
     set_compaction(settings);
-    settings.env = guarded_environment();
+    settings.env = &environment;
     settings.merge_operator = std::make_shared<CommitCounter>();
     settings.info_log = std::make_shared<NoLog>();
     settings.stats_dump_period_sec = settings.stats_persist_period_sec = 0;
@@ -172,7 +191,7 @@ Result<std::unique_ptr<rocksdb::DB>> open_to_read(const rocksdb::Options& settin
     if (status.ok()) return std::unique_ptr<rocksdb::DB>(opened);
     Error error = error_of(status, "open", directory);
     // What it says of a manifest or a footer that makes no sense.
-    if (!status.IsIOError() && !mentions(status, EIO)) error.code = Code::corrupt;
+    if (!has_system_error(status)) error.code = Code::corrupt;
     return std::unexpected(std::move(error));
 }
 
@@ -188,13 +207,18 @@ rocksdb::Status flush_memtables(rocksdb::DB& database) {
     return database.Flush(how);
 }
 
+rocksdb::IOStatus bad_block_in(const std::string& path) {
+    return rocksdb::IOStatus::IOError(path + std::string(bad_block_text));
+}
+
 Error error_of(const rocksdb::Status& status, std::string_view doing,
                const std::filesystem::path& directory) {
     const bool is_missing = status.IsPathNotFound() || mentions(status, ENOENT);
     Code code = Code::storage;
     if (status.IsNoSpace() || mentions(status, EDQUOT))
         code = Code::storage_full;
-    else if ((status.IsCorruption() || is_missing) && !mentions(status, EIO))
+    else if ((is_missing && !mentions(status, EIO)) || status.ToString().contains(bad_block_text) ||
+             (status.IsCorruption() && !has_system_error(status)))
         code = Code::corrupt;
     std::string message =
         "cannot " + std::string(doing) + " " + directory.string() + ": " + status.ToString();

@@ -33,7 +33,9 @@ template <typename Value>
 [[nodiscard]] Result<std::uint64_t> check_commits(rocksdb::DB& database,
                                                   const std::filesystem::path& directory);
 
-[[nodiscard]] rocksdb::Options settings_for(const StorageOptions& options);
+/// `environment` is that of file_system.h.
+[[nodiscard]] rocksdb::Options settings_for(const StorageOptions& options,
+                                            rocksdb::Env& environment);
 /// Changes no file.
 [[nodiscard]] Result<std::unique_ptr<rocksdb::DB>> open_to_read(
     const rocksdb::Options& settings, const std::filesystem::path& directory);
@@ -42,6 +44,9 @@ template <typename Value>
 /// Returns when the table files have all commits so far.
 [[nodiscard]] rocksdb::Status flush_memtables(rocksdb::DB& database);
 
+/// Returns the status for a file with a bad block (daemon/fs/bad_blocks.h).
+[[nodiscard]] rocksdb::IOStatus bad_block_in(const std::string& path);
+/// Returns corrupt only for damage, and never for an error that may pass.
 [[nodiscard]] Error error_of(const rocksdb::Status& status, std::string_view doing,
                              const std::filesystem::path& directory);
 

@@ -4,9 +4,11 @@
 
 #include <algorithm>
 #include <array>
+#include <cerrno>
 #include <cstdio>
 
 #include "daemon/fs/descriptors.h"
+#include "daemon/fs/durable.h"
 #include "daemon/fs/files.h"
 #include "daemon/storage/format/table_files.h"
 #include "daemon/storage/rocks/files/directory.h"
@@ -101,17 +103,25 @@ void Events::warn_rarely(const std::string& kind, const std::string& text) {
 }
 
 void Events::OnBackgroundError(rocksdb::BackgroundErrorReason reason, rocksdb::Status* status) {
+    // No new log could be made. If the memtable has a drop, the library's next attempt would fail
+    // an assertion (its fix 12796).
+    if (reason == rocksdb::BackgroundErrorReason::kMemTable && has_drop_in_memtable_)
+        end_process(open_file(options_.directory, O_RDONLY), status->IsNoSpace() ? ENOSPC : EIO);
     const bool is_compaction = reason == rocksdb::BackgroundErrorReason::kCompaction;
     const std::string doing = is_compaction ? "compact" : "write to";
     const Error error = failed(*status, doing).error();
     using enum rocksdb::Status::Severity;
     if (!status->IsNoSpace() || status->severity() >= kFatalError) return give_up(error);
     warn_rarely(doing, error.message);
-    // The library would wait until the input fits once more, though deletes shrink the output.
-    if (is_compaction && status->ToString().contains(table_suffix))
+    if (is_compaction) {
+        // Only CompactFiles() reports an error of the manifest with this reason. The library's
+        // recovery from that would fail an assertion.
+        if (!status->ToString().contains(table_suffix)) give_up(error);
+        // The library would wait until the input fits once more, though deletes shrink the output.
         *status = rocksdb::Status::OK();
-    else if (status->severity() == kHardError)
+    } else if (status->severity() == kHardError) {
         is_stopped_ = true;
+    }
 }
 
 void Events::OnErrorRecoveryEnd(const rocksdb::BackgroundErrorRecoveryInfo& recovery) {

@@ -4,7 +4,8 @@
 //                              engine. The daemon starts again and rebuilds the store (salvage/)
 //     no room for a flush      stops all writes, until the library finds room again
 //     no room to compact       is tried again
-//     an I/O error             fails its call; in a flush or a compaction it breaks the engine.
+//     a bad block              is damage (daemon/fs/bad_blocks.h)
+//     any other I/O error      fails its call; in a flush or a compaction it breaks the engine.
 //                              It is no proof of damage, so the files stay as they are
 //
 // Threads: thread-safe
@@ -35,6 +36,9 @@ class Events final : public rocksdb::EventListener {
     /// Logs the text, unless one of that kind was logged lately.
     void warn_rarely(const std::string& kind, const std::string& text);
 
+    /// The active memtable has a drop now.
+    void note_drop() { has_drop_in_memtable_ = true; }
+
     /// Measures the backlog of flushes and compactions.
     void measure_backlog(rocksdb::DB& database);
     /// Returns how long each sync has to wait, so that writers slow down; 0 if there is no backlog.
@@ -48,6 +52,9 @@ class Events final : public rocksdb::EventListener {
 
     void OnBackgroundError(rocksdb::BackgroundErrorReason reason, rocksdb::Status* status) override;
     void OnErrorRecoveryEnd(const rocksdb::BackgroundErrorRecoveryInfo& recovery) override;
+    void OnMemTableSealed(const rocksdb::MemTableInfo& /*memtable*/) override {
+        has_drop_in_memtable_ = false;
+    }
     void OnTableFileCreated(const rocksdb::TableFileCreationInfo& file) override;
     void OnFlushCompleted(rocksdb::DB* database, const rocksdb::FlushJobInfo& job) override;
     void OnCompactionCompleted(rocksdb::DB* database,
@@ -64,6 +71,7 @@ class Events final : public rocksdb::EventListener {
     std::atomic<std::uint64_t> output_bytes_ = 0;  ///< of the running compaction
     std::atomic<bool> is_broken_ = false;
     std::atomic<bool> is_stopped_ = false;
+    std::atomic<bool> has_drop_in_memtable_ = false;
     mutable std::mutex lock_;  // guards what follows, and the log
     std::optional<Error> broken_;
     std::string last_error_;

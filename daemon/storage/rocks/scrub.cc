@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <cerrno>
 
+#include "daemon/fs/bad_blocks.h"
 #include "daemon/fs/descriptors.h"
 #include "daemon/fs/input_file.h"
 #include "libdynamo/base/numbers.h"
@@ -30,6 +31,10 @@ std::optional<Scrub::Reading> Scrub::find(rocksdb::DB& database, std::uint64_t n
     std::vector<rocksdb::LiveFileMetaData> files;
     database.GetLiveFilesMetaData(&files);
     std::erase_if(files, [number](const auto& file) { return file.file_number > number; });
+    // A checksum of another kind proves nothing. The library still verifies each block it reads.
+    std::erase_if(files, [](const auto& file) {
+        return file.file_checksum_func_name != "FileChecksumCrc32c";
+    });
     const auto file = std::ranges::max_element(files, {}, &rocksdb::LiveFileMetaData::file_number);
     if (file == files.end()) return std::nullopt;
     return Reading{file->file_number,
@@ -60,9 +65,13 @@ rocksdb::Status Scrub::step(rocksdb::DB& database, BytesView first, Scrubbed& re
     Bytes bytes(std::min(scrub_step_bytes, reading->bytes - reading->offset), '\0');
     const auto offset = static_cast<off_t>(reading->offset);
     (void)::posix_fadvise(file.get(), offset, std::ssize(bytes), POSIX_FADV_DONTNEED);
-    const ssize_t count = read_all(file.get(), bytes.data(), bytes.size(), offset);
-    if (count < 0)
-        return rocksdb::Status::IOError(system_error("read", reading->file, errno).message);
+    ssize_t count = read_all(file.get(), bytes.data(), bytes.size(), offset);
+    if (count < 0) {
+        const auto repeated = repeat_read(reading->file, reading->offset, bytes.size());
+        if (!repeated) return rocksdb::Status::IOError(repeated.error().message);
+        if (repeated->has_bad_block) return bad_block_in(reading->file);
+        count = static_cast<ssize_t>(repeated->bytes.copy(bytes.data(), bytes.size()));
+    }
     if (count < std::ssize(bytes))
         return rocksdb::Status::Corruption(reading->file.string() + " has lost its end");
     reading->checksum->Update(bytes.data(), bytes.size());

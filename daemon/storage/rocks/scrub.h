@@ -15,7 +15,7 @@ namespace dynamo::rocks {
 
 class Scrub {
   public:
-    /// As Storage::scrub(); damage is a status of corruption.
+    /// As Storage::scrub(); error_of() tells whether the status is damage.
     [[nodiscard]] rocksdb::Status step(rocksdb::DB& database, BytesView first, Scrubbed& read);
 
   private:

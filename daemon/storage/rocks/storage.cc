@@ -12,6 +12,7 @@
 #include "daemon/fs/descriptors.h"
 #include "daemon/fs/durable.h"
 #include "daemon/fs/raise.h"
+#include "daemon/storage/rocks/scan_watch.h"
 #include "libdynamo/base/check.h"
 #include "libdynamo/base/numbers.h"
 
@@ -100,9 +101,14 @@ Result<void> RocksStorage::walk(Table table, const Bytes& first, const Bytes& en
     how.iterate_lower_bound = &low;
     how.iterate_upper_bound = &high;
     how.fill_cache = table.kind != Table::Kind::objects;
-    const std::unique_ptr<rocksdb::Iterator> rows(database_->NewIterator(how));
-    for (IsReversed ? rows->SeekToLast() : rows->Seek(low); rows->Valid();
-         IsReversed ? rows->Prev() : rows->Next()) {
+    ScanWatch watch(how);
+    std::unique_ptr<rocksdb::Iterator> rows;
+    watch.run([&] {
+        rows.reset(database_->NewIterator(how));
+        IsReversed ? rows->SeekToLast() : rows->Seek(low);
+    });
+    for (; rows->Valid() && watch.status().ok();
+         watch.run([&] { IsReversed ? rows->Prev() : rows->Next(); })) {
         const BytesView key = view_of(rows->key());
         while (goes_on && next != changed.end() &&
                (IsReversed ? next->first > key : next->first < key))
@@ -114,6 +120,7 @@ Result<void> RocksStorage::walk(Table table, const Bytes& first, const Bytes& en
         if (!goes_on) break;
     }
     if (!rows->status().ok()) return events_->failed(rows->status(), "scan");
+    if (!watch.status().ok()) return events_->failed(watch.status(), "scan");
     while (goes_on && next != changed.end()) show_next();
     return {};
 }
@@ -138,6 +145,7 @@ Result<void> RocksStorage::write(Durability durability) {
                                             " are full and wait for the disk; try again");
     if (status.IsNoSpace()) ballast_.release();
     if (!status.ok()) return events_->failed(status, "write to");
+    if (!dropped_.empty()) events_->note_drop();
     logged_bytes_ += batch.GetDataSize();
     compactor_->note_commit(changes_.size(), batch.GetDataSize(), !dropped_.empty());
     return {};

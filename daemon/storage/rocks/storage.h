@@ -88,6 +88,7 @@ class RocksStorage final : public Storage {
     Ballast ballast_;
     std::shared_ptr<Events> events_;
     std::shared_ptr<KeyLists> key_lists_;
+    std::unique_ptr<rocksdb::Env> environment_;
     std::unique_ptr<rocksdb::DB> database_;
     std::unique_ptr<HighWater> high_water_;
     KeptNotes notes_;

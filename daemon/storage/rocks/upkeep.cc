@@ -3,6 +3,8 @@
 
 #include "daemon/fs/durable.h"
 #include "daemon/storage/format/format.h"
+#include "daemon/storage/rocks/compatibility.h"
+#include "daemon/storage/rocks/file_system.h"
 #include "daemon/storage/rocks/files/directory.h"
 #include "daemon/storage/rocks/storage.h"
 
@@ -13,9 +15,8 @@ constexpr std::size_t max_reads_at_once = 16;
 /// One part in so many of the store stays free for tombstones, until a compaction is worth it.
 constexpr std::uint64_t share_for_deletes = 32;
 
-Result<void> create(const StorageOptions& options) {
+Result<void> create(const StorageOptions& options, rocksdb::Options settings) {
     if (auto begun = begin_making(options.directory); !begun) return begun;
-    rocksdb::Options settings = settings_for(options);
     settings.create_if_missing = true;
     rocksdb::DB* opened = nullptr;
     const rocksdb::Status status = rocksdb::DB::Open(settings, options.directory, &opened);
@@ -45,6 +46,7 @@ rocksdb::Status open_without_flush(rocksdb::Options settings, const std::string&
 }  // namespace
 
 Result<std::unique_ptr<Storage>> RocksStorage::open(const StorageOptions& options) {
+    if (auto usable = check_library(); !usable) return std::unexpected(usable.error());
     auto storage = std::make_unique<RocksStorage>(options);
     auto started = storage->prepare();
     if (started) started = storage->start();
@@ -57,6 +59,8 @@ RocksStorage::RocksStorage(const StorageOptions& options)
       ballast_(options.directory, options.ballast_bytes),
       events_(std::make_shared<Events>(options)),
       key_lists_(std::make_shared<KeyLists>(options, events_)),
+      environment_(guarded_environment(
+          [events = events_](const rocksdb::Status& bad) { (void)events->failed(bad, "read"); })),
       notes_(*options.rules),
       read_ahead_(options.slow_read, max_reads_at_once) {}
 
@@ -66,17 +70,22 @@ Result<void> RocksStorage::prepare() {
     if (auto ready = prepare_directory(directory); !ready) return ready;
     const auto format = look_at_format(directory);
     if (!format) return std::unexpected(format.error());
+    const rocksdb::Options settings = settings_for(options_, *environment_);
     if (*format == BdbFormat::to_be_made)
-        if (auto made = create(options_); !made) return made;
-    if (const auto damage = read_small_file(directory / damage_file); damage && *damage)
-        return fail(Code::corrupt,
-                    (*damage)->empty() ? directory.string() + " is damaged" : **damage);
+        if (auto made = create(options_, settings); !made) return made;
+    if (auto known = check_table_formats(settings, directory); !known) return known;
+    if (const auto damage = read_stored_file(directory / damage_file); damage && *damage) {
+        // The disk may have been too full for the text, or may have lost it.
+        const Bytes text = (*damage)->substr(0, (*damage)->find('\0'));
+        return fail(Code::corrupt, text.empty() ? directory.string() + " is damaged" : text);
+    }
     // The last process may have left commits in the system's memory alone.
     if (auto synced = sync_files(directory, &holds_data); !synced)
         return std::unexpected(synced.error());
-    const auto found = open_to_read(settings_for(options_), directory);
+    const auto found = open_to_read(settings, directory);
     const auto commits = found ? check_commits(**found, directory) : std::unexpected(found.error());
     if (!commits) return std::unexpected(commits.error());
+    if (auto damage = broken()) return std::unexpected(std::move(*damage));
     commits_ = *commits;
     return {};
 }
@@ -91,7 +100,7 @@ Result<void> RocksStorage::start() {
     if (!mark) return std::unexpected(mark.error());
     high_water_ = std::move(*mark);
     if (auto begun = high_water_->begin(commits_); !begun) return begun;
-    rocksdb::Options settings = settings_for(options_);
+    rocksdb::Options settings = settings_for(options_, *environment_);
     settings.listeners = {events_, key_lists_};
     settings.info_log = log_into(events_);
     rocksdb::DB* opened = nullptr;
@@ -99,6 +108,9 @@ Result<void> RocksStorage::start() {
     if (status.IsNoSpace()) status = open_without_flush(settings, options_.directory, opened);
     database_.reset(opened);
     if (!status.ok()) return events_->failed(status, "open");
+    // The recovered log may have a drop.
+    if (property(*database_, rocksdb::DB::Properties::kNumEntriesActiveMemTable) > 0)
+        events_->note_drop();
     if (auto loaded = notes_.load(*this, commits_); !loaded) return loaded;
     if (auto saved = save_notes(notes_.committed(), false); !saved) return saved;
     ballast_.lay();

@@ -28,3 +28,14 @@ dynamo_test(storage_bdb_system_test bdb/hooks/system_test.cc bdb/hooks/read_erro
 
 set_tests_properties(storage_bdb_fault_test storage_bdb_kill_test storage_bdb_repack_test
                      storage_bdb_system_test PROPERTIES ENVIRONMENT ${known_leaks})
+
+# These replace functions of the C library too, and some use RocksDB without the engine.
+if(TARGET dynamo_rocks)
+    set(test_program rocks_tests)
+    dynamo_test(storage_rocks_files_test rocks/format_test.cc rocks/read_error_test.cc
+                rocks/failing_calls.cc LINKS dynamo_storage ${ROCKSDB_LIBRARY} ${CMAKE_DL_LIBS}
+                LOADS dynamo_rocks)
+    set(test_program rocks_process_tests)
+    dynamo_test(storage_rocks_passing_error_test rocks/passing_error_test.cc rocks/failing_calls.cc
+                LINKS dynamo_storage ${CMAKE_DL_LIBS} LOADS dynamo_rocks TIMEOUT 900)
+endif()

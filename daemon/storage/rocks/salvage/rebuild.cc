@@ -5,7 +5,9 @@
 #include <algorithm>
 
 #include "daemon/storage/format/format.h"
+#include "daemon/storage/rocks/compatibility.h"
 #include "daemon/storage/rocks/database.h"
+#include "daemon/storage/rocks/file_system.h"
 #include "daemon/storage/rocks/files/key_list.h"
 #include "daemon/storage/rocks/salvage/survey.h"
 #include "libdynamo/base/check.h"
@@ -45,7 +47,7 @@ class StoreRebuild {
         if (auto begun = begin_making(options_.directory); !begun) return begun;
         if (const auto& manifest = survey_.manifest(); manifest && keeps_files_)
             if (auto linked = link_files(*manifest, from); !linked) return linked;
-        rocksdb::Options settings = settings_for(options_);
+        rocksdb::Options settings = settings_for(options_, *environment_);
         settings.create_if_missing = !keeps_files_;
         // It would free nothing while the old store has the same files.
         settings.disable_auto_compactions = keeps_files_;
@@ -191,6 +193,7 @@ class StoreRebuild {
     StoreSurvey& survey_;
     StorageOptions options_;
     bool keeps_files_;
+    std::unique_ptr<rocksdb::Env> environment_ = guarded_environment();
     std::unique_ptr<rocksdb::DB> database_;
     rocksdb::WriteBatch batch_;
     std::set<Table> incomplete_;
@@ -225,6 +228,12 @@ Result<Remains> remains_of(const StorageOptions& options, const SkipUnreadable& 
 
 Result<Rebuilt> rebuild(const StorageOptions& options, const std::filesystem::path& target,
                         Rebuild how) {
+    // The new store gets the intact files, so the library has to read them.
+    const auto environment = guarded_environment();
+    auto usable = check_library();
+    if (usable)
+        usable = check_table_formats(settings_for(options, *environment), options.directory);
+    if (!usable) return std::unexpected(usable.error());
     auto survey = StoreSurvey::open(options, {});
     if (!survey) return std::unexpected(survey.error());
     if (auto made = prepare_directory(target); !made) return std::unexpected(made.error());
