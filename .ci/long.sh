@@ -65,9 +65,10 @@ long_packages() {
     may_skip /usr/bin/python3 -B tests/hosts/newcomer_test.py build-package
 }
 
+# With the RocksDB of Debian 13, 4d7ecbe4 wrote table files of another format than later releases.
 long_debian13() {
     need_packages debootstrap
-    as_root tests/hosts/quickstart_on trixie
+    as_root tests/hosts/quickstart_on trixie "$last_release" 4d7ecbe4
 }
 
 # asan_seeds A..B: they must run as with g++, or a failing seed could not be replayed under ASan.
