@@ -216,6 +216,83 @@ class RocksDb(unittest.TestCase):
         self.nodes.ok("dyn-merkle-diff", "@saved.dump")
 
 
+class Release17(unittest.TestCase):
+    """As 9fd86d5d left a cluster of one node for each engine, killed, and four dumps of each."""
+    ENGINES = {1: "bdb", 2: "rocksdb"}
+
+    def setUp(self):
+        self.nodes = Nodes(BIN)
+        self.addCleanup(self.nodes.close)
+        with tarfile.open(DATA / "release17.tar.xz") as archive:
+            archive.extractall(self.nodes.scratch)
+
+    def start(self, number, *options):
+        self.nodes.environment["DYN_SEEDS"] = address(number)
+        self.nodes.start(number, *options)
+        eventually(lambda: self.nodes.run("dyn-ring", "check").returncode == 0, "healthy", seconds=60)
+
+    def summaries(self, number):
+        """What the release's dyn-dump has printed, the oldest first."""
+        return json.loads((self.nodes.scratch / f"summaries{number}.json").read_text())
+
+    def holds_generation(self, last):
+        """See write_generation() in make_data.py."""
+        value = f"value {last}"
+        expected = {f"k{key}": [f"value {number}"] for number in range(1, last + 1) for key in range(0, 300, number)}
+        expected |= {"plain": [value], "cache:1": [value], "strong:1": [value], "large": [f"large {last} " * 10_000],
+                     "siblings": [f"value {number}" for number in range(1, last + 1)]}
+        for prefix in ("", "strong:"):
+            expected |= {f"{prefix}gone:{last}": [value], f"{prefix}session": [value],
+                         f"{prefix}visits": [str(10 * last)]}
+            ends = json.loads(self.nodes.ok("dyn-get", "--stat", "--format", "json", f"{prefix}session"))
+            self.assertGreater(ends["versions"][0]["ends_ms"], 4_000_000_000_000)
+            for key in ("expired", *(f"gone:{number}" for number in range(1, last))):
+                self.nodes.ok("dyn-get", prefix + key, code=1)
+        self.nodes.ok("dyn-get", "deleted", code=1)
+        items = self.nodes.run("dyn-get", "--batch", "-", stdin=self.nodes.ok("dyn-keys").encode()).stdout
+        self.assertEqual({item["key"]: sorted(one["value"] for one in item.get("values", [item]))
+                          for item in map(json.loads, items.splitlines())}, expected)
+        self.nodes.ok("dyn-lock", "job", "--", "true")
+
+    def test_the_directories_open_whole_and_are_not_rebuilt(self):
+        for number, engine in self.ENGINES.items():
+            for end in (signal.SIGKILL, signal.SIGTERM):
+                self.start(number, "--engine", engine, "--loops", "2")
+                self.holds_generation(4)
+                self.nodes.ok("dyn-repair", "scrub")
+                self.assertNotIn("rebuilt", self.nodes.daemons[number].log())
+                self.nodes.end(number, end)
+
+    def test_a_salvage_misses_nothing(self):
+        for number in self.ENGINES:
+            self.nodes.ok("dyn-repair", "salvage", f"n{number}", "-o", "saved.dump")
+            self.start(number + 2, "--partitions", "8", "--copies", "1")
+            self.nodes.ok("dyn-load", "--rules", "apply", "saved.dump")
+            self.holds_generation(4)
+
+    def test_the_dumps_verify_with_their_roots_and_load_one_after_the_other(self):
+        for number in self.ENGINES:
+            self.nodes.ok("dyn-load", "--verify", f"dumps{number}")
+            self.start(number + 2, "--partitions", "8", "--copies", "1")
+            for generation, then in enumerate(self.summaries(number), 1):
+                now = json.loads(self.nodes.ok("dyn-load", "--verify", "--format", "json", then["file"]))
+                self.assertEqual((now["root"], now["records"], now["incremental"]),
+                                 (then["root"], then["records"], generation % 2 == 0))
+                self.nodes.ok("dyn-load", then["file"])
+                self.holds_generation(generation)
+
+    def test_the_chain_of_dumps_goes_on(self):
+        for number, engine in self.ENGINES.items():
+            self.start(number, "--engine", engine, "--loops", "2")
+            self.nodes.ok("dyn-put", "strong:today", "x")
+            self.nodes.ok("dyn-dump", "--since", self.summaries(number)[-1]["file"], "-o", f"dumps{number}/today.dump")
+            self.start(number + 2, "--partitions", "8", "--copies", "1")
+            self.nodes.ok("dyn-load", f"dumps{number}")
+            self.assertEqual(self.nodes.ok("dyn-get", "strong:today"), "x")
+            self.nodes.ok("dyn-del", "strong:today")
+            self.holds_generation(4)
+
+
 class Format5(unittest.TestCase):
     """Every kind of key, as 8f0e366 left it: n1 killed with two loops, n2 with a shard set aside."""
     VALUES = {"plain": "second", "strong:1": "second", "cache:1": "second", "session": "alice",

@@ -2,14 +2,16 @@
 """Makes data/: what a release writes, for data_test.py, which has every later one read it.
 
     usage: make_data.py BIN PROGRAM OUT
-           make_data.py BIN OUT [--format5 | --format9 | --rocksdb]
+           make_data.py BIN OUT [--format5 | --format9 | --rocksdb | --release17]
 
 BIN has the release's dynamod; PROGRAM is data.cc, compiled and linked with the release's library.
 Without it, two directories are packed. format3.tar.xz has counters and values that end. With
 --format5, format5.tar.xz has every kind of key, two loops, and a shard that was set aside. With
 --format9, format9.tar.xz has every kind of key on both engines, and hints. With --rocksdb,
-rocksdb.tar.xz has one node on that engine.
+rocksdb.tar.xz has one node on that engine. With --release17, release17.tar.xz has a cluster of one
+node for each engine, with every kind of key, and its folder of dumps.
 """
+import json
 import pathlib
 import signal
 import subprocess
@@ -125,7 +127,53 @@ def make_rocksdb(binaries, out):
         nodes.close()
 
 
+def write_generation(nodes, number):
+    """Changes every kind of key, and deletes some for good."""
+    rows = "".join(f"k{key}\tvalue {number}\n" for key in range(0, 300, number))
+    nodes.ok("dyn-put", "--batch", "-", "--format", "tsv", stdin=rows.encode())
+    for key in ("plain", "cache:1", "strong:1", f"gone:{number}", f"strong:gone:{number}"):
+        nodes.ok("dyn-put", key, f"value {number}")
+    nodes.ok("dyn-put", "--blind", "siblings", f"value {number}")
+    nodes.ok("dyn-put", "large", f"large {number} " * 10_000)
+    for prefix in ("", "strong:"):
+        nodes.ok("dyn-put", "--ttl", "36500d", f"{prefix}session", f"value {number}")
+        nodes.ok("dyn-put", "--ttl", "1ms", f"{prefix}expired", f"value {number}")
+        nodes.ok("dyn-incr", f"{prefix}visits", "10")
+        if number > 1:
+            nodes.ok("dyn-del", f"{prefix}gone:{number - 1}")
+    nodes.ok("dyn-lock", "job", "--", "true")
+    if number > 1:
+        nodes.ok("dyn-repair", "gc", "--wait", "100s")
+    nodes.ok("dyn-put", "deleted", "x")
+    nodes.ok("dyn-del", "deleted")
+
+
+def make_release17(binaries, out):
+    """The dumps are full, incremental, full after these, and incremental. Then the node is killed."""
+    nodes = Nodes(binaries)
+    try:
+        for node, engine in ((1, "bdb"), (2, "rocksdb")):
+            nodes.environment["DYN_SEEDS"] = address(node)
+            summaries = []
+            for number in (1, 2, 3, 4):
+                nodes.start(node, "--partitions", "4", "--copies", "1", "--loops", "2", "--engine", engine)
+                if number == 1:
+                    nodes.ok("dyn-ring", "prefix", "cache:", "--last-write-wins", "--commit")
+                    nodes.ok("dyn-ring", "prefix", "strong:", "--consistent")
+                eventually(lambda: nodes.run("dyn-get", "strong:none").returncode == 1, "a quorum")
+                write_generation(nodes, number)
+                summaries.append(json.loads(nodes.ok("dyn-dump", "--into", f"dumps{node}", "--format", "json",
+                                                     *["--full"] * (number == 3))))
+                nodes.end(node, signal.SIGKILL if number == 4 else signal.SIGTERM)
+            (nodes.scratch / f"summaries{node}.json").write_text(json.dumps(summaries))
+        pack(nodes, out / "release17.tar.xz", "n1", "n2", "dumps1", "dumps2", "summaries1.json", "summaries2.json")
+    finally:
+        nodes.close()
+
+
 def main():
+    if sys.argv[3:] == ["--release17"]:
+        return make_release17(sys.argv[1], pathlib.Path(sys.argv[2]).resolve())
     if sys.argv[3:] == ["--rocksdb"]:
         return make_rocksdb(sys.argv[1], pathlib.Path(sys.argv[2]).resolve())
     if sys.argv[3:] == ["--format9"]:
