@@ -271,11 +271,14 @@ Result<void> serve(const Config& config, int signals, Log& log, bool& restarts) 
                 .message;
         });
         ended = loop.run(signals);
-        notify_stopping();
     }
-    step.emplace(LongStep::Kind::stop, signals, log);
-    restarts = !ended && ended.error().code == Code::corrupt;
-    if (restarts) return std::unexpected(shards.suspect(ended.error(), now_of_system().wall_ms));
+    const bool is_damaged = !ended && ended.error().code == Code::corrupt;
+    restarts = is_damaged && !loop.was_signalled();
+    restarts ? notify_restarting() : notify_stopping();
+    // The note comes first, because a signal may end the process during the long step.
+    if (is_damaged) ended = std::unexpected(shards.suspect(ended.error(), now_of_system().wall_ms));
+    // A stop would swallow a SIGTERM, and the restarted process would serve on.
+    step.emplace(restarts ? LongStep::Kind::start : LongStep::Kind::stop, signals, log);
     return ended;
 }
 

@@ -127,11 +127,11 @@ Result<void> Loop::run(int signals) {
     for (;;) {
         if (options_.on_ready && node_.is_ready()) std::exchange(options_.on_ready, nullptr)();
         heartbeat.idle();
-        const bool signalled = wait(patience(now_of_system().instant), signals);
+        was_signalled_ = wait(patience(now_of_system().instant), signals);
         heartbeat.busy();
-        auto turned = shard_loops_.empty() ? turn() : route(signalled);
+        auto turned = shard_loops_.empty() ? turn() : route(was_signalled_);
         if (!turned) return turned;
-        if (signalled) return answer_held();
+        if (was_signalled_) return answer_held();
     }
 }
 

@@ -54,6 +54,8 @@ class Loop final : private NodeRoundIo {
     [[nodiscard]] Result<void> begin();
     /// Runs until SIGTERM or SIGINT can be read from `signals` (a signalfd).
     [[nodiscard]] Result<void> run(int signals);
+    /// Returns whether run() has read such a signal, even if it has failed afterwards.
+    [[nodiscard]] bool was_signalled() const { return was_signalled_; }
 
     [[nodiscard]] const LoopStats& stats() const { return stats_; }
 
@@ -153,6 +155,7 @@ class Loop final : private NodeRoundIo {
     bool more_ = false;             // a drain stopped at its bounds
     bool took_much_ = false;        // the last step took many bytes, or read as many
     bool is_full_ = false;
+    bool was_signalled_ = false;
     Usage usage_;  // at the last look at the load
     Growth growth_;
     std::optional<Instant> last_failure_;

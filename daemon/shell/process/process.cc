@@ -126,6 +126,7 @@ void notify(std::string_view state) {
 
 void notify_starting() { notify("EXTEND_TIMEOUT_USEC=3600000000"); }
 void notify_ready() { notify("READY=1"); }
+void notify_restarting() { notify("RELOADING=1"); }
 void notify_stopping() { notify("STOPPING=1"); }
 void notify_busy() { notify("EXTEND_TIMEOUT_USEC=120000000"); }
 

@@ -47,8 +47,11 @@ void raise_descriptor_limit();
 /// says that clients are served.
 void notify_starting();
 void notify_ready();
-/// notify_stopping() says that the stop has begun; notify_busy() asks for two more minutes for a
-/// start or a stop that makes progress.
+/// Says that this process starts itself again, and serves nobody until the next notify_ready().
+void notify_restarting();
+/// notify_stopping() says that the process will end: systemd ignores a later notify_ready(), and
+/// sends no signal for a stop. notify_busy() asks for two more minutes for a start or a stop that
+/// makes progress.
 void notify_stopping();
 void notify_busy();
 

@@ -47,6 +47,9 @@ target_link_libraries(stalling_disk PRIVATE ${CMAKE_DL_LIBS})
 dynamo_add_test(NAME dynamod_watchdog_test
                 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/watchdog_test.py
                         $<TARGET_FILE:dynamod> $<TARGET_FILE:stalling_disk>)
+dynamo_add_test(NAME dynamod_restart_test
+                COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/restart_test.py
+                        $<TARGET_FILE:dynamod> $<TARGET_FILE:stalling_disk>)
 dynamo_engine_tests(NAME dynamod_synced_names_test
                     COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/synced_names_test.py
                             $<TARGET_FILE:dynamod> $<TARGET_FILE_DIR:dyn>)
@@ -59,5 +62,5 @@ dynamo_add_test(NAME dynamod_documented_test
                 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/options_documented_test.py
                         $<TARGET_FILE:dynamod> ${PROJECT_SOURCE_DIR}/man)
 set_tests_properties(dynamod_test dynamod_limits_test dynamod_loops_test dynamod_watchdog_test
-                     dynamod_documented_test PROPERTIES TIMEOUT 600)
+                     dynamod_restart_test dynamod_documented_test PROPERTIES TIMEOUT 600)
 set_tests_properties(shell_shard_directories_test PROPERTIES ENVIRONMENT ${known_leaks})

@@ -44,6 +44,7 @@ class FailingStorage final : public Storage {
     void set_log_bytes(std::uint64_t bytes) { log_bytes_ = bytes; }
     /// From the next read on, which is answered all the same.
     void break_at_a_read() { breaks_ = true; }
+    void break_now() { is_broken_ = true; }
     [[nodiscard]] int failures_left() const { return failures_; }
 
     Result<std::optional<Bytes>> get(Table table, BytesView key) override {
@@ -158,12 +159,18 @@ class TestCluster {
         ASSERT_TRUE(loop_.begin().has_value());
         thread_ = std::thread([this] { ended_ = loop_.run(signals_[0]); });
     }
+    /// Runs the loop in this thread. Call it after begin().
+    Result<void> run() { return loop_.run(signals_[0]); }
+    void send_sigterm() {
+        signalfd_siginfo asked{};
+        asked.ssi_signo = SIGTERM;
+        EXPECT_EQ(write(signals_[1], &asked, sizeof asked), static_cast<ssize_t>(sizeof asked));
+    }
+    [[nodiscard]] bool was_signalled() const { return loop_.was_signalled(); }
     /// How the loop ended, asked to or not.
     Result<void> stop() {
         if (thread_.joinable()) {
-            signalfd_siginfo asked{};
-            asked.ssi_signo = SIGTERM;
-            EXPECT_EQ(write(signals_[1], &asked, sizeof asked), static_cast<ssize_t>(sizeof asked));
+            send_sigterm();
             thread_.join();
         }
         return ended_;
@@ -357,6 +364,18 @@ TEST_P(loop, ends_on_damage_and_answers_first) {
     ASSERT_FALSE(ended.has_value());
     EXPECT_EQ(ended.error().code, Code::corrupt);
     EXPECT_EQ(exit_code_of(ended.error().code), 8);
+    EXPECT_FALSE(rig.was_signalled());
+}
+
+TEST_P(loop, remembers_the_signal_if_it_meets_damage_while_it_stops) {
+    TestCluster rig;
+    ASSERT_TRUE(rig.begin().has_value());
+    rig.storage().break_now();
+    rig.send_sigterm();
+    const auto ended = rig.run();
+    ASSERT_FALSE(ended.has_value());
+    EXPECT_EQ(ended.error().code, Code::corrupt);
+    EXPECT_TRUE(rig.was_signalled());
 }
 
 TEST_P(loop, ends_when_a_read_breaks_the_engine_and_answers_first) {
