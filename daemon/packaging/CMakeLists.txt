@@ -56,7 +56,9 @@ set(CPACK_DEBIAN_DYNAMOD_PACKAGE_NAME dynamod)
 set(CPACK_DEBIAN_DYNAMOD_PACKAGE_SECTION database)
 set(CPACK_DEBIAN_DYNAMOD_PACKAGE_DEPENDS
     "systemd | systemd-standalone-sysusers | systemd-sysusers")
-set(CPACK_DEBIAN_DYNAMOD_PACKAGE_RECOMMENDS dynamo-tools)
+# dyn-repair salvage loads the RocksDB engine of this package, and only that of its own version. With
+# Breaks or Depends, `apt install -y` of one package would remove the other, or refuse the upgrade.
+set(CPACK_DEBIAN_DYNAMOD_PACKAGE_RECOMMENDS "dynamo-tools (= ${version})")
 set(CPACK_DEBIAN_DYNAMOD_PACKAGE_CONTROL_EXTRA ${here}/conffiles ${here}/postinst ${here}/prerm
                                                ${here}/postrm)
 set(CPACK_DEBIAN_DYNAMOD_DESCRIPTION "node of a Dynamo cluster
@@ -70,7 +72,9 @@ set(CPACK_COMPONENT_COMPLETIONS_GROUP dynamo-tools)
 set(CPACK_COMPONENT_GATEWAY_GROUP dynamo-tools)
 set(CPACK_DEBIAN_DYNAMO-TOOLS_PACKAGE_NAME dynamo-tools)
 set(CPACK_DEBIAN_DYNAMO-TOOLS_PACKAGE_SECTION database)
-set(CPACK_DEBIAN_DYNAMO-TOOLS_PACKAGE_SUGGESTS dynamod)
+set(CPACK_DEBIAN_DYNAMO-TOOLS_PACKAGE_SUGGESTS "dynamod (= ${version})")
+set(CPACK_DEBIAN_DYNAMO-TOOLS_PACKAGE_CONTROL_EXTRA ${here}/tools/postinst ${here}/tools/prerm
+                                                    ${here}/tools/postrm)
 set(CPACK_DEBIAN_DYNAMO-TOOLS_DESCRIPTION "command-line tools for Dynamo clusters
 Read, write, dump and compare keys, and create, grow and repair clusters.
 .

@@ -30,3 +30,18 @@ def newer(package, scratch):
     file = scratch / f"newer_{package.name}"
     run("dpkg-deb", "-Znone", "--build", tree, file)
     return file
+
+
+def as_release(package, release, scratch):
+    """The package dynamod as another release would have it: with another version and module name."""
+    tree = scratch / f"{release}_{package.stem}"
+    run("dpkg-deb", "--raw-extract", package, tree)
+    [module] = tree.glob("usr/lib/dynamo/rocksdb-*.so")
+    present = module.stem.removeprefix("rocksdb-")
+    module.rename(module.with_name(f"rocksdb-{release}.so"))
+    for listing in (tree / "DEBIAN/control", tree / "DEBIAN/md5sums"):
+        listing.write_text(re.sub(rf"(Version: |\(= |rocksdb-){re.escape(present)}", rf"\g<1>{release}",
+                                  listing.read_text()))
+    file = scratch / f"{release}_{package.name}"
+    run("dpkg-deb", "-Znone", "--build", tree, file)
+    return file

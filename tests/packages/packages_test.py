@@ -21,7 +21,7 @@ import unittest
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path[:0] = [str(HERE.parent / "cluster"), str(HERE.parent / "install"), str(HERE.parent)]
 
-from debs import newer, pack, run  # noqa: E402
+from debs import as_release, newer, pack, run  # noqa: E402
 from private import become_private, is_private, make_devices  # noqa: E402
 from project import make_project, program_in  # noqa: E402
 from support import TIMEOUT, clean_environment  # noqa: E402
@@ -32,6 +32,12 @@ SCRATCH = pathlib.Path("/mnt")
 ENVIRONMENT = clean_environment(inherited={}, PATH="/usr/sbin:/usr/bin:/sbin:/bin")
 CONFIGURATION = "etc/dynamo/dynamod.conf"
 DATA = "var/lib/dynamo"
+GATEWAYS = ("dyn-http.service", "dyn-redis.service")
+# Stands for systemd: it notes each call, and whether the programs of the gateways are there.
+SYSTEMCTL = """#!/bin/sh
+[ -x /usr/bin/dyn-http ] && programs=present || programs=gone
+echo "$programs $*" >>/run/systemctl.calls
+"""
 
 
 def mount_root():
@@ -74,8 +80,27 @@ class Packages(unittest.TestCase):
         (self.root / "run/packages").mkdir(exist_ok=True)
         for package in packages:
             run("cp", package, self.root / "run/packages")
-        self.inside("dpkg", "--path-include=*", "--install",
-                    *(f"/run/packages/{package.name}" for package in packages))
+        return self.inside("dpkg", "--path-include=*", "--install",
+                           *(f"/run/packages/{package.name}" for package in packages))
+
+    def calls_to_systemd(self, action):
+        """Returns the (programs, verb, unit) that `action` asks for on a machine that runs systemd."""
+        calls, running = self.root / "run/systemctl.calls", self.root / "run/systemd/system"
+        systemctl = self.root / "usr/bin/systemctl"
+        original = systemctl.read_bytes()
+        calls.write_text("")
+        running.mkdir(parents=True)
+        systemctl.write_text(SYSTEMCTL)
+        # The overlay is to be a host, and the image of a container has its packages start no service.
+        (self.root / "usr/sbin/policy-rc.d").unlink(missing_ok=True)
+        try:
+            action()
+        finally:
+            systemctl.write_bytes(original)
+            running.rmdir()
+        lines = [[word for word in line.split() if not word.startswith("--")]
+                 for line in calls.read_text().splitlines()]
+        return [(programs, verb, unit) for programs, verb, *units in lines for unit in units or [""]]
 
     @classmethod
     def start(cls, name="dynamod", instance=""):
@@ -144,6 +169,38 @@ class Packages(unittest.TestCase):
         self.start()
         self.assertEqual(self.inside("dyn-get", "key"), "value")
         self.assertEqual(configuration.read_text(), changed)
+
+    def test_3_an_upgrade_of_the_tools_restarts_running_gateways_and_a_removal_stops_them(self):
+        tools = self.packages["dynamo-tools"]
+        self.assertEqual(self.calls_to_systemd(lambda: self.install(newer(tools, SCRATCH))),
+                         [("present", "daemon-reload", ""),
+                          *(("present", "try-restart", unit) for unit in GATEWAYS)])
+        self.inside("systemctl", "enable", *GATEWAYS)
+        self.assertEqual(self.calls_to_systemd(lambda: self.inside("dpkg", "--remove", "dynamo-tools")),
+                         [*(("present", "stop", unit) for unit in GATEWAYS), ("gone", "daemon-reload", "")])
+        links = self.root / "etc/systemd/system/multi-user.target.wants"
+        self.assertEqual(sorted(link.name for link in links.glob("dyn-*")), list(GATEWAYS))
+        self.inside("dpkg", "--purge", "dynamo-tools")
+        self.assertEqual(list(links.glob("dyn-*")), [])
+        self.install(tools)
+
+    def test_3_an_upgrade_of_the_daemon_alone_says_what_a_salvage_needs(self):
+        version = self.inside("dpkg-query", "-W", "-f", "${Version}", "dynamo-tools")
+        self.assertEqual(self.inside("dpkg-query", "-W", "-f", "${Recommends}", "dynamod"),
+                         f"dynamo-tools (= {version})")
+        release = version.partition("+")[0]
+        self.inside("bash", "-ec", """
+            export DYN_CLUSTER_DIR=/run/salvaged
+            trap 'dyn-cluster stop -q' EXIT
+            dyn-cluster start -q --nodes 1 --base-port 7200 --wait 60s -- --engine rocksdb --partitions 4
+            dyn-put --seed 127.0.0.1:7200 --timeout 20s key value""")
+        salvage = ("dyn-repair", "salvage", "/run/salvaged/n1", "-o", "/run/salvaged.dump")
+        self.assertRegex(self.install(as_release(self.packages["dynamod"], "99.0.0", SCRATCH)),
+                         f"warning: dynamo-tools has version {release}, .* install dynamo-tools 99.0.0")
+        with self.assertRaisesRegex(AssertionError, f"has version {release}, but the engine .* has version 99.0.0"):
+            self.inside(*salvage)
+        self.assertNotIn("dynamod: warning", self.install(self.packages["dynamod"]))
+        self.inside(*salvage)
 
     def test_4_another_node_of_the_machine_waits_to_join(self):
         self.start("dynamod@", "2")

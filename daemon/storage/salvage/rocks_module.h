@@ -3,6 +3,8 @@
 //
 //     PREFIX/sbin/dynamod, PREFIX/bin/dyn ──► PREFIX/lib/dynamo/rocksdb-VERSION.so
 //
+// The interface is not stable, so a program loads only the module of its own version.
+//
 // Threads: thread-safe
 // Errors:  bad_request if it cannot be loaded
 #pragma once
