@@ -278,8 +278,8 @@ Result<void> LoadTool::end(const LoadedRecord& record) {
 Result<void> LoadTool::take_answers(ResumeNote& note) {
     while (const auto record = pipeline_->take()) {
         const Result<Loaded>& answer = record->answer;
-        if (answer ? *answer == Loaded::changed && !args_.dry_run
-                   : answer.error().applied != Applied::no) {
+        if (loader_->has_stored() || (answer ? *answer == Loaded::changed && !args_.dry_run
+                                             : answer.error().applied != Applied::no)) {
             may_have_changed_ = true;
         }
         if (const auto ended = stopped_ ? Result<void>() : end(*record); !ended) {
@@ -524,6 +524,9 @@ Result<void> LoadTool::prepare(Client& client, CommonOptions::Operator& with,
         settings.r = load_read_quorum(with.ring, args_.w);
         settings.order = earlier_->order();
         settings.reads_first = earlier_->has_any();
+        if (!settings.reads_first && !args_.dry_run) {
+            settings.sizes = with.admin.partition_sizes(with.ring);
+        }
     } else if (oldest.is_incremental()) {
         return missing_link(name, *oldest.since,
                             "--restore needs the whole chain; name all its dumps");

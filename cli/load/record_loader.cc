@@ -42,19 +42,30 @@ void RecordLoader::start(const std::string& key, const DumpRecord& record, const
     if (settings_.restore != Restore::none) {
         return has_value ? restore(key, *dumped, done) : done(Loaded::same);
     }
-    if (!settings_.reads_first && !settings_.dry_run) {
-        return merge(key, state_of(record), has_value, done);
+    const KeyState& state = state_of(record);
+    if (settings_.reads_first || settings_.dry_run) {
+        return read_and_merge(key, state, has_value, done);
     }
-    read(key, done, [this, key, state = state_of(record), has_value, done](const LoadTarget& held) {
-        auto step = load_step(held, state, settings_.order);
-        if (!step) {
-            return done(std::unexpected(step.error()));
-        }
-        settings_.on_doubt(key, step->doubt);
-        // Also without a change, so that W nodes have it.
-        settings_.dry_run ? conclude(key, step->changes, has_value, done)
-                          : merge(key, std::move(step->state), has_value, done);
-    });
+    // The value of a foreign dump that is new to a node is new to readers: it stays as a sibling.
+    const bool is_live = !dumped->values().empty();
+    if (is_live && !latest_only && !settings_.order.was_loaded) {
+        return merge_unread(key, state, has_value, true, done);
+    }
+    if (was_partition_empty(key)) {
+        const bool may_change =
+            is_live ||
+            load_step(target(key, {}), state, settings_.order).value_or(LoadStep{}).changes;
+        return merge_unread(key, state, has_value, may_change, done);
+    }
+    can_read_ ? read_and_merge(key, state, has_value, done)
+              : merge_unread(key, state, has_value, true, done);
+}
+
+bool RecordLoader::was_partition_empty(const std::string& key) const {
+    const unsigned partition = ring_.partition_of(key);
+    const auto size =
+        partition < settings_.sizes.size() ? settings_.sizes[partition] : std::nullopt;
+    return size && size->records == 0;
 }
 
 LoadTarget RecordLoader::target(const std::string& key, KeyState held) const {
@@ -63,32 +74,77 @@ LoadTarget RecordLoader::target(const std::string& key, KeyState held) const {
             cluster_now_ms()};
 }
 
-void RecordLoader::read(const std::string& key, const Done& done,
-                        std::function<void(const LoadTarget&)> then) {
+void RecordLoader::read(const std::string& key,
+                        std::function<void(const Result<LoadTarget>&)> then) {
     client_.state_async(key, settings_.r,
-                        [this, key, done, then = std::move(then)](Result<KeyState> held) {
+                        [this, key, then = std::move(then)](Result<KeyState> held) {
                             // The cluster holds nothing of a lost key.
                             held || held.error().code == Code::lost
                                 ? then(target(key, std::move(held).value_or(KeyState{})))
-                                : done(std::unexpected(held.error()));
+                                : then(std::unexpected(held.error()));
                         });
 }
 
-void RecordLoader::merge(const std::string& key, KeyState state, bool has_value, const Done& done) {
-    runs_.merge(key, std::move(state), [this, key, has_value, done](const Result<Merged>& merged) {
-        merged ? conclude(key, merged->changed, has_value, done)
-               : done(std::unexpected(merged.error()));
+void RecordLoader::read_and_merge(const std::string& key, const KeyState& state, bool has_value,
+                                  const Done& done) {
+    const auto merge = [this, key, state, has_value, done](const Result<LoadTarget>& held) {
+        if (held) {
+            return merge_after_read(key, *held, state, has_value, done);
+        }
+        if (settings_.reads_first || settings_.dry_run) {
+            return done(std::unexpected(held.error()));
+        }
+        // An exact count is not worth a failed load, nor a timeout for each key.
+        can_read_ = false;
+        merge_unread(key, state, has_value, true, done);
+    };
+    read(key, merge);
+}
+
+void RecordLoader::merge_after_read(const std::string& key, const LoadTarget& held,
+                                    const KeyState& state, bool has_value, const Done& done) {
+    auto step = load_step(held, state, settings_.order);
+    if (!step) {
+        return done(std::unexpected(step.error()));
+    }
+    if (settings_.reads_first || settings_.dry_run) {
+        settings_.on_doubt(key, step->doubt);
+    }
+    Loaded outcome = Loaded::changed;
+    if (!step->changes) {
+        const auto present = read_state(held.held, held.now_ms, held.latest_only);
+        const bool is_away = has_value && present && present->values().empty();
+        outcome = is_away ? Loaded::kept_away : Loaded::same;
+    }
+    if (settings_.dry_run) {
+        return done(outcome);
+    }
+    // Also without a change, so that W nodes have it.
+    runs_.merge(key, std::move(step->state), [this, outcome, done](const Result<Merged>& merged) {
+        if (!merged) {
+            return done(std::unexpected(merged.error()));
+        }
+        has_stored_ = has_stored_ || merged->changed;
+        // A client may have written the key since it was read.
+        done(outcome == Loaded::changed && !merged->changed ? Loaded::same : outcome);
     });
 }
 
-void RecordLoader::conclude(const std::string& key, bool changed, bool has_value,
-                            const Done& done) {
-    if (changed || !has_value) {
-        return done(changed ? Loaded::changed : Loaded::same);
-    }
-    client_.get_async(key, {}, [done](const Result<Got>& got) {
-        done(got && got->values().empty() ? Loaded::kept_away : Loaded::same);
-    });
+void RecordLoader::merge_unread(const std::string& key, KeyState state, bool has_value,
+                                bool may_change, const Done& done) {
+    const auto conclude = [this, key, has_value, may_change, done](const Result<Merged>& merged) {
+        if (!merged) {
+            return done(std::unexpected(merged.error()));
+        }
+        has_stored_ = has_stored_ || merged->changed;
+        if (merged->changed || !has_value) {
+            return done(merged->changed && may_change ? Loaded::changed : Loaded::same);
+        }
+        client_.get_async(key, {}, [done](const Result<Got>& got) {
+            done(got && got->values().empty() ? Loaded::kept_away : Loaded::same);
+        });
+    };
+    runs_.merge(key, std::move(state), conclude);
 }
 
 std::optional<Loaded> RecordLoader::without_write(const std::string& key, const Got& dumped,
@@ -107,10 +163,13 @@ void RecordLoader::restore(const std::string& key, const Got& dumped, const Done
     if (ring_.is_consistent(key)) {
         return restore_consistent(key, dumped, done);
     }
-    read(key, done, [this, key, dumped, done](const LoadTarget& held) {
-        const auto present = read_state(held.held, held.now_ms, held.latest_only);
+    read(key, [this, key, dumped, done](const Result<LoadTarget>& held) {
+        if (!held) {
+            return done(std::unexpected(held.error()));
+        }
+        const auto present = read_state(held->held, held->now_ms, held->latest_only);
         const NodeInfo& owner = ring_.nodes[ring_.owners[ring_.partition_of(key)].front()];
-        auto state = restored_state(held, dumped, owner.id, entropy_bits());
+        auto state = restored_state(*held, dumped, owner.id, entropy_bits());
         if (!present || !state) {
             return done(std::unexpected(present ? state.error() : present.error()));
         }

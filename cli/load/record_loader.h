@@ -1,5 +1,9 @@
 // Loads single records: merges them, or writes their values as new versions.
 //
+// A record counts as changed if load_step() says so, in a load as in its dry run. A node can only
+// tell that its copy lacked a part of the state, which is also true of an expired value or of a
+// clock that tombstone GC has compacted. So a key is read first wherever the two could differ.
+//
 // Threads: one owner
 // Errors:  of each record, to its callback
 #pragma once
@@ -7,6 +11,7 @@
 #include <cstdint>
 #include <functional>
 #include <string>
+#include <vector>
 
 #include "dynamo/admin.h"
 #include "dynamo/dump.h"
@@ -39,6 +44,8 @@ class RecordLoader {
         bool reads_first = false;    ///< the cluster has older or later dumps of the same source
         bool takes_sources = false;  ///< DumpRecord::as_read(), without made-up deletes
         std::function<void(const std::string& key, LoadStep::Doubt)> on_doubt = {};
+        /// By partition, from before the load. Keys of an empty one need not be read.
+        std::vector<std::optional<PartitionSize>> sizes = {};
     };
     using Done = std::function<void(Result<Loaded>)>;
 
@@ -49,6 +56,8 @@ class RecordLoader {
     void start(const std::string& key, const DumpRecord& record, const Done& done);
     /// Call it before each poll of the client.
     void flush() { runs_.flush(); }
+    /// Returns whether a merge has changed what a node stores, even if readers get the same.
+    [[nodiscard]] bool has_stored() const { return has_stored_; }
 
     [[nodiscard]] const RingView& ring() const { return ring_; }
     [[nodiscard]] const LoadOrder& order() const { return settings_.order; }
@@ -59,10 +68,15 @@ class RecordLoader {
     }
 
   private:
-    void read(const std::string& key, const Done& done,
-              std::function<void(const LoadTarget&)> then);
-    void merge(const std::string& key, KeyState state, bool has_value, const Done& done);
-    void conclude(const std::string& key, bool changed, bool has_value, const Done& done);
+    void read(const std::string& key, std::function<void(const Result<LoadTarget>&)> then);
+    [[nodiscard]] bool was_partition_empty(const std::string& key) const;
+    void read_and_merge(const std::string& key, const KeyState& state, bool has_value,
+                        const Done& done);
+    void merge_after_read(const std::string& key, const LoadTarget& held, const KeyState& state,
+                          bool has_value, const Done& done);
+    /// `may_change`: false if the record is no change even to a node that lacks it.
+    void merge_unread(const std::string& key, KeyState state, bool has_value, bool may_change,
+                      const Done& done);
     /// Returns none if the key has to be written.
     [[nodiscard]] std::optional<Loaded> without_write(const std::string& key, const Got& dumped,
                                                       const Got& present) const;
@@ -74,6 +88,8 @@ class RecordLoader {
     RingView dumped_ring_;  ///< only its rules
     Settings settings_;
     RunMerger runs_;
+    bool has_stored_ = false;
+    bool can_read_ = true;  ///< no read has failed that was made only to count
 };
 
 }  // namespace dynamo::cli

@@ -155,8 +155,10 @@ Result<LoadStep> load_step(const LoadTarget& target, const KeyState& record,
     LoadStep step{record};
     const Readable before = readable(*held, target);
     const Readable wanted = readable(*given, target);
+    // A delete counts the first time that it arrives, a value that has expired never.
+    const bool is_delete = std::ranges::all_of(given->siblings, &Sibling::tombstone);
     if (held->siblings.empty())
-        step.changes = !wanted.empty() || !order.was_loaded;
+        step.changes = !wanted.empty() || (is_delete && !order.was_loaded);
     else if (target.is_consistent)
         step.changes = replaces_register(*given, *held) && wanted != before;
     else
