@@ -67,8 +67,9 @@ class DumpTool {
                                            const std::vector<TreeRange>& ranges);
     [[nodiscard]] Result<void> dump_range(Client& client, const KeyQuery& query,
                                           std::vector<DumpedKey> dumped);
+    /// `listed`: none if the listing lacks the key; empty if it has the key without its state.
     [[nodiscard]] Result<void> read(Client& client, DumpedKey key, bool may_be_old,
-                                    KeyState listed = {});
+                                    std::optional<KeyState> listed = {});
 
     [[nodiscard]] std::optional<KeyPage> next_page(Client& client, unsigned partition);
     [[nodiscard]] Result<void> take_answers(Client& client, bool all);
@@ -97,6 +98,7 @@ class DumpTool {
     std::optional<DumpChain> chain_;
 
     DumpWriter writer_;
+    std::optional<DumpContentRoot> content_;  ///< of a full dump that follows another
     std::optional<OutputFile> file_;
     std::string kept_as_;
     KeyPager pager_{{}, {.shows_hidden = true}};
@@ -359,7 +361,8 @@ std::optional<KeyPage> DumpTool::next_page(Client& client, unsigned partition) {
     }
 }
 
-Result<void> DumpTool::read(Client& client, DumpedKey key, bool may_be_old, KeyState listed) {
+Result<void> DumpTool::read(Client& client, DumpedKey key, bool may_be_old,
+                            std::optional<KeyState> listed) {
     while (!pipeline_->has_capacity()) {
         if (auto taken = take_answers(client, false); !taken) {
             return taken;
@@ -369,13 +372,20 @@ Result<void> DumpTool::read(Client& client, DumpedKey key, bool may_be_old, KeyS
         }
     }
     auto finish = pipeline_->begin(key.key.size());
-    if (listed.empty()) {
-        client.state_async(key.key, r_, [finish, key, may_be_old](Result<KeyState> state) mutable {
-            finish({std::move(key), may_be_old, std::move(state)});
-        });
-    } else {
-        finish({std::move(key), may_be_old, std::move(listed)});
+    if (listed && !listed->empty()) {
+        finish({std::move(key), may_be_old, std::move(*listed)});
+        return {};
     }
+    // The register of a deleted key can outlive its record. A full dump that follows no other does
+    // not see that tombstone, and has to have the same content.
+    const bool is_gone_if_deleted = full_ && !listed;
+    const auto take = [finish, key, may_be_old, is_gone_if_deleted](Result<KeyState> state) {
+        if (state && is_gone_if_deleted && !is_live_state(*state)) {
+            state = KeyState{};
+        }
+        finish({key, may_be_old, std::move(state)});
+    };
+    client.state_async(key.key, r_, take);
     return {};
 }
 
@@ -475,6 +485,9 @@ Result<void> DumpTool::take_answers(Client& client, bool all) {
                 unread_.key(common_.key_text(before.key), record.error(), common_.reporter());
             } else if (!record->empty()) {
                 records += *record;
+                if (content_) {
+                    content_->add(*record);
+                }
                 count_live(before, *state);
             }
         }
@@ -516,8 +529,12 @@ Result<void> DumpTool::dump_all(Client& client, CommonOptions::Operator& with,
         selection.prefixes = scope_.prefixes();
         selection.partitions = scope_.partitions();
     }
-    if (auto put = write(writer_.head(head, origin_, selection)); !put) {
+    const std::string older_root = chain_ ? chain_->content_root() : "";
+    if (auto put = write(writer_.head(head, origin_, selection, older_root)); !put) {
         return put;
+    }
+    if (chain_ && full_) {
+        content_.emplace();
     }
     const unsigned first = head.partition.value_or(0);
     const unsigned last = head.partition.value_or(head.partitions - 1);
@@ -560,7 +577,9 @@ Result<void> DumpTool::dump_all(Client& client, CommonOptions::Operator& with,
 
 Result<void> DumpTool::finish(const DumpHead& head) {
     end_.wall_ms = std::max(cluster_now_ms(), head.wall_ms);
-    if (auto put = write(writer_.tail(unread_.keys(), unread_.partitions(), end_)); !put) {
+    const std::string content_root = content_ ? content_->text() : "";
+    if (auto put = write(writer_.tail(unread_.keys(), unread_.partitions(), end_, content_root));
+        !put) {
         return put;
     }
     if (unread_.none()) {
@@ -602,10 +621,11 @@ int DumpTool::fail_with(const Error& error) {
 int DumpTool::summarise() const {
     const bool complete = unread_.none();
     const std::chrono::duration<double> seconds = std::chrono::steady_clock::now() - begun_;
+    const std::string root = content_ ? content_->text() : writer_.root();
     if (common_.json()) {
         nlohmann::ordered_json object = {{"schema", common_.reporter().schema()},
                                          {"records", writer_.records()},
-                                         {"root", writer_.root()},
+                                         {"root", root},
                                          {"octets", bytes_},
                                          {"unread_keys", unread_.keys()},
                                          {"unread_partitions", unread_.partitions()},
@@ -626,9 +646,8 @@ int DumpTool::summarise() const {
         : complete     ? write_note(line)
                        : write_error(line);
     } else {
-        std::string text =
-            fmt::format("{} records, {}, root {}, in {:.1f} s", writer_.records(),
-                        bytes_text(bytes_), writer_.root().substr(0, 16), seconds.count());
+        std::string text = fmt::format("{} records, {}, root {}, in {:.1f} s", writer_.records(),
+                                       bytes_text(bytes_), root.substr(0, 16), seconds.count());
         if (!complete) {
             text += "; NOT complete: " + unread_.text();
             text +=

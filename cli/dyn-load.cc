@@ -317,7 +317,7 @@ std::string LoadTool::summary_text(const ChainInput& input) const {
     const std::uint64_t changed = count_of(Loaded::changed);
     if (args_.verify) {
         return fmt::format(
-            "{} records, root {}: {}", input.records(), input.root().substr(0, 16),
+            "{} records, root {}: {}", input.records(), input.shown_root().substr(0, 16),
             is_orphaned_ || (input.oldest_head().is_incremental() && !input.is_of_files())
                 ? "undamaged, but of no use without the dumps before it"
                 : "sound");
@@ -360,7 +360,7 @@ int LoadTool::summarise(const ChainInput& input) const {
     if (common_.json()) {
         nlohmann::ordered_json object = {{"schema", common_.reporter().schema()},
                                          {"records", input.records()},
-                                         {"root", input.root()},
+                                         {"root", input.shown_root()},
                                          {"merged", args_.dry_run ? 0 : merged_},
                                          {args_.dry_run ? "would_change" : "changed", changed},
                                          {"failed", failed_},

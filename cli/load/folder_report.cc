@@ -23,7 +23,7 @@ struct CheckedDump {
     const FoundDump* dump = nullptr;
     std::size_t chain = 0;
     std::uint64_t records = 0;
-    std::string root = {};
+    std::set<std::string> roots = {};  ///< by which a later dump may name it
     std::string state = "sound";
     DumpEnd end = {};
     [[nodiscard]] bool is_usable() const { return state == "sound" || state == "incomplete"; }
@@ -45,12 +45,12 @@ CheckedDump check_dump(const FoundDump& dump, const CheckedDump* older, const Re
         return checked;
     }
     checked.records = input->records();
-    checked.root = input->root();
+    checked.roots = {input->root(), input->shown_root()};
     checked.end = input->end();
     if (older != nullptr && !older->is_usable()) {
         checked.state = "orphaned";
     } else if (dump.head.is_incremental() &&
-               (older == nullptr || older->root != dump.head.since->root)) {
+               (older == nullptr || !older->roots.contains(dump.head.since->root))) {
         reporter.partial(
             missing_link(dump.path, *dump.head.since, "that is not there").error().message);
         checked.state = "gap";

@@ -52,6 +52,22 @@ bool is_touched(const Object& source, const Object& outline) {
     });
 }
 
+/// Returns the body of the head at the beginning of `bytes`; empty if it is not there.
+BytesView head_body_in(std::string_view bytes) {
+    const auto frame = cut_frame(bytes.substr(std::min(magic.size(), bytes.size())), 0);
+    return frame && *frame ? (*frame)->body : BytesView();
+}
+
+/// Returns the body of the tail at the beginning of `bytes`; an empty one if it is not there.
+DumpTailBody tail_body_in(std::string_view bytes) {
+    constexpr std::size_t number_bytes = 8;
+    if (bytes.size() <= number_bytes) return {};
+    const auto frame = cut_frame(bytes, big_endian_at(bytes, 1));
+    if (!frame || !*frame) return {};
+    return wire::decode_message<DumpTailBody>((*frame)->body, wire::Style::map)
+        .value_or(DumpTailBody{});
+}
+
 }  // namespace
 
 void DumpRoot::add(std::string_view checksum) {
@@ -60,6 +76,21 @@ void DumpRoot::add(std::string_view checksum) {
 }
 
 std::string DumpRoot::text() const { return to_hex(bytes_); }
+
+void DumpContentRoot::add(std::string_view bytes) {
+    const Frame frame = frame_of(bytes);
+    const bool is_successor = static_cast<DumpPart>(frame.kind) == DumpPart::successor;
+    const KeyState read =
+        is_successor ? decode_record(frame, 0).value_or(DumpRecord{}).as_read() : KeyState{};
+    if (is_successor && read.empty()) {
+        is_renumbered_ = true;
+        return;
+    }
+    ++records_;
+    if (!is_successor && !is_renumbered_) return root_.add(frame.checksum);
+    const std::string_view state = is_successor ? std::string_view(read.octets) : frame.body;
+    root_.add(checksum_in(part(DumpPart::record, records_, frame.key, state)));
+}
 
 // ----------------------------------------------------------------------------------------- writing
 
@@ -71,10 +102,16 @@ std::string DumpWriter::head(const DumpHead& head, const DumpOrigin& origin) {
 
 std::string DumpWriter::head(const DumpHead& head, const DumpOrigin& origin,
                              const DumpSelection& selection) {
+    return this->head(head, origin, selection, {});
+}
+
+std::string DumpWriter::head(const DumpHead& head, const DumpOrigin& origin,
+                             const DumpSelection& selection, std::string_view since_content_root) {
     head_ = head;
     (void)from_hex(head.cluster_id, cluster_);
-    std::string out = std::string(head.since ? linked_magic : magic) +
-                      part(DumpPart::head, 0, {}, encode_head(head, origin, selection));
+    std::string out =
+        std::string(head.since ? linked_magic : magic) +
+        part(DumpPart::head, 0, {}, encode_head(head, origin, selection, since_content_root));
     bytes_ = out.size();
     return out;
 }
@@ -128,11 +165,17 @@ std::string DumpWriter::tail(std::uint64_t unread_keys, std::uint64_t unread_par
 
 std::string DumpWriter::tail(std::uint64_t unread_keys, std::uint64_t unread_partitions,
                              const DumpEnd& end) {
+    return tail(unread_keys, unread_partitions, end, {});
+}
+
+std::string DumpWriter::tail(std::uint64_t unread_keys, std::uint64_t unread_partitions,
+                             const DumpEnd& end, std::string_view content_root) {
     DumpTailBody body{records_, {}, unread_keys, unread_partitions, IndexLeaf::max_bits, {}, {}};
     body.ended_ms = end.wall_ms;
     body.live_keys = end.live_keys ? static_cast<std::int64_t>(*end.live_keys) : -1;
     body.accepts_falls = end.accepts_falls;
     (void)from_hex(root_.text(), body.root);
+    (void)from_hex(content_root, body.content_root);
     // The leaves of an incremental dump have to fit under those of any full one.
     if (!head_.is_incremental()) {
         const std::uint64_t leaves =
@@ -151,23 +194,20 @@ std::string DumpWriter::tail(std::uint64_t unread_keys, std::uint64_t unread_par
 
 // ----------------------------------------------------------------------------------------- reading
 
-DumpOrigin dump_origin(std::string_view bytes) {
-    const auto frame = cut_frame(bytes.substr(std::min(magic.size(), bytes.size())), 0);
-    return frame && *frame ? decode_origin((*frame)->body) : DumpOrigin{};
-}
+DumpOrigin dump_origin(std::string_view bytes) { return decode_origin(head_body_in(bytes)); }
 
 DumpSelection dump_selection(std::string_view bytes) {
-    const auto frame = cut_frame(bytes.substr(std::min(magic.size(), bytes.size())), 0);
-    return frame && *frame ? decode_selection((*frame)->body) : DumpSelection{};
+    return decode_selection(head_body_in(bytes));
 }
 
-DumpEnd dump_end(std::string_view bytes) {
-    constexpr std::size_t number_bytes = 8;
-    if (bytes.size() <= number_bytes) return {};
-    const auto frame = cut_frame(bytes, big_endian_at(bytes, 1));
-    if (!frame || !*frame) return {};
-    const auto body = wire::decode_message<DumpTailBody>((*frame)->body, wire::Style::map);
-    return body ? body->end() : DumpEnd{};
+std::string dump_since_content_root(std::string_view bytes) {
+    return decode_since_content_root(head_body_in(bytes));
+}
+
+DumpEnd dump_end(std::string_view bytes) { return tail_body_in(bytes).end(); }
+
+std::string dump_content_root(std::string_view bytes) {
+    return to_hex(tail_body_in(bytes).content_root);
 }
 
 bool is_live_state(const KeyState& state) {

@@ -89,6 +89,7 @@ struct DumpChain::Link {
     unsigned bits = 0;
     std::vector<IndexLeaf> leaves;
     std::uint64_t end = 0;  ///< of the records
+    std::string content_root = {};
 
     /// Returns the leaves whose positions begin with the `count` bits of `place`.
     [[nodiscard]] std::span<const IndexLeaf> under(unsigned count, std::uint64_t place) const {
@@ -168,6 +169,7 @@ Result<DumpChain> DumpChain::open(std::vector<DumpFile> files) {
         Link link{
             std::move(file), std::move(*head), to_hex(tail->body.root), tail->body.index_bits, {},
             tail->offset};
+        link.content_root = to_hex(tail->body.content_root);
         for (std::size_t at = 0; at < tail->body.index.size() / IndexLeaf::bytes; ++at)
             link.leaves.push_back(IndexLeaf::at(tail->body.index, at));
         chain.links_.push_back(std::move(link));
@@ -177,6 +179,8 @@ Result<DumpChain> DumpChain::open(std::vector<DumpFile> files) {
 }
 
 const DumpHead& DumpChain::head() const { return links_.back().head; }
+
+const std::string& DumpChain::content_root() const { return links_.back().content_root; }
 
 Result<DumpLink> DumpChain::link(bool is_full) const {
     DumpLink link{head().wall_ms, links_.back().root, {}, is_full};

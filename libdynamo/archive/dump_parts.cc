@@ -55,6 +55,7 @@ struct HeadBody {
     std::vector<Bytes> prefixes;
     std::vector<std::uint32_t> only_partitions;
     bool limited_client = false;
+    Bytes since_content_root;
     static constexpr auto fields(auto&& use) {
         return use(
             wire::str("cluster", &HeadBody::cluster),
@@ -72,7 +73,8 @@ struct HeadBody {
             wire::bin("writers", &HeadBody::writers), wire::field("salvage", &HeadBody::salvage),
             wire::field("limited", &HeadBody::limited), wire::bin("prefixes", &HeadBody::prefixes),
             wire::field("only_partitions", &HeadBody::only_partitions),
-            wire::field("limited_client", &HeadBody::limited_client));
+            wire::field("limited_client", &HeadBody::limited_client),
+            wire::bin("since_content_root", &HeadBody::since_content_root));
     }
 };
 
@@ -109,7 +111,13 @@ DumpSelection decode_selection(BytesView body) {
             is_limited};
 }
 
-Bytes encode_head(const DumpHead& head, const DumpOrigin& origin, const DumpSelection& selection) {
+std::string decode_since_content_root(BytesView body) {
+    const auto read = wire::decode_message<HeadBody>(body, wire::Style::map);
+    return read ? to_hex(read->since_content_root) : "";
+}
+
+Bytes encode_head(const DumpHead& head, const DumpOrigin& origin, const DumpSelection& selection,
+                  std::string_view since_content_root) {
     HeadBody body;
     body.prefixes = selection.prefixes;
     body.only_partitions.assign(selection.partitions.begin(), selection.partitions.end());
@@ -135,6 +143,7 @@ Bytes encode_head(const DumpHead& head, const DumpOrigin& origin, const DumpSele
     if (head.since) {
         body.since_ms = head.since->wall_ms;
         (void)from_hex(head.since->root, body.since_root);
+        (void)from_hex(since_content_root, body.since_content_root);
         for (const DumpRecord& witness : head.since->witnesses)
             body.witnesses.push_back({witness.key, witness.state.octets});
         body.full = head.since->is_full;

@@ -29,7 +29,9 @@ inline constexpr NodeId dump_node = [] {
 [[nodiscard]] std::set<std::string> decode_writers(BytesView bytes);
 
 [[nodiscard]] Bytes encode_head(const DumpHead& head, const DumpOrigin& origin,
-                                const DumpSelection& selection);
+                                const DumpSelection& selection,
+                                std::string_view since_content_root);
+[[nodiscard]] std::string decode_since_content_root(BytesView body);
 [[nodiscard]] DumpSelection decode_selection(BytesView body);
 [[nodiscard]] DumpOrigin decode_origin(BytesView body);
 [[nodiscard]] Result<DumpHead> decode_head(BytesView body);
@@ -66,6 +68,7 @@ struct DumpTailBody {
     std::int64_t ended_ms = 0;
     std::int64_t live_keys = -1;  ///< -1: unknown
     bool accepts_falls = false;
+    Bytes content_root = {};  ///< only of a full dump that follows another
 
     [[nodiscard]] DumpEnd end() const {
         return {ended_ms, live_keys < 0 ? std::nullopt : std::optional<std::uint64_t>(live_keys),
@@ -79,6 +82,7 @@ struct DumpTailBody {
                    wire::field("ended_ms", &Body::ended_ms),
                    wire::field("live_keys", &Body::live_keys),
                    wire::field("accepts_falls", &Body::accepts_falls),
+                   wire::bin("content_root", &Body::content_root),
                    wire::field("index_bits", &Body::index_bits), wire::bin("index", &Body::index),
                    wire::bin("offset", &Body::offset));
     }

@@ -35,6 +35,13 @@ std::string_view checksum_in(std::string_view part) {
     return part.substr(part.size() - checksum_bytes);
 }
 
+Frame frame_of(std::string_view part) {
+    const std::size_t key_bytes = big_endian(part.substr(9, 4));
+    return {part[0], part.substr(front_bytes, key_bytes),
+            part.substr(front_bytes + key_bytes, big_endian(part.substr(13, 4))), checksum_in(part),
+            part.size()};
+}
+
 Result<std::optional<Frame>> cut_frame(std::string_view here, std::uint64_t number) {
     if (here.size() < front_bytes) return std::nullopt;
     const std::size_t key_bytes = big_endian(here.substr(9, 4));
@@ -49,8 +56,7 @@ Result<std::optional<Frame>> cut_frame(std::string_view here, std::uint64_t numb
         return fail(Code::corrupt, "its checksum does not match");
     if (big_endian(bytes.substr(1, 8)) != number)
         return fail(Code::corrupt, "it has the number of another part");
-    return Frame{bytes[0], bytes.substr(front_bytes, key_bytes),
-                 bytes.substr(front_bytes + key_bytes, body_bytes), checksum_in(bytes), whole};
+    return frame_of(bytes);
 }
 
 }  // namespace dynamo

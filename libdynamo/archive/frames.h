@@ -32,6 +32,8 @@ struct Frame {
     std::string_view checksum;
     std::size_t octets = 0;  ///< size of the whole part
 };
+/// Splits a complete part that is known to be undamaged.
+[[nodiscard]] Frame frame_of(std::string_view part);
 /// Returns the part at the beginning of `here`, which must have that number, or nothing while bytes
 /// of it are missing.
 [[nodiscard]] Result<std::optional<Frame>> cut_frame(std::string_view here, std::uint64_t number);

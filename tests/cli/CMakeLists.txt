@@ -86,6 +86,7 @@ dynamo_cluster_engine_tests(disks_test.py DamagedDisks LostLogs DamagedOnlyCopy 
 dynamo_cluster_tests(doubts_test.py FailedQueries)
 dynamo_cluster_tests(drain_test.py Drains)
 dynamo_cluster_tests(dump_test.py Dumps)
+dynamo_cluster_tests(dump_summaries_test.py DumpRoots LoadCounts)
 dynamo_cluster_tests(engines_test.py RocksNode EngineChange OutgrownCache StuckTables KeptIndex)
 set_tests_properties(cli_cluster_outgrowncache PROPERTIES LABELS "cluster;long")
 dynamo_cluster_tests(exits_test.py Exits)

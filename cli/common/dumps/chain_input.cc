@@ -81,7 +81,7 @@ Result<void> ChainInput::check_links() const {
                                                        links_[at].name, older.name));
         }
         if (since->wall_ms != older.input.head()->wall_ms ||
-            (older.input.tail() && older.input.tail()->root != since->root)) {
+            (older.input.tail() && !older.input.is_named_by(*since))) {
             return missing_link(links_[at].name, *since, older.name + " is another");
         }
     }

@@ -50,6 +50,10 @@ class ChainInput {
     /// Of the records that were returned.
     [[nodiscard]] std::uint64_t records() const { return records_; }
     [[nodiscard]] std::string root() const;
+    /// At the end: returns the root for a summary; that of one dump is what dyn-dump has printed.
+    [[nodiscard]] std::string shown_root() const {
+        return is_chain_ ? root() : links_.front().input.shown_root();
+    }
     [[nodiscard]] std::optional<double> share_read() const;
     /// Whether it can be opened and read a second time.
     [[nodiscard]] bool is_of_files() const;

@@ -33,6 +33,28 @@ Result<bool> DumpInput::fill(std::chrono::milliseconds wait) {
     return unpacked ? Result<bool>(true) : std::unexpected(unpacked.error());
 }
 
+void DumpInput::take_head(DumpHead head, std::string_view bytes) {
+    if (std::string root = dump_since_content_root(bytes); head.since && !root.empty()) {
+        head.since->root = std::move(root);
+    }
+    if (head.since && head.since->is_full) {
+        content_.emplace();
+    }
+    head_ = std::move(head);
+    origin_ = dump_origin(bytes);
+    selection_ = dump_selection(bytes);
+}
+
+Result<void> DumpInput::take_tail(DumpTail tail, std::string_view bytes) {
+    content_root_ = content_ ? dump_content_root(bytes) : "";
+    if (content_ && !content_root_.empty() && content_root_ != content_->text()) {
+        return fail(Code::corrupt, "the dump's trailer does not match its records");
+    }
+    tail_ = std::move(tail);
+    end_ = dump_end(bytes);
+    return {};
+}
+
 Result<std::optional<DumpRecord>> DumpInput::next(std::chrono::milliseconds wait) {
     for (;;) {
         std::size_t taken = 0;
@@ -40,17 +62,20 @@ Result<std::optional<DumpRecord>> DumpInput::next(std::chrono::milliseconds wait
         if (!part) {
             return std::unexpected(part.error());
         }
+        const std::string_view bytes = std::string_view(here_).substr(taken_, taken);
         if (auto* record = std::get_if<DumpRecord>(&*part)) {
+            if (content_) {
+                content_->add(bytes);
+            }
             taken_ += taken;
             return std::move(*record);
         }
         if (auto* head = std::get_if<DumpHead>(&*part)) {
-            head_ = std::move(*head);
-            origin_ = dump_origin(std::string_view(here_).substr(taken_));
-            selection_ = dump_selection(std::string_view(here_).substr(taken_));
+            take_head(std::move(*head), bytes);
         } else if (auto* tail = std::get_if<DumpTail>(&*part)) {
-            tail_ = std::move(*tail);
-            end_ = dump_end(std::string_view(here_).substr(taken_));
+            if (const auto sound = take_tail(std::move(*tail), bytes); !sound) {
+                return std::unexpected(sound.error());
+            }
         } else {
             const auto filled = fill(wait);
             if (!filled) {

@@ -27,7 +27,7 @@ class DumpInput {
     /// Whether the trailer was read and nothing follows it.
     [[nodiscard]] bool at_end() const { return reader_.complete() && ended_; }
 
-    /// Set after the first record, or at the end.
+    /// Set after the first record, or at the end. Its link has the shown_root() of the older dump.
     [[nodiscard]] const std::optional<DumpHead>& head() const { return head_; }
     [[nodiscard]] const DumpOrigin& origin() const { return origin_; }
     [[nodiscard]] const DumpSelection& selection() const { return selection_; }
@@ -36,11 +36,21 @@ class DumpInput {
     [[nodiscard]] const DumpEnd& end() const { return end_; }
     [[nodiscard]] std::uint64_t records() const { return reader_.records(); }
     [[nodiscard]] std::string root() const { return reader_.root(); }
+    /// At the end: returns the root that dyn-dump has printed.
+    [[nodiscard]] std::string shown_root() const {
+        return content_root_.empty() ? root() : content_root_;
+    }
+    /// At the end: returns whether the link names this dump. Older releases name it by root().
+    [[nodiscard]] bool is_named_by(const DumpLink& link) const {
+        return link.root == shown_root() || link.root == root();
+    }
     [[nodiscard]] const Source& source() const { return source_; }
 
   private:
     /// Waits for more data and decompresses it. Returns false if none has arrived.
     [[nodiscard]] Result<bool> fill(std::chrono::milliseconds wait);
+    void take_head(DumpHead head, std::string_view bytes);
+    [[nodiscard]] Result<void> take_tail(DumpTail tail, std::string_view bytes);
 
     Source source_;
     Unpacker unpacker_;
@@ -53,6 +63,8 @@ class DumpInput {
     DumpSelection selection_;
     std::optional<DumpTail> tail_;
     DumpEnd end_;
+    std::optional<DumpContentRoot> content_;  ///< of a full dump that follows another
+    std::string content_root_;                ///< as the trailer has it
 };
 
 }  // namespace dynamo::cli

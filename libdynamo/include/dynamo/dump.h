@@ -8,7 +8,8 @@
 //
 // Each part has a kind, its number, two lengths, its bytes, and a checksum over all of that. The
 // root is a hash chain over the records' checksums. dyn-dump(1) has the layout. Records are sorted
-// by the positions of their keys, so dumps of equal content have equal roots.
+// by the positions of their keys, so dumps of equal content have equal roots. The records of a full
+// dump that follows another also depend on the older dumps; DumpContentRoot leaves that out.
 //
 // Shape:   one part in memory at a time, and an index of at most 19 MB
 // Threads: one owner at a time
@@ -134,6 +135,25 @@ class DumpRoot {
     std::string bytes_;
 };
 
+/// Computes the root that a full dump would have if it followed no other: that of the states as
+/// they were read, without the keys that were gone. The tools show it in place of the root.
+class DumpContentRoot {
+  public:
+    /// `bytes`: one whole record, as DumpWriter has returned it or DumpReader has taken it.
+    void add(std::string_view bytes);
+    [[nodiscard]] std::string text() const { return root_.text(); }
+
+  private:
+    DumpRoot root_;
+    std::uint64_t records_ = 0;
+    bool is_renumbered_ = false;  ///< a record was left out
+};
+/// Return the content root in a tail, and that of the older dump in a head; parts of these since
+/// release 0.18. Empty if there is none. `bytes`: those from which DumpReader has returned the
+/// part.
+[[nodiscard]] std::string dump_content_root(std::string_view bytes);
+[[nodiscard]] std::string dump_since_content_root(std::string_view bytes);
+
 /// Returns the bytes of a dump: call head() first and tail() last.
 class DumpWriter {
   public:
@@ -141,6 +161,10 @@ class DumpWriter {
     [[nodiscard]] std::string head(const DumpHead& head, const DumpOrigin& origin);
     [[nodiscard]] std::string head(const DumpHead& head, const DumpOrigin& origin,
                                    const DumpSelection& selection);
+    /// `since_content_root`: DumpChain::content_root() of the older dumps.
+    [[nodiscard]] std::string head(const DumpHead& head, const DumpOrigin& origin,
+                                   const DumpSelection& selection,
+                                   std::string_view since_content_root);
     [[nodiscard]] std::string record(std::string_view key, const KeyState& state);
     /// Like record(), after a head with `since`: returns the record that takes a cluster from
     /// `before` to `now`, or nothing if none is needed. `now` is empty for a key that is gone. With
@@ -150,6 +174,9 @@ class DumpWriter {
     [[nodiscard]] std::string tail(std::uint64_t unread_keys, std::uint64_t unread_partitions);
     [[nodiscard]] std::string tail(std::uint64_t unread_keys, std::uint64_t unread_partitions,
                                    const DumpEnd& end);
+    /// `content_root`: DumpContentRoot::text(), or empty.
+    [[nodiscard]] std::string tail(std::uint64_t unread_keys, std::uint64_t unread_partitions,
+                                   const DumpEnd& end, std::string_view content_root);
     [[nodiscard]] std::uint64_t records() const { return records_; }
     [[nodiscard]] std::string root() const { return root_.text(); }
 

@@ -48,6 +48,8 @@ class DumpChain {
 
     /// Returns the head of the latest dump.
     [[nodiscard]] const DumpHead& head() const;
+    /// Returns dump_content_root() of the latest dump.
+    [[nodiscard]] const std::string& content_root() const;
     /// Returns DumpHead::since for the next dump.
     [[nodiscard]] Result<DumpLink> link(bool is_full) const;
     /// Returns the tree that an owner has if nothing has changed.
