@@ -144,18 +144,22 @@ std::string device_of(const std::filesystem::path& path) {
 
 void end_process(int descriptor, int number) {
     const std::string file = name_of_file(descriptor);
-    const std::string message = "fatal: the disk did not take " + file + ": " +
-                                std::generic_category().message(number) +
-                                (number == ENOSPC ? "; free space on that disk" : "") +
-                                "; the device is " + device_of(file) +
-                                ", and its content is uncertain, so the process ends here. Check "
-                                "the disk, then start again: recovery keeps every complete "
-                                "write\n";
-    // Uses no stream and runs no destructor: other threads must not acknowledge any request now.
-    (void)!::write(STDERR_FILENO, message.data(), message.size());
+    const std::string message =
+        "the disk did not take " + file + ": " + std::generic_category().message(number) +
+        (number == ENOSPC ? "; free space on that disk" : "") + "; the device is " +
+        device_of(file) + ", and its content is uncertain";
     // The kernel keeps the data in memory and counts it as written. The next start has to see what
     // is on the disk.
     (void)::posix_fadvise(descriptor, 0, 0, POSIX_FADV_DONTNEED);
+    end_process(message);
+}
+
+void end_process(const std::string& cause) {
+    const std::string message = "fatal: " + cause +
+                                ", so the process ends here. Check the disk, then start again: "
+                                "recovery keeps every complete write\n";
+    // Uses no stream and runs no destructor: other threads must not acknowledge any request now.
+    (void)!::write(STDERR_FILENO, message.data(), message.size());
     ::_exit(disk_failed_exit);
 }
 

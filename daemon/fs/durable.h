@@ -49,6 +49,8 @@ enum class Synced : std::uint8_t {
 inline constexpr int disk_failed_exit = 8;
 /// Ends the process because a write to `descriptor` failed with the errno `number`.
 [[noreturn]] void end_process(int descriptor, int number);
+/// Ends the process because it is unknown what the disk has.
+[[noreturn]] void end_process(const std::string& cause);
 
 /// Returns the device of the file system that a path is on, such as "/dev/sda1", or what else the
 /// system calls it.

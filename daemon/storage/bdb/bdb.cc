@@ -336,6 +336,12 @@ Result<void> BdbStorage::commit(Durability durability) {
         undone();
         return std::unexpected(environment_->error(code, "commit"));
     }
+    // The library reports success if the commit is the first in a log file that it cannot open
+    // (__log_flush_commit in log_put.c). After a real success this finds nothing to do.
+    if (durability == Durability::sync)
+        if (const auto synced = sync_log(*environment_); !synced)
+            end_process(synced.error().message +
+                        "; whether the last commit is stored is uncertain");
     commits_ = number;
     (void)high_water_->note(number, durability);
     log_syncer_->committed(number, durability);

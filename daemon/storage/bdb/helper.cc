@@ -291,11 +291,17 @@ void BdbHelper::save_vital_notes() {
 void BdbHelper::remove_log_files(std::uint32_t needed) {
     char** names = nullptr;
     if (environment_.handle().log_archive(&names, 0) != 0 || names == nullptr) return;
-    for (char** name = names; *name != nullptr; ++name) {
-        if (parse_log_name(*name).value_or(needed) < needed)
-            remove_closed_file(environment_.options().directory / *name);
-    }
+    std::uint32_t last_unused = 0;
+    for (char** name = names; *name != nullptr; ++name)
+        last_unused = std::max(last_unused, parse_log_name(*name).value_or(0));
     free_from_bdb(static_cast<void*>(names));
+    // A gap among the files would look like damage. So none is passed over: neither one that the
+    // library has left out after an error, nor one that cannot be deleted.
+    const std::filesystem::path& directory = environment_.options().directory;
+    for (const std::uint32_t number : log_files(directory).value_or(std::vector<std::uint32_t>{}))
+        if (number > last_unused || number >= needed ||
+            !remove_closed_file(directory / log_file_name(number)))
+            return;
 }
 
 }  // namespace dynamo

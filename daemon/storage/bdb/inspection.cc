@@ -84,13 +84,13 @@ Result<void> check_table_files(const std::filesystem::path& directory, const Log
                 versions.note_damage(name, "its first page is damaged");
             return;
         }
-        const auto logged = log.is_at_checkpoint ? log.files.end() : log.files.find(name);
+        const auto logged = log.files.find(name);
         // Recovery would skip the changes of the file, or apply those of another one.
         const auto first_name = names.emplace(meta->id, name).first;
         // A leftover of the same table is removed unread.
         const bool is_unique = first_name->second.starts_with(name.substr(0, name.find('.') + 1));
         const bool is_logged = logged != log.files.end();
-        if (!is_unique || (is_logged && logged->second.id != meta->id))
+        if (!is_unique || (is_logged && !log.is_at_checkpoint && logged->second.id != meta->id))
             versions.note_damage(name, "its first page may be of another file");
         if (!is_unique)
             versions.note_damage(first_name->second, "its first page may be of another file");

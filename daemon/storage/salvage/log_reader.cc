@@ -85,7 +85,7 @@ std::optional<Bytes> correct(BytesView body, std::uint32_t sum, std::uint64_t co
     return std::move(candidates.front());
 }
 
-/// Follows which files were open, and which were made shorter.
+/// Follows which files were open, and which may have been made shorter.
 class FileTracker {
   public:
     void take(const LogPiece& piece) {
@@ -101,11 +101,14 @@ class FileTracker {
             // u32 file, page | LSN | u32 first page | head | u32 next free page, last page
             std::size_t at = fields + 20;
             (void)sized_field(piece.bytes, at);
-            const std::uint32_t number = native_at(piece.bytes, fields);
             const std::uint32_t page = native_at(piece.bytes, fields + 4);
-            if (page != native_at(piece.bytes, at + 4)) return;
-            const auto name = names_.find(number);
-            (name == names_.end() ? unnamed_[number] : files_[name->second].cuts)[piece.lsn] = page;
+            if (page == native_at(piece.bytes, at + 4)) note_cut(piece, page);
+        } else if (piece.type() == LogType::allocate_page) {
+            // A rollback cuts a new last page off again, and logs nothing. Recovery does not need
+            // the page in either case.
+            // u32 file | LSN | u32 first page | LSN | u32 page, type, next free page, last page
+            const std::uint32_t page = native_at(piece.bytes, fields + 24);
+            if (page > native_at(piece.bytes, fields + 36)) note_cut(piece, page);
         }
     }
 
@@ -127,6 +130,13 @@ class FileTracker {
         Lsn registered = 0;
         Cuts cuts;
     };
+
+    void note_cut(const LogPiece& piece, std::uint32_t page) {
+        const std::uint32_t number = native_at(piece.bytes, LogRecord::library_bytes);
+        const auto name = names_.find(number);
+        (name == names_.end() ? unnamed_[number] : files_[name->second].cuts)[piece.lsn] = page;
+    }
+
     std::map<std::string, File> files_;
     std::map<std::uint32_t, std::string> names_;
     std::map<std::uint32_t, Cuts> unnamed_;  ///< until a checkpoint names the open files

@@ -26,6 +26,7 @@ enum class LogType : std::uint32_t {
     checkpoint = 11,
     add_or_remove = 41,
     overflow = 43,
+    allocate_page = 49,
     free_empty_page = 50,
     free_page = 52,
     split = 62,
@@ -77,7 +78,7 @@ struct Registration {
 /// What a recovery expects of a file.
 struct LoggedFile {
     Bytes id;
-    std::uint32_t kept_pages = UINT32_MAX;  ///< the library has cut the others off
+    std::uint32_t kept_pages = UINT32_MAX;  ///< the library may have cut the others off
 };
 
 /// What the log says of itself.

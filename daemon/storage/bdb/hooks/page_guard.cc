@@ -279,6 +279,13 @@ void BdbPageGuard::note_failed_read(const std::string& file, off_t offset, std::
     if (!serving_) is_recovery_void_ = true;
 }
 
+void BdbPageGuard::note_failed_call(std::string_view doing, const std::string& file, int number) {
+    if (serving_ || number != EIO) return;
+    const auto path = directory_ / file;
+    failed_reads_.add(path, 0, 0, system_error(doing, path, number));
+    is_recovery_void_ = true;
+}
+
 void BdbPageGuard::forget(const std::string& file, off_t from) {
     versions_.truncated(file, static_cast<std::uint64_t>(from));
     const std::lock_guard hold(lock_);

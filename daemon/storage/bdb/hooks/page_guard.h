@@ -77,6 +77,8 @@ class BdbPageGuard {
     [[nodiscard]] std::optional<RepeatedRead> repeat_failed_read(const std::string& file,
                                                                  off_t offset, std::size_t size,
                                                                  int number);
+    /// Another call of the library has failed. During recovery, EIO counts like a failed read.
+    void note_failed_call(std::string_view doing, const std::string& file, int number);
     [[nodiscard]] FailedReads& failed_reads() { return failed_reads_; }
     /// Whether a read has failed during recovery. The library would take that for the end of the
     /// log, and cut the log there (__log_recover in log.c), so it gets no further access to files.

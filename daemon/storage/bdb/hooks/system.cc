@@ -127,6 +127,15 @@ class Registry {
             if (one == old) one = file;
         files_[after.string()] = file;
     }
+    /// Keeps errno.
+    void failed(std::string_view doing, const std::filesystem::path& path, int number) {
+        const int before = errno;
+        const std::lock_guard hold(lock_);
+        if (const auto found = directories_.find(path.parent_path().string());
+            found != directories_.end())
+            found->second.guard->note_failed_call(doing, path.filename(), number);
+        errno = before;
+    }
     FilePointer find(int descriptor) {
         const std::lock_guard hold(lock_);
         const auto index = static_cast<std::size_t>(descriptor);
@@ -277,6 +286,7 @@ int guarded_open(const char* path, int flags, ...) {
     const bool is_log = file.filename().string().starts_with("log.");
     const int descriptor =
         is_log ? open_needed_file(file, flags, mode) : open_file(file, flags, mode);
+    if (descriptor < 0) registry().failed("open", file, errno);
     if (descriptor >= 0) registry().opened(descriptor, file, (flags & (O_CREAT | O_TRUNC)) != 0);
     return descriptor;
 }
@@ -291,23 +301,31 @@ int guarded_close(int descriptor) {
 
 int guarded_unlink(const char* path) {
     const int number = error_of([path] { return ::unlink(path); });
-    if (number == 0) registry().unlinked(path);
+    if (number == 0)
+        registry().unlinked(path);
+    else
+        registry().failed("remove", path, number);
     return number;
 }
 
 int guarded_rename(const char* before, const char* after) {
     const int number = error_of([=] { return std::rename(before, after); });
-    if (number == 0) registry().renamed(before, after);
+    if (number == 0)
+        registry().renamed(before, after);
+    else
+        registry().failed("rename", before, number);
     return number;
 }
 
 int guarded_truncate(int descriptor, off_t length) {
     const FilePointer file = registry().find(descriptor);
     if (is_barred(file)) return EIO;
-    return error_of([&] {
+    const int number = error_of([&] {
         return file ? file->guard->truncate(descriptor, file->name, length)
                     : ::ftruncate(descriptor, length);
     });
+    if (file && number != 0) file->guard->note_failed_call("truncate", file->name, number);
+    return number;
 }
 
 int guarded_seek(int descriptor, off_t offset, int whence) {
@@ -426,7 +444,9 @@ void use_guarded_system() {
     (void)db_env_set_func_fsync(&guarded_sync);
 }
 
-void remove_closed_file(const std::filesystem::path& path) { (void)guarded_unlink(path.c_str()); }
+bool remove_closed_file(const std::filesystem::path& path) {
+    return guarded_unlink(path.c_str()) == 0;
+}
 
 void guard_directory(const std::filesystem::path& directory, BdbPageGuard& guard) {
     registry().add(directory, guard);
@@ -451,7 +471,12 @@ CheckpointScope::CheckpointScope(std::filesystem::path directory, bool hurries)
     for (const FilePointer& file : registry().begin_checkpoint(directory_)) {
         const int descriptor = guarded_open((directory_ / file->name).c_str(), O_RDWR, 0);
         // The table was dropped meanwhile.
-        if (descriptor < 0) continue;
+        if (descriptor < 0 && errno == ENOENT) continue;
+        if (descriptor < 0) {
+            // The checkpoint relies on the sync. This one covers the remaining files too.
+            (void)sync_or_end(file->entries->directory.get(), &::syncfs);
+            break;
+        }
         (void)guarded_sync(descriptor);
         (void)guarded_close(descriptor);
     }

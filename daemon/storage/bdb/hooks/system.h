@@ -15,6 +15,9 @@
 //              it also syncs the directory if a file was created or renamed since its last sync
 //     unlink, rename, ftruncate, close   inform the guard, and return the error number
 //
+// Recovery takes a file that it cannot open for deleted, and ignores other errors. So the guard is
+// also told when open, unlink, rename or ftruncate fails.
+//
 // The library syncs every open file that was ever written: without this, a checkpoint of 16,384
 // partitions, and the end of the process, would wait for each file.
 //
@@ -36,8 +39,8 @@ inline constexpr int damaged_page_error = EILSEQ;
 /// Makes the library use these functions. Further calls change nothing.
 void use_guarded_system();
 
-/// Deletes a file that the library has closed.
-void remove_closed_file(const std::filesystem::path& path);
+/// Deletes a file that the library has closed. Returns false if that fails.
+bool remove_closed_file(const std::filesystem::path& path);
 
 /// Writes the tables and the log in `directory` through `guard`, until leave_directory().
 /// Everything in the directory has to be durable before.
