@@ -30,4 +30,4 @@ endif()
 # The seeds cover each size of cluster, kind of stop and scope of damage.
 dynamo_engine_tests(NAME cluster_campaign LABELS cluster ENVIRONMENT ${known_leaks}
                     COMMAND ${here}/campaign --bin ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} --jobs 2
-                            --seeds 2,11,12,20,22,28,31,34,36,37,51)
+                            --seeds 2,11,14,19,24,26,30,32,37,42,47,72,91,98)

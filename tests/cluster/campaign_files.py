@@ -7,6 +7,7 @@ import pathlib
 import re
 import struct
 
+import slow_disk
 from damage import cut, flip_bit, flip_bits, zero_block
 from support import rocks_files
 from support.blocks import PAGE, overwrite
@@ -124,6 +125,12 @@ class Disk:
             return "flipped " + flip_bit(path, chance.randrange(len(data)), chance.randrange(8))
         if simple := {"bits": flip_bits, "zero block": zero_block, "cut": cut}.get(way):
             return simple(path, chance, len(data))
+        if way.endswith("bad block"):
+            # The bytes change too, so that the judge and readers of the files see the damage.
+            place = chance.randrange(len(data)) // 4096 * 4096
+            overwrite(path, place, chance.randbytes(min(4096, len(data) - place)))
+            slow_disk.bad_block(path, place, proven=way == "bad block")
+            return f"{way} at {place}"
         if way == "deleted":
             path.unlink()
             return way

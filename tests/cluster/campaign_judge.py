@@ -96,8 +96,25 @@ class Judge:
         return "intact" if self.intact_on(history, settled) else None
 
     def describe(self, history, outcome):
-        shown = outcome.why or [value[:24] for value in live_values(outcome.body["versions"])]
         held = {node.name: version for node, version in history.held.items()}
-        return (f"{history.key.decode()} of partition {history.partition} reads as {shown}, not "
-                f"{(history.values[-1] or b'absent')[:24]} (version {history.last}); held {held}, "
+        return (f"{StrictJudge.describe(history, outcome)}; held {held}, "
                 f"intact on {sorted(node.name for node in self.intact_on(history))}")
+
+
+class StrictJudge:
+    """For rounds in which nothing may be lost: each key reads as it was last written."""
+
+    @staticmethod
+    def verdict(history, outcome, _lost, settled=True, _accepted=False):
+        if not outcome.ok:
+            return "intact" if settled else None
+        values = live_values(outcome.body["versions"])
+        if values == {history.values[-1]} - {None}:
+            return None
+        return "absent" if not values else "returned" if values < set(history.values) else "invented"
+
+    @staticmethod
+    def describe(history, outcome):
+        shown = outcome.why or [value[:24] for value in live_values(outcome.body["versions"])]
+        return (f"{history.key.decode()} of partition {history.partition} reads as {shown}, not "
+                f"{(history.values[-1] or b'absent')[:24]} (version {history.last})")

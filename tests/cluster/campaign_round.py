@@ -21,7 +21,8 @@ BATCH = 100
 TIMEOUT = 60  # seconds
 SCOPES = {"everything": 32, "one key": 20, "one partition": 12, "one node": 14, "caches": 7,
           "logs": 8, "one bit a file": 7, "metadata": 12, "catalogs": 8, "read errors": 10,
-          "running copy": 10}
+          "running copy": 10, "bad blocks": 25, "failing calls": 30, "failing blocks": 35}
+OUTAGES = ("failing blocks", "failing calls")  # campaign_outage.py plays these
 # Any other kind of file has weight 1.
 WEIGHTS = {"objects.db": 12, "sst": 12, "log": 4, "keys": 3, "hints.db": 2, "notes.db": 2}
 
@@ -43,9 +44,19 @@ class Plan:
         if self.scope == "running copy":
             # A copy that is behind tombstone GC is dropped, whatever its files hold.
             self.stop, self.gc = "running", False
+        if self.scope in OUTAGES:
+            # Without other copies, nothing makes up for what a move leaves out.
+            self.nodes, self.copies = chance.choice(((1, 1), (1, 1), (2, 1), (3, 3)))
+            self.move = chance.choice((None, "join", "leave", "leave"))
+            self.down, self.cache = False, "2MiB"
+        if self.scope == "failing blocks":
+            # The daemon waits for an error at one place to pass. It does not for errors at four.
+            self.block = chance.choice(("first", "first", "first, second, middle and last", "any"))
+            if self.copies > 1 and chance.random() < 0.5:
+                self.block = "bad"
 
     def is_harmless(self):
-        return (self.scope in ("caches", "read errors")
+        return (self.scope in ("caches", "read errors", *OUTAGES)
                 or self.scope == "one bit a file" and self.engine == "bdb"
                 or self.scope == "logs" and self.stop == "clean"
                 or self.scope == "one node" and self.copies == 3)
@@ -63,7 +74,7 @@ class Round:
         self.set_option("--replica-timeout", "1s")
         self.cluster.loops_for = lambda node: plan.loops
         self.nodes = [Node(self.cluster, number + 1) for number in range(plan.nodes)]
-        if plan.scope == "read errors":
+        if plan.scope in ("read errors", "bad blocks", *OUTAGES):
             for node in self.nodes:
                 node.environment = slow_disk.environment(self.binaries, reads=True)
         self.keys = {}
@@ -97,10 +108,10 @@ class Round:
             return condition()
         return eventually(checked, what, TIMEOUT)
 
-    def tool(self, name, *words):
+    def tool(self, name, *words, seconds=2 * TIMEOUT):
         seeds = ",".join(node.client_address for node in self.nodes)
         return subprocess.run([self.binaries / name, "--seed", seeds, "--timeout", "10s", *words],
-                              capture_output=True, timeout=2 * TIMEOUT, check=False,
+                              capture_output=True, timeout=seconds, check=False,
                               env=clean_environment())
 
     def expect(self, status, *words):
@@ -109,6 +120,9 @@ class Round:
             self.fail(f"{' '.join(words)} exits {done.returncode}, not {status}: "
                       f"{done.stderr[-300:]}")
         return done.stdout
+
+    def succeed(self, *words):
+        self.wait(lambda: self.tool(*words).returncode == 0, " ".join(words))
 
     def wait_healthy(self):
         self.wait(lambda: self.tool("dyn-ring", "check").returncode == 0,
@@ -222,26 +236,39 @@ class Round:
             history.flushed = history.last
         self.start()
         self.wait_healthy()
-        # Links between nodes come up later than `check` passes; a write's outcome must be known.
+        self.wait_linked()
+        return disks
+
+    def wait_linked(self):
+        """Links between nodes come up later than `check` passes; a write's outcome must be known."""
         for node in self.nodes:
             for number in range(24):
                 self.ask(node, "put", key=b"probe:%d" % number, value=b"", overwrite=True,
                          w=self.plan.copies)
-        return disks
+
+    def owners_of(self, key, ring):
+        named = {node.name: node for node in self.nodes}
+        return [named[owner["name"]] for owner in ring.owners_of(key)]
+
+    def add_key(self, key, ring):
+        self.keys[key] = History(key, ring.partition_of(key), self.owners_of(key, ring))
+        return self.keys[key]
+
+    def form(self):
+        """Returns the ring. No key is written yet."""
+        self.cluster.form(self.nodes)
+        # Each changes the ring, which is refused while data moves.
+        self.succeed("dyn-ring", "prefix", CONSISTENT.decode(), "--consistent")
+        self.succeed("dyn-lock", "--ttl", "5s", "campaign", "--", "true")
+        ring = Ring(self.ask(self.nodes[0], "ring")["state"])
+        for key in (b"%s%d" % (prefix, n) for prefix, count in KEYS.items() for n in range(count)):
+            self.add_key(key, ring)
+        return ring
 
     def fill(self):
         """Returns the older copies of the files."""
         plan, chance = self.plan, self.chance
-        self.cluster.form(self.nodes)
-        # Each changes the ring, which is refused while data moves.
-        for words in (("dyn-ring", "prefix", CONSISTENT.decode(), "--consistent"),
-                      ("dyn-lock", "--ttl", "5s", "campaign", "--", "true")):
-            self.wait(lambda: self.tool(*words).returncode == 0, " ".join(words))
-        ring = Ring(self.ask(self.nodes[0], "ring")["state"])
-        named = {node.name: node for node in self.nodes}
-        for key in (b"%s%d" % (prefix, n) for prefix, count in KEYS.items() for n in range(count)):
-            self.keys[key] = History(key, ring.partition_of(key),
-                                     [named[owner["name"]] for owner in ring.owners_of(key)])
+        self.form()
         everything = list(self.keys.values())
         first, second, third = (chance.sample(everything, count) for count in (1200, 600, 300))
         self.write(first)
@@ -392,6 +419,13 @@ class Round:
         if scope == "one bit a file":
             for path in disk.tables + files["log"]:
                 hit(path, ("bit",))
+        elif scope == "bad blocks":
+            kinds = chance.choices(list(files), [WEIGHTS.get(kind, 1) for kind in files],
+                                   k=chance.choice((1, 2, 4)))
+            # The daemon takes ten seconds to prove the first bad block of a file.
+            is_new = len(kinds) == 1 and chance.random() < 0.2
+            for kind in kinds:
+                hit(chance.choice(files[kind]), ("new bad block" if is_new else "bad block",))
         elif scope == "metadata":
             self.damage_metadata(node, disk)
         elif scope == "catalogs":
