@@ -92,7 +92,7 @@ std::optional<DiskBlock> find_witness(const std::filesystem::path& path, std::ui
     for (const std::uint64_t number :
          {std::uint64_t{0}, last, last / 2, suspect - 1, suspect + 1}) {
         if (number == suspect || number > last) continue;
-        const DiskBlock block(path, number);
+        DiskBlock block(path, number);
         const auto bytes = block.read();
         if (bytes && has_data(*bytes)) return block;
         has_failed = has_failed || !bytes;
@@ -104,7 +104,7 @@ std::optional<DiskBlock> find_witness(const std::filesystem::path& path, std::ui
         std::error_code unknown;
         if (name == path.filename() || !std::filesystem::is_regular_file(directory / name, unknown))
             continue;
-        const DiskBlock block(directory / name, 0);
+        DiskBlock block(directory / name, 0);
         if (has_data(block.read().value_or(Bytes{}))) return block;
         if (++files == max_witness_files) break;
     }
