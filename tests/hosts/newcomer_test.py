@@ -76,11 +76,11 @@ class Newcomer(unittest.TestCase):
 
     def test_2_upgraded(self):
         self.begin_writing()
-        [daemon] = (self.operator.root / "root").glob("dynamod_*.deb")
-        shutil.copy(newer(daemon, MEMORY), daemon)
+        for package in self.packages:
+            shutil.copy(newer(package, MEMORY), self.operator.root / "root" / package.name)
         self.type(*commands("Upgrade the nodes"))
         for number in range(1, 5):
-            self.assertIn("+1", self.type(f"ssh h{number} dpkg-query -W dynamod"))
+            self.assertEqual(self.type(f"ssh h{number} dpkg-query -W dynamod dynamo-tools").count("+1"), 2)
         self.end_writing()
 
     def test_3_backed_up_and_restored(self):
