@@ -325,8 +325,10 @@ void Loop::take_client_frame(Received received) {
     }
     const Instant now = read_clock().instant;
     for (auto& request : *requests)
-        if (auto* const understood = std::get_if<wire::Request>(&request))
+        if (auto* const understood = std::get_if<wire::Request>(&request)) {
             stalls_.add_deadline(*understood, now);
+            if (understood->long_replies) transport_.allow_long_replies(client);
+        }
     if (batched) batching_.insert(client);
     arrived_.push_back({std::move(received), std::move(*requests)});
     if (!shard_loops_.empty()) pass_on_last_arrived();

@@ -64,7 +64,7 @@ struct Table {
 
 /// Largest sizes of a row's key and value.
 inline constexpr std::size_t max_row_key_bytes = 2048;
-inline constexpr std::size_t max_row_value_bytes = 64u << 20;
+inline constexpr std::size_t max_row_value_bytes = 136u << 20;
 
 /// Returns too_large when a row is beyond its limits; every engine calls it before a change.
 [[nodiscard]] Result<void> check_row(BytesView key, BytesView value);

@@ -9,7 +9,7 @@ namespace {
 constexpr std::size_t front_bytes = 1 + 8 + 4 + 4;
 constexpr std::size_t checksum_bytes = 16;
 constexpr std::size_t most_key_bytes = 64u << 10;
-constexpr std::size_t most_body_bytes = 64u << 20;
+constexpr std::size_t most_body_bytes = 512u << 20;  // any state that a daemon returns
 
 }  // namespace
 

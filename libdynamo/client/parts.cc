@@ -28,6 +28,12 @@ void learn_time(const Session& session, const wire::Reply& reply, Instant now) {
     if (const auto sent_at = session.sent_at(reply.id)) note_cluster_time(time_ms, now - *sent_at);
 }
 
+bool returns_siblings(const wire::ClientRequest& request) {
+    return std::holds_alternative<wire::GetRequest>(request) ||
+           std::holds_alternative<wire::StateRequest>(request) ||
+           std::holds_alternative<wire::PeekRequest>(request);
+}
+
 }  // namespace
 
 std::string name_of(const Routes& routes, BytesView node) {
@@ -367,6 +373,7 @@ void Client::Parts::send_to(EndpointIndex endpoint, std::span<Session::Send* con
         for (Session::Send* const send : sends) {
             bytes += bytes_of(send->request.body);
             if (batch.size() == wire::max_batch || (!batch.empty() && bytes > frame_bytes)) break;
+            send->request.long_replies = returns_siblings(send->request.body);
             batch.push_back(std::move(send->request));
         }
         sends = sends.subspan(batch.size());

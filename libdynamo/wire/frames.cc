@@ -92,6 +92,7 @@ struct Header {
     Duration timeout{0};
     BytesView cluster;
     Attempt attempt;
+    bool long_replies = false;
     std::uint64_t ring = 0;
     bool drained = false;
     WallMs time_ms = 0;
@@ -109,6 +110,8 @@ void decode_meta(Reader& reader, Header& header) {
             header.cluster = reader.bin();
         else if (name == "attempt")
             decode_struct(reader, header.attempt, Style::array);
+        else if (name == "long")
+            header.long_replies = reader.boolean();
         else if (name == "ring")
             header.ring = reader.number();
         else if (name == "drained")
@@ -164,7 +167,8 @@ void encode_header(Writer& writer, const Request& request) {
     writer.str(op_of(request.body));
     const bool timed = request.timeout.count() > 0;
     const bool has_deadline = request.attempt.deadline_us != 0;
-    writer.map((timed ? 1U : 0U) + (request.cluster.empty() ? 0U : 1U) + (has_deadline ? 1U : 0U));
+    writer.map((timed ? 1U : 0U) + (request.cluster.empty() ? 0U : 1U) + (has_deadline ? 1U : 0U) +
+               (request.long_replies ? 1U : 0U));
     if (timed) {
         writer.str("timeout_ms");
         // Rounded up, because 0 would mean no timeout.
@@ -178,6 +182,10 @@ void encode_header(Writer& writer, const Request& request) {
     if (has_deadline) {
         writer.str("attempt");
         encode_struct(writer, request.attempt, Style::array);
+    }
+    if (request.long_replies) {
+        writer.str("long");
+        writer.boolean(true);
     }
 }
 
@@ -366,6 +374,7 @@ void decode_request(std::vector<Understood>& out, Reader& reader, const Header& 
     request.timeout = header.timeout;
     request.cluster = header.cluster;
     request.attempt = header.attempt;
+    request.long_replies = header.long_replies;
     Result<void> checked;
     if (header.problem)
         checked = std::unexpected(*header.problem);
@@ -396,9 +405,9 @@ void decode_reply(std::vector<Reply>& out, Reader& reader, const Header& header,
 
 }  // namespace
 
-Result<void> check_frames(BytesView header, BytesView body) {
+Result<void> check_frames(BytesView header, BytesView body, std::size_t max_body_bytes) {
     const Result<void> checked = check_size("header", header.size(), max_frame_bytes);
-    return checked ? check_size("body", body.size(), max_frame_bytes) : checked;
+    return checked ? check_size("body", body.size(), max_body_bytes) : checked;
 }
 
 // ---------------------------------------------------------------------------------------- requests
@@ -411,7 +420,7 @@ Frames encode_requests(const std::vector<Request>& requests) {
 Result<std::vector<Understood>> decode_requests(BytesView header, BytesView body,
                                                 const Limits& limits, bool& batched) {
     batched = false;
-    if (auto checked = check_frames(header, body); !checked)
+    if (auto checked = check_frames(header, body, max_frame_bytes); !checked)
         return std::unexpected(checked.error());
     Reader reader;
     const Result<Header> head = decode_header(reader, header, kind_request);
@@ -445,9 +454,27 @@ Frames encode_replies(const std::vector<Reply>& replies, bool batch) {
                                          : encode_batch(replies, kind_reply);
 }
 
+Frames refuse_long_replies(const Frames& frames) {
+    const ErrorReply error = to_reply(
+        {Code::too_large,
+         "the reply has " + std::to_string(frames.body.size()) +
+             " bytes, more than this client accepts; read it with a client of 0.18 or later, or "
+             "replace the siblings of the key: dyn-put --overwrite, or dyn-del"});
+    Reader reader;
+    const Result<Header> head = decode_header(reader, frames.header, kind_reply);
+    const bool is_batch = head && head->op == batch_op;
+    const Pairs pairs = is_batch ? decode_batch(frames.body).value_or(Pairs{})
+                                 : Pairs{{frames.header, frames.body}};
+    std::vector<Reply> replies;
+    for (const auto& pair : pairs)
+        if (const Result<Header> part = decode_header(reader, pair.first, kind_reply))
+            replies.push_back({part->id, part->ring, error, part->drained, part->time_ms});
+    return encode_replies(replies, is_batch);
+}
+
 Result<std::vector<Reply>> decode_replies(
     BytesView header, BytesView body, const std::function<std::string_view(std::uint64_t)>& op_of) {
-    if (auto checked = check_frames(header, body); !checked)
+    if (auto checked = check_frames(header, body, max_reply_frame_bytes); !checked)
         return std::unexpected(checked.error());
     Reader reader;
     const Result<Header> head = decode_header(reader, header, kind_reply);

@@ -6,9 +6,9 @@
 // kind is 0 for a request, 1 for a reply (op is then the code, 0 for success). An empty frame
 // before "DYN1" (a REQ socket's delimiter) is handled by the transport and not seen here.
 //
-// Header:  a request's meta may have "timeout_ms" (from 0 to a day), "cluster" (bin, 16 bytes)
-//          and "attempt" (an array), a reply's "ring", "drained" and "time_ms". Other keys, and
-//          elements after the fourth, are ignored. Ids are chosen by the client, at most 2^53.
+// Header:  a request's meta may have "timeout_ms" (from 0 to a day), "cluster" (bin, 16 bytes),
+//          "attempt" (an array) and "long", a reply's "ring", "drained" and "time_ms". Other keys,
+//          and elements after the fourth, are ignored. Ids are chosen by the client, at most 2^53.
 // Batch:   each h and b is a bin with exactly the bytes of the two frames that the request would
 //          have by itself. So an error in one request does not affect the others.
 //
@@ -32,6 +32,12 @@ inline constexpr std::string_view magic = "DYN1";
 /// is refused.
 inline constexpr std::size_t max_batch = 4096;
 inline constexpr std::size_t max_frame_bytes = 16u << 20;
+/// Coordinators that write one key at the same time cannot keep its siblings within a frame. So the
+/// body of a message that carries them may be a long frame, if the receiver accepts one: a peer
+/// with Stores::long_frames, or a client that has sent Request::long_replies. A request never is.
+inline constexpr std::size_t max_peer_frame_bytes = 144u << 20;
+/// A reply may join the objects of several replicas.
+inline constexpr std::size_t max_reply_frame_bytes = 512u << 20;
 
 /// Limits of requests, which a daemon announces in `hello`.
 struct Limits {
@@ -45,7 +51,8 @@ struct Request {
     Duration timeout{0};  ///< meta "timeout_ms"; 0: the daemon's default
     Bytes cluster;  ///< meta "cluster": refuse if the daemon belongs to another one; may be empty
     ClientRequest body;
-    Attempt attempt = {};  ///< meta "attempt"
+    Attempt attempt = {};       ///< meta "attempt"
+    bool long_replies = false;  ///< meta "long": from now on the connection accepts long frames
 };
 struct Reply {
     std::uint64_t id = 0;
@@ -68,7 +75,8 @@ struct Frames {
 };
 
 /// Returns too_large when either is longer than a frame may be.
-[[nodiscard]] Result<void> check_frames(BytesView header, BytesView body);
+[[nodiscard]] Result<void> check_frames(BytesView header, BytesView body,
+                                        std::size_t max_body_bytes);
 
 [[nodiscard]] Frames encode_requests(const std::vector<Request>& requests);
 /// `batched`: the requests came in a batch, so their replies may go in one.
@@ -77,6 +85,8 @@ struct Frames {
 
 [[nodiscard]] Frames encode_reply(const Reply& reply);
 [[nodiscard]] Frames encode_replies(const std::vector<Reply>& replies, bool batch);
+/// Returns a too_large error for each reply in `frames`, which the client does not accept.
+[[nodiscard]] Frames refuse_long_replies(const Frames& frames);
 /// `op_of(id)` returns the operation of the request with that id, because replies do not repeat it.
 /// Empty: unknown; that reply is skipped.
 [[nodiscard]] Result<std::vector<Reply>> decode_replies(

@@ -49,7 +49,7 @@ void decode_message_into(Reader& reader, std::vector<PeerMessage>& messages) {
 }
 
 Result<void> decode_peer_into(PeerFrame& frame, BytesView header, BytesView body) {
-    if (auto checked = check_frames(header, body); !checked) return checked;
+    if (auto checked = check_frames(header, body, max_peer_frame_bytes); !checked) return checked;
     Reader reader;
     bool is_begun = false;
     const auto decode_header = [&] {

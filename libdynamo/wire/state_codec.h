@@ -45,18 +45,19 @@ namespace dynamo::wire {
 /// What releases learnt to store, in this order. A node gossips the last one that it knows, and
 /// nothing is stored that a member does not know.
 enum class Stores : std::uint32_t {
-    values = 1,       ///< format 1 of objects
-    ends = 2,         ///< format 2: versions that end, and subtotals
-    registers = 3,    ///< registers (daemon/node/registers), and rules for prefixes
-    replication = 4,  ///< rings with another N, R or W, and with forced removals
-    conditional = 5,  ///< writes on a condition (ConditionalWrite)
-    deltas = 6,       ///< GossipSummary, GossipDelta and LossGroups
-    attempts = 7,     ///< deadlines and resends (attempt.h); registers that list recent calls
-    touches = 8,      ///< one dot with several expiries (version/siblings.h)
-    dropped = 9,      ///< a tombstone with the dot of a value that has expired
-    calls = 10,       ///< versions that name their call; writes that keep an expiry
+    values = 1,        ///< format 1 of objects
+    ends = 2,          ///< format 2: versions that end, and subtotals
+    registers = 3,     ///< registers (daemon/node/registers), and rules for prefixes
+    replication = 4,   ///< rings with another N, R or W, and with forced removals
+    conditional = 5,   ///< writes on a condition (ConditionalWrite)
+    deltas = 6,        ///< GossipSummary, GossipDelta and LossGroups
+    attempts = 7,      ///< deadlines and resends (attempt.h); registers that list recent calls
+    touches = 8,       ///< one dot with several expiries (version/siblings.h)
+    dropped = 9,       ///< a tombstone with the dot of a value that has expired
+    calls = 10,        ///< versions that name their call; writes that keep an expiry
+    long_frames = 11,  ///< release 0.18: objects that are larger than max_frame_bytes (frames.h)
 };
-inline constexpr Stores newest_stored = Stores::calls;
+inline constexpr Stores newest_stored = Stores::long_frames;
 [[nodiscard]] Bytes encode(const Object& object);
 /// Returns whether releases that know only format 1 cannot read the object.
 [[nodiscard]] bool needs_longer_format(const Object& object);

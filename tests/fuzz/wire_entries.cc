@@ -338,7 +338,9 @@ const std::vector<Entry>& wire_entries() {
     static const std::vector<Entry> all = {
         {"requests",
          [] {
-             return golden_seeds({"request_frame", "resend_frame", "request_batch"}, frames_input);
+             return golden_seeds(
+                 {"request_frame", "resend_frame", "long_request_frame", "request_batch"},
+                 frames_input);
          },
          [](BytesView input) { return run_frames("request_frame", input); }, Layout::frames},
         {"replies",

@@ -104,6 +104,7 @@ void list_limits() {
     one("value", limits.value_bytes);
     one("context", limits.context_bytes);
     one("frame", max_frame_bytes);
+    one("long_frame", max_reply_frame_bytes);
     one("batch", max_batch);
     one("depth", max_depth);
     one("elements", max_tokens);
@@ -134,7 +135,8 @@ void list_example() {
 
     GetRequest get;
     get.key = key;
-    const Request full{2, std::chrono::milliseconds(500), Bytes(16, '\x99'), get, {1, 2, 3, 4}};
+    const Request full{2,   std::chrono::milliseconds(500), Bytes(16, '\x99'), get, {1, 2, 3, 4},
+                       true};
     list_frames("full-request", encode_requests({full}));
     list_frames("full-reply", encode_replies({Reply{2, 2, stored, true, 1}}, false));
 }

@@ -164,7 +164,9 @@ bool Link::send(wire::Frames frames) {
         last_used_ > next_lookup_ + (lookup_interval_if_connected - lookup_interval))
         look_up();
     const auto bytes = wire_bytes(frames, options_.keys != nullptr);
-    if (waiting_bytes_ + in_socket() + bytes > options_.memory) {
+    // A long frame may be larger than the whole budget, so it needs only the room of a usual one.
+    const auto needed = std::min<std::uint64_t>(bytes, wire::max_frame_bytes);
+    if (waiting_bytes_ + in_socket() + needed > options_.memory) {
         ++counters_.dropped;
         return false;
     }

@@ -84,6 +84,7 @@ Result<void> Listener::bind() {
     try {
         socket_ = zmq::socket_t(context_, zmq::socket_type::router);
         set_common(socket_);
+        socket_.set(zmq::sockopt::maxmsgsize, static_cast<std::int64_t>(options_.max_frame_bytes));
         socket_.set(zmq::sockopt::affinity, options_.thread);
         if (options_.keys != nullptr) guard_socket(socket_, *options_.keys, options_.least);
         socket_.set(zmq::sockopt::router_mandatory, true);
@@ -182,9 +183,17 @@ ClientHandle Listener::sender_of(const Bytes& routing_id, int descriptor) {
     return senders_.enter(routing_id, descriptor);
 }
 
+void Listener::allow_long_replies(ClientHandle handle) {
+    if (Senders::Sender* const sender = senders_.find(handle)) sender->takes_long_replies = true;
+}
+
 bool Listener::send(ClientHandle handle, wire::Frames frames) {
     Senders::Sender* const sender = senders_.find(handle);
     if (sender == nullptr) return false;
+    // The client would close the connection without a word.
+    if (frames.body.size() >
+        (sender->takes_long_replies ? wire::max_reply_frame_bytes : wire::max_frame_bytes))
+        frames = wire::refuse_long_replies(frames);
     messages_.sent();
     const bool is_encrypted = options_.keys != nullptr;
     const auto bytes =
@@ -203,13 +212,19 @@ bool Listener::send(ClientHandle handle, wire::Frames frames) {
     ++counters_.messages_out;
     counters_.bytes_out += bytes;
     // The kernel also counts what libzmq sends by itself, such as answers to heartbeats.
-    sender->sent = std::max(sender->sent, connections_.at(sender->descriptor).fetched) + bytes;
-    connections_.at(sender->descriptor).sent_since_look += bytes;
+    Connection& connection = connections_.at(sender->descriptor);
+    sender->sent = std::max(sender->sent, connection.fetched) + bytes;
+    connection.sent_since_look += bytes;
+    if (bytes > max_backlog() / 2) {
+        connection.long_reply = bytes;
+        connection.long_reply_end = sender->sent;
+    }
     return fetches(handle, *sender);
 }
 
 bool Listener::fetches(ClientHandle handle, const Senders::Sender& sender) {
-    if (has_to_fetch(options_.memory / 4, sender)) {
+    if (has_to_fetch(max_backlog() + connections_.at(sender.descriptor).rest_of_long_reply(),
+                     sender)) {
         cut(sender.descriptor, "does not fetch its replies");
         senders_.forget(handle);
         return false;

@@ -13,6 +13,7 @@
 // Errors:  bind() returns why it failed; connections that misbehave are closed, counted and logged
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <limits>
 #include <map>
@@ -35,7 +36,8 @@ struct ListenerOptions {
     std::string who;  ///< "client" or "peer", for the log
     Address address;
     std::size_t max_connections = 4096;
-    std::uint64_t memory = 256u << 20;  ///< bytes, for all connections
+    std::uint64_t memory = 256u << 20;                    ///< bytes, for all connections
+    std::size_t max_frame_bytes = wire::max_frame_bytes;  ///< that it receives
     /// Connections with this descriptor or a higher one are refused.
     int descriptor_ceiling = std::numeric_limits<int>::max();
     bool can_measure = true;              ///< false, for tests: as if the kernel did not count
@@ -61,6 +63,7 @@ class Listener {
     /// Takes up to this many messages and bytes. Returns false if there may be more.
     bool receive(std::size_t messages, std::size_t octets,
                  const std::function<void(Received)>& take);
+    void allow_long_replies(ClientHandle handle);
     /// Returns false if the sender has disconnected, or was cut off because it does not fetch its
     /// replies.
     bool send(ClientHandle handle, wire::Frames frames);
@@ -98,9 +101,16 @@ class Listener {
         std::uint64_t delivered_at_look = 0;
         std::uint64_t unfinished = 0;
         std::uint64_t unfetched = 0;  ///< at the last check
+        /// The last reply that is too long to count as a backlog: its bytes, and the value of
+        /// `fetched` at its end.
+        std::uint64_t long_reply = 0;
+        std::uint64_t long_reply_end = 0;
         bool cut = false;
         bool hung_up = false;  ///< before its first message was taken
         [[nodiscard]] std::uint64_t memory() const { return held + unfetched; }
+        [[nodiscard]] std::uint64_t rest_of_long_reply() const {
+            return std::min(long_reply, long_reply_end - std::min(long_reply_end, fetched));
+        }
     };
 
     struct Slow {
@@ -108,6 +118,8 @@ class Listener {
         Clock::time_point next_look{};
     };
 
+    /// Returns how many bytes of replies one connection may leave unfetched.
+    [[nodiscard]] std::uint64_t max_backlog() const { return options_.memory / 4; }
     void take_events();
     void on_accepted(int descriptor);
     void on_closed(int descriptor);

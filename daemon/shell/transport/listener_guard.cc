@@ -11,8 +11,8 @@
 namespace dynamo {
 namespace {
 
-/// No message is longer than a header and a body of the largest frame.
-constexpr std::uint64_t most_unfinished = wire::max_frame_bytes + (64u << 10);
+/// No message is longer than this and a body of the largest frame.
+constexpr std::uint64_t max_header_bytes = 64u << 10;
 /// Unfinished messages below this size are ignored.
 constexpr std::uint64_t least_unfinished = 4u << 10;
 /// The greeting and the heartbeats, which the kernel counts but libzmq does not deliver.
@@ -125,7 +125,7 @@ void Listener::cut_unfinished(std::uint64_t resident) {
     // the process grows while messages stay unfinished, they are taken for the cause.
     if (unfinished < least_unfinished) baseline_ = resident;
     const bool pressed = resident > baseline_ + options_.memory;
-    const auto most = pressed ? least_unfinished : most_unfinished;
+    const auto most = pressed ? least_unfinished : options_.max_frame_bytes + max_header_bytes;
     for (const auto& [descriptor, connection] : connections_) {
         if (connection.unfinished <= most || connection.cut) continue;
         cut(descriptor,
@@ -135,9 +135,14 @@ void Listener::cut_unfinished(std::uint64_t resident) {
 
 void Listener::cut_largest() {
     std::uint64_t held = 0;
-    for (const auto& [descriptor, connection] : connections_)
-        if (!connection.cut) held += connection.memory();
-    while (held > options_.memory) {
+    std::uint64_t budget = options_.memory;
+    for (const auto& [descriptor, connection] : connections_) {
+        if (connection.cut) continue;
+        held += connection.memory();
+        // One reply has room, however small the budget is.
+        budget = std::max(budget, connection.rest_of_long_reply() + max_backlog());
+    }
+    while (held > budget) {
         const auto largest = std::ranges::max_element(connections_, {}, [](const auto& entry) {
             return entry.second.cut ? 0 : entry.second.memory();
         });
@@ -145,7 +150,7 @@ void Listener::cut_largest() {
         held -= largest->second.memory();
         cut(largest->first, fmt::format("made the daemon hold {} bytes, and all connections "
                                         "together more than {}",
-                                        largest->second.memory(), options_.memory));
+                                        largest->second.memory(), budget));
         // If the connection could not be closed, it is closed already.
         largest->second.cut = true;
     }

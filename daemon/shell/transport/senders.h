@@ -26,6 +26,7 @@ class Senders {
         Bytes routing_id;
         int descriptor = -1;
         bool delimited = false;
+        bool takes_long_replies = false;
         std::uint64_t sent = 0;  ///< bytes, as on the wire
     };
 

@@ -107,6 +107,7 @@ struct Transport::Parts {
           peers(context,
                 {.who = "peer",
                  .address = options.listen_peer,
+                 .max_frame_bytes = wire::max_peer_frame_bytes,
                  .descriptor_ceiling = shares.for_links,
                  .keys = guarding(),
                  .least = Role::peer,
@@ -293,6 +294,10 @@ bool Transport::receive_clients(std::size_t messages, std::size_t bytes, const T
 
 bool Transport::receive_peers(std::size_t messages, std::size_t bytes, const Take& take) {
     return parts_->peers.receive(messages, bytes, take);
+}
+
+void Transport::allow_long_replies(ClientHandle client) {
+    parts_->clients.allow_long_replies(client);
 }
 
 bool Transport::send_client(ClientHandle client, wire::Frames frames) {

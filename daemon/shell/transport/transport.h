@@ -113,6 +113,8 @@ class Transport {
     bool receive_clients(std::size_t messages, std::size_t bytes, const Take& take);
     bool receive_peers(std::size_t messages, std::size_t bytes, const Take& take);
 
+    /// From now on the client gets replies in long frames (wire/frames.h), instead of an error.
+    void allow_long_replies(ClientHandle client);
     /// Returns false if the client has disconnected.
     bool send_client(ClientHandle client, wire::Frames frames);
     /// Sends a reply to a client that has connected to the port for peers.

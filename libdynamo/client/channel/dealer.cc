@@ -21,7 +21,8 @@ constexpr int reconnect_ms = 24 * 3600 * 1000;
 constexpr int keepalive_s = 2;
 constexpr int unacknowledged_ms = 10'000;
 // Larger than any frame that a daemon may send, so only a faulty peer reaches it.
-constexpr std::int64_t max_message_bytes = static_cast<std::int64_t>(wire::max_frame_bytes) + 65536;
+constexpr std::int64_t max_message_bytes =
+    static_cast<std::int64_t>(wire::max_reply_frame_bytes) + 65536;
 
 // Only a successful handshake counts, not a connection or a writable socket: libzmq takes any peer
 // that does not greet in the ZMTP way for one that speaks its first version.

@@ -132,7 +132,28 @@ TEST(frames, a_frame_past_its_limit_is_not_looked_at) {
               Code::too_large);
     EXPECT_EQ(decode_peer(large, "\x90").error().code, Code::too_large);
     const auto op = [](std::uint64_t) { return std::string_view("get"); };
-    EXPECT_EQ(decode_replies(header(1, 1, ""), large, op).error().code, Code::too_large);
+    EXPECT_EQ(decode_replies(large, "\x80", op).error().code, Code::too_large);
+    const Bytes longest(max_reply_frame_bytes + 1, '\xc0');
+    EXPECT_EQ(decode_replies(header(1, 1, ""), longest, op).error().code, Code::too_large);
+    EXPECT_EQ(decode_peer("", BytesView(longest).substr(0, max_peer_frame_bytes + 1)).error().code,
+              Code::too_large);
+}
+
+TEST(frames, of_peers_and_replies_may_be_long) {
+    const Bytes state(max_frame_bytes + 1, 's');
+    const Frames to_peer = encode_peer({{}, {ReadReply{.object = state}}});
+    EXPECT_TRUE(decode_peer(to_peer.header, to_peer.body));
+    const auto op = [](std::uint64_t) { return StateRequest::op; };
+    for (const bool batch : {false, true}) {
+        const Frames reply = encode_replies({Reply{7, 2, StateReply{state}}}, batch);
+        EXPECT_TRUE(std::holds_alternative<StateReply>(
+            decode_replies(reply.header, reply.body, op).value().at(0).body));
+        const Frames refusal = refuse_long_replies(reply);
+        const Reply told = decode_replies(refusal.header, refusal.body, op).value().at(0);
+        EXPECT_EQ(told.id, 7U);
+        EXPECT_EQ(told.ring, 2U);
+        EXPECT_EQ(std::get<ErrorReply>(told.body).name, "too_large");
+    }
 }
 
 TEST(frames, a_request_past_a_limit_is_told_the_size_and_the_limit) {

@@ -388,6 +388,8 @@ void add_frames(std::vector<Sample>& out) {
     const Request resend{
         43, Duration(0), "", put_request(), {5'200'000, 77, 1'700'000'000'000, 200}};
     out.push_back({"resend_frame", parts_of(encode_requests({resend})), requests_again});
+    const Request takes_long{.id = 44, .body = GetRequest{"cart:7"}, .long_replies = true};
+    out.push_back({"long_request_frame", parts_of(encode_requests({takes_long})), requests_again});
     out.push_back({"request_batch", parts_of(encode_requests({one, other})), requests_again});
     out.push_back({"reply_frame", parts_of(encode_replies({got}, false)), replies_again});
     out.push_back({"error_frame", parts_of(encode_replies({failed}, false)), replies_again});

@@ -297,6 +297,34 @@ TEST(transport, cuts_a_client_that_does_not_fetch_its_answers) {
     EXPECT_TRUE(rig.transport->send_client(rig.clients[0].sender, {"H", "B"}));
 }
 
+TEST(transport, has_room_for_one_long_reply_beyond_the_budget_but_not_for_two) {
+    TestCluster rig({.listen = {}, .listen_peer = {}, .client_memory = 32 * mebi});
+    RawClient slow(rig.client_port());
+    slow.greet();
+    slow.send(RawClient::frame("DYN1", true) + RawClient::frame("h", true) +
+              RawClient::frame("b", false));
+    ASSERT_TRUE(rig.until([&] { return rig.clients.size() == 1; }));
+    const ClientHandle client = rig.clients[0].sender;
+    rig.transport->allow_long_replies(client);
+    const wire::Frames reply{"H", std::string(60 * mebi, 'x')};
+    EXPECT_TRUE(rig.transport->send_client(client, reply));
+    const auto after_some_checks =
+        std::chrono::steady_clock::now() + std::chrono::milliseconds(500);
+    rig.until([&] { return std::chrono::steady_clock::now() > after_some_checks; });
+    EXPECT_TRUE(rig.transport->send_client(client, {"H", "B"}));
+    EXPECT_EQ(rig.transport->client_counters().cut, 0u);
+    EXPECT_FALSE(rig.transport->send_client(client, reply));
+}
+
+TEST(transport, cuts_a_peer_whose_message_has_no_end) {
+    TestCluster rig;
+    const Endless endless(rig.transport->peer_address().port,
+                          RawClient::frame(std::string(mebi, 'x'), true));
+    ASSERT_TRUE(rig.until([&] { return endless.is_done(); }));
+    EXPECT_LT(endless.sent(), 1024 * mebi);
+    EXPECT_EQ(rig.transport->peer_counters().cut, 1u);
+}
+
 TEST(transport, keeps_large_messages_of_honest_clients) {
     // Sixteen times the budget passes through, in messages of half of it.
     TestCluster rig({.listen = {}, .listen_peer = {}, .client_memory = 32 * mebi});
@@ -516,6 +544,15 @@ TEST(links, drop_what_is_over_the_budget_of_a_peer_that_does_not_read) {
     }));
     EXPECT_LT(taken, 200u);
     EXPECT_TRUE(rig.unreachable.empty());
+}
+
+TEST(links, carry_a_long_frame_that_is_larger_than_their_budget) {
+    TestCluster rig;
+    const std::string body(wire::max_peer_frame_bytes, 'x');
+    ASSERT_TRUE(rig.transport->send_peer(rig.peer_address(), some_node, {"h", body}));
+    EXPECT_FALSE(rig.transport->send_peer(rig.peer_address(), some_node, {"h", body}));
+    ASSERT_TRUE(rig.until([&] { return !rig.peers.empty(); }));
+    EXPECT_EQ(rig.peers.front().body.size(), body.size());
 }
 
 TEST(links, to_an_impossible_address_are_dropped) {
