@@ -10,6 +10,7 @@
 #include "libdynamo/client/expiry.h"
 #include "libdynamo/client/parts.h"
 #include "libdynamo/client/session/request_size.h"
+#include "libdynamo/client/split_state.h"
 
 namespace dynamo {
 
@@ -309,16 +310,46 @@ void Client::state_async(std::string key, unsigned r, std::function<void(Result<
     enqueue(parts(), wire::StateRequest{std::move(key), r}, {}, std::move(finish));
 }
 
-void Client::merge_async(std::string key, KeyState state, unsigned w,
-                         std::function<void(Result<Merged>)> done) {
-    auto finish = [done = std::move(done)](Session::Completion&& completion) {
+namespace {
+
+/// A merge in progress.
+struct Merging {
+    std::string key;
+    unsigned w = 0;
+    std::vector<Bytes> pieces;
+    std::function<void(Result<Merged>)> done;
+    std::size_t merged = 0;  ///< pieces
+    bool changed = false;
+};
+
+/// Sends a piece only when W nodes have the ones before it (split_state.h).
+void merge_next(const std::shared_ptr<ClientAccess::Parts>& parts,
+                const std::shared_ptr<Merging>& merging) {
+    auto finish = [client = std::weak_ptr(parts), merging](Session::Completion&& completion) {
         std::string address = completion.address;
         auto reply = reply_as<wire::MergeReply>(std::move(completion));
-        if (!reply) return done(std::unexpected(std::move(reply.error())));
-        done(Merged{reply->changed, std::move(address)});
+        if (!reply) {
+            if (merging->changed) reply.error().applied = Applied::maybe;
+            return merging->done(std::unexpected(std::move(reply.error())));
+        }
+        merging->changed = merging->changed || reply->changed;
+        if (++merging->merged < merging->pieces.size()) return merge_next(client.lock(), merging);
+        merging->done(Merged{merging->changed, std::move(address)});
     };
-    enqueue(parts(), wire::MergeRequest{std::move(key), std::move(state.octets), w}, {},
-            std::move(finish));
+    enqueue(
+        parts,
+        wire::MergeRequest{merging->key, std::move(merging->pieces[merging->merged]), merging->w},
+        {}, std::move(finish));
+}
+
+}  // namespace
+
+void Client::merge_async(std::string key, KeyState state, unsigned w,
+                         std::function<void(Result<Merged>)> done) {
+    constexpr std::size_t max_piece_bytes = wire::max_frame_bytes / 2;
+    std::vector<Bytes> pieces = split_state(std::move(state.octets), max_piece_bytes);
+    merge_next(parts(),
+               std::make_shared<Merging>(std::move(key), w, std::move(pieces), std::move(done)));
 }
 
 Result<Got> Client::get(std::string_view key, const GetOptions& options) {

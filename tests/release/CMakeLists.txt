@@ -38,6 +38,7 @@ released_test(repair repair 2473fb6)
 released_test(missed_node missed_node 2473fb6)
 released_test(deadlines deadlines f816c226)
 released_test(registers registers 4d7ecbe4)
+released_test(large_objects large_objects 9fd86d5d)
 # The first and the second release, then 0.9.0, 0.10.0, 0.12.0, 0.13.0, 0.14.0 and 0.17.0.
 foreach(commit 2473fb6 8f0e366 f816c226 d5cdea8f 805ea119 2b3509dd 4d7ecbe4 9fd86d5d)
     released_test(upgrade_${commit} upgrade ${commit})

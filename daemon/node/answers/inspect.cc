@@ -15,6 +15,8 @@ namespace {
 constexpr unsigned most_levels_down = 4;
 constexpr std::size_t most_nodes_asked = 2048;
 constexpr std::size_t most_roots_asked = 4096;
+/// A larger state is left to a request of its own, so that a page is never a long frame.
+constexpr std::size_t max_listed_state_bytes = wire::max_frame_bytes / 2;
 
 /// Returns whether a tree can have such a node. The level is then small enough to shift by.
 bool may_have(const LocalStore& store, unsigned level, std::uint32_t node) {
@@ -179,6 +181,7 @@ Result<wire::KeysReply> answer(const NodeView& node, const wire::KeysRequest& re
         if (is_partial(record))
             listed.digest.clear();
         else if (request.states_from == node.runtime.self().bytes() &&
+                 record.size() <= max_listed_state_bytes &&
                  (request.consistent_states || !node.runtime.is_consistent(key)))
             listed.state = known_object_bytes(record);
         return true;

@@ -14,6 +14,7 @@
 #include "daemon/node/repair/tombstone_count.h"
 #include "daemon/node/repair/transfer.h"
 #include "daemon/node/shards/all_shards.h"
+#include "libdynamo/text/phrases.h"
 #include "libdynamo/wire/state_codec.h"
 
 namespace dynamo {
@@ -70,6 +71,30 @@ Compared compared_so_far(const NodeView& node) {
             compared.age_ms = std::max(compared.age_ms, now - entry.as_of_ms);
     }
     return compared;
+}
+
+/// Replicas that cannot exchange a key stay different, and its partition cannot move.
+void add_oversized(const NodeView& node, const LocalStore& store, wire::StatusReply& reply) {
+    const NodeRuntime& runtime = node.runtime;
+    for (const auto& [row, record] : store.oversized()) {
+        // Limited clients may ask for the status, so the key is only in the log.
+        const std::string key = "a key of partition " + std::to_string(record.slot.partition);
+        if (record.refused_by.is_none())
+            reply.warnings.push_back(
+                {"the siblings of " + key + " have more than " +
+                     bytes_text(runtime.options.max_merged_bytes) +
+                     ", so they cannot be replicated",
+                 "the log of " + runtime.options.self.name +
+                     " names the key; replace its siblings: dyn-merge, dyn-put --overwrite or "
+                     "dyn-del"});
+        else if (runtime.routes.find(record.refused_by) != nullptr &&
+                 runtime.lacks(record.refused_by, wire::Stores::long_frames))
+            reply.warnings.push_back({runtime.name_of(record.refused_by) +
+                                          " runs an older release, which cannot receive " + key +
+                                          ": its siblings have more than " +
+                                          bytes_text(wire::max_frame_bytes),
+                                      "upgrade it"});
+    }
 }
 
 }  // namespace
@@ -213,6 +238,7 @@ Result<wire::StatusReply> answer(const NodeView& node, const wire::StatusRequest
                                           " runs an older release, which cannot store counters and "
                                           "values with a time to live",
                                       "if hints for it stay, upgrade it"});
+    for (const LocalStore* const store : node.stores.all()) add_oversized(node, *store, reply);
     reply.kept_free = node.runtime.options.kept_free + node.runtime.load.reserved_bytes;
     reply.release = node.runtime.options.version;
     reply.engine = node.runtime.options.engine;

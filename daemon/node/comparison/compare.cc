@@ -57,7 +57,7 @@ class Comparison {
           factor_(offer.wants_run ? factor_of_run(runtime.throttle, kind) : 1) {}
 
     /// Fills in the reply, and charges what was read to the background rate.
-    [[nodiscard]] Result<void> run();
+    [[nodiscard]] Result<void> run(const NodeId& partner);
 
   private:
     /// Compares the next row held here. Returns false at the end of the stretch or when a bound is
@@ -141,13 +141,20 @@ void Comparison::want_item() {
     ++item_;
 }
 
-Result<void> Comparison::run() {
+Result<void> Comparison::run(const NodeId& partner) {
     const auto scanned =
         store_.scan_objects(offer_.partition, offer_.first, offer_.last,
                             [this](BytesView row, BytesView record) { return take(row, record); });
     const Instant now = runtime_.now.instant;
     runtime_.throttle.spend(kind_, rows_, bytes_read_, now);
     if (!scanned) return scanned;
+    // A state that large is the only one of its reply.
+    if (reply_.states.size() == 1 &&
+        !store_.can_send(partner, RecordLocation::of(runtime_.routes, reply_.states.front().key),
+                         wire_bytes(reply_.states))) {
+        reply_ = {.id = reply_.id, .status = wire::PeerStatusCode::storage, .fence = reply_.fence};
+        return {};
+    }
     finish();
     reply_.checksum = dynamo::checksum_of(reply_.states);
     runtime_.throttle.moved(kind_, wire_bytes(reply_.states), now);
@@ -258,7 +265,7 @@ void answer_offer(NodeRuntime& runtime, LocalStore& store, const Offerer& from,
         // This holds while a copy is being rebuilt here too: nothing is stored, so the sender must
         // not drop anything.
         reply.status = wire::PeerStatusCode::full;
-    } else if (const auto compared = Comparison(runtime, store, kind, offer, reply).run();
+    } else if (const auto compared = Comparison(runtime, store, kind, offer, reply).run(from.node);
                !compared) {
         runtime.log(Severity::error, "partition " + std::to_string(offer.partition) +
                                          " cannot be read: " + compared.error().message);

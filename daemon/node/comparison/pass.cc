@@ -369,6 +369,9 @@ Result<std::size_t> Pass::give(const std::vector<Bytes>& rows) {
         auto object = to_be_given(slot);
         if (!object) return std::unexpected(object.error());
         if (object->size == 0) continue;
+        if (!store_.can_send(turn_.partner, slot, object->size + object->calls_size))
+            return fail(Code::too_large, runtime_.name_of(turn_.partner) +
+                                             " runs an older release; see dyn-ring check");
         bytes += object->size;
         runtime_.throttle.spend(kind_, 1, object->size, runtime_.now.instant);
         const std::uint64_t id = hands_over() ? runtime_.next_id() : 0;

@@ -235,7 +235,7 @@ void ReadRound::repair() {
         services_.runtime.counters.add("repairs.by_read");
         if (node == runtime.self())
             (void)services_.objects.merge_in(slot_, merged_, joined, stamp_);
-        else
+        else if (runtime.accepts(node, joined.size()))
             services_.runtime.send(
                 node,
                 wire::WriteRequest{0, {}, key_, joined, stamp_, true, wire::encode_calls(merged_)});

@@ -43,6 +43,8 @@ bool Replica::on(const NodeId& from, std::uint64_t ring, const wire::ReadRequest
     const RecordLocation slot =
         RecordLocation::of(runtime.routes, runtime.keys.position_of(request.key), request.key);
     const PeerStatusCode status = reply.status = read(request, slot, ring, reply);
+    if (!runtime.accepts(from, reply.object.size() + reply.calls.size()))
+        reply = {.id = reply.id, .status = PeerStatusCode::storage, .fence = reply.fence};
     runtime.send(from, std::move(reply), services_.objects.is_durable(slot));
     return status != PeerStatusCode::not_owner;
 }

@@ -121,6 +121,8 @@ void WriteRound::fill(Place& place) {
 
 void WriteRound::ask(Place& place) {
     NodeRuntime& runtime = services_.runtime;
+    if (!runtime.accepts(place.asked, state_.encoded.size() + calls_.size()))
+        return replace(place, ActivePreferenceList::Because::refused);
     place.asked_at = runtime.now.instant;
     ++place.asks;
     if (place.by_stand_in()) runtime.counters.add("put.stand_ins");

@@ -35,10 +35,8 @@ Result<Object> given_state(BytesView encoded, const NodeOptions& options) {
     if (std::ranges::all_of(object->siblings, is_offset))
         return fail(Code::bad_request, "the state has no version");
     const ObjectSize size(*object);
-    if (size.siblings > options.max_siblings)
-        return too_large("siblings", size.siblings, options.max_siblings);
-    if (size.value_bytes > options.max_object_bytes)
-        return too_large("bytes of values", size.value_bytes, options.max_object_bytes);
+    if (size.siblings > options.max_merged_siblings)
+        return too_large("siblings", size.siblings, options.max_merged_siblings);
     if (object->clock.size() > options.max_clock_entries)
         return too_large("clock entries", object->clock.size(), options.max_clock_entries);
     for (const Sibling& sibling : object->siblings) {

@@ -3,8 +3,8 @@
 // The versions keep the dots from where they were written, which may be another cluster. A client
 // that may write can do no more harm with such a state than with a context and a put: it supersedes
 // the writes that it claims to have seen. But the state must not break records: it must not be
-// larger than a put could have made it, or contain numbers so high that counting cannot continue
-// from them.
+// larger than concurrent puts could have made it, or contain numbers so high that counting cannot
+// continue from them.
 //
 // Threads: thread-safe
 // Errors:  bad_request, too_large

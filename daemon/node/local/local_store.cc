@@ -11,6 +11,8 @@
 #include "daemon/node/runtime/disk_space.h"
 #include "libdynamo/base/check.h"
 #include "libdynamo/base/numbers.h"
+#include "libdynamo/base/quote.h"
+#include "libdynamo/text/phrases.h"
 #include "libdynamo/text/prefix_end.h"
 #include "libdynamo/text/rule_commands.h"
 #include "libdynamo/version/counter.h"
@@ -20,6 +22,9 @@ namespace dynamo {
 namespace {
 
 constexpr std::size_t max_damage_noted = 1024;
+constexpr std::size_t max_oversized_noted = 8;
+/// Keys can contain names or addresses of people.
+constexpr std::size_t max_logged_key_bytes = 24;
 
 /// A broken engine returns `corrupt` for everything; here that code means one damaged record.
 std::unexpected<Error> engine_failed(Error error) {
@@ -32,6 +37,13 @@ bool grows_past_limits(const ObjectSize& before, const ObjectSize& after,
                        const NodeOptions& options) {
     return (after.siblings > options.max_siblings && after.siblings > before.siblings) ||
            (after.value_bytes > options.max_object_bytes && after.value_bytes > before.value_bytes);
+}
+
+Result<void> check_merged_bytes(const Object& merged, const NodeOptions& options) {
+    if (merged.value_bytes() <= options.max_merged_bytes) return {};
+    return fail(Code::object_full, "the siblings of the key would have more than " +
+                                       bytes_text(options.max_merged_bytes) +
+                                       "; read it, merge, and put with the context");
 }
 
 /// Returns the record's key in its table; `room` is used if it is not the row.
@@ -177,6 +189,28 @@ std::vector<RecordLocation> LocalStore::take_damaged() {
     return slots;
 }
 
+bool LocalStore::can_send(const NodeId& member, const RecordLocation& slot,
+                          std::size_t object_bytes) {
+    if (runtime_.accepts(member, object_bytes)) return true;
+    note_oversized(slot, member);
+    return false;
+}
+
+void LocalStore::note_oversized(const RecordLocation& slot, const NodeId& refused_by) {
+    Bytes key = slot.storage_key();
+    if (!oversized_.contains(key)) {
+        if (oversized_.size() == max_oversized_noted) oversized_.erase(oversized_.begin());
+        runtime_.log(Severity::warning, "the siblings of the key " +
+                                            quote(slot.key(), max_logged_key_bytes) +
+                                            " are too large to be replicated; see dyn-ring check");
+    }
+    oversized_[std::move(key)] = {slot, refused_by};
+}
+
+void LocalStore::forget_oversized(const RecordLocation& slot) {
+    if (!oversized_.empty()) oversized_.erase(slot.storage_key());
+}
+
 Result<Bytes> LocalStore::read_bytes(const RecordLocation& slot) {
     auto state = read_state(slot);
     if (!state) return std::unexpected(state.error());
@@ -208,6 +242,11 @@ Result<StoredState> LocalStore::read_state(const RecordLocation& slot) {
 
 Result<void> LocalStore::store(const RecordLocation& slot, const Changing& changing,
                                BytesView encoded) {
+    if (auto fits = check_merged_bytes(changing.record.object, runtime_.options); !fits) {
+        // Another fallback takes the hint.
+        if (slot.hint_for.is_none()) note_oversized(slot, {});
+        return fits;
+    }
     const Bytes calls = runtime_.keeps_calls ? wire::encode_calls(changing.record.object) : Bytes{};
     const Bytes after = encode_record(slot.row, changing.record, encoded, calls);
     constexpr std::size_t large_bytes = 4096;
@@ -229,6 +268,7 @@ Result<void> LocalStore::store(const RecordLocation& slot, const Changing& chang
                    ? runtime_.storage.append(slot.table(), slot.row, after)
                    : runtime_.storage.put(slot.table(), stored_key(slot, room), after);
     if (!put) return put;
+    forget_oversized(slot);
     runtime_.unsynced.note_record(number_at(slot.row, 0));
     if (in_tree) digests_.forget(slot.row);
     if (in_tree && !changing.record.partial && encoded.size() >= StateDigests::large)
@@ -265,6 +305,7 @@ Result<void> LocalStore::erase(const RecordLocation& slot, const Changing& chang
         if (auto told = trees_.changes(slot.partition, slot.row); !told) return told;
     auto erased = runtime_.storage.erase(slot.table(), slot.storage_key());
     if (!erased) return erased;
+    forget_oversized(slot);
     runtime_.unsynced.note_record(number_at(slot.row, 0));
     if (in_tree) digests_.forget(slot.row);
     if (in_tree) trees_.changed(slot.partition, slot.row, changing.before, {});
@@ -451,7 +492,10 @@ Result<bool> LocalStore::merge_given(const RecordLocation& slot, const Object& o
                         "the state does not come unchanged from this or another cluster");
         Object after = held->object;
         merge(after, object);
-        if (grows_past_limits(ObjectSize(held->object), ObjectSize(after), runtime_.options))
+        if (auto fits = check_merged_bytes(after, runtime_.options); !fits)
+            return std::unexpected(std::move(fits.error()));
+        if (ObjectSize(after).siblings >
+            std::max(runtime_.options.max_merged_siblings, ObjectSize(held->object).siblings))
             return fail(Code::object_full, "merging would make the object too large (" +
                                                std::to_string(after.siblings.size()) +
                                                " siblings); read it, merge, and put with the "
@@ -542,6 +586,7 @@ Result<void> LocalStore::drop_all() {
     index_.forget();
     if (auto dropped = trees_.drop_all(); !dropped) return dropped;
     damaged_.clear();
+    oversized_.clear();
     hints_.clear();
     for (std::uint32_t partition = 0; partition < runtime_.routes.partitions(); ++partition)
         if (auto dropped =
@@ -555,6 +600,8 @@ Result<void> LocalStore::drop_all() {
 Result<void> LocalStore::drop_partition(std::uint16_t partition) {
     forget_seen();
     std::erase_if(damaged_, [&](const auto& entry) { return entry.second.partition == partition; });
+    std::erase_if(oversized_,
+                  [&](const auto& entry) { return entry.second.slot.partition == partition; });
     if (auto dropped = trees_.drop(partition); !dropped) return dropped;
     if (auto dropped = reducible_.drop(partition); !dropped) return dropped;
     return runtime_.storage.drop(Table::objects(partition));
@@ -635,6 +682,7 @@ Result<bool> LocalStore::erase_hint(const RecordLocation& slot, const Digest& ex
     seen_.is_current = false;
     if (const auto erased = runtime_.storage.erase(slot.table(), slot.storage_key()); !erased)
         return std::unexpected(erased.error());
+    forget_oversized(slot);
     const auto held = hints_.find(slot.hint_for);
     if (held != hints_.end() && --held->second == 0) hints_.erase(held);
     // Those who were told of the write here may have read the owners before it had arrived.

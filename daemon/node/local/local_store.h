@@ -74,8 +74,8 @@ class LocalStore {
     [[nodiscard]] Result<bool> append(const RecordLocation& slot, const Object& object,
                                       BytesView encoded, std::uint64_t stamp);
 
-    /// Merges a state that a client sent. object_full if the record grows beyond the limits of the
-    /// options; refused if one dot has different values here and in the state.
+    /// Merges a state that a client sent. object_full if the record grows beyond the limits for
+    /// merges; refused if one dot has different values here and in the state.
     [[nodiscard]] Result<bool> merge_given(const RecordLocation& slot, const Object& object,
                                            BytesView encoded, std::uint64_t stamp);
 
@@ -150,6 +150,17 @@ class LocalStore {
     /// they are found again.
     [[nodiscard]] std::vector<RecordLocation> take_damaged();
     [[nodiscard]] bool has_damage_noted() const { return !damaged_.empty(); }
+
+    /// A record that is too large to be replicated, until it changes.
+    struct Oversized {
+        RecordLocation slot;
+        NodeId refused_by;  ///< a member of an older release; none: a merge here has failed
+    };
+    /// Returns NodeRuntime::accepts() for this record, and notes a refusal.
+    [[nodiscard]] bool can_send(const NodeId& member, const RecordLocation& slot,
+                                std::size_t object_bytes);
+    /// Returns some of them, by storage key. Others are noted when they fail again.
+    [[nodiscard]] const std::map<Bytes, Oversized>& oversized() const { return oversized_; }
 
     /// Erases a hint if its record still has the digest `expected`; returns whether it had.
     [[nodiscard]] Result<bool> erase_hint(const RecordLocation& slot, const Digest& expected);
@@ -256,6 +267,8 @@ class LocalStore {
     [[nodiscard]] Result<void> store(const RecordLocation& slot, const Changing& changing,
                                      BytesView encoded);
     [[nodiscard]] Result<void> erase(const RecordLocation& slot, const Changing& changing);
+    void note_oversized(const RecordLocation& slot, const NodeId& refused_by);
+    void forget_oversized(const RecordLocation& slot);
     /// Called after a change of a main record: a value that it has replaced leaves the hints too.
     void shrink_hints(const RecordLocation& slot, const Changing& changing, BytesView encoded);
     [[nodiscard]] Result<void> note_reducible(const RecordLocation& slot, const Changing& changing);
@@ -277,6 +290,7 @@ class LocalStore {
     bool hints_counted_ = false;
     LostRegisters lost_registers_;
     std::map<Bytes, RecordLocation> damaged_;  ///< by row
+    std::map<Bytes, Oversized> oversized_;
     Trees trees_;
     KeyIndex index_;
     ReservedDots reserved_;

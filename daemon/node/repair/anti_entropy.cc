@@ -53,11 +53,17 @@ AntiEntropy::Running* AntiEntropy::answered(const NodeId& from, std::uint64_t id
 
 void AntiEntropy::on(const NodeId& from, wire::ExchangeReply reply) {
     Running* const one = answered(from, reply.id);
-    if (one == nullptr) return;
+    if (one == nullptr) {
+        if (!reply.states.empty())
+            note_moved(from, runtime_.routes.partition_of(position_of(reply.states.front().key)),
+                       wire_bytes(reply.states));
+        return;
+    }
     const Instant now = runtime_.now.instant;
     const Duration rest(
         static_cast<Duration::rep>(std::min<std::uint64_t>(reply.rest_us, longest_rest.count())));
     const std::size_t bytes = one->pass.on(std::move(reply));
+    note_moved(from, one->pass.turn().partition, bytes);
     if (!one->pass.is_of_single_keys()) {
         window_.moved(bytes);
         one->rests_until = now + rest;
@@ -85,6 +91,19 @@ void AntiEntropy::on(const NodeId& from, const wire::WriteReply& reply) {
         if (one.pass.awaits_confirmation(reply.id) && one.pass.turn().partner == from)
             one.pass.on(reply);
     end_passes();
+}
+
+void AntiEntropy::note_moved(const NodeId& partner, std::uint16_t partition, std::size_t bytes) {
+    const Duration timeout = runtime_.options.timeout_for(bytes);
+    if (timeout == runtime_.options.replica_timeout || !runtime_.routes.find(partner)) return;
+    Duration& longest = long_timeouts_[{partner, partition}];
+    longest = std::max(longest, timeout);
+}
+
+Instant AntiEntropy::deadline_of(const Pass& pass) const {
+    const auto found = long_timeouts_.find({pass.turn().partner, pass.turn().partition});
+    return pass.sent() +
+           (found == long_timeouts_.end() ? runtime_.options.replica_timeout : found->second);
 }
 
 void AntiEntropy::follow_reply() {
@@ -293,6 +312,7 @@ void AntiEntropy::end_passes() {
 }
 
 void AntiEntropy::on_complete(const Pass& pass) {
+    long_timeouts_.erase({pass.turn().partner, pass.turn().partition});
     const Turn& turn = pass.turn();
     ++passes_;
     if (turn.is_of_keys) {
@@ -413,8 +433,7 @@ void AntiEntropy::tick() {
     if (running_.empty() && now < next_start()) return;
     for (Running& one : running_) {
         const Instant sent = one.pass.sent();
-        if (one.pass.state() == Pass::State::ready || now < sent + runtime_.options.replica_timeout)
-            continue;
+        if (one.pass.state() == Pass::State::ready || now < deadline_of(one.pass)) continue;
         window_.timed_out();
 
         if (!one.pass.offer_again()) failure_detector_.silent_since(one.pass.turn().partner, sent);
@@ -447,7 +466,7 @@ Instant AntiEntropy::wake_at() const {
     Instant wake = std::min(next_start(), rebuilds_.wake_at());
     for (const Running& one : running_) {
         if (one.pass.state() != Pass::State::ready)
-            wake = std::min(wake, one.pass.sent() + runtime_.options.replica_timeout);
+            wake = std::min(wake, deadline_of(one.pass));
         else if (has_credit(one.pass))
             wake = std::min(wake, one.rests_until);
     }

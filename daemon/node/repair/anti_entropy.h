@@ -84,6 +84,9 @@ class AntiEntropy final : public BackgroundPart {
     /// Returns the comparison that waits for this reply; null if there is none.
     [[nodiscard]] Running* answered(const NodeId& from, std::uint64_t id);
     void follow_reply();
+    void note_moved(const NodeId& partner, std::uint16_t partition, std::size_t bytes);
+    /// Returns when the partner of a waiting comparison counts as silent.
+    [[nodiscard]] Instant deadline_of(const Pass& pass) const;
 
     /// Returns how many comparisons a window has.
     [[nodiscard]] std::size_t width() const;
@@ -133,6 +136,10 @@ class AntiEntropy final : public BackgroundPart {
     PassWindow window_;
     /// What partners ask of moves. It outlasts a comparison, which may have a single offer.
     std::map<NodeId, Instant> partners_rest_until_;
+    /// By partner and partition: how long an answer may take, if large objects have made that
+    /// longer than usual. It lasts until a comparison is complete, since the size of a reply is
+    /// known only when it has arrived, which may be too late for its own comparison.
+    std::map<std::pair<NodeId, std::uint16_t>, Duration> long_timeouts_;
     Instant rests_until_;  ///< nothing begins before
     Instant next_rebuild_;
     Instant next_turn_;

@@ -87,7 +87,7 @@ void HintedHandoff::tick() {
 Instant HintedHandoff::wake_at() const {
     Instant wake = Instant::max();
     for (const auto& [id, delivery] : deliveries_)
-        wake = std::min(wake, delivery.sent + runtime_.options.replica_timeout);
+        wake = std::min(wake, delivery.sent + runtime_.options.timeout_for(delivery.bytes));
     if (!store_.hints_counted()) wake = std::min(wake, next_count_);
     if (store_.hints_held() == 0) return wake;
     for (const NodeId& owner : store_.hint_owners()) {
@@ -168,7 +168,8 @@ Result<std::vector<HintedHandoff::Found>> HintedHandoff::find(const NodeId& owne
         if (row.size() <= position_bytes) return true;
         RecordLocation slot =
             RecordLocation::of(runtime_.routes, row.substr(position_bytes), owner);
-        if (in_flight_.contains(slot.storage_key()) || !all_healthy(targets(slot))) return true;
+        if (in_flight_.contains(slot.storage_key()) || !can_deliver(slot, record.size()))
+            return true;
         ++hints;
         bytes += record.size();
         found.push_back({std::move(slot), Bytes(record)});
@@ -190,9 +191,10 @@ std::size_t HintedHandoff::max_in_flight() const {
     return runtime_.share_of(runtime_.options.hints_in_flight * (is_far ? far_factor : 1));
 }
 
-bool HintedHandoff::all_healthy(const std::vector<NodeId>& nodes) const {
-    return std::ranges::all_of(nodes,
-                               [&](const NodeId& node) { return failure_detector_.healthy(node); });
+bool HintedHandoff::can_deliver(const RecordLocation& hint, std::size_t bytes) {
+    return std::ranges::all_of(targets(hint), [&](const NodeId& node) {
+        return failure_detector_.healthy(node) && store_.can_send(node, hint, bytes);
+    });
 }
 
 void HintedHandoff::deliver(Found found) {
@@ -268,7 +270,7 @@ bool HintedHandoff::take_over(const RecordLocation& hint, BytesView record) {
 void HintedHandoff::expire() {
     std::vector<std::uint64_t> silent;
     for (const auto& [id, delivery] : deliveries_)
-        if (delivery.sent + runtime_.options.replica_timeout <= runtime_.now.instant)
+        if (delivery.sent + runtime_.options.timeout_for(delivery.bytes) <= runtime_.now.instant)
             silent.push_back(id);
     for (const std::uint64_t id : silent) {
         const auto at = deliveries_.find(id);

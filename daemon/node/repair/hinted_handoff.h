@@ -65,7 +65,7 @@ class HintedHandoff final : public BackgroundPart {
     [[nodiscard]] std::vector<NodeId> targets(const RecordLocation& slot) const;
     /// Returns whether the hints for `owner` may include one that can be sent now.
     [[nodiscard]] bool worth_a_look(const NodeId& owner) const;
-    [[nodiscard]] bool all_healthy(const std::vector<NodeId>& nodes) const;
+    [[nodiscard]] bool can_deliver(const RecordLocation& hint, std::size_t bytes);
     [[nodiscard]] std::size_t max_in_flight() const;
     void count_again();
     void look(const NodeId& owner, Look& present);

@@ -59,8 +59,13 @@ struct NodeOptions {
     std::size_t scrub_every = 8;  ///< one of this many comparisons with an owner reads all records
     std::size_t hints_in_flight = 64;  ///< being delivered; more if an owner is far
     std::size_t max_requests = 65536;  ///< in progress; further ones are answered `busy`
-    std::size_t max_siblings = 64;     ///< per object
+    /// No write makes the coordinator's copy of an object grow beyond these.
+    std::size_t max_siblings = 64;
     std::size_t max_object_bytes = 8u << 20;
+    /// Concurrent writes at several coordinators add up, so merges have higher limits. An object
+    /// of this size fits into a row of storage and into a long frame.
+    std::size_t max_merged_siblings = 4096;
+    std::size_t max_merged_bytes = 128u << 20;
     std::size_t max_index_bytes = 256u << 20;   ///< of keys that are sorted for their index
     std::size_t max_timer_bytes = 16u << 20;    ///< of timers for values that expire
     std::size_t max_register_bytes = 8u << 20;  ///< of each table about registers in memory
@@ -76,6 +81,11 @@ struct NodeOptions {
 
     /// Upkeep asks owners that have not answered for this long again.
     [[nodiscard]] Duration asks_again_after() const { return 2 * replica_timeout; }
+    /// Returns how long upkeep waits for the answer to a message with so many bytes of objects.
+    [[nodiscard]] Duration timeout_for(std::size_t bytes) const {
+        constexpr std::size_t slow_link_bytes_per_second = 2u << 20;
+        return replica_timeout + std::chrono::seconds(bytes / slow_link_bytes_per_second);
+    }
 };
 
 /// What the loop measures outside of the node (paper section 6.5).

@@ -155,6 +155,13 @@ const NodeId* NodeRuntime::who_lacks(wire::Stores what) const {
     return found == common_->behind.end() ? nullptr : &found->first;
 }
 
+bool NodeRuntime::accepts(const NodeId& member, std::size_t object_bytes) const {
+    constexpr std::size_t other_fields_bytes = 16u << 10;
+    const std::size_t bytes = object_bytes + other_fields_bytes;
+    return bytes <= wire::max_frame_bytes ||
+           (bytes <= wire::max_peer_frame_bytes && !lacks(member, wire::Stores::long_frames));
+}
+
 bool NodeRuntime::lacks(const NodeId& member, wire::Stores what) const {
     const auto found = common_->behind.find(member);
     return found != common_->behind.end() && found->second < what;

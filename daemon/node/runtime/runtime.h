@@ -209,6 +209,8 @@ class NodeRuntime {
     [[nodiscard]] bool knows(const NodeId& member, wire::Stores what) const {
         return common_->heard.contains(member) && !lacks(member, what);
     }
+    /// Returns whether the member accepts a message with an object of this size.
+    [[nodiscard]] bool accepts(const NodeId& member, std::size_t object_bytes) const;
     /// Returns the nodes that use the ring and have not gossiped since this one was started: their
     /// releases are unknown.
     [[nodiscard]] std::vector<NodeId> unheard() const;

@@ -35,6 +35,15 @@ Object with_one(const Bytes& value, std::uint64_t counter = 1, WallMs wall_ms = 
     return object;
 }
 
+Object with_siblings(std::uint64_t count) {
+    const Actor actor{NodeId::from(Bytes(16, '\x77')), 8};
+    Object object;
+    object.clock.add(actor, {1, count});
+    for (std::uint64_t counter = 1; counter <= count; ++counter)
+        object.siblings.push_back({{actor, counter}, false, 1, "v"});
+    return object;
+}
+
 TEST(state, is_all_that_the_owners_store_of_a_key) {
     TestCluster rig;
     (void)rig.put(0, "k", "a", PutMode::blind);
@@ -123,13 +132,7 @@ TEST(merge, refuses_what_no_cluster_gives_out) {
     EXPECT_EQ(refusal(rig, wire::encode(claims_all)), "bad_request");
     EXPECT_EQ(refusal(rig, wire::encode(with_one("v", 1, INT64_MAX))), "bad_request");
     EXPECT_EQ(refusal(rig, wire::encode(with_one(Bytes((1 << 20) + 1, 'v')))), "too_large");
-    Object many;
-    for (std::uint64_t i = 1; i <= 65; ++i) {
-        const Actor actor{NodeId::from(Bytes(16, '\x77')), i};
-        many.clock.add(actor, {1, 1});
-        many.siblings.push_back({{actor, 1}, false, 1, "v"});
-    }
-    EXPECT_EQ(refusal(rig, wire::encode(many)), "too_large");
+    EXPECT_EQ(refusal(rig, wire::encode(with_siblings(4097))), "too_large");
     Object scattered = with_one("v");
     for (std::uint64_t i = 0; i < 5000; ++i)
         scattered.clock.add({scattered.siblings[0].dot.actor, 3 + 2 * i});
@@ -147,6 +150,8 @@ TEST(merge, refuses_another_value_of_a_dot_that_is_stored) {
 TEST(merge, past_the_sibling_limit_is_refused_and_one_that_supersedes_is_not) {
     TestCluster rig;
     for (int i = 0; i < 64; ++i) (void)rig.put(0, "k", std::to_string(i), PutMode::blind);
+    // Concurrent puts go past the limit of a put too.
+    EXPECT_TRUE(merged(rig, 0, "k", wire::encode(with_siblings(4096 - 64))));
     EXPECT_EQ(refusal(rig, wire::encode(with_one("one more"))), "object_full");
     Object newer = with_one("newer");
     newer.clock.join(rig.stored(0, "k").clock);

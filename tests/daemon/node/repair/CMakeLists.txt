@@ -2,7 +2,8 @@ dynamo_test(throttle_test ../runtime/background_throttle_test.cc ../runtime/expe
             LINKS dynamo_rig)
 dynamo_test(jobs_test jobs_test.cc side_by_side_test.cc LINKS dynamo_rig)
 dynamo_test(purge_test fence_keeper_test.cc tombstone_collector_test.cc LINKS dynamo_rig)
-dynamo_test(transfer_test transfer_test.cc leave_test.cc departure_test.cc LINKS dynamo_rig)
+dynamo_test(transfer_test transfer_test.cc leave_test.cc departure_test.cc large_objects_test.cc
+            LINKS dynamo_rig)
 dynamo_test(losses_test losses_test.cc scrubber_test.cc LINKS dynamo_rig)
 
 # node_tests has another suite with the name "tree".
