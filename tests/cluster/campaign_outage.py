@@ -84,8 +84,8 @@ class OutageRound(Round):
             joining = Node(self.cluster, len(self.nodes) + 1)
             joining.environment = self.nodes[0].environment
             joining.options = ["--seeds", self.nodes[0].advertised_peer]
-            joining.must_start()
             self.cluster.nodes = [*self.nodes, joining]
+            joining.must_start()
             self.succeed("dyn-ring", "join", joining.client_address)
             self.nodes = list(self.cluster.nodes)
         if self.plan.move == "leave":
@@ -101,10 +101,9 @@ class OutageRound(Round):
             return False
         eventually(has_ended, lambda: f"the move ends: {self.tool('dyn-ring', 'check')}", TIMEOUT)
         if self.leaving:
-            self.nodes.remove(self.leaving)
-            self.leaving.member = False
-            # It ends by itself when it has handed everything over.
-            self.leaving.up = False
+            # The cluster keeps it in its own list, to stop it and to read its log.
+            self.nodes = [node for node in self.nodes if node is not self.leaving]
+            self.leaving.member = self.leaving.up = False
 
     # ----------------------------------------------------------------------------------- outage
 
