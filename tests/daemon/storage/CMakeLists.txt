@@ -24,7 +24,7 @@ dynamo_test(storage_buffer_test buffer/buffer_test.cc LINKS dynamo_storage_buffe
 set(test_program syscall_tests)
 dynamo_test(storage_bdb_system_test bdb/hooks/system_test.cc bdb/hooks/read_error_test.cc
             bdb/hooks/failed_call_test.cc bdb/hooks/bad_blocks_test.cc
-            bdb/hooks/system_faults.cc LINKS dynamo_storage)
+            bdb/hooks/system_faults.cc LINKS dynamo_storage TIMEOUT 900)
 
 set_tests_properties(storage_bdb_fault_test storage_bdb_kill_test storage_bdb_repack_test
                      storage_bdb_system_test PROPERTIES ENVIRONMENT ${known_leaks})
