@@ -1,5 +1,5 @@
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
-foreach(model register_pages shared_rounds)
+foreach(model register_pages restores shared_rounds)
     dynamo_add_test(NAME model_${model} COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/${model}.py)
     set_tests_properties(model_${model} PROPERTIES LABELS long)
 endforeach()
