@@ -350,6 +350,11 @@ void Node::Parts::take_news(ShardParts& shard) {
     }
     for (const NodeId& peer : std::exchange(shard.outdated_peers, {})) membership.tell(peer);
     watches.on(shard.store.take_changes());
+    if (shard.register_turns.wanted_lead_ms() <= runtime.token_lead_ms) return;
+    runtime.raise_token_lead(shard.register_turns.wanted_lead_ms());
+    // The first lock after a load may be taken at any member, sooner than gossip gets there.
+    for (const Member& peer : runtime.routes.peers())
+        if (peer.id != runtime.self()) membership.greet(peer.id);
 }
 
 void Node::Parts::follow_fence() {

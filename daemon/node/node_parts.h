@@ -17,6 +17,7 @@
 #include "daemon/node/membership/membership.h"
 #include "daemon/node/membership/vote.h"
 #include "daemon/node/node.h"
+#include "daemon/node/registers/token_lead.h"
 #include "daemon/node/repair/anti_entropy.h"
 #include "daemon/node/repair/loss_keeper.h"
 #include "daemon/node/repair/move_limit.h"
@@ -57,7 +58,11 @@ struct Node::Parts {
           transfer(runtime, stores, failure_detector, progress),
           anti_entropy(runtime, stores, failure_detector, progress, jobs, transfer),
           fence_keeper(runtime, stores),
-          tombstones(runtime, stores, fence_keeper),
+          tombstones(
+              runtime, stores, fence_keeper,
+              [this](const RecordLocation& slot) {
+                  return shards[runtime.shard_of(slot.partition)].registers.drop_if_deleted(slot);
+              }),
           salvages(runtime, stores, anti_entropy),
           loss_keeper(
               runtime, [this] { return membership.ring(); }, stores, failure_detector, progress,
@@ -65,7 +70,8 @@ struct Node::Parts {
           scrubber(runtime, stores),
           watches(services, stores),
           vote(runtime, membership, failure_detector),
-          announcer(runtime, membership, failure_detector) {
+          announcer(runtime, membership, failure_detector),
+          token_lead(runtime) {
         list_background();
         runtime.report(fence_keeper.start());
         for (const auto& shard : shards) runtime.report(shard->store.count_hints());
@@ -115,6 +121,7 @@ struct Node::Parts {
         add(announcer);
         add(relays.emplace_back([this] { follow_shards(); }));
         add(watches);
+        add(token_lead);
     }
     void add(BackgroundPart& part) { own_background.push_back(background.emplace_back(&part)); }
     void add(ShardParts& shard, BackgroundPart& part) {
@@ -269,6 +276,7 @@ struct Node::Parts {
     Watches watches;
     Vote vote;
     Announcer announcer;
+    TokenLead token_lead;
     std::deque<Relay> relays;
     std::vector<BackgroundPart*> background;
     std::vector<BackgroundPart*> own_background;  ///< without those of the shards

@@ -4,8 +4,9 @@
 //     ────────────┤   call  call  call  ...   each names its call
 //
 // A state that covers the dot of a call either knows the call, or has a `forgotten_ms` that is not
-// before the call's beginning. It knows no call whose write it has not seen. All attempts name the
-// same beginning, so a wrong clock makes outcomes unknown, but none wrong.
+// before the call's beginning, unless that was in the future. It knows no call whose write it has
+// not seen. All attempts name the same beginning, so a wrong clock makes outcomes unknown, but none
+// wrong.
 //
 // Calls are no part of an object's canonical encoding. Digests, dumps and clients do not have them,
 // and equal replicas may remember different ones.
@@ -88,6 +89,8 @@ class RecentCalls {
     void keep_last(std::size_t count);
     /// Drops what a write at this time need not remember.
     void trim(WallMs now);
+    /// For a `forgotten_ms` from the future (daemon/node/runtime/forgotten_calls.h).
+    void lower_forgotten(WallMs forgotten_ms) { forgotten_ms_ = forgotten_ms; }
 
     bool operator==(const RecentCalls&) const = default;
 

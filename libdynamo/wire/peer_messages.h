@@ -181,14 +181,16 @@ struct GossipDigest {
     std::uint64_t steady_us = 0;  ///< the sender's steady clock
     /// What the receiver's steady clock showed at least when this was sent; 0: unknown.
     std::uint64_t echo_us = 0;
-    std::int64_t passed_ms = 0;  ///< a time that the sender has seen most members' clocks pass
+    std::int64_t passed_ms = 0;       ///< a time that the sender has seen most members' clocks pass
+    std::uint64_t token_lead_ms = 0;  ///< daemon/node/registers/token_lead.h
     static constexpr Traits traits{.for_any_node = true, .leaves_early = true};
     static constexpr auto fields(auto&& use) {
         return use(bin("root", &GossipDigest::root), field("wall_ms", &GossipDigest::wall_ms),
                    field("objects", &GossipDigest::objects), field("losses", &GossipDigest::losses),
                    field("steady_us", &GossipDigest::steady_us),
                    field("echo_us", &GossipDigest::echo_us),
-                   field("passed_ms", &GossipDigest::passed_ms));
+                   field("passed_ms", &GossipDigest::passed_ms),
+                   field("token_lead_ms", &GossipDigest::token_lead_ms));
     }
 };
 struct GossipState {

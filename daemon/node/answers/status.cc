@@ -185,6 +185,10 @@ Result<wire::StatsReply> answer(const NodeView& node, const wire::StatsRequest&)
     add("clock.skew_ms",
         static_cast<std::uint64_t>(std::max(std::abs(time.error_ms(node.runtime.now)),
                                             time.dispute_ms(node.runtime.now))));
+    std::uint64_t tokens_ahead_ms = 0;
+    for (const auto& shard : node.shards)
+        tokens_ahead_ms = std::max(tokens_ahead_ms, shard->register_turns.ahead_ms());
+    add("registers.ahead_ms", tokens_ahead_ms);
     add("purge.fence", node.runtime.fence.number());
     add("storage.stored_bytes", node.runtime.load.stored_bytes);
     // The alerts on it have to come before writes are refused.

@@ -8,6 +8,7 @@
 #include "daemon/node/local/given_state.h"
 #include "daemon/node/local/shown.h"
 #include "daemon/node/runtime/disk_space.h"
+#include "daemon/node/runtime/forgotten_calls.h"
 #include "libdynamo/text/rule_commands.h"
 #include "libdynamo/version/context.h"
 #include "libdynamo/version/counter.h"
@@ -255,7 +256,7 @@ void Put::touch_values(const Object& seen, bool enough) {
         if (version.wall_ms != time) given_.clock.add(shortening_mark(version.dot));
     }
     given_.replaced.add(call());
-    given_.replaced.trim(runtime.time());
+    trim_for_write(runtime, given_.replaced, runtime.time());
     write_back();
 }
 

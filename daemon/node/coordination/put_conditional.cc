@@ -5,6 +5,7 @@
 #include "daemon/node/coordination/put.h"
 #include "daemon/node/intent/write_rules.h"
 #include "daemon/node/local/shown.h"
+#include "daemon/node/runtime/forgotten_calls.h"
 #include "libdynamo/version/counter.h"
 #include "libdynamo/wire/state_codec.h"
 
@@ -38,7 +39,7 @@ bool Put::write_conditionally() {
     sibling.dot = store.reserve_dot(own, **held);
     WriteRound::State state{.stamp = runtime.fence.number()};
     state.object.replaced = calls_of(before);
-    state.object.replaced.trim(runtime.time());
+    trim_for_write(runtime, state.object.replaced, runtime.time());
     add_version(state.object, before.clock, std::move(sibling));
     state.encoded = wire::encode(state.object);
     trace_.add(runtime.self(), "read answered");

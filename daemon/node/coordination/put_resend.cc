@@ -15,6 +15,7 @@
 #include <utility>
 
 #include "daemon/node/coordination/put.h"
+#include "daemon/node/runtime/forgotten_calls.h"
 
 namespace dynamo {
 
@@ -45,7 +46,7 @@ bool Put::settles_resend(const Object& seen, bool enough) {
         std::max(seen.replaced.forgotten_ms(), services_.objects.purged_calls_ms());
     if (has_seen_call(seen, first.resent()) || (has_seen_call(seen, first) && !awaits_resend)) {
         repeat(seen);
-    } else if (first.began_ms <= forgotten_ms) {
+    } else if (may_be_forgotten(services_.runtime, origin_.attempt, started_, forgotten_ms)) {
         services_.runtime.counters.add("put.resends_unknown");
         give_up({Code::refused,
                  "the key has changed too often since to tell whether an earlier "

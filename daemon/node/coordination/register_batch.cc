@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "daemon/node/runtime/forgotten_calls.h"
 #include "libdynamo/base/check.h"
 #include "libdynamo/wire/state_codec.h"
 
@@ -109,10 +110,10 @@ bool RegisterBatch::take_over(RegisterBatch& other) {
 
 std::optional<RegisterValue> RegisterBatch::settle(const Present& present) {
     Call& first = calls_.front();
-    if (!is_shared_ && !first.origin.attempt.is_resend() && !first.is_recalled) {
-        if (look_up(first, present) || !first.is_sent) return std::nullopt;
-        return settle_by_ballots(present);
-    }
+    // After a look-up by its id, a call may have sent values that `sent_` says nothing about.
+    const bool has_used_id = first.origin.attempt.call != 0 && first.is_in_doubt;
+    if (!is_shared_ && !first.origin.attempt.is_resend() && !has_used_id)
+        return look_up(first, present) ? std::nullopt : settle_by_ballots(present);
     fail_if(unknown_outcome(
                 Code::refused,
                 "too many changes of the key have passed to tell whether this one was among them"),
@@ -125,7 +126,8 @@ bool RegisterBatch::look_up(Call& call, const Present& present) {
     if (!call.was_proposed() && !attempt.is_resend()) return true;
     if (attempt.call == 0 || !lists_calls()) return false;
     const auto result = find_call(present.value, attempt);
-    if (!result && attempt.began_ms <= present.forgotten_ms) return false;
+    if (!result && may_be_forgotten(services_.runtime, attempt, call.started, present.forgotten_ms))
+        return false;
     call.is_recalled = result.has_value();
     // The value that was found may not be chosen either.
     call.is_in_doubt = call.was_proposed() || call.is_recalled;
@@ -140,20 +142,23 @@ std::optional<RegisterValue> RegisterBatch::settle_by_ballots(const Present& pre
     DYN_CHECK(calls_.size() == 1 && sent_);
     Call& call = calls_.front();
     const RegisterValue& found = present.value;
+    const RegisterValue& sent = sent_->value;
+    call.is_sent = true;
+    call.outcome = sent_->outcome;
     const auto is_before = [&](const RegisterBallot& made) {
         return std::ranges::find(found.before, made) != found.before.end();
     };
     // It was chosen if the value that was found is: that may have to be completed.
-    if (found.made == sent_->made || is_before(sent_->made)) return found;
-    const RegisterBallot replaced = sent_->before.empty() ? RegisterBallot{} : sent_->before[0];
+    if (found.made == sent.made || is_before(sent.made)) return found;
+    const RegisterBallot replaced = sent.before.empty() ? RegisterBallot{} : sent.before[0];
     // A register that was removed has forgotten the value before, too.
-    const bool nothing_removed = !replaced.is_none() || present.floor < sent_->made;
+    const bool nothing_removed = !replaced.is_none() || present.floor < sent.made;
     const bool is_unchanged = nothing_removed && found.made == replaced;
     // A resend may have been told since that it is never applied.
     const bool is_over =
         call.origin.attempt.call != 0 && call.origin.is_late(services_.runtime.now.instant);
     // A majority has promised to accept nothing earlier: it was not chosen, and is sent again.
-    if (is_unchanged && !is_over) return sent_;
+    if (is_unchanged && !is_over) return sent;
     const bool is_whole = found.before.size() < RegisterValue::most_remembered;
     const bool is_displaced =
         nothing_removed && (replaced.is_none() ? is_whole : is_before(replaced));
@@ -188,8 +193,9 @@ std::optional<RegisterValue> RegisterBatch::apply(const Present& present,
         value.calls = present.value.calls;
         value.forgotten_ms = present.forgotten_ms;
         add_calls(value, changes, services_.runtime.time());
+        value.forgotten_ms = lowered_mark(services_.runtime, value.forgotten_ms);
     }
-    if (!is_shared_) sent_ = value;
+    if (!is_shared_) sent_ = {value, calls_.front().outcome};
     return value;
 }
 

@@ -11,6 +11,7 @@
 // call looks for itself in the register (registers/recent_calls.h). A call without an id gets one
 // when it shares a round. Alone, it looks for its value: if that is there, it has succeeded; if
 // another took the place of the one that it had replaced, it has not; otherwise that is unknown.
+// The other value may not be chosen either, so each further attempt looks again.
 //
 // A client's resend comes after the deadline of its earlier attempts, so these make no more values.
 // If the call is not listed, the resend writes under its own, later ballot in any case: then no
@@ -39,6 +40,7 @@ class RegisterBatch {
     [[nodiscard]] const Position& position() const { return position_; }
     [[nodiscard]] bool empty() const { return calls_.empty(); }
     [[nodiscard]] bool writes() const;
+    [[nodiscard]] bool merges() const { return calls_.front().request.merges(); }
     [[nodiscard]] bool carries() const { return calls_.front().request.carries(); }
     [[nodiscard]] bool publishes() const { return calls_.front().request.publishes(); }
     /// Returns whether an earlier attempt of one of the calls may have made a value.
@@ -114,7 +116,11 @@ class RegisterBatch {
     std::list<Call> calls_;
     std::size_t given_ids_ = 0;
     bool is_shared_ = false;
-    std::optional<wire::RegisterValue> sent_;  ///< last, by a call that is alone
+    struct Sent {
+        wire::RegisterValue value;
+        Result<wire::ClientReply> outcome;  ///< if that value is chosen
+    };
+    std::optional<Sent> sent_;  ///< last, by a call that is alone
 };
 
 }  // namespace dynamo

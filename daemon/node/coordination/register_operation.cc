@@ -104,7 +104,8 @@ void RegisterOperation::begin() {
     batch_.fail_late();
     if (batch_.empty()) return end();
     if (!batch_.writes() && !batch_.carries() && attempts_ == 0) return look();
-    if (!batch_.writes() || batch_.has_earlier_attempts()) return prepare();
+    // A ballot that was promised in advance may be below the rounds of a dump.
+    if (!batch_.writes() || batch_.has_earlier_attempts() || batch_.merges()) return prepare();
     auto promised = services_.turns.take(batch_.key(), partition_);
     if (!promised || is_overtaken(promised->ballot)) return prepare();
     // The voters have promised this ballot when they accepted the last value.
@@ -256,7 +257,7 @@ void RegisterOperation::take(const NodeId& from, const RegisterReply& reply) {
     answers_[from] = reply;
     if (!is_met(answers_)) return;
     if (phase_ == Phase::promising) return propose();
-    if (const RegisterReply* const same = agreed())
+    if (const RegisterReply* const same = agreed(); same && !is_deleted(same->value))
         return decide(present_of(same->value, same->floor), true);
     // Others may agree; if no other can answer, what was found has to be written back.
     const auto voters = services_.runtime.routes.serving(partition_);
@@ -271,6 +272,12 @@ bool RegisterOperation::is_unknown(const RegisterValue& found) const {
     if (!found.is_none()) return false;
     return std::ranges::any_of(answers_, [&](const auto& answer) {
         return services_.runtime.losses.is_lost(partition_, answer.second.lost_ms);
+    });
+}
+
+bool RegisterOperation::is_deleted(const RegisterValue& found) const {
+    return std::ranges::any_of(answers_, [&](const auto& answer) {
+        return is_deleted_since(found, answer.second.deleted_round);
     });
 }
 
@@ -317,7 +324,9 @@ void RegisterOperation::propose() {
         answers_, {}, [](const auto& answer) { return answer.second.accepted; });
     RegisterBallot floor;
     for (const auto& [node, reply] : answers_) floor = std::max(floor, reply.floor);
-    const RegisterBatch::Present present = present_of(latest->second.value, floor);
+    const bool is_void = is_deleted(latest->second.value);
+    const RegisterBatch::Present present =
+        present_of(is_void ? RegisterValue{} : latest->second.value, floor);
     const RegisterValue& found = present.value;
     const std::uint64_t last_round =
         std::max({found.made.round, floor.round, present.found.recorded_round()});
@@ -333,7 +342,7 @@ void RegisterOperation::propose() {
     const bool is_new = latest->second.accepted.version == version_ || found.is_none();
     const RegisterReply* const same = agreed();
     // A value of this call may be at a minority, under a later ballot than the agreed one.
-    const bool must_write = batch_.has_earlier_attempts() || batch_.publishes();
+    const bool must_write = batch_.has_earlier_attempts() || batch_.publishes() || is_void;
     decide(present, !must_write && is_new && same && same->accepted == latest->second.accepted);
 }
 

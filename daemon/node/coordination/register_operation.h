@@ -89,6 +89,8 @@ class RegisterOperation final : public Operation {
     [[nodiscard]] bool is_met(const auto& answers) const;
     /// Returns the value that a majority holds under one ballot; none if they differ.
     [[nodiscard]] const wire::RegisterReply* agreed() const;
+    /// Returns whether a voter has recorded a later delete. Then the value is from a restored disk.
+    [[nodiscard]] bool is_deleted(const wire::RegisterValue& found) const;
     /// Returns whether the register may have had a value that is lost.
     [[nodiscard]] bool is_unknown(const wire::RegisterValue& found) const;
     [[nodiscard]] bool can_be_met() const;

@@ -68,7 +68,7 @@ Result<void> RegisterRequest::prepare(const OperationServices& services,
                                       const wire::Attempt& attempt) {
     const NodeRuntime& runtime = services.runtime;
     if (!intent_) return {};
-    // Until then, the partition could not tell the outcome of any resend (recent_calls.h).
+    // Older releases would keep that time as their mark (daemon/node/runtime/forgotten_calls.h).
     constexpr std::uint64_t max_ahead_ms = 86'400'000;
     if (attempt.began_ms > runtime.expiry_after(max_ahead_ms))
         return fail(Code::busy,
@@ -86,6 +86,12 @@ Result<void> RegisterRequest::prepare(const OperationServices& services,
         if (!object) return std::unexpected(object.error());
         given_ = std::move(*object);
         add_up(given_);
+        // A repair has read the state in this cluster.
+        if (intent_->fence != 0)
+            name_source(given_, own_source);
+        else if (!services.turns.follow_dump(given_.clock.top(register_actor)))
+            return fail(Code::bad_request,
+                        "the state has an impossible fencing token; nothing was written");
     }
     if (intent_->mode != PutMode::context) return {};
     const auto context = services.context_in(intent_->context, position_);
@@ -173,6 +179,10 @@ Result<std::optional<Object>> RegisterRequest::merge(const Found& found, Sibling
         runtime.routes.serves(runtime.self(), runtime.routes.partition_of(position_));
     const std::uint64_t round = is_owner && !is_repair ? found.recorded_round() : found.round;
     const bool lacks_origin = is_forgotten && round > held.clock.top(register_actor);
+    if (lacks_origin && is_of_other_source(given_))
+        return fail(Code::busy,
+                    "the last delete of the key has not reached this node; nothing was written; "
+                    "try again");
     if ((is_repair || lacks_origin) && given.dot.actor == register_actor &&
         given.dot.counter <= round)
         return std::nullopt;

@@ -9,6 +9,7 @@
 #include "daemon/node/local/shown.h"
 #include "daemon/node/local/subtotals.h"
 #include "daemon/node/runtime/disk_space.h"
+#include "daemon/node/runtime/forgotten_calls.h"
 #include "libdynamo/base/check.h"
 #include "libdynamo/base/numbers.h"
 #include "libdynamo/base/quote.h"
@@ -558,7 +559,7 @@ Result<LocalStore::Written> LocalStore::write(const RecordLocation& slot, const 
     } else {
         add_version(record.object, counts ? replaced : seen, std::move(sibling));
     }
-    known.trim(written_ms);
+    trim_for_write(runtime_, known, written_ms);
     if (grows_past_limits(before, ObjectSize(record.object), runtime_.options))
         return fail(Code::object_full,
                     "one more sibling would make the object too large (" +

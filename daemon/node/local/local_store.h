@@ -112,7 +112,7 @@ class LocalStore {
     [[nodiscard]] Result<bool> reduce(const RecordLocation& slot, const Digest& expected,
                                       WallMs ended_by);
     /// Returns the latest beginning of a call whose record this run has removed as a whole.
-    [[nodiscard]] WallMs purged_calls_ms() const { return purged_calls_ms_; }
+    [[nodiscard]] WallMs purged_calls_ms() const;
     [[nodiscard]] const Reducible& reducible() const { return reducible_; }
     struct Swept {
         WallMs next_end = 0;  ///< when the record needs the next sweep; 0: never
@@ -300,6 +300,7 @@ class LocalStore {
     std::vector<KeyChange> changes_;
     std::vector<Bytes> expired_registers_;
     WallMs purged_calls_ms_ = 0;
+    Instant purged_at_;
 };
 
 }  // namespace dynamo

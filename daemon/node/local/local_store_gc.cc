@@ -25,8 +25,10 @@ Result<bool> LocalStore::reduce(const RecordLocation& slot, const Digest& expect
     const WallMs last_call_ms = calls_of(record.object).last_ms();
     record.object = purged(runtime_, slot.key(), record.object, ended_by);
     record.object.replaced.forget_until(last_call_ms);
-    if (record.object.empty())
-        purged_calls_ms_ = std::max(purged_calls_ms_, std::min(last_call_ms, runtime_.time()));
+    if (record.object.empty()) {
+        purged_calls_ms_ = std::max(purged_calls_ms(), last_call_ms);
+        purged_at_ = runtime_.now.instant;
+    }
     // If the clock has lost its entry for the actor, the actor would count from 1 again.
     const Actor own{runtime_.self(), record.own_birth};
     if (record.object.clock.top(own) == 0) record.own_birth = record.own_run = 0;
@@ -53,6 +55,13 @@ Result<bool> LocalStore::reduce(const RecordLocation& slot, const Digest& expect
     if (auto put = store(slot, *changing, wire::encode(record.object)); !put)
         return std::unexpected(put.error());
     return true;
+}
+
+/// No call began after its record was removed, whatever the clock showed at that time.
+WallMs LocalStore::purged_calls_ms() const {
+    if (purged_calls_ms_ == 0) return 0;
+    const auto since_ms = static_cast<WallMs>(in_milliseconds(runtime_.now.instant - purged_at_));
+    return std::min(purged_calls_ms_, runtime_.time() - since_ms);
 }
 
 Result<LocalStore::Swept> LocalStore::drop_expired(const RecordLocation& slot, WallMs by) {

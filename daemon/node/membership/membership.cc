@@ -385,7 +385,8 @@ wire::GossipDigest Membership::root_message(const NodeId& to) {
             runtime_.losses.fingerprint(),
             microseconds_of(runtime_.now.instant),
             runtime_.cluster_time.echo_for(to, runtime_.now.instant),
-            runtime_.passed_by_most()};
+            runtime_.passed_by_most(),
+            runtime_.token_lead_ms};
 }
 
 // ---------------------------------------------------------------------------------------- adopting

@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "daemon/node/runtime/cluster_time.h"
 #include "libdynamo/base/numbers.h"
 #include "libdynamo/wire/call_lanes.h"
 
@@ -32,15 +33,19 @@ void drop_returned(wire::RegisterValue& value, std::span<const ListedCall> added
 
 void trim_calls(wire::RegisterValue& value, std::size_t room, WallMs now) {
     const BytesView calls = value.calls;
-    std::size_t at = 0;
-    for (; at + call_bytes <= calls.size(); at += call_bytes) {
+    std::size_t dropped = 0;
+    for (std::size_t at = 0; at + call_bytes <= calls.size(); at += call_bytes) {
         const bool has_space = (calls.size() - at) / call_bytes + room <= max_listed_calls;
         const bool are_few = calls.size() - at < few_calls * call_bytes;
         const auto kept_for = are_few ? few_kept_for : calls_kept_for;
+        // A call from the future does not tell its age, so it goes with the next one.
+        if (has_space && began_at(calls, at) > now + ClusterTime::tolerance_ms) continue;
         if (has_space && began_at(calls, at) >= now - kept_for.count()) break;
-        value.forgotten_ms = std::max(value.forgotten_ms, began_at(calls, at));
+        dropped = at + call_bytes;
     }
-    value.calls.erase(0, at);
+    for (std::size_t at = 0; at < dropped; at += call_bytes)
+        value.forgotten_ms = std::max(value.forgotten_ms, began_at(calls, at));
+    value.calls.erase(0, dropped);
 }
 
 }  // namespace

@@ -6,7 +6,7 @@
 // The list is a part of the register's value, so it is chosen with it. A call that is not in the
 // list was not applied, if it began after `forgotten_ms`: the latest beginning of a call that was
 // dropped. Otherwise its outcome is unknown. All attempts of a call name the same beginning, so a
-// wrong clock makes outcomes unknown, but none wrong.
+// wrong clock makes outcomes unknown, but none wrong (daemon/node/runtime/forgotten_calls.h).
 //
 // A call replaces the last one of its lane, which has returned (libdynamo/wire/call_lanes.h). So
 // the list grows with the callers, and not with their changes.

@@ -27,11 +27,28 @@ class RegisterTurns {
     /// grows when nobody remembers a register that was removed. It leaps with a forced removal,
     /// past all rounds that the removed nodes have made or still make.
     [[nodiscard]] wire::RegisterBallot new_ballot(std::uint16_t partition) {
-        last_round_ =
-            std::max(last_round_ + 1, static_cast<std::uint64_t>(runtime_.time()) + leap());
+        last_round_ = std::max(last_round_ + 1, time() + leap());
         return {runtime_.routes.version(partition), last_round_, runtime_.run};
     }
     void heard(std::uint64_t round) { last_round_ = std::max(last_round_, round); }
+
+    /// A dump has this round: all ballots from now on are after it. Returns false if no cluster can
+    /// have got that far.
+    [[nodiscard]] bool follow_dump(std::uint64_t round) {
+        const std::uint64_t due = time() + leap();
+        const std::uint64_t lead_ms = runtime_.token_lead_ms + (round - std::min(round, due));
+        if (round > wire::max_client_number || lead_ms > NodeRuntime::max_token_lead_ms)
+            return false;
+        heard(round);
+        wanted_lead_ms_ = std::max(wanted_lead_ms_, lead_ms);
+        return true;
+    }
+    /// Returns the lead that all members need after the loads so far (token_lead.h).
+    [[nodiscard]] std::uint64_t wanted_lead_ms() const { return wanted_lead_ms_; }
+    /// Returns how far the rounds are ahead of the time, for whatever reason.
+    [[nodiscard]] std::uint64_t ahead_ms() const {
+        return std::max(last_round_, time() + leap()) - time();
+    }
 
     /// Returns an id for a call that has none. No other call of the key that is in progress here
     /// may have the same `lane`. Lanes are numbered from 0.
@@ -108,8 +125,10 @@ class RegisterTurns {
     [[nodiscard]] std::size_t max_bytes() const {
         return runtime_.share_of(runtime_.options.max_register_bytes);
     }
+    [[nodiscard]] std::uint64_t time() const { return static_cast<std::uint64_t>(runtime_.time()); }
     [[nodiscard]] std::uint64_t leap() const {
-        return std::min(runtime_.routes.forced().size(), max_leaps) * leap_ms;
+        return std::min(runtime_.routes.forced().size(), max_leaps) * leap_ms +
+               runtime_.token_lead_ms;
     }
 
     static constexpr std::size_t entry_bytes = 640;  ///< at most, besides key and value
@@ -119,6 +138,7 @@ class RegisterTurns {
 
     NodeRuntime& runtime_;
     std::uint64_t last_round_ = 0;
+    std::uint64_t wanted_lead_ms_ = 0;
     std::vector<std::uint64_t> lanes_;  ///< the last id of each
     std::vector<Carried> carried_;
     std::map<Bytes, Promised> promised_;

@@ -8,6 +8,7 @@
 #include "daemon/node/local/shown.h"
 #include "daemon/node/registers/recent_calls.h"
 #include "daemon/node/runtime/disk_space.h"
+#include "daemon/node/runtime/forgotten_calls.h"
 #include "libdynamo/base/check.h"
 #include "libdynamo/base/hash.h"
 #include "libdynamo/base/numbers.h"
@@ -81,6 +82,10 @@ bool has_value(const wire::RegisterValue& value) {
     if (value.is_none()) return false;
     const auto object = wire::decode_object(value.object);
     return !object || object->siblings.empty() || !object->siblings.front().tombstone;
+}
+
+bool is_deleted_since(const wire::RegisterValue& value, std::uint64_t deleted_round) {
+    return !value.is_none() && value.made.round < deleted_round;
 }
 
 // ------------------------------------------------------------------------------------- the storage
@@ -170,9 +175,25 @@ Result<void> RegisterVoter::raise_floor(std::uint16_t partition, const Floor& fl
     if (raised == *present) return {};
     // Fencing tokens rise because the floor does.
     DYN_CHECK(raised.ballot.round >= present->ballot.round);
+    return store_floor(partition, raised);
+}
+
+/// Not in raise_floor(): a move waits until the owners report the floor that it has sent.
+WallMs RegisterVoter::lower_mark(std::uint16_t partition, const Floor& floor) {
+    const WallMs lowered = lowered_mark(runtime_, floor.forgotten_ms);
+    if (lowered == floor.forgotten_ms) return lowered;
+    // A register is removed `calls_kept_for` after its last call. So the mark need not reach the
+    // present, and spares the calls that are in progress.
+    const WallMs spared = lowered - calls_kept_for.count() * 2 / 3;
+    // If that fails, the next answer lowers the mark again.
+    (void)store_floor(partition, {floor.ballot, spared});
+    return spared;
+}
+
+Result<void> RegisterVoter::store_floor(std::uint16_t partition, const Floor& floor) {
     Bytes body;
-    append(body, raised.ballot);
-    append_number(body, static_cast<std::uint64_t>(raised.forgotten_ms));
+    append(body, floor.ballot);
+    append_number(body, static_cast<std::uint64_t>(floor.forgotten_ms));
     runtime_.outbox.has_ballot = true;
     const Bytes key = register_key(partition);
     return runtime_.storage.put(Table::notes(), key, with_checksum(key, std::move(body)));
@@ -226,9 +247,19 @@ Register RegisterVoter::adopted(const RecordLocation& slot) {
 
 std::uint64_t RegisterVoter::deleted_round(const RecordLocation& slot) {
     const auto record = objects_.read(slot);
-    return record && live_values((*record)->object).empty()
-               ? (*record)->object.clock.top(register_actor)
-               : 0;
+    if (!record) return 0;
+    Object room;
+    const Object& object = shown(runtime_, (*record)->object, room);
+    return live_values(object).empty() ? object.clock.top(register_actor) : 0;
+}
+
+Result<void> RegisterVoter::drop_if_deleted(const RecordLocation& slot) {
+    if (!runtime_.is_consistent(slot.key())) return {};
+    const auto held = read(slot.partition, slot.row);
+    if (!held && held.error().code == Code::corrupt) objects_.lost_registers().add(slot.partition);
+    if (!held) return std::unexpected(held.error());
+    if (!is_deleted_since(held->value, deleted_round(slot))) return {};
+    return store(slot.partition, slot.row, {held->promised, {}, {}});
 }
 
 WallMs RegisterVoter::value_end(const Bytes& key) {
@@ -305,7 +336,11 @@ wire::RegisterReply RegisterVoter::answer(const RegisterAsk& ask) {
     if (!may_vote(slot.partition)) return reply;
     reply.lost_ms = runtime_.losses.since(slot.partition);
     if (held->promised.is_none() && held->value.is_none()) *held = adopted(slot);
-    if (held->value.is_none()) reply.deleted_round = deleted_round(slot);
+    const bool reads =
+        ask.kind == RegisterAsk::Kind::look || ask.kind == RegisterAsk::Kind::promise;
+    const std::uint64_t deleted = reads ? deleted_round(slot) : 0;
+    if (is_deleted_since(held->value, deleted)) *held = {held->promised, {}, {}};
+    if (held->value.is_none()) reply.deleted_round = deleted;
     // Removals of other keys raise the floor all the time, and must not prevent this one.
     if (ask.kind != RegisterAsk::Kind::remove)
         held->promised = std::max(held->promised, floor->ballot);
@@ -323,7 +358,9 @@ wire::RegisterReply RegisterVoter::answer(const RegisterAsk& ask) {
     reply.promised = held->promised;
     reply.accepted = held->accepted;
     reply.floor = floor->ballot;
-    reply.forgotten_ms = floor->forgotten_ms;
+    // A removal has just raised the floor, and nobody reads its answer.
+    if (ask.kind != RegisterAsk::Kind::remove)
+        reply.forgotten_ms = lower_mark(slot.partition, *floor);
     if (ask.kind != RegisterAsk::Kind::accept) reply.value = std::move(held->value);
     return reply;
 }

@@ -19,9 +19,14 @@
 // *Process run.* A voter accepts a value only from a coordinator that it has given its promise in
 // the same run. So a promise that was lost with the storage binds nobody.
 //
+// *Restored disk.* The register of a deleted key is removed within seconds, and an owner that
+// returns to a snapshot may have its old value again. The tombstone in the ordinary record stays
+// until the fence number exposes such an owner. So that tombstone, at any owner, voids all older
+// values of the register, and tombstone GC removes them with it (tests/models/restores.py).
+//
 // Promises and accepted values are synced to disk before they are answered, whatever the durability
 // setting. What was chosen is also written to the ordinary record of the key, for listings, dumps
-// and watchers; reads and changes of clients never use that record.
+// and watchers; reads and changes of clients take no value from that record.
 //
 // Threads: event loop only
 // Errors:  told by status: storage, full, not_ready
@@ -73,6 +78,9 @@ inline constexpr std::uint64_t adopted_round = 1;
 /// Returns false for none and for a tombstone.
 [[nodiscard]] bool has_value(const wire::RegisterValue& value);
 
+/// Returns whether the delete of this round has replaced the value.
+[[nodiscard]] bool is_deleted_since(const wire::RegisterValue& value, std::uint64_t deleted_round);
+
 /// After so many bytes of records, requests are served again.
 inline constexpr std::size_t max_restored_bytes = 4u << 20;
 
@@ -117,6 +125,9 @@ class RegisterVoter {
     [[nodiscard]] RegisterGc& gc() { return gc_; }
     /// Drops the key's row if it has only a promise. Returns whether a row without a value is left.
     [[nodiscard]] Result<bool> collect(const Bytes& key);
+    /// Drops a value that the tombstone in the ordinary record has replaced. Call it before that
+    /// tombstone is removed.
+    [[nodiscard]] Result<void> drop_if_deleted(const RecordLocation& slot);
 
   private:
     [[nodiscard]] bool may_vote(std::uint16_t partition) const;
@@ -129,6 +140,9 @@ class RegisterVoter {
     [[nodiscard]] std::uint64_t first_version(std::uint16_t partition) const;
     [[nodiscard]] Result<Register> decode(std::uint16_t partition, BytesView row, BytesView stored);
     [[nodiscard]] Result<Floor> floor(std::uint16_t partition);
+    [[nodiscard]] Result<void> store_floor(std::uint16_t partition, const Floor& floor);
+    /// Returns the floor's `forgotten_ms`, after it was lowered if it is from the future.
+    [[nodiscard]] WallMs lower_mark(std::uint16_t partition, const Floor& floor);
     [[nodiscard]] Result<void> store(std::uint16_t partition, BytesView row,
                                      const Register& changed);
     [[nodiscard]] Result<bool> decide(const wire::RegisterAsk& ask, const RecordLocation& slot,

@@ -33,10 +33,11 @@ bool stands_for_register(const NodeRuntime& runtime, const LocalStore& store,
 }  // namespace
 
 TombstoneCollector::TombstoneCollector(NodeRuntime& runtime, LocalStores& stores,
-                                       FenceKeeper& fence)
+                                       FenceKeeper& fence, BeforeReduce before_reduce)
     : runtime_(runtime),
       stores_(stores),
       fence_(fence),
+      before_reduce_(std::move(before_reduce)),
       next_round_(runtime.now.instant + runtime.options.purge_interval) {}
 
 void TombstoneCollector::stop_round() {
@@ -267,9 +268,12 @@ void TombstoneCollector::reduce(const wire::PurgeOrder& order) {
     if (!stores_.of(order.partition).may(CopyUse::act_alone, order.partition)) return;
     for (const wire::ExchangeItem& item : order.items) {
         if (item.digest.size() != sizeof(Digest) || item.row.size() <= 8) continue;
+        const RecordLocation slot{order.partition, {}, item.row};
+        const auto ready = before_reduce_(slot);
         const auto done =
-            stores_.of(order.partition)
-                .reduce({order.partition, {}, item.row}, digest_from(item.digest), order.ended_by);
+            ready
+                ? stores_.of(order.partition).reduce(slot, digest_from(item.digest), order.ended_by)
+                : std::unexpected(ready.error());
         if (!done) {
             runtime_.log(Severity::error, "a record cannot be reduced: " + done.error().message);
             return;

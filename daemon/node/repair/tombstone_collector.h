@@ -22,6 +22,7 @@
 // Threads: event loop only
 #pragma once
 
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -35,7 +36,11 @@ namespace dynamo {
 
 class TombstoneCollector final : public BackgroundPart {
   public:
-    TombstoneCollector(NodeRuntime& runtime, LocalStores& stores, FenceKeeper& fence);
+    /// Called before a record is reduced, for what only its tombstone hides.
+    using BeforeReduce = std::function<Result<void>(const RecordLocation& slot)>;
+
+    TombstoneCollector(NodeRuntime& runtime, LocalStores& stores, FenceKeeper& fence,
+                       BeforeReduce before_reduce);
 
     void on_new_ring() override;
     /// Ends a round early; the next one goes on behind the last record.
@@ -89,6 +94,7 @@ class TombstoneCollector final : public BackgroundPart {
     NodeRuntime& runtime_;
     LocalStores& stores_;
     FenceKeeper& fence_;
+    BeforeReduce before_reduce_;
     std::map<NodeId, Objection> objections_;  ///< of the last round
     std::uint64_t unreadable_ = 0;            ///< in the last round
     std::optional<Batch> batch_;

@@ -87,6 +87,7 @@ Result<void> NodeRuntime::check_room(bool for_delete) const {
 void NodeRuntime::heard(const NodeId& from, const wire::GossipDigest& message) {
     if (!routes.find(from)) return;
     common_->heard.insert(from);
+    raise_token_lead(message.token_lead_ms);
     if (message.wall_ms != 0)
         common_->cluster_time.heard(
             from, {message.wall_ms, message.steady_us, message.echo_us, message.passed_ms}, now_);

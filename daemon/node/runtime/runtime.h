@@ -69,6 +69,7 @@ class NodeRuntime {
         LoadSample load;
         std::uint64_t run = 0;
         std::uint64_t first_id = 0;
+        std::uint64_t token_lead_ms = 0;
         ClusterId cluster;
         ClusterSettings settings;
         Routes routes;
@@ -123,6 +124,10 @@ class NodeRuntime {
     const Routes& routes = common_->routes;               ///< of the current ring
     const std::map<NodeId, Found>& moved = common_->moved;
     const ClusterTime& cluster_time = common_->cluster_time;
+    /// Fencing tokens are so far ahead of the time (daemon/node/registers/token_lead.h).
+    const std::uint64_t& token_lead_ms = common_->token_lead_ms;
+    /// With it, tokens stay exact in JSON.
+    static constexpr std::uint64_t max_token_lead_ms = std::uint64_t{1} << 51;
     /// Records are stored with their calls (libdynamo/version/calls.h).
     const bool& keeps_calls = common_->keeps_calls;
     /// About to be stopped: other nodes take over what they can.
@@ -158,6 +163,10 @@ class NodeRuntime {
     void restarted(const NodeId& node) {
         common_->heard.erase(node);
         common_->cluster_time.restarted(node);
+    }
+    /// Node: a load, a member or the last run has had this lead.
+    void raise_token_lead(std::uint64_t lead_ms) {
+        common_->token_lead_ms = std::clamp(lead_ms, token_lead_ms, max_token_lead_ms);
     }
     /// An operator wants to stop this node, or not.
     void drain(bool drains) { common_->drained = drains; }

@@ -51,7 +51,8 @@ struct ShardParts {
 
     [[nodiscard]] bool has_news() const {
         return runtime.doubts_run() || !outdated_peers.empty() || store.has_key_changes() ||
-               !runtime.storage.salvaged().empty();
+               !runtime.storage.salvaged().empty() ||
+               register_turns.wanted_lead_ms() > runtime.token_lead_ms;
     }
 
     NodeRuntime& runtime;

@@ -1,0 +1,116 @@
+// Strongly consistent keys after a load, and resends after a fast clock.
+#include <gtest/gtest.h>
+
+#include <chrono>
+#include <string>
+
+#include "libdynamo/version/loaded_register.h"
+#include "libdynamo/wire/state_codec.h"
+#include "tests/daemon/node/test_cluster.h"
+
+namespace dynamo {
+namespace {
+
+using std::chrono::seconds;
+
+class AfterRestore : public testing::Test {
+  protected:
+    static constexpr WallMs hour_ms = 3'600'000;
+    static constexpr std::uint64_t far_round = std::uint64_t{1} << 45;
+
+    void SetUp() override { rig_.pass(seconds(3)); }
+
+    WallMs now() { return std::get<wire::HelloReply>(rig_.call(0, wire::HelloRequest{})).time_ms; }
+    /// `source`: 0 as from a tool of an older release.
+    wire::ClientReply load(std::uint64_t source, std::uint64_t round, WallMs wall_ms) {
+        Object object;
+        object.clock.add(register_actor, {1, round});
+        object.siblings.push_back({{register_actor, round}, false, wall_ms, "dumped"});
+        if (source != 0) name_source(object, source);
+        return rig_.call(0, wire::MergeRequest{key_, wire::encode(object)});
+    }
+    std::uint64_t token_of_put(std::size_t node, const Bytes& key) {
+        (void)rig_.put(node, key, "written");
+        return std::get<wire::GetReply>(rig_.call(node, wire::GetRequest{key}))
+            .versions.at(0)
+            .counter;
+    }
+    bool succeeds(const wire::ClientRequest& request, const wire::Attempt& attempt) {
+        const std::size_t asked = rig_.ask(0, request, 1, attempt);
+        rig_.pass(seconds(1));
+        return !std::holds_alternative<wire::ErrorReply>(*rig_.answer(asked));
+    }
+    void set_clocks_ahead(WallMs ahead_ms) {
+        for (std::size_t node = 0; node < 3; ++node) rig_.set_behind(node, -ahead_ms);
+        rig_.pass(seconds(20));
+    }
+
+    test::TestCluster rig_;
+    const Bytes key_ = ".lock/key";
+    const std::uint64_t other_ = other_source("another cluster");
+};
+
+TEST_F(AfterRestore, an_older_version_with_a_higher_round_replaces_no_write) {
+    (void)rig_.put(0, key_, "written");
+    for (const std::uint64_t source : {other_, std::uint64_t{0}}) {
+        (void)load(source, far_round, now() - 1000);
+        EXPECT_EQ(rig_.get(1, key_), "written");
+    }
+}
+
+TEST_F(AfterRestore, a_later_version_with_a_lower_round_is_loaded) {
+    (void)rig_.put(0, key_, "written");
+    rig_.pass(seconds(1));
+    (void)load(other_, 7, now());
+    EXPECT_EQ(rig_.get(1, key_), "dumped");
+}
+
+TEST_F(AfterRestore, the_rounds_of_the_own_cluster_count_whatever_its_clock_has_shown) {
+    const std::uint64_t first = token_of_put(0, key_);
+    (void)rig_.put(0, key_, "second");
+    (void)load(own_source, first, now() + hour_ms);
+    EXPECT_EQ(rig_.get(1, key_), "second");
+}
+
+TEST_F(AfterRestore, fencing_tokens_go_on_for_all_keys_at_all_nodes_and_after_restarts) {
+    (void)token_of_put(0, key_);
+    (void)load(other_, far_round, now() + 1);
+    rig_.pass(std::chrono::milliseconds(50));
+    EXPECT_GT(token_of_put(2, ".lock/other"), far_round);
+    for (std::size_t node = 0; node < 3; ++node) rig_.stop(node);
+    for (std::size_t node = 0; node < 3; ++node) rig_.restart(node);
+    rig_.pass(seconds(3));
+    EXPECT_GT(token_of_put(1, ".lock/third"), far_round);
+    EXPECT_GT(rig_.stat(1, "registers.ahead_ms"), static_cast<double>(far_round / 2));
+}
+
+TEST_F(AfterRestore, an_impossible_round_is_refused_and_moves_no_token) {
+    const auto reply = load(other_, UINT64_MAX - 1, now());
+    EXPECT_EQ(std::get<wire::ErrorReply>(reply).name, "bad_request");
+    EXPECT_LT(token_of_put(0, key_), far_round);
+}
+
+TEST_F(AfterRestore, resends_succeed_for_every_kind_of_key_after_all_clocks_were_fast) {
+    rig_.set_rule({.prefix = "last/", .last_write_wins = true});
+    const std::vector<Bytes> keys = {key_, "ordinary", "last/key"};
+    std::uint64_t calls = 0;
+    const auto put = [&](const Bytes& key, std::uint64_t age_ms) {
+        return succeeds(wire::PutRequest{key, "v"},
+                        {0, ++calls << 20, now() - static_cast<WallMs>(age_ms), age_ms});
+    };
+    set_clocks_ahead(hour_ms);
+    ASSERT_TRUE(put(".lock/removed", 0));
+    ASSERT_TRUE(succeeds(wire::DelRequest{".lock/removed"}, {0, ++calls << 20, now(), 0}));
+    for (int round = 0; round < 2; ++round) {
+        for (const Bytes& key : keys) ASSERT_TRUE(put(key, 0));
+        rig_.pass(seconds(20));
+    }
+    set_clocks_ahead(0);
+    // A key lowers its mark with its next write.
+    for (const Bytes& key : keys) ASSERT_TRUE(put(key, 0));
+    EXPECT_TRUE(put(".lock/removed", 1000));
+    for (const Bytes& key : keys) EXPECT_TRUE(put(key, 200)) << key;
+}
+
+}  // namespace
+}  // namespace dynamo
