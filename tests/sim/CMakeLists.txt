@@ -46,7 +46,8 @@ foreach(name client/backlog client/client client/expiry client/listing client/pa
 endforeach()
 dynamo_with_bugs(dynamo_client_planted ${library_files} LINKS dynamo_wire COLD)
 
-file(GLOB sim_sources RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} CONFIGURE_DEPENDS *.cc client/*.cc)
+file(GLOB sim_sources RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} CONFIGURE_DEPENDS *.cc client/*.cc
+     epilogues/*.cc)
 list(FILTER sim_sources EXCLUDE REGEX "^main.cc$|_test.cc$")
 dynamo_layer(dynamo_sim ${sim_sources}
     LINKS dynamo_node_planted dynamo_client_planted Threads::Threads)

@@ -37,6 +37,7 @@ enum class Stream : std::uint64_t {
     sync = 21,
     stall = 22,
     rules = 23,
+    epilogue = 24,
 };
 
 class Chance {

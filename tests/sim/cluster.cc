@@ -213,11 +213,12 @@ void Cluster::ask(unsigned client, unsigned node, const wire::Request& request) 
 }
 
 std::optional<wire::ClientReply> Cluster::ask_and_wait(unsigned node, wire::ClientRequest body,
-                                                       Duration patience) {
+                                                       Duration patience,
+                                                       const wire::Attempt& attempt) {
     const std::uint64_t id = ++asked_;
     operator_ops_ = {{id, wire::op_of(body)}};
     operator_answer_.reset();
-    ask(operator_end, node, {id, patience, {}, std::move(body)});
+    ask(operator_end, node, {id, patience, {}, std::move(body), attempt});
     // An answer that is given at the end of it has to come back.
     world_.run_for(patience + seconds(1), [&] { return operator_answer_.has_value(); });
     operator_ops_.clear();

@@ -81,7 +81,8 @@ class Cluster final : public Surroundings {
     /// Sends one and waits for its answer; none when there is none within `patience`.
     [[nodiscard]] std::optional<wire::ClientReply> ask_and_wait(unsigned node,
                                                                 wire::ClientRequest body,
-                                                                Duration patience);
+                                                                Duration patience,
+                                                                const wire::Attempt& attempt = {});
 
     /// A key's object in the main table of a node, or its hint there; none when absent or damaged.
     [[nodiscard]] std::optional<Object> stored(unsigned node, const Bytes& key,

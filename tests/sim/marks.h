@@ -81,6 +81,10 @@ enum class Mark : std::uint8_t {
     run_merged,
     run_read,
     run_not_counted,
+    consistent_key_loaded,
+    register_restored,
+    created_at_once,
+    resent_after_fast_clock,
     count_,
 };
 
@@ -156,6 +160,10 @@ inline constexpr std::array<std::string_view, static_cast<std::size_t>(Mark::cou
     "a load stored a record in a run",
     "a dump read a run",
     "a run of a dump did not count",
+    "a consistent key of another cluster was loaded",
+    "an owner went back to before a delete",
+    "callers without resends created a key at once",
+    "a call was resent after a fast clock",
 };
 
 class Marks {

@@ -12,6 +12,7 @@
 #include "tests/sim/change_watch.h"
 #include "tests/sim/checkers.h"
 #include "tests/sim/contest.h"
+#include "tests/sim/epilogues/epilogue.h"
 #include "tests/sim/forger.h"
 #include "tests/sim/loss_checks.h"
 #include "tests/sim/ring_changes.h"
@@ -59,6 +60,7 @@ class Story {
     std::string invent(const LineWords& words);
     std::string replicate(const LineWords& words);
     std::string split(const LineWords& words);
+    std::string epilogue(const LineWords& words);
     std::string shown_as(const WriteSet& set, const LineWords& expected) const;
     [[nodiscard]] std::optional<unsigned> node(const std::string& name) const;
     [[nodiscard]] Process& process(unsigned index) { return cluster_->process(index); }
@@ -79,6 +81,7 @@ class Story {
     std::map<std::string, unsigned> sessions_;
     std::set<std::pair<unsigned, unsigned>> cuts_;
     std::uint64_t operations_ = 0;
+    std::uint64_t epilogues_ = 0;
     bool is_split_ = false;
 };
 
@@ -500,6 +503,13 @@ std::string Story::split(const LineWords& words) {
     return violated();
 }
 
+std::string Story::epilogue(const LineWords& words) {
+    if (words.size() != 3) return "which epilogue, and how often?";
+    for (unsigned left = number_in(words[2]); left > 0 && !world_->verdict.failed(); --left)
+        if (!Epilogue(*world_, *cluster_, ++epilogues_).play(words[1])) return "no such epilogue";
+    return violated();
+}
+
 std::string Story::watch(const LineWords& words) {
     if (!watch_) {
         watch_ = std::make_unique<ChangeWatch>(*world_, *cluster_);
@@ -568,6 +578,7 @@ std::string Story::line(const LineWords& words) {
     if (words[0] == "invent") return invent(words);
     if (words[0] == "replicate") return replicate(words);
     if (words[0] == "split") return split(words);
+    if (words[0] == "epilogue") return epilogue(words);
     for (const char* known : {"join", "leave", "lost", "discard", "cancel", "commit", "rule"}) {
         if (words[0] != known) continue;
         const auto arrow = std::ranges::find(words, "->");

@@ -41,6 +41,7 @@
 //     replicate 3 1 3                         stages N, R and W at n1
 //     split 2 die                             two members force the others out (split.h), which
 //                                             may also "write", "change-ring" or "force"; the end
+//     epilogue snapshot 5                     plays it so often (epilogues/epilogue.h)
 //     announced n1                             waits until the members know what was staged there
 //     watch | watch busy                      a client watches the keys; it does something else
 //     watch again                             it ends, and another one continues with its token

@@ -7,6 +7,7 @@
 #include "tests/sim/client/callers.h"
 #include "tests/sim/contest.h"
 #include "tests/sim/counting.h"
+#include "tests/sim/epilogues/epilogue.h"
 #include "tests/sim/forger.h"
 #include "tests/sim/job_watch.h"
 #include "tests/sim/loss_checks.h"
@@ -106,6 +107,9 @@ class Run {
         if (!world_.verdict.failed() && !scene.keys.empty() &&
             world_.chance.at(Stream::heal, 0).chance(0.2))
             check_gets_without_an_owner(scene, scene.keys.front());
+        if (!world_.verdict.failed() && scene.alive.size() == cluster_.size() &&
+            world_.chance.at(Stream::heal, 3).chance(0.3))
+            Epilogue(world_, cluster_, 0).play_at_random();
     }
 
     Outcome outcome(const Workload& workload) {

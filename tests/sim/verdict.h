@@ -61,6 +61,7 @@ inline constexpr const char* destroyed = "26 no attempt of a call replaces a suc
 inline constexpr const char* twice = "26 the value of a call that was replaced stays so";
 inline constexpr const char* own_clock = "27 a caller's clock decides nothing";
 inline constexpr const char* collected = "28 no register without a value stays";
+inline constexpr const char* loads = "29 loads commute, and undo no later write";
 inline constexpr const char* answered = "every request to a living node is answered";
 inline constexpr const char* forms = "the ring forms";
 }  // namespace rule

@@ -1,0 +1,64 @@
+// Calls begin an hour in the future, because their client or all nodes have a fast clock. Once the
+// clocks are right, resends of new calls succeed, and none of those calls is applied again.
+#include <string>
+
+#include "tests/sim/epilogues/epilogue.h"
+
+namespace dynamo::sim {
+
+void Epilogue::set_clocks_right() {
+    using std::chrono::seconds;
+    constexpr WallMs hour_ms = 3'600'000;
+    const Bytes removed = consistent_key("removed");
+    const Bytes sum = consistent_key("sum");
+    const Bytes ordinary = Bytes(unledgered_prefix) + name_;
+    std::uint64_t calls = random_.bits() >> 16;
+    const auto begin = [&](WallMs ahead_ms) {
+        calls += 1 + (random_.bits() >> 24);
+        return wire::Attempt{.call = calls, .began_ms = time_at(any_owner(sum)) + ahead_ms};
+    };
+    const auto put = [](const Bytes& key) {
+        return wire::PutRequest{.key = key, .value = "v", .overwrite = true};
+    };
+    // Fast nodes would end the values that other parts of the run still follow.
+    const bool are_nodes_fast =
+        world_.setup.ttl_percent == 0 && world_.setup.callers == 0 && random_.chance(0.5);
+    const auto move_clocks = [&](WallMs by_ms) {
+        for (unsigned node = 0; node < cluster_.size() && are_nodes_fast; ++node)
+            cluster_.process(node).jump_clock(by_ms);
+        // Gossip has to bring each node the clock of every other one.
+        world_.run_for(seconds(10 + 10 * cluster_.size()));
+    };
+
+    move_clocks(hour_ms);
+    const WallMs ahead_ms = are_nodes_fast ? 0 : hour_ms;
+    const Instant first_sent = world_.timeline.now();
+    wire::Attempt early = begin(ahead_ms);
+    const bool is_added = send_attempt(any_owner(sum), wire::AddRequest{sum}, early);
+    for (const Bytes& key : {removed, ordinary, ordinary})
+        send_attempt(any_owner(key), put(key), begin(ahead_ms));
+    send_attempt(any_owner(removed), wire::DelRequest{removed}, begin(ahead_ms));
+    move_clocks(-hour_ms);
+
+    // These writes make the keys forget the calls from the future.
+    for (int writes = 0; writes < 2; ++writes) {
+        send_attempt(any_owner(sum), wire::AddRequest{sum, 0}, begin(0));
+        send_attempt(any_owner(ordinary), put(ordinary), begin(0));
+        world_.run_for(seconds(16));
+    }
+    early.age_ms = in_milliseconds(world_.timeline.now() - first_sent);
+    send_attempt(any_owner(sum), wire::AddRequest{sum}, early);
+    if (is_added && value_at(any_owner(sum), sum) != "1")
+        return world_.verdict.fail(rule::counted, sum, "a call from the future is applied twice");
+    for (const Bytes& key : {removed, sum, ordinary}) {
+        wire::Attempt resend = begin(0);
+        resend.age_ms = 1;
+        if (!send_attempt(any_owner(key), put(key), resend) &&
+            last_error_.contains("to tell whether"))
+            return world_.verdict.fail(rule::served, key,
+                                       "a resend fails with right clocks: " + last_error_);
+    }
+    world_.marks.hit(Mark::resent_after_fast_clock);
+}
+
+}  // namespace dynamo::sim
