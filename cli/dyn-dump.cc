@@ -93,6 +93,7 @@ class DumpTool {
 
     KeyScope scope_;
     DumpOrigin origin_;
+    std::uint64_t tokens_ahead_ms_ = 0;
     std::optional<Repository> repository_;
     std::vector<std::string> removed_;
     std::optional<DumpChain> chain_;
@@ -326,6 +327,7 @@ Result<void> DumpTool::prepare(Client& client, CommonOptions::Operator& with, Du
         return follows;
     }
     origin_ = origin_of(client, with, scope_, r_);
+    tokens_ahead_ms_ = tokens_ahead_ms(with);
     if (origin_.is_limited) {
         common_.reporter().warn(
             "the dump is partial: this client may read only some prefixes; name one with --prefix, "
@@ -530,7 +532,8 @@ Result<void> DumpTool::dump_all(Client& client, CommonOptions::Operator& with,
         selection.partitions = scope_.partitions();
     }
     const std::string older_root = chain_ ? chain_->content_root() : "";
-    if (auto put = write(writer_.head(head, origin_, selection, older_root)); !put) {
+    if (auto put = write(writer_.head(head, origin_, selection, older_root, tokens_ahead_ms_));
+        !put) {
         return put;
     }
     if (chain_ && full_) {

@@ -25,6 +25,7 @@
 #include "cli/load/arguments.h"
 #include "cli/load/doubts.h"
 #include "cli/load/earlier_loads.h"
+#include "cli/load/fencing_tokens.h"
 #include "cli/load/folder_report.h"
 #include "cli/load/from_directory.h"
 #include "cli/load/record_loader.h"
@@ -200,7 +201,7 @@ Result<void> LoadTool::begin(DumpRecord record, std::string root, const ResumeNo
         return {};
     }
     const auto key = selection_.take(record.key);
-    if (!key || loader_->state_of(record).empty()) {
+    if (!key || !loader_->loads(record)) {
         return {};
     }
     limit_.count(1);
@@ -541,7 +542,20 @@ Result<void> LoadTool::prepare(Client& client, CommonOptions::Operator& with,
     if (earlier_ && !earlier_->is_in_sequence()) {
         warn_of_doubts(client, input);
     }
-    return earlier_ && !args_.dry_run && !interrupted() ? earlier_->begin() : Result<void>();
+    if (!earlier_ || args_.dry_run || interrupted()) {
+        return {};
+    }
+    const auto continued =
+        earlier_->is_own_dump()
+            ? Result<void>()
+            : continue_fencing_tokens(client, input.head(), input.tokens_ahead_ms());
+    if (!continued) {
+        common_.reporter().warn(
+            "new locks may get lower fencing tokens than the dumped cluster has given; load the "
+            "dump again to raise them: " +
+            continued.error().message);
+    }
+    return earlier_->begin();
 }
 
 int LoadTool::run_dump(ChainInput& input, ResumeNote& note) {

@@ -48,7 +48,7 @@ class DoubtSearch {
                 return std::unexpected(next.error());
             }
             record_ = std::move(*next);
-            if (!record_ || (selection_.has(record_->key) && !loader_.state_of(*record_).empty())) {
+            if (!record_ || (selection_.has(record_->key) && loader_.loads(*record_))) {
                 return {};
             }
         }
@@ -56,7 +56,7 @@ class DoubtSearch {
 
     /// To bring back the keys of a lost partition is the purpose of the load.
     Result<void> take_record(const KeyState& held) {
-        if (const KeyState& state = loader_.state_of(*record_); state != held) {
+        if (const KeyState state = loader_.state_of(*record_); state != held) {
             const auto step = load_step(loader_.target(record_->key, held), state, loader_.order());
             if (step && !(is_lost_ && held.empty())) {
                 doubts_.add(record_->key, step->doubt);

@@ -23,7 +23,11 @@ auto when_written(const RecordLoader::Done& done) {
 
 RecordLoader::RecordLoader(Client& client, const RingView& ring, const DumpHead& head,
                            Settings settings)
-    : client_(client), ring_(ring), settings_(std::move(settings)), runs_(client, settings_.w) {
+    : client_(client),
+      ring_(ring),
+      source_(register_source(head, ring.cluster_id)),
+      settings_(std::move(settings)),
+      runs_(client, settings_.w) {
     if (head.settings) {
         dumped_ring_.last_write_wins = head.settings->last_write_wins;
         dumped_ring_.rules = head.settings->rules;
@@ -42,7 +46,7 @@ void RecordLoader::start(const std::string& key, const DumpRecord& record, const
     if (settings_.restore != Restore::none) {
         return has_value ? restore(key, *dumped, done) : done(Loaded::same);
     }
-    const KeyState& state = state_of(record);
+    const KeyState state = state_of(record);
     if (settings_.reads_first || settings_.dry_run) {
         return read_and_merge(key, state, has_value, done);
     }
@@ -59,6 +63,10 @@ void RecordLoader::start(const std::string& key, const DumpRecord& record, const
     }
     can_read_ ? read_and_merge(key, state, has_value, done)
               : merge_unread(key, state, has_value, true, done);
+}
+
+KeyState RecordLoader::state_of(const DumpRecord& record) const {
+    return ring_.is_consistent(record.key) ? register_state(record, source_) : plain_state(record);
 }
 
 bool RecordLoader::was_partition_empty(const std::string& key) const {

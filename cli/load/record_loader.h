@@ -62,12 +62,16 @@ class RecordLoader {
     [[nodiscard]] const RingView& ring() const { return ring_; }
     [[nodiscard]] const LoadOrder& order() const { return settings_.order; }
     [[nodiscard]] LoadTarget target(const std::string& key, KeyState held) const;
-    /// Returns what is loaded of a record; empty: nothing.
-    [[nodiscard]] const KeyState& state_of(const DumpRecord& record) const {
-        return settings_.takes_sources ? record.as_read() : record.state;
+    [[nodiscard]] bool loads(const DumpRecord& record) const {
+        return !plain_state(record).empty();
     }
+    /// Returns what is merged of a record that it loads.
+    [[nodiscard]] KeyState state_of(const DumpRecord& record) const;
 
   private:
+    [[nodiscard]] const KeyState& plain_state(const DumpRecord& record) const {
+        return settings_.takes_sources ? record.as_read() : record.state;
+    }
     void read(const std::string& key, std::function<void(const Result<LoadTarget>&)> then);
     [[nodiscard]] bool was_partition_empty(const std::string& key) const;
     void read_and_merge(const std::string& key, const KeyState& state, bool has_value,
@@ -86,6 +90,7 @@ class RecordLoader {
     Client& client_;
     const RingView& ring_;
     RingView dumped_ring_;  ///< only its rules
+    std::uint64_t source_;  ///< of strongly consistent keys (libdynamo/version/loaded_register.h)
     Settings settings_;
     RunMerger runs_;
     bool has_stored_ = false;

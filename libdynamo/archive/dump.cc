@@ -102,16 +102,18 @@ std::string DumpWriter::head(const DumpHead& head, const DumpOrigin& origin) {
 
 std::string DumpWriter::head(const DumpHead& head, const DumpOrigin& origin,
                              const DumpSelection& selection) {
-    return this->head(head, origin, selection, {});
+    return this->head(head, origin, selection, {}, 0);
 }
 
 std::string DumpWriter::head(const DumpHead& head, const DumpOrigin& origin,
-                             const DumpSelection& selection, std::string_view since_content_root) {
+                             const DumpSelection& selection, std::string_view since_content_root,
+                             std::uint64_t tokens_ahead_ms) {
     head_ = head;
     (void)from_hex(head.cluster_id, cluster_);
     std::string out =
         std::string(head.since ? linked_magic : magic) +
-        part(DumpPart::head, 0, {}, encode_head(head, origin, selection, since_content_root));
+        part(DumpPart::head, 0, {},
+             encode_head(head, origin, selection, since_content_root, tokens_ahead_ms));
     bytes_ = out.size();
     return out;
 }
@@ -202,6 +204,10 @@ DumpSelection dump_selection(std::string_view bytes) {
 
 std::string dump_since_content_root(std::string_view bytes) {
     return decode_since_content_root(head_body_in(bytes));
+}
+
+std::uint64_t dump_tokens_ahead_ms(std::string_view bytes) {
+    return decode_tokens_ahead_ms(head_body_in(bytes));
 }
 
 DumpEnd dump_end(std::string_view bytes) { return tail_body_in(bytes).end(); }

@@ -56,6 +56,7 @@ struct HeadBody {
     std::vector<std::uint32_t> only_partitions;
     bool limited_client = false;
     Bytes since_content_root;
+    std::uint64_t tokens_ahead_ms = 0;
     static constexpr auto fields(auto&& use) {
         return use(
             wire::str("cluster", &HeadBody::cluster),
@@ -74,7 +75,8 @@ struct HeadBody {
             wire::field("limited", &HeadBody::limited), wire::bin("prefixes", &HeadBody::prefixes),
             wire::field("only_partitions", &HeadBody::only_partitions),
             wire::field("limited_client", &HeadBody::limited_client),
-            wire::bin("since_content_root", &HeadBody::since_content_root));
+            wire::bin("since_content_root", &HeadBody::since_content_root),
+            wire::field("tokens_ahead_ms", &HeadBody::tokens_ahead_ms));
     }
 };
 
@@ -116,9 +118,15 @@ std::string decode_since_content_root(BytesView body) {
     return read ? to_hex(read->since_content_root) : "";
 }
 
+std::uint64_t decode_tokens_ahead_ms(BytesView body) {
+    const auto read = wire::decode_message<HeadBody>(body, wire::Style::map);
+    return read ? read->tokens_ahead_ms : 0;
+}
+
 Bytes encode_head(const DumpHead& head, const DumpOrigin& origin, const DumpSelection& selection,
-                  std::string_view since_content_root) {
+                  std::string_view since_content_root, std::uint64_t tokens_ahead_ms) {
     HeadBody body;
+    body.tokens_ahead_ms = tokens_ahead_ms;
     body.prefixes = selection.prefixes;
     body.only_partitions.assign(selection.partitions.begin(), selection.partitions.end());
     body.limited_client = selection.is_of_limited_client;

@@ -29,8 +29,9 @@ inline constexpr NodeId dump_node = [] {
 [[nodiscard]] std::set<std::string> decode_writers(BytesView bytes);
 
 [[nodiscard]] Bytes encode_head(const DumpHead& head, const DumpOrigin& origin,
-                                const DumpSelection& selection,
-                                std::string_view since_content_root);
+                                const DumpSelection& selection, std::string_view since_content_root,
+                                std::uint64_t tokens_ahead_ms);
+[[nodiscard]] std::uint64_t decode_tokens_ahead_ms(BytesView body);
 [[nodiscard]] std::string decode_since_content_root(BytesView body);
 [[nodiscard]] DumpSelection decode_selection(BytesView body);
 [[nodiscard]] DumpOrigin decode_origin(BytesView body);

@@ -169,6 +169,26 @@ Result<LoadStep> load_step(const LoadTarget& target, const KeyState& record,
     return step;
 }
 
+std::uint64_t register_source(const DumpHead& dump, const std::string& cluster_id) {
+    return dump.cluster_id == cluster_id ? own_source : other_source(dump.cluster_id);
+}
+
+KeyState register_state(const DumpRecord& record, std::uint64_t source) {
+    // The version that a dump makes up in its place has no round.
+    const KeyState& state = record.as_read().empty() ? record.state : record.as_read();
+    auto object = object_in(state);
+    if (!object) return state;
+    name_source(*object, source);
+    return {wire::encode(*object)};
+}
+
+KeyState state_with_token(std::uint64_t token, std::int64_t wall_ms) {
+    Object object;
+    object.clock.add(register_actor, {1, token});
+    object.siblings.push_back({{register_actor, token}, true, wall_ms, {}});
+    return {wire::encode(object)};
+}
+
 bool is_left_over(const LoadTarget& target, const LoadOrder& order) {
     const Object held = object_in(target.held).value_or(Object{});
     return !readable(held, target).empty() &&

@@ -38,6 +38,14 @@ struct LoadStep {
 [[nodiscard]] Result<LoadStep> load_step(const LoadTarget& target, const KeyState& record,
                                          const LoadOrder& order);
 
+/// Returns the source of a dump for this cluster (libdynamo/version/loaded_register.h).
+[[nodiscard]] std::uint64_t register_source(const DumpHead& dump, const std::string& cluster_id);
+/// Returns what is loaded of a record into a strongly consistent key.
+[[nodiscard]] KeyState register_state(const DumpRecord& record, std::uint64_t source);
+
+/// Returns the tombstone of a strongly consistent key that has this fencing token.
+[[nodiscard]] KeyState state_with_token(std::uint64_t token, std::int64_t wall_ms);
+
 /// For a key that the dump lacks: returns whether an older dump may have brought its value.
 [[nodiscard]] bool is_left_over(const LoadTarget& target, const LoadOrder& order);
 

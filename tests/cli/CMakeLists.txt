@@ -106,6 +106,7 @@ dynamo_cluster_tests(outputs_test.py Outputs)
 dynamo_cluster_engine_tests(readme_test.py Readme)
 dynamo_cluster_tests(repair_test.py Repair WaitingJob)
 dynamo_cluster_tests(resend_test.py Resends)
+dynamo_cluster_tests(restored_tokens_test.py RestoredTokens)
 dynamo_cluster_tests(ring_test.py Rings)
 dynamo_cluster_tests(report_test.py Pages)
 # A browser takes longer to install than most tests to run.

@@ -39,6 +39,9 @@ class ChainInput {
     [[nodiscard]] const std::optional<DumpTail>& tail() const { return links_.back().input.tail(); }
     [[nodiscard]] const DumpEnd& end() const { return links_.back().input.end(); }
     [[nodiscard]] const DumpOrigin& origin() const { return links_.back().input.origin(); }
+    [[nodiscard]] std::uint64_t tokens_ahead_ms() const {
+        return links_.back().input.tokens_ahead_ms();
+    }
     /// Returns the keys that it was made of.
     [[nodiscard]] KeyScope scope() const;
     [[nodiscard]] bool is_of_limited_client() const {

@@ -34,6 +34,7 @@ Result<bool> DumpInput::fill(std::chrono::milliseconds wait) {
 }
 
 void DumpInput::take_head(DumpHead head, std::string_view bytes) {
+    tokens_ahead_ms_ = dump_tokens_ahead_ms(bytes);
     if (std::string root = dump_since_content_root(bytes); head.since && !root.empty()) {
         head.since->root = std::move(root);
     }

@@ -30,6 +30,7 @@ class DumpInput {
     /// Set after the first record, or at the end. Its link has the shown_root() of the older dump.
     [[nodiscard]] const std::optional<DumpHead>& head() const { return head_; }
     [[nodiscard]] const DumpOrigin& origin() const { return origin_; }
+    [[nodiscard]] std::uint64_t tokens_ahead_ms() const { return tokens_ahead_ms_; }
     [[nodiscard]] const DumpSelection& selection() const { return selection_; }
     /// Set at the end.
     [[nodiscard]] const std::optional<DumpTail>& tail() const { return tail_; }
@@ -60,6 +61,7 @@ class DumpInput {
     DumpReader reader_;
     std::optional<DumpHead> head_;
     DumpOrigin origin_;
+    std::uint64_t tokens_ahead_ms_ = 0;
     DumpSelection selection_;
     std::optional<DumpTail> tail_;
     DumpEnd end_;

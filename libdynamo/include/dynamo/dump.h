@@ -154,6 +154,10 @@ class DumpContentRoot {
 [[nodiscard]] std::string dump_content_root(std::string_view bytes);
 [[nodiscard]] std::string dump_since_content_root(std::string_view bytes);
 
+/// Returns how far the fencing tokens of the cluster were ahead of its time; 0 in a dump from
+/// before release 0.18. `bytes`: those from which DumpReader has returned the head.
+[[nodiscard]] std::uint64_t dump_tokens_ahead_ms(std::string_view bytes);
+
 /// Returns the bytes of a dump: call head() first and tail() last.
 class DumpWriter {
   public:
@@ -162,9 +166,11 @@ class DumpWriter {
     [[nodiscard]] std::string head(const DumpHead& head, const DumpOrigin& origin,
                                    const DumpSelection& selection);
     /// `since_content_root`: DumpChain::content_root() of the older dumps.
+    /// `tokens_ahead_ms`: as in dump_tokens_ahead_ms().
     [[nodiscard]] std::string head(const DumpHead& head, const DumpOrigin& origin,
                                    const DumpSelection& selection,
-                                   std::string_view since_content_root);
+                                   std::string_view since_content_root,
+                                   std::uint64_t tokens_ahead_ms);
     [[nodiscard]] std::string record(std::string_view key, const KeyState& state);
     /// Like record(), after a head with `since`: returns the record that takes a cluster from
     /// `before` to `now`, or nothing if none is needed. `now` is empty for a key that is gone. With

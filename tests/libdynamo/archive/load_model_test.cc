@@ -1,6 +1,7 @@
 // Loads commute: one key of a source and of a target, with restarts and tombstone GC on both sides.
 // Dumps, links and salvages are loaded in any order, again, and cut off. The target shows the
-// latest state among them, unless a load has warned.
+// latest state among them, unless a load has warned. The rounds of a strongly consistent key run
+// ahead of the source's clock, and the target's clients write that key too.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -28,10 +29,18 @@ enum class LoadBug : std::uint8_t {
     plain_merge,
     compacts_live_actor,
     forgets_origin,
+    compares_rounds,
     never_warns
 };
 
 KeyState state_of(const Object& object) { return {object.empty() ? "" : wire::encode(object)}; }
+
+/// Returns it with its round in the place of its timestamp.
+Object without_time(Object object) {
+    for (Sibling& version : object.siblings)
+        version.wall_ms = static_cast<WallMs>(object.clock.top(register_actor));
+    return object;
+}
 
 class TwoClusters {
   public:
@@ -40,7 +49,8 @@ class TwoClusters {
           bug_(bug),
           kind_(static_cast<KeyKind>(seed % 4)),
           has_salvages_(random_.chance(0.4)),
-          has_deletes_(random_.chance(0.6)) {
+          has_deletes_(random_.chance(0.6)),
+          has_own_writes_(!has_deletes_ && seed % 8 == 3) {
         for (std::uint8_t number = 1; Actor & actor : actors_) {
             actor.node.octets.fill(number++);
             actor.birth = random_.bits();
@@ -54,6 +64,8 @@ class TwoClusters {
             const std::uint64_t choice = random_.below(20);
             if (choice < 6) {
                 write();
+            } else if (choice < 7 && kind_ == KeyKind::consistent && has_own_writes_) {
+                write_in_target();
             } else if (choice < 9) {
                 any_actor().birth = random_.bits();
             } else if (choice < 13) {
@@ -108,10 +120,20 @@ class TwoClusters {
         log_ += "\n";
     }
 
-    void set_register(Object& object, Sibling version) const {
-        version.dot = {register_actor, static_cast<std::uint64_t>(now_)};
+    static void set_register(Object& object, Sibling version, std::uint64_t round) {
+        version.dot = {register_actor, round};
         object.clock.add(register_actor, {1, version.dot.counter});
         object.siblings = {std::move(version)};
+    }
+
+    /// The rounds of the target follow its clock: the worst case.
+    [[nodiscard]] std::uint64_t target_round() const { return static_cast<std::uint64_t>(now_); }
+
+    void write_in_target() {
+        set_register(target_, {{}, false, now_, "own" + std::to_string(now_)}, target_round());
+        expected_ = target_;
+        own_write_ms_ = now_;
+        note("write in the target", target_);
     }
 
     void write() {
@@ -123,7 +145,8 @@ class TwoClusters {
         if (!version.tombstone && has_deletes_ && random_.chance(0.1))
             version.ends_ms = now_ + 20'500;
         if (kind_ == KeyKind::consistent) {
-            set_register(source_, version);
+            burst_ms_ += random_.chance(0.3) ? 60'000 : 0;
+            set_register(source_, version, static_cast<std::uint64_t>(now_) + burst_ms_);
         } else if (kind_ != KeyKind::counter) {
             add_version(source_, random_.chance(0.2) ? Clock{} : Clock(source_.clock), version);
         } else if (version.tombstone) {
@@ -179,7 +202,12 @@ class TwoClusters {
     bool apply(const Dump& dump, const LoadOrder& order) {
         const LoadTarget target{state_of(target_), latest_only(), kind_ == KeyKind::consistent,
                                 now_};
-        const LoadStep step = load_step(target, dump.record, order).value();
+        const KeyState state =
+            target.is_consistent
+                ? register_state({.state = dump.record, .source = state_of(dump.source)},
+                                 register_source(dump.head, "target"))
+                : dump.record;
+        const LoadStep step = load_step(target, state, order).value();
         const Object given =
             object_in(bug_ == LoadBug::plain_merge ? dump.record : step.state).value();
         const bool collides = std::ranges::any_of(given.siblings, [&](const Sibling& one) {
@@ -189,17 +217,19 @@ class TwoClusters {
         const auto before = values(target_);
         if (!target.is_consistent) {
             if (!collides) merge(target_, given);
-        } else if (replaces_register(given, target_)) {
+        } else if (replaces_register(bug_ == LoadBug::compares_rounds ? without_time(given) : given,
+                                     target_)) {
             if (bug_ != LoadBug::forgets_origin)
-                target_.clock.join(origin_marks(given, static_cast<std::uint64_t>(now_)));
-            set_register(target_, *newest(given));
+                target_.clock.join(origin_marks(given, target_round()));
+            set_register(target_, *newest(given), target_round());
         }
         const bool warns = collides || step.doubt != LoadStep::Doubt::none;
         note("load of " + std::to_string(dump.head.wall_ms) + (warns ? " with a warning" : ""),
              target_);
         if (dump.head.wall_ms >= expected_ms_) {
             expected_ms_ = dump.head.wall_ms;
-            expected_ = dump.source;
+            if (newest(given)->wall_ms > own_write_ms_ || own_write_ms_ == 0)
+                expected_ = dump.source;
         }
         // Only a delete, or the clock of a salvaged value, can be forgotten for good.
         const bool may_be_wrong = has_deletes_ || (has_salvages_ && kind_ == KeyKind::ordinary);
@@ -224,7 +254,7 @@ class TwoClusters {
         note("load of the empty " + std::to_string(dump.head.wall_ms), target_);
         if (!dump.origin.is_salvage && dump.head.wall_ms >= expected_ms_) {
             expected_ms_ = dump.head.wall_ms;
-            expected_ = {};
+            if (own_write_ms_ == 0) expected_ = {};
         }
         return true;
     }
@@ -234,6 +264,9 @@ class TwoClusters {
     KeyKind kind_;
     bool has_salvages_;
     bool has_deletes_;
+    bool has_own_writes_;
+    std::uint64_t burst_ms_ = 0;
+    WallMs own_write_ms_ = 0;
     std::array<Actor, 2> actors_;
     WallMs now_ = 0;
     Object source_;
@@ -256,8 +289,9 @@ TEST(loads, commute) {
 }
 
 TEST(loads, do_not_commute_with_an_injected_bug) {
-    for (const LoadBug bug : {LoadBug::plain_merge, LoadBug::compacts_live_actor,
-                              LoadBug::forgets_origin, LoadBug::never_warns}) {
+    for (const LoadBug bug :
+         {LoadBug::plain_merge, LoadBug::compacts_live_actor, LoadBug::forgets_origin,
+          LoadBug::compares_rounds, LoadBug::never_warns}) {
         std::uint64_t seed = 0;
         while (seed < 1000 && TwoClusters(seed, bug).run().empty()) ++seed;
         EXPECT_LT(seed, 1000U) << static_cast<int>(bug);
