@@ -66,7 +66,9 @@ void RecordLoader::start(const std::string& key, const DumpRecord& record, const
 }
 
 KeyState RecordLoader::state_of(const DumpRecord& record) const {
-    return ring_.is_consistent(record.key) ? register_state(record, source_) : plain_state(record);
+    const KeyState& state = plain_state(record);
+    return ring_.is_consistent(record.key) ? register_state(state, record.as_read(), source_)
+                                           : state;
 }
 
 bool RecordLoader::was_partition_empty(const std::string& key) const {

@@ -173,12 +173,11 @@ std::uint64_t register_source(const DumpHead& dump, const std::string& cluster_i
     return dump.cluster_id == cluster_id ? own_source : other_source(dump.cluster_id);
 }
 
-KeyState register_state(const DumpRecord& record, std::uint64_t source) {
-    // The version that a dump makes up in its place has no round.
-    const KeyState& state = record.as_read().empty() ? record.state : record.as_read();
+KeyState register_state(const KeyState& state, const KeyState& as_read, std::uint64_t source) {
     auto object = object_in(state);
     if (!object) return state;
     name_source(*object, source);
+    if (is_register_state(as_read)) note_real_round(*object);
     return {wire::encode(*object)};
 }
 

@@ -40,8 +40,10 @@ struct LoadStep {
 
 /// Returns the source of a dump for this cluster (libdynamo/version/loaded_register.h).
 [[nodiscard]] std::uint64_t register_source(const DumpHead& dump, const std::string& cluster_id);
-/// Returns what is loaded of a record into a strongly consistent key.
-[[nodiscard]] KeyState register_state(const DumpRecord& record, std::uint64_t source);
+/// Returns the state with what a strongly consistent key needs to order it. `as_read`: of its
+/// record.
+[[nodiscard]] KeyState register_state(const KeyState& state, const KeyState& as_read,
+                                      std::uint64_t source);
 
 /// Returns the tombstone of a strongly consistent key that has this fencing token.
 [[nodiscard]] KeyState state_with_token(std::uint64_t token, std::int64_t wall_ms);

@@ -12,6 +12,8 @@ constexpr Actor loaded_actor{register_actor.node, 3};
 constexpr Actor origin_actor{register_actor.node, 4};
 /// Only in a state that is being loaded. The counter is its source.
 constexpr Actor named_source_actor{register_actor.node, 5};
+/// There too: a dump has given the version another dot, but its round is the top of the clock.
+constexpr Dot real_round_mark{{register_actor.node, 6}, 1};
 
 /// A stored clock has an entry for each source that was loaded, with position_in_source().
 Actor source_actor(std::uint64_t source) { return {register_actor.node, source}; }
@@ -25,7 +27,9 @@ bool is_loaded(const Object& object) {
 
 /// An ordinary key has no rounds, and an incremental dump makes up a tombstone for a key that is
 /// gone. Only timestamps order those.
-bool has_round(const Object& object) { return newest(object)->dot.actor == register_actor; }
+bool has_round(const Object& object) {
+    return newest(object)->dot.actor == register_actor || object.clock.covers(real_round_mark);
+}
 
 /// Returns a number that rises with the versions of one source. It is odd for a version without a
 /// round of its own.
@@ -73,6 +77,8 @@ void name_source(Object& given, std::uint64_t source) {
     given.clock.add({named_source_actor, source});
 }
 
+void note_real_round(Object& given) { given.clock.add(real_round_mark); }
+
 bool is_of_other_source(const Object& given) { return source_of(given) > own_source; }
 
 bool replaces_register(const Object& given, const Object& held) {
@@ -80,11 +86,13 @@ bool replaces_register(const Object& given, const Object& held) {
     if (is_of_other_source(given)) return replaces_from_other_source(given, held);
     const WallMs later_by_ms = newest(given)->wall_ms - newest(held)->wall_ms;
     if (!has_round(given)) return later_by_ms > 0;
-    if (source_of(given) != own_source && !is_loaded(held) && later_by_ms < 0) return false;
-    // The origin is a round of another source, but the load has got one of this cluster.
-    if (source_of(given) == own_source && was_loaded_from_other_than(held, own_source))
+    if (source_of(given) != own_source)
+        return origin_round(given) > origin_round(held) && (is_loaded(held) || later_by_ms >= 0);
+    // An origin may be a round of another cluster, but every version has got one of this cluster.
+    if (!is_loaded(held) || was_loaded_from_other_than(held, own_source))
         return round_of(given) > round_of(held);
-    return origin_round(given) > origin_round(held);
+    const bool follows_no_round = held.clock.top(source_actor(own_source)) % 2 != 0;
+    return follows_no_round ? later_by_ms > 0 : origin_round(given) > origin_round(held);
 }
 
 Clock origin_marks(const Object& given, std::uint64_t round) {

@@ -29,6 +29,8 @@ inline constexpr std::uint64_t own_source = 8;
 
 /// Notes the source in the state that is sent. Without it, rounds and timestamps have to agree.
 void name_source(Object& given, std::uint64_t source);
+/// Notes that the version is a register's, although a dump has replaced its dot (successor.h).
+void note_real_round(Object& given);
 [[nodiscard]] bool is_of_other_source(const Object& given);
 
 /// Returns whether the newest version of `given` is later than that of `held`, which may be empty.

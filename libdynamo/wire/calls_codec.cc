@@ -66,7 +66,12 @@ Bytes encode_calls(const Object& object) {
         out.reserve((object.siblings.size() + 1) * CallId::bytes + replaced.packed().size());
     for (const Sibling& sibling : object.siblings)
         if (may_name_call(sibling)) sibling.call.append_to(out);
-    if (out.empty() || replaced.size() > 0 || replaced.forgotten_ms() > last_ms - max_call_age_ms) {
+    // A reader takes this time if none follows. After a timestamp from the future that would undo
+    // the lowering of the mark (daemon/node/runtime/forgotten_calls.h).
+    const WallMs implied_ms = last_ms - max_call_age_ms;
+    const bool is_lowered =
+        replaced.forgotten_ms() != 0 && replaced.forgotten_ms() < implied_ms - max_call_age_ms;
+    if (out.empty() || replaced.size() > 0 || replaced.forgotten_ms() > implied_ms || is_lowered) {
         append_time(out, replaced.forgotten_ms());
         out += replaced.packed();
     }

@@ -47,6 +47,18 @@ class RestoredTokens(BackupTools):
             self.assertEqual(self.ok("dyn-get", there, "strong/followed"), followed)
             self.ok("dyn-load", there, "--dry-run", dumps)
 
+    def test_a_chain_deletes_and_creates_a_key_after_gc(self):
+        there = self.another()
+        for value in (b"first", None, b"second"):
+            if value:
+                self.ok("dyn-put", "strong/again", value)
+            else:
+                self.ok("dyn-del", "strong/again")
+                self.collect()
+            self.ok("dyn-load", there, self.dump_into("standby"))
+            self.assertEqual(self.exits(0 if value else 1, "dyn-get", there, "strong/again"), value or b"")
+        self.ok("dyn-del", "strong/again")
+
     def test_tokens_go_on_for_a_lock_that_the_dump_lacks(self):
         self.ok("dyn-put", "plain", "value")
         self.ok("dyn-dump", "--prefix", "plain", "-o", "plain.dump")

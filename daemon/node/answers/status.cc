@@ -187,7 +187,9 @@ Result<wire::StatsReply> answer(const NodeView& node, const wire::StatsRequest&)
                                             time.dispute_ms(node.runtime.now))));
     std::uint64_t tokens_ahead_ms = 0;
     for (const auto& shard : node.shards)
-        tokens_ahead_ms = std::max(tokens_ahead_ms, shard->register_turns.ahead_ms());
+        tokens_ahead_ms =
+            std::max(tokens_ahead_ms,
+                     shard->register_turns.ahead_ms(shard->registers.highest_floor_round()));
     add("registers.ahead_ms", tokens_ahead_ms);
     add("purge.fence", node.runtime.fence.number());
     add("storage.stored_bytes", node.runtime.load.stored_bytes);

@@ -85,6 +85,7 @@ void RegisterBatch::give_id(Call& call) {
     if (!call.request.writes() || attempt.call != 0) return;
     attempt.call = services_.turns.new_call(given_ids_++);
     attempt.began_ms = services_.runtime.time();
+    call.has_id_since = services_.runtime.now.instant;
 }
 
 bool RegisterBatch::take_over(RegisterBatch& other) {
@@ -126,7 +127,8 @@ bool RegisterBatch::look_up(Call& call, const Present& present) {
     if (!call.was_proposed() && !attempt.is_resend()) return true;
     if (attempt.call == 0 || !lists_calls()) return false;
     const auto result = find_call(present.value, attempt);
-    if (!result && may_be_forgotten(services_.runtime, attempt, call.started, present.forgotten_ms))
+    if (!result &&
+        may_be_forgotten(services_.runtime, attempt, call.has_id_since, present.forgotten_ms))
         return false;
     call.is_recalled = result.has_value();
     // The value that was found may not be chosen either.

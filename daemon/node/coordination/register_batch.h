@@ -93,6 +93,7 @@ class RegisterBatch {
         /// An earlier value with this call may still be chosen: nothing else is chosen yet.
         bool is_in_doubt = false;
         bool is_recalled = false;  ///< the register lists the call
+        Instant has_id_since = started;
 
         [[nodiscard]] bool was_proposed() const { return is_sent || is_in_doubt; }
         [[nodiscard]] bool may_share() const;

@@ -148,7 +148,7 @@ Result<std::optional<Object>> RegisterRequest::next(const Found& found, std::uin
         case WriteIntent::Kind::merge:
             return merge(found, std::move(sibling), runtime);
     }
-    return put(std::move(sibling), found.object.clock, runtime);
+    return put(std::move(sibling), found.clock(), runtime);
 }
 
 Result<std::optional<Object>> RegisterRequest::put(Sibling sibling, const Clock& before,
@@ -188,7 +188,7 @@ Result<std::optional<Object>> RegisterRequest::merge(const Found& found, Sibling
         return std::nullopt;
     if (is_forgotten && is_repair && given.tombstone) return std::nullopt;
     Clock before = origin_marks(given_, sibling.dot.counter);
-    before.join(found.object.clock);
+    before.join(found.clock());
     sibling.value = given.value;
     sibling.tombstone = given.tombstone;
     sibling.wall_ms = given.wall_ms;

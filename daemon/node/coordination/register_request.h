@@ -53,6 +53,10 @@ class RegisterRequest {
                                   /// This node's ordinary record, if the register is forgotten.
         Object recorded_delete = {};
         std::uint64_t deleted_round = 0;  ///< by the ordinary records of the voters
+        /// That of the recorded delete still tells which dumps were loaded.
+        [[nodiscard]] const Clock& clock() const {
+            return object.empty() ? recorded_delete.clock : object.clock;
+        }
         [[nodiscard]] std::uint64_t recorded_round() const {
             return std::max(deleted_round, recorded_delete.clock.top(register_actor));
         }

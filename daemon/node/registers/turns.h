@@ -45,9 +45,10 @@ class RegisterTurns {
     }
     /// Returns the lead that all members need after the loads so far (token_lead.h).
     [[nodiscard]] std::uint64_t wanted_lead_ms() const { return wanted_lead_ms_; }
-    /// Returns how far the rounds are ahead of the time, for whatever reason.
-    [[nodiscard]] std::uint64_t ahead_ms() const {
-        return std::max(last_round_, time() + leap()) - time();
+    /// Returns how far the rounds are ahead of the time, for whatever reason. `stored_round`: one
+    /// that this run may not have heard of.
+    [[nodiscard]] std::uint64_t ahead_ms(std::uint64_t stored_round) const {
+        return std::max({last_round_, stored_round, time() + leap()}) - time();
     }
 
     /// Returns an id for a call that has none. No other call of the key that is in progress here

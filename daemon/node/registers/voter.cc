@@ -190,7 +190,20 @@ WallMs RegisterVoter::lower_mark(std::uint16_t partition, const Floor& floor) {
     return spared;
 }
 
+std::uint64_t RegisterVoter::highest_floor_round() {
+    if (has_read_floors_) return highest_floor_round_;
+    for (const std::uint16_t partition : runtime_.routes.served_by(runtime_.self())) {
+        if (runtime_.shard_of(partition) != runtime_.shard) continue;
+        const auto stored = floor(partition);
+        if (!stored) return highest_floor_round_;
+        highest_floor_round_ = std::max(highest_floor_round_, stored->ballot.round);
+    }
+    has_read_floors_ = true;
+    return highest_floor_round_;
+}
+
 Result<void> RegisterVoter::store_floor(std::uint16_t partition, const Floor& floor) {
+    highest_floor_round_ = std::max(highest_floor_round_, floor.ballot.round);
     Bytes body;
     append(body, floor.ballot);
     append_number(body, static_cast<std::uint64_t>(floor.forgotten_ms));

@@ -113,6 +113,8 @@ class RegisterVoter {
     /// written to the ordinary records.
     [[nodiscard]] Result<Restored> restore(std::uint16_t partition);
     [[nodiscard]] Result<void> raise_floor(std::uint16_t partition, const Floor& floor);
+    /// Returns the highest round of a removed register of this shard, as far as it can be read.
+    [[nodiscard]] std::uint64_t highest_floor_round();
     void rolled_back() { caught_up_.clear(); }
 
     [[nodiscard]] UnpublishedRegisters& unpublished() { return unpublished_; }
@@ -162,6 +164,8 @@ class RegisterVoter {
     UnpublishedRegisters unpublished_;
     RegisterGc gc_;
     std::map<std::uint16_t, std::uint64_t> caught_up_;  ///< by which version of the ring
+    std::uint64_t highest_floor_round_ = 0;
+    bool has_read_floors_ = false;
     Instant caught_up_at_;
     std::size_t caught_up_bytes_ = 0;  ///< at that instant
 };

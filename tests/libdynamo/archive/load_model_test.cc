@@ -202,11 +202,10 @@ class TwoClusters {
     bool apply(const Dump& dump, const LoadOrder& order) {
         const LoadTarget target{state_of(target_), latest_only(), kind_ == KeyKind::consistent,
                                 now_};
-        const KeyState state =
-            target.is_consistent
-                ? register_state({.state = dump.record, .source = state_of(dump.source)},
-                                 register_source(dump.head, "target"))
-                : dump.record;
+        const KeyState state = target.is_consistent
+                                   ? register_state(dump.record, state_of(dump.source),
+                                                    register_source(dump.head, "target"))
+                                   : dump.record;
         const LoadStep step = load_step(target, state, order).value();
         const Object given =
             object_in(bug_ == LoadBug::plain_merge ? dump.record : step.state).value();

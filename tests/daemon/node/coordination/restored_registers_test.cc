@@ -72,6 +72,38 @@ TEST_F(AfterRestore, the_rounds_of_the_own_cluster_count_whatever_its_clock_has_
     EXPECT_EQ(rig_.get(1, key_), "second");
 }
 
+TEST_F(AfterRestore, a_version_from_the_future_is_loaded_once_also_across_a_delete) {
+    const WallMs future_ms = now() + hour_ms;
+    (void)load(other_, far_round, future_ms);
+    (void)rig_.call(0, wire::DelRequest{key_});
+    rig_.pass(seconds(10));
+    (void)rig_.put(0, key_, "written");
+    (void)load(other_, far_round, future_ms);
+    EXPECT_EQ(rig_.get(1, key_), "written");
+}
+
+TEST(loaded_register, an_own_dump_with_a_foreign_origin_replaces_no_later_write) {
+    // As release 0.17 has loaded it: without its source, and under a round below its origin.
+    Object foreign;
+    foreign.clock.add(register_actor, {1, 9000});
+    foreign.siblings.push_back({{register_actor, 9000}, false, 1, "dumped"});
+    Object dumped{origin_marks(foreign, 10), {{{register_actor, 10}, false, 1, "dumped"}}};
+    dumped.clock.add(register_actor, {1, 10});
+    Object held{dumped.clock, {{{register_actor, 11}, false, 2, "written"}}};
+    held.clock.add(register_actor, {1, 11});
+    name_source(dumped, own_source);
+    EXPECT_FALSE(replaces_register(dumped, held));
+}
+
+TEST_F(AfterRestore, a_restarted_node_tells_how_far_the_tokens_of_removed_registers_were_ahead) {
+    set_clocks_ahead(hour_ms);
+    (void)rig_.put(0, key_, "held");
+    (void)rig_.call(0, wire::DelRequest{key_});
+    set_clocks_ahead(0);
+    rig_.restart(1);
+    EXPECT_GT(rig_.stat(1, "registers.ahead_ms"), static_cast<double>(hour_ms / 2));
+}
+
 TEST_F(AfterRestore, fencing_tokens_go_on_for_all_keys_at_all_nodes_and_after_restarts) {
     (void)token_of_put(0, key_);
     (void)load(other_, far_round, now() + 1);
@@ -110,6 +142,11 @@ TEST_F(AfterRestore, resends_succeed_for_every_kind_of_key_after_all_clocks_were
     for (const Bytes& key : keys) ASSERT_TRUE(put(key, 0));
     EXPECT_TRUE(put(".lock/removed", 1000));
     for (const Bytes& key : keys) EXPECT_TRUE(put(key, 200)) << key;
+    // By then a key lists no replaced call any more.
+    for (int round = 0; round < 2; ++round) {
+        rig_.pass(seconds(20));
+        for (const Bytes& key : keys) EXPECT_TRUE(put(key, 200)) << key;
+    }
 }
 
 }  // namespace
