@@ -9,12 +9,15 @@
 #include "daemon/storage/bdb/dbt.h"
 #include "daemon/storage/format/format.h"
 #include "daemon/storage/format/log_record.h"
+#include "daemon/storage/row_rules.h"
 
 namespace dynamo {
 namespace {
 
 static_assert(LogRecord::type == DB_user_BEGIN + 1);
 constexpr Lsn none_needed = std::numeric_limits<Lsn>::max();
+/// The library refuses a record that is larger than a log file, which has 1 MiB on a small disk.
+constexpr std::size_t max_repeated_value_bytes = 512u << 10;
 
 }  // namespace
 
@@ -85,7 +88,13 @@ Result<void> BdbJournal::repeat(std::uint64_t commit, Table table, Entry change,
                                 BytesView value) {
     if (table != Table::hints() && table != Table::notes()) return {};
     Bytes entry;
-    append_entry(entry, change, 0, key, value);
+    // A salvage finds a large value in the library's own records, as it does for an object. That
+    // takes a checksum in the value, which vital notes lack.
+    if (value.size() > max_repeated_value_bytes &&
+        (table == Table::hints() || !environment_.options().rules->is_vital(key)))
+        append_entry(entry, Entry::direct, 0, key, {});
+    else
+        append_entry(entry, change, 0, key, value);
     append_seal(entry);
     const auto place = write(
         commit, table == Table::hints() ? LogRecord::of_hints : LogRecord::of_notes, {}, entry);

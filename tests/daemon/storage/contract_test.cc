@@ -362,6 +362,18 @@ TEST_P(storage_contract, takes_the_longest_key_and_refuses_a_longer_one) {
     EXPECT_EQ(rows(objects_), (Rows{{longest, "value"}}));
 }
 
+TEST_P(storage_contract, takes_rows_that_are_larger_than_a_log_file) {
+    const Bytes large(40u << 20, 'v');
+    for (const Table table : {objects_, hints_}) {
+        put(table, "key", large);
+        commit();
+        EXPECT_TRUE(get(table, "key") == large);
+        erase(table, "key");
+        commit();
+        EXPECT_FALSE(get(table, "key").has_value());
+    }
+}
+
 TEST_P(storage_contract, keeps_many_tables_apart) {
     constexpr std::uint16_t tables = 40;  // some made ahead, some not
     for (std::uint16_t partition = 0; partition < tables; ++partition)

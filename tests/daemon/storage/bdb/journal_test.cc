@@ -148,5 +148,16 @@ TEST_F(bdb_journal, says_when_the_log_is_damaged_or_missing) {
     EXPECT_EQ(open_error().code, Code::corrupt);
 }
 
+class bdb_journal_on_small_disk : public TmpfsTest {};
+
+TEST_F(bdb_journal_on_small_disk, a_hint_that_is_larger_than_a_log_file_survives_a_crash) {
+    const Bytes large(2u << 20, 'v');
+    run_and_crash([&](Storage& storage) {
+        return storage.put(Table::hints(), "key", large) && storage.commit(Durability::os);
+    });
+    open();
+    EXPECT_TRUE(get(Table::hints(), "key") == large);
+}
+
 }  // namespace
 }  // namespace dynamo

@@ -348,6 +348,19 @@ TEST_F(SalvageTest, the_log_has_what_a_lost_page_had) {
     EXPECT_TRUE(found() == later) << notices_;
 }
 
+TEST_F(SalvageTest, the_log_has_the_last_value_of_a_hint_that_is_too_large_to_be_repeated) {
+    const Bytes key = CheckedRows::key(1, 1);
+    const Bytes last = CheckedRows::value(key, Bytes(2u << 20, '2'));
+    run_and_crash([&](Storage& storage) {
+        return write(storage, Table::hints(),
+                     {{key, CheckedRows::value(key, Bytes(2u << 20, '1'))}}) &&
+               write(storage, Table::hints(), {{key, last}});
+    });
+    for (const auto& path : files_with("hints")) std::filesystem::remove(path);
+    EXPECT_EQ(rebuild().damaged_rows, 0u);
+    EXPECT_TRUE(get(Table::hints(), key) == last) << notices_;
+}
+
 TEST_F(SalvageTest, a_cache_is_emptied_and_no_table_suffers) {
     open();
     put(Table::trees(), "tree", "digests");
