@@ -166,10 +166,17 @@ bool Link::send(wire::Frames frames) {
     const auto bytes = wire_bytes(frames, options_.keys != nullptr);
     // A long frame may be larger than the whole budget, so it needs only the room of a usual one.
     const auto needed = std::min<std::uint64_t>(bytes, wire::max_frame_bytes);
-    if (waiting_bytes_ + in_socket() + needed > options_.memory) {
+    const bool is_long = bytes > needed;
+    std::uint64_t backlog = waiting_bytes_ + in_socket();
+    // Usual frames do not count what is left of the last long one, or all would be dropped until
+    // the peer has it. Frames leave in order, so it lies right before those that came after it.
+    if (!is_long) backlog -= std::min(long_frame_, backlog - std::min(backlog, after_long_frame_));
+    if (backlog + needed > options_.memory) {
         ++counters_.dropped;
         return false;
     }
+    if (is_long) long_frame_ = bytes;
+    after_long_frame_ = is_long ? 0 : after_long_frame_ + bytes;
     if (waiting_.empty() && try_send(frames)) return true;
     waiting_bytes_ += bytes;
     waiting_.push_back(std::move(frames));

@@ -127,9 +127,11 @@ class Link {
     Clock::time_point refused_at_;
     std::deque<wire::Frames> waiting_;
     std::uint64_t waiting_bytes_ = 0;
-    int descriptor_ = -1;        // of the present connection
-    std::uint64_t sent_ = 0;     // over the present connection
-    std::uint64_t fetched_ = 0;  // bytes acknowledged by the peer at the last check
+    std::uint64_t long_frame_ = 0;        // bytes of the last long frame
+    std::uint64_t after_long_frame_ = 0;  // bytes accepted since then
+    int descriptor_ = -1;                 // of the present connection
+    std::uint64_t sent_ = 0;              // over the present connection
+    std::uint64_t fetched_ = 0;           // bytes acknowledged by the peer at the last check
     Clock::time_point next_look_{};
     Clock::time_point last_used_;
 };

@@ -555,6 +555,18 @@ TEST(links, carry_a_long_frame_that_is_larger_than_their_budget) {
     EXPECT_EQ(rig.peers.front().body.size(), body.size());
 }
 
+TEST(links, keep_their_budget_for_other_frames_while_a_long_one_waits) {
+    TestCluster rig;
+    const auto send = [&](std::size_t bytes) {
+        return rig.transport->send_peer(rig.peer_address(), some_node,
+                                        {"h", std::string(bytes, 'x')});
+    };
+    ASSERT_TRUE(send(70 * mebi));
+    for (int frame = 0; frame < 6; ++frame) EXPECT_TRUE(send(10 * mebi));
+    EXPECT_FALSE(send(10 * mebi));
+    ASSERT_TRUE(rig.until([&] { return rig.peers.size() == 7; }));
+}
+
 TEST(links, to_an_impossible_address_are_dropped) {
     TestCluster rig;
     EXPECT_FALSE(rig.transport->send_peer("no such:address:", some_node, {"h", "b"}));
