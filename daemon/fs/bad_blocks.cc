@@ -27,6 +27,11 @@ constexpr std::size_t max_witness_files = 16;
 
 constexpr const char* bad_block_attribute = "user.dynamo.bad-block";
 
+std::optional<std::chrono::milliseconds>& time_limit_of_this_thread() {
+    static thread_local std::optional<std::chrono::milliseconds> limit;
+    return limit;
+}
+
 /// The marks that the file system did not take.
 class MarksInMemory {
   public:
@@ -121,18 +126,26 @@ Result<std::optional<Bytes>> read_or_prove_bad(const std::filesystem::path& path
     if (!witness) return std::unexpected(bytes.error());
     const auto proof_time = has_bad_block(path) ? later_proof_time : first_proof_time;
     const auto began = std::chrono::steady_clock::now();
+    const auto has_lasted = [began](std::chrono::milliseconds time) {
+        return std::chrono::steady_clock::now() - began >= time;
+    };
     std::chrono::milliseconds pause{1};
     for (unsigned series = 1;; ++series) {
         // The series differ in length, or errors that come at regular intervals could all hit the
         // suspect.
-        for (unsigned attempt = 0; attempt <= series % min_proof_series; ++attempt)
+        for (unsigned attempt = 0; attempt <= series % min_proof_series; ++attempt) {
             if (bytes = suspect.read(); bytes) return std::move(*bytes);
+            if (has_lasted(first_proof_time)) break;
+        }
         if (!witness->read() || !witness->read()) return std::unexpected(bytes.error());
-        const auto elapsed = std::chrono::steady_clock::now() - began;
-        if (elapsed >= (series < min_proof_series ? first_proof_time : proof_time)) break;
+        // One slow read can use up the time, so one series is never enough.
+        if (series > 1 && has_lasted(series < min_proof_series ? first_proof_time : proof_time))
+            break;
         std::this_thread::sleep_for(pause);
         pause = std::min(2 * pause, max_proof_pause);
     }
+    // The witness may only have shown that an outage is over.
+    if (bytes = suspect.read(); bytes) return std::move(*bytes);
     mark_bad_block(path);
     return std::nullopt;
 }
@@ -140,7 +153,7 @@ Result<std::optional<Bytes>> read_or_prove_bad(const std::filesystem::path& path
 }  // namespace
 
 Result<RepeatedRead> repeat_read(const std::filesystem::path& path, std::uint64_t offset,
-                                 std::size_t size) {
+                                 std::size_t size, AtBadBlock then) {
     // A file that cannot be opened says nothing about its blocks.
     const Descriptor file(open_needed_file(path, O_RDONLY));
     struct stat status{};
@@ -150,7 +163,13 @@ Result<RepeatedRead> repeat_read(const std::filesystem::path& path, std::uint64_
     const auto file_bytes = static_cast<std::uint64_t>(status.st_size);
     const std::uint64_t end = std::min(file_bytes, offset + size);
     RepeatedRead read;
+    const auto began = std::chrono::steady_clock::now();
+    const auto limit = time_limit_of_this_thread();
     for (std::uint64_t at = offset; at < end;) {
+        if (read.has_bad_block && then == AtBadBlock::stop) break;
+        // Zeros in place of the rest would destroy blocks that may be intact.
+        if (read.has_bad_block && limit && std::chrono::steady_clock::now() - began >= *limit)
+            return std::unexpected(system_error("read", path, EIO));
         const auto block = read_or_prove_bad(path, at / disk_block_bytes, file_bytes);
         if (!block) return std::unexpected(block.error());
         const std::size_t within = at % disk_block_bytes;
@@ -165,6 +184,10 @@ Result<RepeatedRead> repeat_read(const std::filesystem::path& path, std::uint64_
         if (read.bytes.size() < at - offset) break;
     }
     return read;
+}
+
+void limit_repeated_reads_of_this_thread(std::chrono::milliseconds limit) {
+    time_limit_of_this_thread() = limit;
 }
 
 bool has_bad_block(const std::filesystem::path& path) {

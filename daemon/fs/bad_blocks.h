@@ -12,6 +12,7 @@
 // Errors:  storage, with the path and the system's error text
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <filesystem>
 
@@ -24,14 +25,23 @@ namespace dynamo {
 inline constexpr std::size_t disk_block_bytes = 4096;
 
 struct RepeatedRead {
-    Bytes bytes;  ///< fewer than requested only at the end of the file
+    Bytes bytes;  ///< fewer than requested only at the end of the file, or after a stop
     bool has_bad_block = false;
 };
+
+/// Each bad block may take the disk many seconds, so a caller that has no use for the rest stops.
+enum class AtBadBlock : std::uint8_t { stop, go_on };
 
 /// Repeats a read that has failed, block by block. It waits while one block fails alone, until the
 /// block is read or is proven bad. It fails at once if the disk also fails elsewhere.
 [[nodiscard]] Result<RepeatedRead> repeat_read(const std::filesystem::path& path,
-                                               std::uint64_t offset, std::size_t size);
+                                               std::uint64_t offset, std::size_t size,
+                                               AtBadBlock then);
+
+/// For a thread that must not stall. From now on, its repeat_read() fails if it has found a bad
+/// block and is not finished after that time. Other threads, such as that of a rebuild at the
+/// start, read to the end.
+void limit_repeated_reads_of_this_thread(std::chrono::milliseconds limit);
 
 /// Returns whether the file has the mark. Such a file has to be replaced: a write to a part of the
 /// bad block would fail too.

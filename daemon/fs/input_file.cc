@@ -45,7 +45,7 @@ Result<Bytes> InputFile::read(std::uint64_t offset, std::size_t size) const {
             done += static_cast<std::size_t>(count);
             if (static_cast<std::size_t>(count) < wanted) break;
         } else if (!skip_) {
-            auto repeated = repeat_read(path_, offset, size);
+            auto repeated = repeat_read(path_, offset, size, AtBadBlock::go_on);
             if (!repeated) return std::unexpected(repeated.error());
             return std::move(repeated->bytes);
         } else if (has_failed) {
@@ -62,7 +62,7 @@ Result<Bytes> InputFile::read(std::uint64_t offset, std::size_t size) const {
 Result<std::optional<Bytes>> read_stored_file(const std::filesystem::path& path) {
     auto content = read_small_file(path);
     if (content) return content;
-    auto repeated = repeat_read(path, 0, SIZE_MAX);
+    auto repeated = repeat_read(path, 0, SIZE_MAX, AtBadBlock::go_on);
     if (!repeated || repeated->bytes.empty()) return content;
     return std::move(repeated->bytes);
 }

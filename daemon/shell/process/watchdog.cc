@@ -14,6 +14,7 @@
 #include <utility>
 #include <vector>
 
+#include "daemon/fs/bad_blocks.h"
 #include "daemon/fs/descriptors.h"
 #include "daemon/shell/process/process.h"
 
@@ -23,6 +24,8 @@ namespace {
 constexpr Duration max_check_interval = std::chrono::seconds(1);
 constexpr int min_checks_per_timeout = 4;
 constexpr auto exit_timeout = std::chrono::seconds(5);
+/// A run of bad blocks would otherwise keep a loop in one read until it counts as stalled.
+constexpr auto max_repeated_read_time = std::chrono::seconds(30);
 
 struct Heartbeats {
     std::mutex lock;
@@ -51,6 +54,7 @@ std::uint64_t io_bytes(const Descriptor& io_file) {
 
 Heartbeat::Heartbeat(std::optional<unsigned> shard)
     : shard_(shard), io_file_(open_file("/proc/thread-self/io", O_RDONLY)) {
+    limit_repeated_reads_of_this_thread(max_repeated_read_time);
     const std::lock_guard hold(heartbeats().lock);
     heartbeats().all.push_back(this);
 }

@@ -106,7 +106,7 @@ Result<BdbScrub::Part> BdbScrub::read_table(const std::string& name, std::uint64
                                     : std::unique_lock<std::shared_mutex>();
         auto bytes = read_from_disk(path, offset, step_bytes);
         if (!bytes) {
-            auto repeated = repeat_read(path, offset, step_bytes);
+            auto repeated = repeat_read(path, offset, step_bytes, AtBadBlock::stop);
             if (!repeated) return unreadable(offset, repeated.error());
             if (repeated->has_bad_block) {
                 fault = "it has a bad block";

@@ -46,7 +46,7 @@ class TableReader final : public rocksdb::FSRandomAccessFileOwnerWrapper {
   private:
     IOStatus read_again(std::uint64_t offset, std::size_t size, rocksdb::Slice& read,
                         char* scratch) const {
-        const auto repeated = repeat_read(path_, offset, size);
+        const auto repeated = repeat_read(path_, offset, size, AtBadBlock::stop);
         if (!repeated) return IOStatus::IOError(repeated.error().message);
         if (repeated->has_bad_block) {
             IOStatus status = bad_block_in(path_);

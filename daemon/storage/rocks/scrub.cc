@@ -67,8 +67,11 @@ rocksdb::Status Scrub::step(rocksdb::DB& database, BytesView first, Scrubbed& re
     (void)::posix_fadvise(file.get(), offset, std::ssize(bytes), POSIX_FADV_DONTNEED);
     ssize_t count = read_all(file.get(), bytes.data(), bytes.size(), offset);
     if (count < 0) {
-        const auto repeated = repeat_read(reading->file, reading->offset, bytes.size());
-        if (!repeated) return rocksdb::Status::IOError(repeated.error().message);
+        const Error first_error = system_error("read", reading->file, errno);
+        const auto repeated =
+            repeat_read(reading->file, reading->offset, bytes.size(), AtBadBlock::stop);
+        // A compaction may have deleted the file meanwhile, and that error would count as damage.
+        if (!repeated) return rocksdb::Status::IOError(first_error.message);
         if (repeated->has_bad_block) return bad_block_in(reading->file);
         count = static_cast<ssize_t>(repeated->bytes.copy(bytes.data(), bytes.size()));
     }

@@ -263,10 +263,12 @@ ssize_t BdbPageGuard::write_log(int descriptor, BytesView bytes, off_t offset) {
 
 std::optional<RepeatedRead> BdbPageGuard::repeat_failed_read(const std::string& file, off_t offset,
                                                              std::size_t size, int number) {
-    auto read = repeat_read(directory_ / file, static_cast<std::uint64_t>(offset), size);
+    const bool is_log = file.starts_with("log.");
+    // A page with a bad block is damaged as a whole.
+    auto read = repeat_read(directory_ / file, static_cast<std::uint64_t>(offset), size,
+                            is_log ? AtBadBlock::go_on : AtBadBlock::stop);
     // Recovery would cut the log at the zeros. The next start finds the mark, and rebuilds.
-    if (read && (!read->has_bad_block || serving_ || !file.starts_with("log.")))
-        return std::move(*read);
+    if (read && (!read->has_bad_block || serving_ || !is_log)) return std::move(*read);
     note_failed_read(file, offset, size, number);
     return std::nullopt;
 }

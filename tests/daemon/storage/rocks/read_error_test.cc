@@ -197,6 +197,23 @@ TEST_F(RocksBadBlock, the_scrub_finds_it) {
     expect_small_loss();
 }
 
+TEST_F(RocksBadBlock, a_file_that_is_deleted_after_a_failed_read_of_the_scrub_is_no_damage) {
+    open();
+    const auto scrubber = std::this_thread::get_id();
+    bool has_failed = false;
+    const FailingCalls failing(options_.directory, [&](const FileCall& call) {
+        if (std::this_thread::get_id() != scrubber || call.path.extension() != ".sst") return 0;
+        if (has_failed) return ENOENT;
+        has_failed = call.name == "read";
+        return has_failed ? EIO : 0;
+    });
+    Result<Scrubbed> read = storage_->scrub({});
+    while (read && !has_failed && !read->next.empty()) read = storage_->scrub(read->next);
+    ASSERT_FALSE(read);
+    EXPECT_EQ(read.error().code, Code::storage) << read.error().message;
+    EXPECT_FALSE(storage_->broken());
+}
+
 TEST_F(RocksBadBlock, in_the_metadata_of_a_table_file_it_costs_nothing) {
     spoil(newest(".sst"), 100);
     ASSERT_NO_FATAL_FAILURE(rebuild());

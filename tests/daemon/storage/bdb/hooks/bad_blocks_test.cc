@@ -5,6 +5,7 @@
 
 #include <chrono>
 #include <optional>
+#include <thread>
 
 #include "daemon/fs/input_file.h"
 #include "tests/daemon/storage/bdb/hooks/system_faults.h"
@@ -22,7 +23,7 @@ class BadBlocks : public testing::Test {
         ASSERT_TRUE(replace_file(small_, "small"));
     }
     [[nodiscard]] Result<RepeatedRead> read_large() const {
-        return repeat_read(large_, 0, content_.size());
+        return repeat_read(large_, 0, content_.size(), AtBadBlock::go_on);
     }
 
     Scratch scratch_;
@@ -35,7 +36,7 @@ TEST_F(BadBlocks, an_error_that_lasts_ten_seconds_at_one_place_reads_as_zeros_an
     const BadBlock first(large_, 2 * block);
     const BadBlock neighbour(large_, 3 * block);
     const auto began = std::chrono::steady_clock::now();
-    const auto read = repeat_read(large_, 10, content_.size());
+    const auto read = repeat_read(large_, 10, content_.size(), AtBadBlock::go_on);
     EXPECT_GE(std::chrono::steady_clock::now() - began, std::chrono::seconds(10));
     ASSERT_TRUE(read);
     EXPECT_TRUE(read->has_bad_block);
@@ -57,6 +58,55 @@ TEST_F(BadBlocks, an_error_that_passes_at_one_place_is_waited_out) {
     ASSERT_TRUE(read);
     EXPECT_TRUE(read->bytes == content_);
     EXPECT_FALSE(read->has_bad_block || has_bad_block(large_));
+}
+
+TEST_F(BadBlocks, one_series_is_no_proof_however_long_it_takes) {
+    std::optional<BadBlock> bad(std::in_place, large_, 0);
+    int witness_reads = 0;
+    // One read finds the witness, and each series reads it twice.
+    const SystemFaults faults([&](std::string_view call, int) {
+        if (call != "pread") return 0;
+        if (++witness_reads == 2) std::this_thread::sleep_for(std::chrono::seconds(10));
+        if (witness_reads == 4) bad.reset();
+        return 0;
+    });
+    EXPECT_TRUE(read_large().value().bytes == content_);
+    EXPECT_FALSE(has_bad_block(large_));
+}
+
+TEST_F(BadBlocks, an_error_that_ends_with_the_last_read_of_the_witness_is_none) {
+    mark_bad_block(large_);
+    std::optional<BadBlock> bad(std::in_place, large_, 0);
+    int witness_reads = 0;
+    // One read finds the witness, and each of the four series reads it twice.
+    const SystemFaults faults([&](std::string_view call, int) {
+        if (call != "pread" || ++witness_reads != 9) return 0;
+        std::this_thread::sleep_for(std::chrono::milliseconds(100));
+        bad.reset();
+        return 0;
+    });
+    EXPECT_TRUE(read_large().value().bytes == content_);
+}
+
+TEST_F(BadBlocks, a_read_can_stop_at_the_first) {
+    mark_bad_block(large_);
+    const BadBlock first(large_, 2 * block);
+    const BadBlock neighbour(large_, 3 * block);
+    const auto read = repeat_read(large_, 0, content_.size(), AtBadBlock::stop).value();
+    EXPECT_TRUE(read.has_bad_block);
+    EXPECT_EQ(read.bytes.size(), 3 * block);
+}
+
+TEST_F(BadBlocks, only_a_thread_with_a_time_limit_gives_up_after_one) {
+    mark_bad_block(large_);
+    const BadBlock bad(large_, 2 * block);
+    std::thread([&] {
+        limit_repeated_reads_of_this_thread(std::chrono::milliseconds(50));
+        const auto read = read_large();
+        ASSERT_FALSE(read);
+        EXPECT_EQ(read.error().code, Code::storage);
+    }).join();
+    EXPECT_EQ(read_large().value().bytes.size(), content_.size());
 }
 
 TEST_F(BadBlocks, no_outage_and_no_periodic_error_is_one_even_in_a_marked_file) {
