@@ -209,10 +209,12 @@ class TwoClusters {
         const LoadStep step = load_step(target, state, order).value();
         const Object given =
             object_in(bug_ == LoadBug::plain_merge ? dump.record : step.state).value();
-        const bool collides = std::ranges::any_of(given.siblings, [&](const Sibling& one) {
-            const auto held = std::ranges::find(target_.siblings, one.dot, &Sibling::dot);
-            return held != target_.siblings.end() && *held != one;
-        });
+        // A register gives a loaded version a new dot.
+        const bool collides =
+            !target.is_consistent && std::ranges::any_of(given.siblings, [&](const Sibling& one) {
+                const auto held = std::ranges::find(target_.siblings, one.dot, &Sibling::dot);
+                return held != target_.siblings.end() && *held != one;
+            });
         const auto before = values(target_);
         if (!target.is_consistent) {
             if (!collides) merge(target_, given);
