@@ -14,6 +14,8 @@ void Epilogue::play_at_random() {
     const std::string_view name = names.at(random_.below(names.size()));
     const bool needs_majority = name == "snapshot" || name == "creators";
     if (needs_majority && cluster_.owners(consistent_key("")).size() < 3) return;
+    // An image that is noticed is dropped. With W=1 that is a loss, and reported as one.
+    if (name == "snapshot" && cluster_.routes().least().write_quorum < 2) return;
     // Clocks are not healed, and a member of an older release knows no resends.
     const bool has_wrong_clocks = world_.setup.hides_repairs();
     if (name == "loads" && has_wrong_clocks) return;
