@@ -106,7 +106,7 @@ DOORS = {
 }
 # These headers show no more than the installed ones, but are no part of the library's interface.
 DOORS |= {f"cli/load/{name}": ["libdynamo/archive/load_*.h"]
-          for name in ("earlier_loads.h", "record_loader.h", "settings.cc")}
+          for name in ("earlier_loads.h", "fencing_tokens.cc", "record_loader.h", "settings.cc")}
 DOORS["cli/load/record_loader.h"].append("libdynamo/admin/run_merger.h")
 DOORS["cli/dyn-dump.cc"] = ["libdynamo/admin/run_reader.h"]
 DOORS |= {name: ["libdynamo/ring/rules.h"]

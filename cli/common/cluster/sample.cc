@@ -11,12 +11,31 @@ namespace dynamo::cli {
 namespace {
 
 /// Gauges. All other statistics except percentiles are counters.
-constexpr std::array gauges = {
-    "hints.held",        "*.in_progress", "partitions.*",  "storage.*_bytes",  "ring.number",
-    "*.connections",     "process.*",     "*.active",      "*.queued",         "*.waiting",
-    "*.in_flight",       "*.age_*",       "*.rate",        "*.pending",        "purge.fence",
-    "trees.complete",    "*.recent_p99",  "trees.records", "background.fixed", "storage.shards",
-    "storage.set_aside", "*_ratio",       "clock.skew_ms", "moves.limit"};
+constexpr std::array gauges = {"hints.held",
+                               "*.in_progress",
+                               "partitions.*",
+                               "storage.*_bytes",
+                               "ring.number",
+                               "*.connections",
+                               "process.*",
+                               "*.active",
+                               "*.queued",
+                               "*.waiting",
+                               "*.in_flight",
+                               "*.age_*",
+                               "*.rate",
+                               "*.pending",
+                               "purge.fence",
+                               "trees.complete",
+                               "*.recent_p99",
+                               "trees.records",
+                               "background.fixed",
+                               "storage.shards",
+                               "storage.set_aside",
+                               "*_ratio",
+                               "clock.skew_ms",
+                               "moves.limit",
+                               "registers.ahead_ms"};
 
 }  // namespace
 
