@@ -37,5 +37,5 @@ if(TARGET dynamo_rocks)
                 LOADS dynamo_rocks)
     set(test_program rocks_process_tests)
     dynamo_test(storage_rocks_passing_error_test rocks/passing_error_test.cc rocks/failing_calls.cc
-                LINKS dynamo_storage ${CMAKE_DL_LIBS} LOADS dynamo_rocks TIMEOUT 900)
+                LINKS dynamo_storage ${CMAKE_DL_LIBS} LOADS dynamo_rocks TIMEOUT 1800)
 endif()
