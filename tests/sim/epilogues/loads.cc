@@ -16,6 +16,11 @@ constexpr unsigned load_steps = 8;
 
 Bytes dumped_value(std::uint64_t number) { return "dumped" + std::to_string(number); }
 
+std::string wrong_load(std::uint64_t number, const Bytes& value, const Bytes& expected) {
+    return "after the load of " + dumped_value(number) + " the key has " + value + " instead of " +
+           expected;
+}
+
 Bytes dumped_state(std::uint64_t number, std::uint64_t round, WallMs wall_ms) {
     Object object;
     object.clock.add(register_actor, {1, round});
@@ -57,10 +62,9 @@ void Epilogue::load_dumps() {
             expected = dumped_value(number);
             is_written_here = false;
         }
-        if (const Bytes value = value_at(any_owner(key), key); value != expected)
-            world_.verdict.fail(rule::loads, key,
-                                "after the load of " + dumped_value(number) + " the key has " +
-                                    value + " instead of " + expected);
+        const Bytes value = value_at(any_owner(key), key);
+        if (value != expected)
+            world_.verdict.fail(rule::loads, key, wrong_load(number, value, expected));
     }
     world_.marks.hit(Mark::consistent_key_loaded);
     check_tokens_go_on(round_of(newest));

@@ -46,8 +46,8 @@ class AfterRestore : public testing::Test {
     }
 
     test::TestCluster rig_;
-    const Bytes key_ = ".lock/key";
-    const std::uint64_t other_ = other_source("another cluster");
+    Bytes key_ = ".lock/key";
+    std::uint64_t other_ = other_source("another cluster");
 };
 
 TEST_F(AfterRestore, an_older_version_with_a_higher_round_replaces_no_write) {
@@ -101,7 +101,7 @@ TEST_F(AfterRestore, a_restarted_node_tells_how_far_the_tokens_of_removed_regist
     (void)rig_.call(0, wire::DelRequest{key_});
     set_clocks_ahead(0);
     rig_.restart(1);
-    EXPECT_GT(rig_.stat(1, "registers.ahead_ms"), static_cast<double>(hour_ms / 2));
+    EXPECT_GT(rig_.stat(1, "registers.ahead_ms"), static_cast<double>(hour_ms) / 2);
 }
 
 TEST_F(AfterRestore, fencing_tokens_go_on_for_all_keys_at_all_nodes_and_after_restarts) {
@@ -113,7 +113,7 @@ TEST_F(AfterRestore, fencing_tokens_go_on_for_all_keys_at_all_nodes_and_after_re
     for (std::size_t node = 0; node < 3; ++node) rig_.restart(node);
     rig_.pass(seconds(3));
     EXPECT_GT(token_of_put(1, ".lock/third"), far_round);
-    EXPECT_GT(rig_.stat(1, "registers.ahead_ms"), static_cast<double>(far_round / 2));
+    EXPECT_GT(rig_.stat(1, "registers.ahead_ms"), static_cast<double>(far_round) / 2);
 }
 
 TEST_F(AfterRestore, an_impossible_round_is_refused_and_moves_no_token) {
