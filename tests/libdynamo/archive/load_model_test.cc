@@ -146,6 +146,9 @@ class TwoClusters {
             version.ends_ms = now_ + 20'500;
         if (kind_ == KeyKind::consistent) {
             burst_ms_ += random_.chance(0.3) ? 60'000 : 0;
+            // The clock jumps, unless own writes or made-up deletes have to be ordered by it.
+            if (!has_own_writes_ && !has_deletes_)
+                version.wall_ms = static_cast<WallMs>(1 + random_.below(100'000));
             set_register(source_, version, static_cast<std::uint64_t>(now_) + burst_ms_);
         } else if (kind_ != KeyKind::counter) {
             add_version(source_, random_.chance(0.2) ? Clock{} : Clock(source_.clock), version);
