@@ -230,6 +230,17 @@ class RocksDisk(Disk):
         self.places = {entry.key: {entry.extent} for entry in self.entries if entry.table == OBJECTS}
         self.hints = {entry.key: entry.extent for entry in self.entries if entry.table == HINTS}
         self.lacks_new_tables = False
+        # A flush or a compaction that was paused lists these later, and deletes their sources.
+        self.unlisted_tables = [path for path in self.before if node.paused
+                                and kind_of(path) == "sst" and path not in self.tables]
+
+    def damaged_unlisted_tables(self):
+        return [path for path in self.unlisted_tables if path in self.after]
+
+    def is_changed(self, extent):
+        """A table that is still being written may get any row of its shard."""
+        return super().is_changed(extent) or any(
+            table.parent == extent.path.parent for table in self.damaged_unlisted_tables())
 
     def note_copy(self, originals):
         super().note_copy(originals)
@@ -265,7 +276,8 @@ class RocksDisk(Disk):
 
     def is_outdated(self):
         """Whether it is unknown which rows are missing, so that older ones may be back."""
-        return self.lacks_new_tables or any(
+        # No key list can be made of a table that is damaged before it is finished.
+        return self.lacks_new_tables or bool(self.damaged_unlisted_tables()) or any(
             kind_of(path) == "sst" and path.with_suffix(".keys") in self.after
             or kind_of(path) == "MANIFEST" and path.with_name("manifest-copy") in self.after
             for path in self.after)

@@ -6,10 +6,12 @@
     returned   a replaced or deleted value is back, and not from an owner that missed the newer
                write, or from logs that were damaged on all owners after kill -9
     invented   a value that nobody wrote, or siblings
+    dropped    a key is lost because its owners have dropped it, and no quarantined shard has it
 
 A RocksDB node is outdated if it has lost a table together with the list of its keys, or both
-manifests. It counts as a restored backup: it drops its records, unless N is 1 or most members are
-outdated. Its older values may return, but only in partitions that are reported lost.
+manifests. It counts as a restored backup: it drops its records, unless N is 1 or fewer than half of
+the other members are up to date. Its older values may return, but only in partitions that are
+reported lost.
 """
 LOST = "lost"  # the name of the error
 CONSISTENT = b"consistent:"
@@ -41,8 +43,8 @@ class Judge:
         self.outdated = {node for node, disk in disks.items() if disk.is_outdated()}
 
     def may_drop(self, node, history):
-        return (node in self.outdated and len(history.owners) > 1
-                and 2 * len(self.outdated) <= len(self.disks))
+        others, up_to_date = len(self.disks) - 1, len(self.disks) - len(self.outdated)
+        return node in self.outdated and len(history.owners) > 1 and 2 * up_to_date >= others
 
     def may_be_lost(self, partition):
         return any(disk.may_lack(partition, self.clean) for disk in self.disks.values())
@@ -53,13 +55,18 @@ class Judge:
     def holders(self, history):
         return [node for node, version in history.held.items() if version == history.last]
 
-    def intact_on(self, history, with_hints=True):
+    def spared_on(self, history, with_hints=True):
         """The nodes on which the damage has spared the last write."""
         nodes = [node for node in self.holders(history)
                  if self.disks[node].spares_record(history, self.lost_log(node))]
         nodes += [node for node in history.hints
                   if with_hints and self.disks[node].spares_hint(history.key, self.lost_log(node))]
-        return [node for node in nodes if not self.may_drop(node, history)]
+        return nodes
+
+    def intact_on(self, history, with_hints=True):
+        """The nodes that have to serve the last write."""
+        return [node for node in self.spared_on(history, with_hints)
+                if not self.may_drop(node, history)]
 
     def fallback_values(self, history):
         """The older values that are the newest ones left on an owner."""

@@ -27,6 +27,16 @@ OUTAGES = ("failing blocks", "failing calls")  # campaign_outage.py plays these
 WEIGHTS = {"objects.db": 12, "sst": 12, "log": 4, "keys": 3, "hints.db": 2, "notes.db": 2}
 
 
+def labels_of(histories):
+    """How the live values of the ordinary keys begin: with the key and the version."""
+    return {b"%s#%d " % (one.key, one.last) for one in histories
+            if one.values[-1] and one.key.startswith((b"plain:", b"large:"))}
+
+
+def labels_in(dump):
+    return set(re.findall(rb"(?:plain|large):\d+#\d+ ", dump))
+
+
 class Plan:
     """What the seed decides before anything runs."""
 
@@ -521,9 +531,7 @@ class Round:
         elif not self.found:
             self.wait_healthy()
             dump = self.expect(0, "dyn-dump")
-            dumped = {name.decode() for name in re.findall(rb"(?:plain|large):\d+#\d+ ", dump)}
-            live = {f"{key.decode()}#{history.last} " for key, history in self.keys.items()
-                    if history.values[-1] and key.startswith((b"plain:", b"large:"))}
+            dumped, live = labels_in(dump), labels_of(self.keys.values())
             if dumped != live:
                 self.fail(f"the dump lacks {sorted(live - dumped)[:3]}, and has "
                           f"{sorted(dumped - live)[:3]}")
@@ -560,9 +568,24 @@ class Round:
                 bool(one.partition in lost and one.values[-1] and self.judge.intact_on(one))
                 for one in self.keys.values())
         if lost and not self.found:
+            self.salvage_dropped(answers)
             self.accept(lost, answers)
         if not self.found:
             self.write_again([history for history, outcome in answers.items() if not outcome.ok])
+
+    def salvage_dropped(self, answers):
+        """What outdated nodes have dropped must be left in their quarantined shards."""
+        dropped = labels_of(history for history, outcome in answers.items()
+                            if not outcome.ok and self.judge.spared_on(history))
+        # A node drops all its shards, but quarantines only the damaged ones.
+        if not dropped or self.plan.loops > 1:
+            return
+        self.covered["dropped keys that had to be salvaged"] += len(dropped)
+        for node in self.judge.outdated:
+            for shard in pathlib.Path(node.directory).glob("shard-*.damaged-*"):
+                dropped -= labels_in(self.tool("dyn-repair", "salvage", shard, "-o", "-").stdout)
+        if dropped:
+            self.fail(f"dropped: {len(dropped)} keys, such as {min(dropped)}")
 
     def accept(self, lost, answers):
         self.step = "after accept_loss"
