@@ -216,7 +216,7 @@ def add_options(parser):
                         help="where the daemon and the tools are; build/bin when not given")
 
 
-def options(about, table):
+def options(about, table, durability="os"):
     """The parser of a benchmark under load; of each option the name, type, usual value, its word for
     --help and what it is."""
     parser = argparse.ArgumentParser(description=about,
@@ -224,8 +224,8 @@ def options(about, table):
     for name, kind, value, metavar, text in table:
         parser.add_argument("--" + name, type=kind, default=value, metavar=metavar,
                             help=f"{text}; {value} when not given")
-    parser.add_argument("--durability", default="os", choices=("os", "one", "sync"),
-                        help="of the daemons; os when not given")
+    parser.add_argument("--durability", default=durability, choices=("os", "one", "sync"),
+                        help=f"of the daemons; {durability} when not given")
     add_options(parser)
     return parser
 

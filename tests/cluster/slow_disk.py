@@ -69,6 +69,18 @@ def set_size(directory, size):
     pathlib.Path(directory, "disk-size").write_text(str(size), encoding="ascii")
 
 
+def follow_loops(directory):
+    """From now on, notes the slow file calls that request loops make below the directory."""
+    pathlib.Path(directory, "loop-calls").write_bytes(b"")
+
+
+def loop_calls(directory):
+    """Returns (call, path below the directory) for each since follow_loops()."""
+    lines = pathlib.Path(directory, "loop-calls").read_text(encoding="utf-8").splitlines()
+    return [(call, os.path.relpath(path, directory))
+            for call, path in (line.split(" ", 1) for line in lines)]
+
+
 def follow_writes(directory):
     pathlib.Path(directory, "undo-journal").touch()
 

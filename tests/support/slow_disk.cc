@@ -3,7 +3,8 @@
 //
 //     sync-delay     a number: each sync takes so many milliseconds longer
 //     table-delay    the same for each sync of a table of RocksDB
-//     write-delay    the same for each pwrite(), and each write() to a log of RocksDB
+//     loop-calls     gets a line for each sync, rename and removal by a thread that serves requests
+//     write-delay    like sync-delay, for each pwrite(), and each write() to a log of RocksDB
 //     undo-journal   gets a line for each write and sync; slow_disk.py undoes what no sync covers
 //     read-delay     a number: each read of a shard's file takes so many milliseconds longer
 //     read-errors    a number N: every Nth read of a shard's file fails with EIO
@@ -20,6 +21,7 @@
 // Threads: any
 #include <dlfcn.h>
 #include <fcntl.h>
+#include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
@@ -85,9 +87,23 @@ void append(const fs::path& journal, const std::string& line) {
     ::close(file);
 }
 
+/// The main thread serves requests, and so does the thread of each shard if there are several.
+bool is_request_loop() {
+    std::array<char, 16> name{};
+    ::prctl(PR_GET_NAME, name.data());
+    return ::gettid() == ::getpid() || std::string_view(name.data()).starts_with("loop-");
+}
+
+void note_loop_call(const std::string& call, const fs::path& path) {
+    if (!is_request_loop()) return;
+    if (const auto file = control_file(path, "loop-calls"))
+        append(*file, call + " " + path.string() + "\n");
+}
+
 /// A sync covers the writes before its beginning. `covered`: a path, or "*" for all.
 int slow_sync(const char* function, int descriptor, const std::string& covered) {
     const fs::path path = path_of(descriptor);
+    note_loop_call("sync", path);
     const auto journal = control_file(path, "undo-journal");
     std::uintmax_t before = 0;
     if (journal) {
@@ -272,12 +288,21 @@ extern "C" int stat(const char* path, struct stat* status) noexcept {
 
 extern "C" int rename(const char* before, const char* after) noexcept {
     static const auto real = real_function<int(const char*, const char*)>("rename");
+    note_loop_call("rename", after);
     return begin_call("rename", after) ? real(before, after) : -1;
 }
 
 extern "C" int unlink(const char* path) noexcept {
     static const auto real = real_function<int(const char*)>("unlink");
+    note_loop_call("remove", path);
     return begin_call("unlink", path) ? real(path) : -1;
+}
+
+/// std::filesystem uses it, and its call of unlink() stays within the C library.
+extern "C" int remove(const char* path) noexcept {
+    static const auto real = real_function<int(const char*)>("remove");
+    note_loop_call("remove", path);
+    return real(path);
 }
 
 extern "C" int ftruncate(int descriptor, off_t length) noexcept {
