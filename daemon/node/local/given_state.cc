@@ -41,8 +41,10 @@ Result<Object> given_state(BytesView encoded, const NodeOptions& options) {
         return too_large("clock entries", object->clock.size(), options.max_clock_entries);
     for (const Sibling& sibling : object->siblings) {
         if (sibling.value.size() > options.limits.value_bytes)
-            return too_large("bytes of one value", sibling.value.size(),
-                             options.limits.value_bytes);
+            return fail(Code::too_large, "a value has " + std::to_string(sibling.value.size()) +
+                                             " bytes, and the limit is " +
+                                             std::to_string(options.limits.value_bytes) +
+                                             "; raise --max-value of the daemons");
         // With last write wins, the next write gets a time after this one.
         if (sibling.wall_ms > static_cast<WallMs>(wire::max_client_number))
             return fail(Code::bad_request, "a version of the state has an impossible time");
