@@ -11,8 +11,8 @@
 #include <vector>
 
 #include "daemon/config/config.h"
+#include "daemon/node/downgrade/downgrade.h"
 #include "daemon/node/local/row_rules.h"
-#include "daemon/node/repair/downgrade.h"
 #include "daemon/shell/auth/keyed_tags.h"
 #include "daemon/shell/data_dir/data_directory.h"
 #include "daemon/shell/data_dir/shard_directories.h"

@@ -103,7 +103,7 @@ class Node {
     /// Reads all of them.
     [[nodiscard]] Result<bool> tree_is_right(std::uint16_t partition) const;
     /// Returns whether every member has heard of this run, so that the data here is known not to be
-    /// older than it was (daemon/node/repair/fence_keeper.h).
+    /// older than it was (daemon/node/gc/fence_keeper.h).
     [[nodiscard]] bool settled() const;
     /// Returns whether a vote on the next ring is open here.
     [[nodiscard]] bool vote_open() const;

@@ -11,21 +11,21 @@
 #include <vector>
 
 #include "daemon/node/answers/view.h"
+#include "daemon/node/anti_entropy/anti_entropy.h"
 #include "daemon/node/comparison/jobs.h"
 #include "daemon/node/comparison/stored_progress.h"
+#include "daemon/node/gc/tombstone_collector.h"
+#include "daemon/node/gc/tombstone_count.h"
 #include "daemon/node/membership/announcer.h"
 #include "daemon/node/membership/membership.h"
 #include "daemon/node/membership/vote.h"
+#include "daemon/node/moves/move_limit.h"
+#include "daemon/node/moves/transfer.h"
 #include "daemon/node/node.h"
+#include "daemon/node/recovery/loss_keeper.h"
+#include "daemon/node/recovery/salvages.h"
+#include "daemon/node/recovery/scrubber.h"
 #include "daemon/node/registers/token_lead.h"
-#include "daemon/node/repair/anti_entropy.h"
-#include "daemon/node/repair/loss_keeper.h"
-#include "daemon/node/repair/move_limit.h"
-#include "daemon/node/repair/salvages.h"
-#include "daemon/node/repair/scrubber.h"
-#include "daemon/node/repair/tombstone_collector.h"
-#include "daemon/node/repair/tombstone_count.h"
-#include "daemon/node/repair/transfer.h"
 #include "daemon/node/shards/all_shards.h"
 #include "daemon/node/watches/watches.h"
 
@@ -63,7 +63,10 @@ struct Node::Parts {
               [this](const RecordLocation& slot) {
                   return shards[runtime.shard_of(slot.partition)].registers.drop_if_deleted(slot);
               }),
-          salvages(runtime, stores, anti_entropy),
+          salvages(runtime, stores, anti_entropy.rebuilds(),
+                   [this](const std::set<std::uint16_t>& partitions) {
+                       return anti_entropy.rebuild(partitions, OwnCopy::lost);
+                   }),
           loss_keeper(
               runtime, [this] { return membership.ring(); }, stores, failure_detector, progress,
               tombstones),

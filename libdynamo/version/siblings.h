@@ -108,7 +108,7 @@ void add_version(Object& object, const Clock& context, Sibling sibling);
 /// Returns what remains of a state once nothing that it replaced can come back: its live siblings,
 /// and the clock entries of their actors. The result is empty when there are no live siblings, or
 /// when the last write wins and was a delete: older siblings must not show again. Only for states
-/// where this is certain (daemon/node/repair/tombstone_collector.h).
+/// where this is certain (daemon/node/gc/tombstone_collector.h).
 [[nodiscard]] Object reduced(const Object& object, bool last_write_wins);
 
 /// Returns whether reduced() would save something: there is a tombstone, or the clock has actors

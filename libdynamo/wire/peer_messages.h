@@ -293,7 +293,7 @@ struct TreeReply {
 };
 
 /// Asks whether the receiver knows the sender's process run, and for its fence number
-/// (daemon/node/repair/tombstone_collector.h).
+/// (daemon/node/gc/tombstone_collector.h).
 struct FenceAsk {
     std::uint64_t id = 0;
     std::uint64_t faults = 0;  ///< checksum of the sender's LossTable without `healed_ms`

@@ -124,7 +124,7 @@ struct RegisterRowsAsk {
     /// The receiver raises its own to these (RegisterReply).
     RegisterBallot floor = {};
     std::int64_t forgotten_ms = 0;
-    // The rest is for a ring change (daemon/node/registers/move.h).
+    // The rest is for a ring change (daemon/node/moves/register_move.h).
     std::uint64_t version = 0;             ///< as in RegisterBallot
     std::uint64_t base = 0;                ///< as in RegisterAsk
     std::uint64_t max_bytes = 0;           ///< of the page; 0: the receiver's limit

@@ -20,7 +20,7 @@ HOUSE = {
     "daemon/storage/bdb/bdb.h": '#pragma once\n#include <db_cxx.h>\n#include <fcntl.h>\n',
     "daemon/node/runtime/runtime.h": '#pragma once\n#include "daemon/storage/storage.h"\n',
     "daemon/node/coordination/put.h": '#pragma once\n#include "daemon/node/runtime/runtime.h"\n',
-    "daemon/node/repair/anti_entropy.h": '#pragma once\n#include "daemon/node/runtime/runtime.h"\n',
+    "daemon/node/anti_entropy/anti_entropy.h": '#pragma once\n#include "daemon/node/runtime/runtime.h"\n',
     "daemon/node/node.cc": '#include "daemon/node/coordination/put.h"\n',
     "daemon/shell/transport/transport.cc": '#include <zmq.hpp>\n#include <thread>\n',
     "cli/common/tool/options.h": '#pragma once\n#include "dynamo/error.h"\n',
@@ -52,9 +52,9 @@ class LayersTest(unittest.TestCase):
                     "base must not include libdynamo/ring")
 
     def test_refuses_neighbours_that_know_each_other(self):
-        self.expect("daemon/node/repair/anti_entropy.cc",
+        self.expect("daemon/node/anti_entropy/anti_entropy.cc",
                     '\n\n#include "daemon/node/coordination/put.h"\n', ":3:",
-                    "repair must not include daemon/node/coordination")
+                    "anti_entropy must not include daemon/node/coordination")
         self.expect("daemon/storage/memory.cc", '#include "daemon/storage/bdb/bdb.h"\n',
                     "storage must not include daemon/storage/bdb")
         self.expect("libdynamo/ring/ring.cc", '#include "libdynamo/version/clock.h"\n',

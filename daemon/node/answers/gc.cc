@@ -4,9 +4,9 @@
 #include <string_view>
 #include <utility>
 
+#include "daemon/node/gc/tombstone_collector.h"
 #include "daemon/node/local/local_stores.h"
 #include "daemon/node/local/partition_key.h"
-#include "daemon/node/repair/tombstone_collector.h"
 #include "daemon/node/runtime/failure_detector.h"
 #include "daemon/node/shards/all_shards.h"
 

@@ -4,15 +4,15 @@
 #include <cstdlib>
 #include <optional>
 
+#include "daemon/node/anti_entropy/anti_entropy.h"
 #include "daemon/node/comparison/jobs.h"
+#include "daemon/node/gc/tombstone_count.h"
 #include "daemon/node/local/local_stores.h"
 #include "daemon/node/membership/announcer.h"
 #include "daemon/node/membership/membership.h"
 #include "daemon/node/membership/vote.h"
-#include "daemon/node/repair/anti_entropy.h"
-#include "daemon/node/repair/scrubber.h"
-#include "daemon/node/repair/tombstone_count.h"
-#include "daemon/node/repair/transfer.h"
+#include "daemon/node/moves/transfer.h"
+#include "daemon/node/recovery/scrubber.h"
 #include "daemon/node/shards/all_shards.h"
 #include "libdynamo/text/phrases.h"
 #include "libdynamo/wire/state_codec.h"

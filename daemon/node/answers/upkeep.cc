@@ -2,11 +2,11 @@
 
 #include <algorithm>
 
+#include "daemon/node/anti_entropy/anti_entropy.h"
 #include "daemon/node/comparison/progress.h"
 #include "daemon/node/local/local_stores.h"
-#include "daemon/node/repair/anti_entropy.h"
-#include "daemon/node/repair/move_limit.h"
-#include "daemon/node/repair/scrubber.h"
+#include "daemon/node/moves/move_limit.h"
+#include "daemon/node/recovery/scrubber.h"
 #include "daemon/node/shards/all_shards.h"
 #include "libdynamo/wire/state_codec.h"
 

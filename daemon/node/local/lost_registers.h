@@ -1,11 +1,11 @@
 // The partitions whose registers this node has lost. It does not vote on them until it has copied
-// them (daemon/node/registers/copies.h): an empty voter could outvote a value that was chosen.
+// them (daemon/node/moves/register_copies.h): an empty voter could outvote a value that was chosen.
 //
 //     notes "register-lost/" partition
 //     notes "register-used/" partition     it may have registers: kept twice, unlike them
 //
 // A loss counts at once, whether storage takes its note or not: the disk of a node that has lost
-// its data may well be full or failing. Rebuilds (daemon/node/repair/rebuilds.h) reads and writes
+// its data may well be full or failing. Rebuilds (daemon/node/recovery/rebuilds.h) reads and writes
 // these notes with its own, so that storage never counts as formed without them.
 //
 // Threads: event loop only

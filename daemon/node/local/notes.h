@@ -10,7 +10,7 @@
 
 namespace dynamo {
 
-/// The partitions whose copy is incomplete (daemon/node/repair/rebuilds.h).
+/// The partitions whose copy is incomplete (daemon/node/recovery/rebuilds.h).
 inline constexpr std::string_view rebuilding_row = "rebuilding";
 /// Followed by the row of a record. See daemon/node/registers/voter.h.
 inline constexpr BytesView register_prefix = "register/";

@@ -1,6 +1,6 @@
 // Lists the records from which something can be removed now or later: tombstones, unneeded clock
 // entries, versions that end. The tombstone collector reads this list
-// (daemon/node/repair/tombstone_collector.h).
+// (daemon/node/gc/tombstone_collector.h).
 //
 //     table reducible   row = 2 bytes of partition + the record's row
 //                       value = u64, the fence number when the record last changed

@@ -76,7 +76,7 @@ class RegisterTurns {
         return at != contended_.end() && runtime_.now.instant < at->second;
     }
 
-    /// The attempt to write a register anew under the present ring (move.h) has ended.
+    /// The attempt to write a register anew under the present ring (register_move.h) has ended.
     struct Carried {
         Bytes key;
         bool done = false;

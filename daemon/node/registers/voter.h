@@ -13,8 +13,8 @@
 //
 // *Ring change.* While a partition moves, each step needs a majority of each list in force. The new
 // list counts alone when one of its owners has written every register anew under the new ring
-// version (move.h). So whatever a voter accepted under a version before the oldest list in force
-// that names it is void: the node was an owner once, and has missed what came later.
+// version (register_move.h). So whatever a voter accepted under a version before the oldest list in
+// force that names it is void: the node was an owner once, and has missed what came later.
 //
 // *Process run.* A voter accepts a value only from a coordinator that it has given its promise in
 // the same run. So a promise that was lost with the storage binds nobody.

@@ -6,7 +6,7 @@
 // carries the fence number at which it was read. A node refuses the state if its own number is
 // higher by two or more. So if no owner has changed a record for some numbers, no message, hint or
 // old copy holds it in another form, and what it has superseded cannot come back when the tombstone
-// is removed (daemon/node/repair/tombstone_collector.h).
+// is removed (daemon/node/gc/tombstone_collector.h).
 //
 //     notes "fence"   u64 number
 //

@@ -15,10 +15,10 @@
 
 #include "daemon/node/coordination/coordinator.h"
 #include "daemon/node/coordination/replica.h"
-#include "daemon/node/registers/copies.h"
-#include "daemon/node/repair/expiry_sweeper.h"
-#include "daemon/node/repair/hinted_handoff.h"
-#include "daemon/node/repair/record_repair.h"
+#include "daemon/node/gc/expiry_sweeper.h"
+#include "daemon/node/hints/hinted_handoff.h"
+#include "daemon/node/moves/register_copies.h"
+#include "daemon/node/recovery/record_repair.h"
 #include "daemon/node/runtime/held_messages.h"
 
 namespace dynamo {

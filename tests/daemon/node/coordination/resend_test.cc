@@ -3,8 +3,8 @@
 
 #include <chrono>
 
+#include "daemon/node/downgrade/downgrade.h"
 #include "daemon/node/local/local_store.h"
-#include "daemon/node/repair/downgrade.h"
 #include "libdynamo/wire/state_codec.h"
 #include "tests/daemon/node/test_cluster.h"
 

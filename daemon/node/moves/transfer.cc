@@ -1,0 +1,454 @@
+#include "daemon/node/moves/transfer.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "libdynamo/base/check.h"
+#include "libdynamo/base/numbers.h"
+
+namespace dynamo {
+namespace {
+
+/// Failed comparisons are tried again after this time.
+constexpr Duration between_tries = std::chrono::milliseconds(250);
+/// Partitions that become complete within this time are noted in one step: each note costs a sync
+/// and a new ring state.
+constexpr Duration gathers_for = std::chrono::milliseconds(50);
+/// How often to check whether the joining owners are complete.
+constexpr Duration looks_every = std::chrono::milliseconds(250);
+constexpr std::string_view sealed_row = "gained";
+
+/// A joining owner that is not heard for this long is down; one that only answers late is still
+/// copying.
+constexpr Duration is_down_after = std::chrono::seconds(10);
+
+/// Returns whether the node had a copy before the partition began to move: owners in a later list
+/// may still be copying.
+bool was_owner(const Routes& routes, const NodeId& node, std::uint16_t partition) {
+    const auto& lists = routes.lists(partition);
+    return lists.size() > 1 &&
+           std::ranges::find(lists.front().owners, node) != lists.front().owners.end();
+}
+
+}  // namespace
+
+// ------------------------------------------------------------------------------ following the ring
+
+void Transfer::on_ring() {
+    follow_gains();
+    follow_leaves();
+    began_ = true;
+}
+
+void Transfer::follow_gains() {
+    const Routes& routes = runtime_.routes;
+    std::map<std::uint16_t, Gain> gains;
+    for (const std::uint16_t partition : routes.moving()) {
+        if (!routes.is_owner(runtime_.self(), partition) ||
+            routes.is_synced(runtime_.self(), partition))
+            continue;
+        const std::uint64_t base = routes.base(partition);
+        const std::uint64_t version = routes.version(partition);
+        const auto known = gains_.find(partition);
+        Gain& gain = gains[partition];
+        if (known != gains_.end() && known->second.base == base &&
+            known->second.version == version) {
+            gain = known->second;
+            continue;
+        }
+        // A partition that was complete for one list is not complete for another.
+        const bool lacked =
+            known != gains_.end() && known->second.comes && known->second.stage == Stage::copying;
+        gain = {.base = base,
+                .version = version,
+                .mark = progress_.mark(),
+                .failed = {},
+                .rests_until = runtime_.now.instant,
+                .comes = lacked || !was_owner(routes, runtime_.self(), partition)};
+    }
+    gains_.swap(gains);
+    find_lacking(gains);
+    for (auto& [partition, gain] : gains_) look_if_copied(partition, gain);
+}
+
+/// Any stage may go back to `copying`. A report that the ring has not taken is made again.
+void Transfer::advance(Gain& gain, Stage next) {
+    DYN_CHECK(std::to_underlying(next) == std::to_underlying(gain.stage) + 1 ||
+              (gain.stage == Stage::reported && next == Stage::copied));
+    gain.stage = next;
+}
+
+/// An owner that is in the older lists itself may need no other copy. Its own copy, which counted,
+/// may have been dropped since.
+void Transfer::look_if_copied(std::uint16_t partition, Gain& gain) {
+    if (!is_enough(partition, gain)) {
+        gain.stage = Stage::copying;
+    } else if (gain.stage == Stage::copying || gain.stage == Stage::reported) {
+        advance(gain, Stage::copied);
+        seal_at_ = std::min(seal_at_, runtime_.now.instant + gathers_for);
+    }
+}
+
+void Transfer::on_registers(std::uint16_t partition, std::uint64_t version) {
+    registers_[partition] = version;
+    const auto gain = gains_.find(partition);
+    if (gain != gains_.end() && gain->second.stage == Stage::copied)
+        seal_at_ = std::min(seal_at_, runtime_.now.instant);
+}
+
+/// Finds partitions that this node should have copied but has not, and those that it was never
+/// asked to copy because the other owners were enough.
+void Transfer::find_lacking(const std::map<std::uint16_t, Gain>& before) {
+    const Routes& routes = runtime_.routes;
+    if (!began_) return;
+    for (const std::uint16_t partition : routes.owned_by(runtime_.self())) {
+        if (!routes.stable(partition)) continue;
+        const auto gain = before.find(partition);
+        const bool is_new = gain == before.end()
+                                ? !served_.contains(partition)
+                                : gain->second.comes && gain->second.stage == Stage::copying;
+        if (is_new) lacking_.insert(partition);
+    }
+}
+
+/// A partition that this node served until now may have records here; at start, any partition may.
+void Transfer::follow_leaves() {
+    // What a shut-out node holds stays here, for a salvage.
+    if (runtime_.is_shut_out) {
+        leaves_.clear();
+        looks_again_ = false;
+        return;
+    }
+    const Routes& routes = runtime_.routes;
+    std::set<std::uint16_t> candidates = std::move(served_);
+    served_.clear();
+    for (const std::uint16_t partition : routes.served_by(runtime_.self())) {
+        served_.insert(partition);
+        // It will soon be compared with all owners, which costs least with a tree.
+        if (!routes.is_owner(runtime_.self(), partition))
+            (void)stores_.of(partition).trees().want(partition);
+    }
+    if (std::exchange(looks_again_, false))
+        for (std::uint32_t partition = 0; partition < routes.partitions(); ++partition)
+            candidates.insert(static_cast<std::uint16_t>(partition));
+    for (const std::uint16_t partition : candidates)
+        if (!served_.contains(partition) && has_records(partition))
+            leaves_.try_emplace(partition, Leave{.since = runtime_.now.instant,
+                                                 .rests_until = runtime_.now.instant});
+    std::erase_if(leaves_, [&](const auto& entry) { return served_.contains(entry.first); });
+    for (auto& [partition, leave] : leaves_) {
+        if (leave.version == routes.version(partition)) continue;
+        leave.version = routes.version(partition);
+        leave.mark = progress_.mark();
+    }
+}
+
+bool Transfer::has_records(std::uint16_t partition) {
+    bool found = false;
+    const auto scanned = stores_.of(partition).scan_objects(
+        partition, {}, {}, [&](BytesView, BytesView) { return !(found = true); });
+    if (!scanned) looks_again_ = true;
+    return found;
+}
+
+void Transfer::rolled_back() {
+    for (auto& [partition, gain] : gains_) {
+        gain.mark = progress_.mark();
+        gain.stage = Stage::copying;
+    }
+    sealed_in_.reset();
+    dropped_in_.reset();
+    emptied_in_.reset();
+    seal_at_ = Instant::max();
+    looks_again_ = true;
+    on_ring();
+}
+
+// ---------------------------------------------------------------------------- what to compare next
+
+/// Returns whether the partition was copied from a transfer quorum of each older list in force, or
+/// from all of its owners that are not lost.
+bool Transfer::is_enough(std::uint16_t partition, const Gain& gain) const {
+    const auto& lists = runtime_.routes.lists(partition);
+    const bool own = stores_.of(partition).may(CopyUse::be_source, partition);
+    for (std::size_t i = 0; i + 1 < lists.size(); ++i) {
+        const std::vector<NodeId>& owners = lists[i].owners;
+        std::size_t learnt = 0;
+        bool left = false;
+        for (const NodeId& owner : owners) {
+            if (progress_.has_copied(partition, owner, gain.mark) ||
+                (own && owner == runtime_.self()))
+                ++learnt;
+            else
+                left = left || !runtime_.routes.is_lost(owner);
+        }
+        if (left && learnt < transfer_quorum(lists[i])) return false;
+    }
+    return true;
+}
+
+std::vector<NodeId> Transfer::sources(std::uint16_t partition, const Gain& gain) const {
+    std::vector<NodeId> nodes;
+    const auto& lists = runtime_.routes.lists(partition);
+    for (std::size_t i = 0; i + 1 < lists.size(); ++i)
+        for (const NodeId& owner : lists[i].owners)
+            if (owner != runtime_.self() && !progress_.has_copied(partition, owner, gain.mark) &&
+                !runtime_.routes.is_lost(owner) && std::ranges::find(nodes, owner) == nodes.end())
+                nodes.push_back(owner);
+    return nodes;
+}
+
+std::vector<NodeId> Transfer::takers(std::uint16_t partition, const Leave& leave) const {
+    std::vector<NodeId> nodes;
+    for (const NodeId& owner : runtime_.routes.owners(partition))
+        if (!progress_.has_handed_over(partition, owner, leave.mark) &&
+            !runtime_.routes.is_lost(owner))
+            nodes.push_back(owner);
+    return nodes;
+}
+
+std::optional<Turn> Transfer::next() {
+    // A full disk accepts no data. It still hands partitions over, because that makes room.
+    if (!runtime_.load.refuse_writes)
+        if (auto turn = next_gain()) return turn;
+    auto turn = next_leave();
+    hands_over_ =
+        turn || std::ranges::count(progress_.running(), Purpose::leave, &Turn::purpose) > 0;
+    return turn;
+}
+
+std::optional<Turn> Transfer::next_gain() {
+    auto at = gains_.lower_bound(gain_at_);
+    for (std::size_t looked = 0; looked < gains_.size(); ++looked, ++at) {
+        if (at == gains_.end()) at = gains_.begin();
+        auto& [partition, gain] = *at;
+        if (gain.rests_until > runtime_.now.instant || gain.stage != Stage::copying ||
+            progress_.is_busy(partition))
+            continue;
+        std::vector<NodeId> nodes = sources(partition, gain);
+        // An owner may be up and still not answer this request, so the one that failed last comes
+        // last.
+        std::ranges::stable_partition(nodes,
+                                      [&](const NodeId& node) { return node != gain.failed; });
+        for (const NodeId& source : nodes) {
+            if (!failure_detector_.healthy(source)) continue;
+            gain_at_ = partition;
+            return Turn{partition, source, Purpose::gain};
+        }
+        gain.rests_until = runtime_.now.instant + between_tries;
+    }
+    return std::nullopt;
+}
+
+/// The partition that this node stopped serving most recently comes first: its new owners have
+/// little yet that is not here too, and every write makes the comparison more expensive. Partitions
+/// whose comparison failed come later.
+std::optional<Turn> Transfer::next_leave() {
+    drop_confirmed();
+    std::optional<Turn> turn;
+    Instant latest;
+    Instant failed;
+    for (auto& [partition, leave] : leaves_) {
+        if (leave.rests_until > runtime_.now.instant || progress_.is_busy(partition)) continue;
+        if (turn && (leave.since < latest || (leave.since == latest && leave.failed >= failed)))
+            continue;
+        const auto nodes = takers(partition, leave);
+        const auto taker = std::ranges::find_if(
+            nodes, [this](const NodeId& node) { return failure_detector_.healthy(node); });
+        if (taker == nodes.end()) {
+            leave.rests_until = runtime_.now.instant + between_tries;
+            continue;
+        }
+        turn = Turn{partition, *taker, Purpose::leave};
+        latest = leave.since;
+        failed = leave.failed;
+    }
+    return turn;
+}
+
+Instant Transfer::ready_at() const {
+    Instant first = Instant::max();
+    if (!runtime_.load.refuse_writes)
+        for (const auto& [partition, gain] : gains_)
+            if (gain.stage == Stage::copying && gain.rests_until < first &&
+                !progress_.is_busy(partition))
+                first = gain.rests_until;
+    for (const auto& [partition, leave] : leaves_)
+        if (leave.rests_until < first && !progress_.is_busy(partition)) first = leave.rests_until;
+    return first;
+}
+
+void Transfer::compared(std::uint16_t partition) {
+    if (leaves_.contains(partition)) return drop_confirmed();
+    const auto at = gains_.find(partition);
+    if (at == gains_.end() || at->second.stage != Stage::copying) return;
+    look_if_copied(partition, at->second);
+    // Its next source comes before other partitions, or all would become complete only at the end.
+    if (at->second.stage == Stage::copying) gain_at_ = std::min(gain_at_, partition);
+}
+
+void Transfer::failed(const Turn& turn) {
+    const Instant then = runtime_.now.instant + between_tries;
+    if (turn.purpose == Purpose::gain) {
+        if (const auto at = gains_.find(turn.partition); at != gains_.end()) {
+            at->second.failed = turn.partner;
+            at->second.rests_until = then;
+        }
+        gain_at_ = static_cast<std::uint16_t>(turn.partition + 1);
+    } else {
+        if (const auto at = leaves_.find(turn.partition); at != leaves_.end()) {
+            at->second.failed = runtime_.now.instant;
+            at->second.rests_until = then;
+        }
+    }
+}
+
+// ------------------------------------------------------------------------------------- the results
+
+/// Returns whether all members know that this node has handed over all of its data.
+bool Transfer::has_gone() const {
+    return !runtime_.is_in_ring && !runtime_.routes.is_lost(runtime_.self());
+}
+
+bool Transfer::is_confirmed(std::uint16_t partition, const Leave& leave) const {
+    if (has_gone()) return true;  // a failed commit or a restored disk has brought it back
+    return takers(partition, leave).empty();
+}
+
+/// Drops what was handed over. A partition that cannot be dropped now is tried again.
+void Transfer::drop_confirmed() {
+    for (auto at = leaves_.begin(); at != leaves_.end();) {
+        const auto partition = at->first;
+        if (at->second.rests_until > runtime_.now.instant || !is_confirmed(partition, at->second)) {
+            ++at;
+            continue;
+        }
+        DYN_CHECK(!runtime_.routes.serves(runtime_.self(), partition) && !runtime_.is_shut_out);
+        if (const auto dropped = stores_.of(partition).drop_partition(partition); !dropped) {
+            runtime_.log(Severity::error,
+                         "partition " + std::to_string(partition) +
+                             " was handed over and cannot be dropped: " + dropped.error().message);
+            at->second.rests_until = runtime_.now.instant + between_tries;
+            ++at;
+            continue;
+        }
+        runtime_.outbox.sync = true;  // dropped data must not come back
+        runtime_.counters.add("transfer.dropped");
+        dropped_in_ = runtime_.outbox.commits;
+        at = leaves_.erase(at);
+        const auto stays = [&](std::uint16_t served) {
+            return runtime_.routes.is_owner(runtime_.self(), served);
+        };
+        if (leaves_.empty() &&
+            std::ranges::all_of(runtime_.routes.served_by(runtime_.self()), stays))
+            runtime_.log(Severity::info, "all moved partitions are handed over");
+    }
+}
+
+/// Makes the commit of this step wait for the disk, even if it contains nothing else.
+bool Transfer::put_down() {
+    // A copy that counts as complete answers "absent" unless its loss is stored.
+    if (!runtime_.store_losses()) return false;
+    Bytes number;
+    append_number(number, runtime_.routes.number());
+    if (!runtime_.node_notes().put(Table::notes(), sealed_row, number)) return false;
+    runtime_.outbox.sync = true;
+    return true;
+}
+
+bool Transfer::is_emptied(bool holds_nothing) {
+    if (!holds_nothing) emptied_in_.reset();
+    if (!holds_nothing || emptied_in_) return is_done(emptied_in_);
+    if (put_down()) emptied_in_ = runtime_.outbox.commits;
+    return false;
+}
+
+bool Transfer::is_down(const NodeId& node) const {
+    if (failure_detector_.healthy(node)) return false;
+    const std::int64_t silence = failure_detector_.silence_us(node);
+    return silence < 0 || Duration(silence) >= is_down_after;
+}
+
+/// A list counts as soon as W of its owners are complete. Owners that had the data all along could
+/// reach that at once. Then the joining owner would count without data, and one copy less could be
+/// read until it has copied everything. No node waits for an owner that is down.
+bool Transfer::is_awaited(std::uint16_t partition) const {
+    const Routes& routes = runtime_.routes;
+    if (!was_owner(routes, runtime_.self(), partition)) return false;
+    return std::ranges::any_of(routes.owners(partition), [&](const NodeId& owner) {
+        return owner != runtime_.self() && !was_owner(routes, owner, partition) &&
+               !routes.is_synced(owner, partition) && !is_down(owner);
+    });
+}
+
+/// A partition that is reported as complete must survive a crash, like an acknowledged write. So
+/// the commit waits for the disk, and nothing relies on it before it is done.
+void Transfer::seal() {
+    DYN_CHECK(runtime_.may(CopyUse::store));
+    seal_at_ = Instant::max();
+    std::vector<Gain*> ready;
+    for (auto& [partition, gain] : gains_) {
+        if (gain.stage != Stage::copied) continue;
+        const auto carried = registers_.find(partition);
+        const bool lacks_registers = carried == registers_.end() || carried->second != gain.version;
+        if (lacks_registers || is_awaited(partition))
+            seal_at_ = runtime_.now.instant + looks_every;
+        else
+            ready.push_back(&gain);
+    }
+    if (ready.empty()) return;
+    if (!put_down()) {
+        seal_at_ = runtime_.now.instant + between_tries;
+        return;
+    }
+    for (Gain* gain : ready) advance(*gain, Stage::sealed);
+    sealed_in_ = runtime_.outbox.commits;
+}
+
+void Transfer::tick() {
+    runtime_.throttle.moving(!gains_.empty() || (hands_over_ && !leaves_.empty()));
+    if (looks_again_) follow_leaves();
+    // A removed node has no members to ask, and gets no fence number from them.
+    if (!leaves_.empty() && has_gone()) drop_confirmed();
+    // A node that may have to drop its data does not report anything as complete.
+    if (!runtime_.may(CopyUse::store)) {
+        was_in_doubt_ = true;
+        if (runtime_.now.instant >= seal_at_) seal_at_ = runtime_.now.instant + between_tries;
+        return;
+    }
+    if (std::exchange(was_in_doubt_, false)) follow_gains();  // its own copies count again
+    if (is_done(sealed_in_)) {
+        for (auto& [partition, gain] : gains_)
+            if (gain.stage == Stage::sealed) advance(gain, Stage::on_disk);
+        sealed_in_.reset();
+        reports_ = true;
+    }
+    if (is_done(dropped_in_)) dropped_in_.reset();
+    if (runtime_.now.instant >= seal_at_) seal();
+}
+
+Instant Transfer::wake_at() const {
+    Instant wake = seal_at_;
+    if (has_gone()) wake = std::min(wake, ready_at());
+    if (!runtime_.may(CopyUse::store)) return wake;
+    const auto due = [&](std::optional<std::uint64_t> commit) {
+        return is_done(commit) ? runtime_.now.instant : runtime_.now.instant + Duration(1);
+    };
+    if (sealed_in_) wake = std::min(wake, due(sealed_in_));
+    if (dropped_in_) wake = std::min(wake, due(dropped_in_));
+    if (emptied_in_) wake = std::min(wake, due(emptied_in_));
+    return wake;
+}
+
+std::set<std::uint16_t> Transfer::take_complete() {
+    std::set<std::uint16_t> complete;
+    if (!std::exchange(reports_, false)) return complete;
+    for (auto& [partition, gain] : gains_)
+        if (gain.stage == Stage::on_disk) {
+            advance(gain, Stage::reported);
+            complete.insert(partition);
+        }
+    return complete;
+}
+
+}  // namespace dynamo

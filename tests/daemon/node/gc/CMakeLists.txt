@@ -1,0 +1,1 @@
+dynamo_test(purge_test fence_keeper_test.cc tombstone_collector_test.cc LINKS dynamo_rig)

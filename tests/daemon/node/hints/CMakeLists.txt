@@ -1,0 +1,2 @@
+set(test_program paper_tests)
+dynamo_test(hinted_handoff_test APART hinted_handoff_test.cc LINKS dynamo_node dynamo_storage_memory)

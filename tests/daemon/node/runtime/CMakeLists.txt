@@ -1,0 +1,1 @@
+dynamo_test(throttle_test background_throttle_test.cc expected_keys_test.cc LINKS dynamo_rig)
