@@ -9,6 +9,8 @@
 namespace dynamo {
 namespace {
 
+using CommitState = AwaitedCommit::State;
+
 /// Failed comparisons are tried again after this time.
 constexpr Duration between_tries = std::chrono::milliseconds(250);
 /// Partitions that become complete within this time are noted in one step: each note costs a sync
@@ -37,7 +39,6 @@ bool was_owner(const Routes& routes, const NodeId& node, std::uint16_t partition
 void Transfer::on_ring() {
     follow_gains();
     follow_leaves();
-    began_ = true;
 }
 
 void Transfer::follow_gains() {
@@ -100,7 +101,7 @@ void Transfer::on_registers(std::uint16_t partition, std::uint64_t version) {
 /// asked to copy because the other owners were enough.
 void Transfer::find_lacking(const std::map<std::uint16_t, Gain>& before) {
     const Routes& routes = runtime_.routes;
-    if (!began_) return;
+    if (inventory_ == Inventory::starting) return;
     for (const std::uint16_t partition : routes.owned_by(runtime_.self())) {
         if (!routes.stable(partition)) continue;
         const auto gain = before.find(partition);
@@ -112,15 +113,23 @@ void Transfer::find_lacking(const std::map<std::uint16_t, Gain>& before) {
 }
 
 /// A partition that this node served until now may have records here; at start, any partition may.
+std::set<std::uint16_t> Transfer::renew_inventory() {
+    std::set<std::uint16_t> candidates = served_;
+    if (inventory_ != Inventory::current)
+        for (std::uint32_t partition = 0; partition < runtime_.routes.partitions(); ++partition)
+            candidates.insert(static_cast<std::uint16_t>(partition));
+    inventory_ = Inventory::current;
+    return candidates;
+}
+
 void Transfer::follow_leaves() {
+    const std::set<std::uint16_t> candidates = renew_inventory();
     // What a shut-out node holds stays here, for a salvage.
     if (runtime_.is_shut_out) {
         leaves_.clear();
-        looks_again_ = false;
         return;
     }
     const Routes& routes = runtime_.routes;
-    std::set<std::uint16_t> candidates = std::move(served_);
     served_.clear();
     for (const std::uint16_t partition : routes.served_by(runtime_.self())) {
         served_.insert(partition);
@@ -128,9 +137,6 @@ void Transfer::follow_leaves() {
         if (!routes.is_owner(runtime_.self(), partition))
             (void)stores_.of(partition).trees().want(partition);
     }
-    if (std::exchange(looks_again_, false))
-        for (std::uint32_t partition = 0; partition < routes.partitions(); ++partition)
-            candidates.insert(static_cast<std::uint16_t>(partition));
     for (const std::uint16_t partition : candidates)
         if (!served_.contains(partition) && has_records(partition))
             leaves_.try_emplace(partition, Leave{.since = runtime_.now.instant,
@@ -147,7 +153,7 @@ bool Transfer::has_records(std::uint16_t partition) {
     bool found = false;
     const auto scanned = stores_.of(partition).scan_objects(
         partition, {}, {}, [&](BytesView, BytesView) { return !(found = true); });
-    if (!scanned) looks_again_ = true;
+    if (!scanned) invalidate_inventory();
     return found;
 }
 
@@ -156,11 +162,11 @@ void Transfer::rolled_back() {
         gain.mark = progress_.mark();
         gain.stage = Stage::copying;
     }
-    sealed_in_.reset();
-    dropped_in_.reset();
-    emptied_in_.reset();
+    seal_.forget();
+    drop_.forget();
+    release_.forget();
     seal_at_ = Instant::max();
-    looks_again_ = true;
+    invalidate_inventory();
     on_ring();
 }
 
@@ -212,9 +218,14 @@ std::optional<Turn> Transfer::next() {
     if (!runtime_.load.refuse_writes)
         if (auto turn = next_gain()) return turn;
     auto turn = next_leave();
-    hands_over_ =
-        turn || std::ranges::count(progress_.running(), Purpose::leave, &Turn::purpose) > 0;
+    follow_handover(turn);
     return turn;
+}
+
+void Transfer::follow_handover(const std::optional<Turn>& next) {
+    const bool runs =
+        next || std::ranges::count(progress_.running(), Purpose::leave, &Turn::purpose) > 0;
+    handover_ = runs ? Handover::running : Handover::stalled;
 }
 
 std::optional<Turn> Transfer::next_gain() {
@@ -334,7 +345,7 @@ void Transfer::drop_confirmed() {
         }
         runtime_.outbox.sync = true;  // dropped data must not come back
         runtime_.counters.add("transfer.dropped");
-        dropped_in_ = runtime_.outbox.commits;
+        drop_.await();
         at = leaves_.erase(at);
         const auto stays = [&](std::uint16_t served) {
             return runtime_.routes.is_owner(runtime_.self(), served);
@@ -356,11 +367,17 @@ bool Transfer::put_down() {
     return true;
 }
 
+bool Transfer::has_left() const {
+    return inventory_ == Inventory::current && leaves_.empty() &&
+           drop_.state() == CommitState::none;
+}
+
 bool Transfer::is_emptied(bool holds_nothing) {
-    if (!holds_nothing) emptied_in_.reset();
-    if (!holds_nothing || emptied_in_) return is_done(emptied_in_);
-    if (put_down()) emptied_in_ = runtime_.outbox.commits;
-    return false;
+    if (!holds_nothing)
+        release_.forget();
+    else if (release_.state() == CommitState::none && put_down())
+        release_.await();
+    return release_.state() == CommitState::done;
 }
 
 bool Transfer::is_down(const NodeId& node) const {
@@ -402,28 +419,39 @@ void Transfer::seal() {
         return;
     }
     for (Gain* gain : ready) advance(*gain, Stage::sealed);
-    sealed_in_ = runtime_.outbox.commits;
+    seal_.await();
+}
+
+void Transfer::on_seal_done() {
+    seal_.forget();
+    for (auto& [partition, gain] : gains_) {
+        if (gain.stage != Stage::sealed) continue;
+        advance(gain, Stage::on_disk);
+        unreported_.push_back(partition);
+    }
+}
+
+void Transfer::suspend_reporting() {
+    reporting_ = Reporting::suspended;
+    if (runtime_.now.instant >= seal_at_) seal_at_ = runtime_.now.instant + between_tries;
+}
+
+void Transfer::resume_reporting() {
+    reporting_ = Reporting::active;
+    follow_gains();  // its own copies count again
 }
 
 void Transfer::tick() {
-    runtime_.throttle.moving(!gains_.empty() || (hands_over_ && !leaves_.empty()));
-    if (looks_again_) follow_leaves();
+    runtime_.throttle.moving(!gains_.empty() ||
+                             (handover_ == Handover::running && !leaves_.empty()));
+    if (inventory_ != Inventory::current) follow_leaves();
     // A removed node has no members to ask, and gets no fence number from them.
     if (!leaves_.empty() && has_gone()) drop_confirmed();
     // A node that may have to drop its data does not report anything as complete.
-    if (!runtime_.may(CopyUse::store)) {
-        was_in_doubt_ = true;
-        if (runtime_.now.instant >= seal_at_) seal_at_ = runtime_.now.instant + between_tries;
-        return;
-    }
-    if (std::exchange(was_in_doubt_, false)) follow_gains();  // its own copies count again
-    if (is_done(sealed_in_)) {
-        for (auto& [partition, gain] : gains_)
-            if (gain.stage == Stage::sealed) advance(gain, Stage::on_disk);
-        sealed_in_.reset();
-        reports_ = true;
-    }
-    if (is_done(dropped_in_)) dropped_in_.reset();
+    if (!runtime_.may(CopyUse::store)) return suspend_reporting();
+    if (reporting_ == Reporting::suspended) resume_reporting();
+    if (seal_.state() == CommitState::done) on_seal_done();
+    if (drop_.state() == CommitState::done) drop_.forget();
     if (runtime_.now.instant >= seal_at_) seal();
 }
 
@@ -431,23 +459,18 @@ Instant Transfer::wake_at() const {
     Instant wake = seal_at_;
     if (has_gone()) wake = std::min(wake, ready_at());
     if (!runtime_.may(CopyUse::store)) return wake;
-    const auto due = [&](std::optional<std::uint64_t> commit) {
-        return is_done(commit) ? runtime_.now.instant : runtime_.now.instant + Duration(1);
-    };
-    if (sealed_in_) wake = std::min(wake, due(sealed_in_));
-    if (dropped_in_) wake = std::min(wake, due(dropped_in_));
-    if (emptied_in_) wake = std::min(wake, due(emptied_in_));
-    return wake;
+    const Instant now = runtime_.now.instant;
+    return std::min({wake, seal_.wake_at(now), drop_.wake_at(now), release_.wake_at(now)});
 }
 
 std::set<std::uint16_t> Transfer::take_complete() {
     std::set<std::uint16_t> complete;
-    if (!std::exchange(reports_, false)) return complete;
-    for (auto& [partition, gain] : gains_)
-        if (gain.stage == Stage::on_disk) {
-            advance(gain, Stage::reported);
-            complete.insert(partition);
-        }
+    for (const std::uint16_t partition : std::exchange(unreported_, {})) {
+        const auto gain = gains_.find(partition);
+        if (gain == gains_.end() || gain->second.stage != Stage::on_disk) continue;
+        advance(gain->second, Stage::reported);
+        complete.insert(partition);
+    }
     return complete;
 }
 

@@ -7,6 +7,29 @@
 //     leave   a node in no list in force ──► compares with every owner of the newest list, each of
 //             which confirms what it is sent ──► dropped here
 //
+// The stages of a gained or kept partition. Each falls back to `copying` if the lists change, a
+// commit fails, or this node's own copy is dropped:
+//
+//                enough owners        registers have moved,         the commit
+//                were compared        joining owners are complete   is done       take_complete()
+//     copying ───────────────► copied ─────────────────────► sealed ──────► on_disk ──► reported
+//                                ▲                                                         │
+//                                └──────────── the next ring lacks the report ─────────────┘
+//
+// A partition that leaves has no stages: it is listed until it is dropped. A node that leaves the
+// ring waits for two commits (awaited_commit.h), and only then reports that it may be stopped:
+//
+//                          `drop_` is done               no hint is left, and `release_` is done
+//     all is handed over ─────────────────► has_left() ─────────────────────────► is_emptied()
+//
+// The states of the whole part are described at their types:
+//
+//     Inventory   starting ──► current ◄──► stale      which partitions have records here
+//     Reporting   active ◄──► suspended                whether gains may become complete
+//     Handover    stalled ◄──► running                 whether an owner takes what leaves
+//
+// register_copies.h moves the registers of a partition, and move_limit.h stores the rate limit.
+//
 // This part decides what is compared with which node; anti_entropy.h compares, and progress.h knows
 // what was compared. A comparison begins under the ring of this node. Nodes that do not know that
 // ring, or are in no list in force of it, do not answer. So a comparison copies everything that the
@@ -26,6 +49,7 @@
 
 #include "daemon/node/comparison/progress.h"
 #include "daemon/node/local/local_stores.h"
+#include "daemon/node/moves/awaited_commit.h"
 #include "daemon/node/runtime/background_part.h"
 #include "daemon/node/runtime/failure_detector.h"
 #include "daemon/node/runtime/runtime.h"
@@ -39,7 +63,10 @@ class Transfer final : public BackgroundPart {
         : runtime_(runtime),
           stores_(stores),
           failure_detector_(failure_detector),
-          progress_(progress) {}
+          progress_(progress),
+          seal_(runtime.outbox),
+          drop_(runtime.outbox),
+          release_(runtime.outbox) {}
 
     /// The lists of owners may have changed. Call it at start too.
     void on_ring() override;
@@ -71,7 +98,7 @@ class Transfer final : public BackgroundPart {
     [[nodiscard]] std::set<std::uint16_t> take_lacking() { return std::exchange(lacking_, {}); }
     /// Returns whether this node holds no data that it does not serve. What the present commit
     /// drops still counts, because it comes back if the commit fails.
-    [[nodiscard]] bool has_left() const { return !looks_again_ && leaves_.empty() && !dropped_in_; }
+    [[nodiscard]] bool has_left() const;
     /// Takes in each step whether this node has left the ring and holds nothing, hints included,
     /// and syncs that state to disk. With buffered writes a power failure could bring back what was
     /// delivered last, and no node would accept it any more. Returns true once the state is on
@@ -86,7 +113,7 @@ class Transfer final : public BackgroundPart {
     enum class Stage : std::uint8_t {
         copying,
         copied,  ///< everything necessary is merged
-        sealed,  ///< on disk once commit `sealed_in_` succeeds
+        sealed,  ///< on disk once `seal_` is done
         on_disk,
         reported,
     };
@@ -106,7 +133,35 @@ class Transfer final : public BackgroundPart {
         Progress::Mark mark = 0;    ///< only comparisons that began after it count
         Instant rests_until;
     };
+    /// What is known about the partitions that have records here.
+    enum class Inventory : std::uint8_t {
+        /// No ring was followed yet. Any partition may have records, and none counts as lacking.
+        starting,
+        /// Each partition with records is in `served_` or in `leaves_`.
+        current,
+        /// A commit or a read has failed. All partitions are checked again in the next step.
+        stale,
+    };
+    enum class Reporting : std::uint8_t {
+        active,
+        /// This node's data may be out of date (copy_state.h), so no gain becomes complete.
+        suspended,
+    };
+    /// What next() has found last. Only a running handover counts as a move for the throttle.
+    enum class Handover : std::uint8_t {
+        stalled,  ///< nothing leaves, or no owner is there to take it
+        running,
+    };
+
     static void advance(Gain& gain, Stage next);
+    /// Makes the inventory current; returns the partitions that have to be checked for records.
+    [[nodiscard]] std::set<std::uint16_t> renew_inventory();
+    void invalidate_inventory() { inventory_ = Inventory::stale; }
+    void suspend_reporting();
+    void resume_reporting();
+    void follow_handover(const std::optional<Turn>& next);
+    void on_seal_done();
+
     void follow_gains();
     void follow_leaves();
     void find_lacking(const std::map<std::uint16_t, Gain>& before);
@@ -125,9 +180,6 @@ class Transfer final : public BackgroundPart {
     void drop_confirmed();
     void seal();
     [[nodiscard]] bool put_down();
-    [[nodiscard]] bool is_done(std::optional<std::uint64_t> commit) const {
-        return commit && runtime_.outbox.commits > *commit;
-    }
 
     NodeRuntime& runtime_;
     LocalStores& stores_;
@@ -137,18 +189,17 @@ class Transfer final : public BackgroundPart {
     std::map<std::uint16_t, std::uint64_t> registers_;  ///< versions that on_registers() told
     std::map<std::uint16_t, Leave> leaves_;
     std::set<std::uint16_t> served_;  ///< when on_ring() was last called
-    bool looks_again_ = true;         ///< whether all partitions have to be checked for records
     std::uint16_t gain_at_ = 0;       ///< the partition that is tried first
     std::set<std::uint16_t> lacking_;
-    bool began_ = false;         ///< on_ring() has been called
-    bool was_in_doubt_ = false;  ///< whether its data may be out of date
-    bool hands_over_ = false;    ///< a node is there to take what leaves
-    bool reports_ = false;       ///< take_complete() may return something
+    std::vector<std::uint16_t> unreported_;  ///< have reached `on_disk` since take_complete()
     Instant seal_at_ = Instant::max();
-    // Numbers of commits that may still fail: nothing relies on them before they are done.
-    std::optional<std::uint64_t> sealed_in_;
-    std::optional<std::uint64_t> dropped_in_;
-    std::optional<std::uint64_t> emptied_in_;  ///< that synced the state of holding nothing
+
+    Inventory inventory_ = Inventory::starting;
+    Reporting reporting_ = Reporting::active;
+    Handover handover_ = Handover::stalled;
+    AwaitedCommit seal_;     ///< syncs the gains that are `sealed`
+    AwaitedCommit drop_;     ///< drops the partitions that were handed over last
+    AwaitedCommit release_;  ///< syncs the state of holding nothing
 };
 
 }  // namespace dynamo
