@@ -11,10 +11,6 @@
 namespace dynamo {
 namespace {
 
-// Pause between two rounds over all endpoints, when a daemon was busy or closed the connection.
-constexpr Duration first_pause = std::chrono::milliseconds(20);
-constexpr Duration longest_pause = std::chrono::milliseconds(500);
-
 /// Returns how long an attempt may take before another endpoint is asked as well: half of the time
 /// left, so that each further endpoint still gets a share.
 Instant patience(Instant now, Instant deadline) { return now + (deadline - now) / 2; }
@@ -31,13 +27,6 @@ using Changes = wire::Traits::Changes;
 
 bool changes_something(const wire::ClientRequest& request) {
     return wire::traits_of(request).changes != Changes::nothing;
-}
-
-/// Returns advice for a request whose outcome is unknown.
-std::string unknown_outcome(const wire::ClientRequest& request) {
-    return wire::traits_of(request).changes == Changes::ring
-               ? "the change may have been made: see dyn-ring status before asking again"
-               : "the write may have been applied: read the key before writing it again";
 }
 
 /// Returns whether the address belongs to no member of the cluster, or not to a client port.
@@ -103,7 +92,7 @@ void Session::cancel(Ticket ticket, Instant now) {
     Request& request = found->second;
     // Who cancels does not want to wait, not even for the end of a window.
     if (request.write) request.write->abandon();
-    if (request.outcome) return dispatch(ticket, now);
+    if (request.state.is_in<CallState::Ending>()) return dispatch(ticket, now);
     complete(ticket, fail(Code::cancelled, "the request was cancelled"), {}, now);
 }
 
@@ -113,7 +102,7 @@ Session::Ticket Session::start(Purpose purpose, wire::ClientRequest&& body,
     Request& request = requests_[ticket];
     request.purpose = purpose;
     request.body = std::move(body);
-    request.pinned = pinned;
+    request.retries = RetrySchedule(pinned);
     request.timeout = timeout > Duration{0} ? timeout : timeout_;
     request.deadline = now + request.timeout;
     if (const wire::Traits traits = wire::traits_of(request.body);
@@ -125,7 +114,7 @@ Session::Ticket Session::start(Purpose purpose, wire::ClientRequest&& body,
         return ticket;
     }
     // The header has the cluster's id, and only a hello returns the id for the name.
-    request.held = true;
+    request.state.hold();
     held_.push_back(ticket);
     set_wake(ticket, request, request.deadline);
     if (!checking_) {
@@ -138,27 +127,56 @@ Session::Ticket Session::start(Purpose purpose, wire::ClientRequest&& body,
 std::optional<EndpointIndex> Session::next_for(const Request& request, Instant now) {
     // The owner takes the outbox as a whole.
     if (outbox_.sends.empty()) router_.on_sent();
-    if (!request.pinned) return router_.choose(request.body, request.tried, now);
-    if (request.tried.empty()) return request.pinned;
-    return std::nullopt;
+    return request.retries.next(router_, request.body, now);
+}
+
+RetrySchedule::Situation Session::situation_of(const Request& request, Instant now) {
+    return {.now = now,
+            .deadline = request.deadline,
+            .window_ends = request.write ? request.write->open_until() : Instant{},
+            .is_write = request.write.has_value(),
+            .may_repeat = may_repeat(request),
+            .has_open_attempts = request.state.has_open_attempts(),
+            .has_unknown_effect = request.state.has_unknown_effect()};
 }
 
 void Session::dispatch(Ticket ticket, Instant now) {
     Request& request = requests_.at(ticket);
-    request.paused = false;
-    if (request.write && holds_back(ticket, request, now)) return;
+    if (request.write && !request.write->has_resend_in_doubt())
+        request.state.end_with_first_success();
+    if (request.state.is_in<CallState::Ending>()) {
+        CallState::Outcome outcome = request.state.take_outcome();
+        return complete(ticket, std::move(outcome.result), std::move(outcome.address), now);
+    }
+    request.state.choose();
+    if (const auto step = RetrySchedule::hold_back(situation_of(request, now)))
+        return follow(ticket, request, *step, now);
     const auto index = next_for(request, now);
     if (!index) return on_exhausted(ticket, request, now);
-    request.tried.push_back(*index);
+    request.retries.on_tried(*index);
     if (is_ready(*index, request, now))
         send(ticket, *index, now);
     else
         wait_for(ticket, *index, now);
 }
 
+void Session::follow(Ticket ticket, Request& request, RetrySchedule::Step step, Instant now) {
+    switch (step.kind) {
+        case RetrySchedule::Step::Kind::pause:
+            request.state.pause();
+            return set_wake(ticket, request, step.until);
+        case RetrySchedule::Step::Kind::await_answers:
+            request.state.await_answers();
+            return set_wake(ticket, request, step.until);
+        case RetrySchedule::Step::Kind::give_up:
+            return complete(ticket, std::unexpected(unanswered(request, false)), {}, now);
+    }
+}
+
 bool Session::ask_owners(Ticket ticket, Request& request, Instant now) {
     const auto* const get = std::get_if<wire::GetRequest>(&request.body);
-    if (get == nullptr || get->trace || request.pinned || ++gets_ % gets_per_coordinated == 0)
+    if (get == nullptr || get->trace || request.retries.pinned() ||
+        ++gets_ % gets_per_coordinated == 0)
         return false;
     if (outbox_.sends.empty()) router_.on_sent();
     const auto readers = router_.readers(*get, now);
@@ -168,8 +186,7 @@ bool Session::ask_owners(Ticket ticket, Request& request, Instant now) {
             if (are_aliases(earlier, readers[at])) return false;
     request.reads.emplace(readers.size());
     request.reader = readers.front();
-    request.tried.assign(readers.begin(), readers.end());
-    request.sent.reserve(readers.size());
+    request.retries.on_tried(readers);
     for (const EndpointIndex index : readers) {
         attempt(ticket, request, index, now);
         auto& sent = std::get<wire::GetRequest>(outbox_.sends.back().request.body);
@@ -191,10 +208,9 @@ void Session::attempt(Ticket ticket, Request& request, EndpointIndex index, Inst
     const std::uint64_t id = ++last_id_;
     attempts_[id] = {ticket, index, now, wire::op_of(request.body)};
     endpoints_[index].used = now;
-    request.sent.push_back(id);
-    request.waiting_on.reset();
+    request.state.send(id);
     const bool is_hello = std::holds_alternative<wire::HelloRequest>(request.body);
-    if (!request.pinned) router_.on_queued(index, bytes_of(request.body));
+    if (!request.retries.pinned()) router_.on_queued(index, bytes_of(request.body));
     Send& send = outbox_.sends.emplace_back();
     send.endpoint = index;
     send.request.id = id;
@@ -209,11 +225,11 @@ void Session::attempt(Ticket ticket, Request& request, EndpointIndex index, Inst
 Instant Session::silent_from(const Request& request) const {
     if (!is_quick(request.body)) return request.patient_until;
     Instant last;
-    for (const auto id : request.sent) {
+    for (const auto id : request.state.open_attempts()) {
         const Attempt& attempt = attempts_.at(id);
         last = std::max({last, attempt.sent_at, endpoints_[attempt.endpoint].heard});
     }
-    const auto doublings = std::clamp<std::size_t>(request.sent.size(), 2, 7) - 2;
+    const auto doublings = std::clamp<std::size_t>(request.state.open_attempts().size(), 2, 7) - 2;
     return std::min(request.patient_until, last + response_time_.limit() * (1 << doublings));
 }
 
@@ -234,14 +250,13 @@ void Session::on_closed(EndpointIndex index, const std::string& reason,
         const Ticket ticket = found->second.ticket;
         attempts_.erase(found);
         Request& request = requests_.at(ticket);
-        std::erase(request.sent, id);
+        request.state.on_unsent(id, index);
         if (request.write) {
             request.write->close(id);
             request.write->rule_out(id);
         }
-        request.waiting_on = index;
         // The daemon may be running again meanwhile.
-        request.again = true;
+        request.retries.on_transient_failure();
         endpoint.waiting.push_back(ticket);
     }
     std::vector<std::uint64_t> lost;
@@ -260,14 +275,13 @@ void Session::on_lost(std::uint64_t id, const std::string& reason, Instant now) 
     const EndpointIndex index = found->second.endpoint;
     attempts_.erase(found);
     Request& request = requests_.at(ticket);
-    std::erase(request.sent, id);
-    request.unknown = true;
+    request.state.on_lost(id);
     note(request, index, reason + " before it answered");
     if (request.write) return go_on(ticket, request, now);
-    if (!request.sent.empty() || request.waiting_on) return;
-    if (!may_repeat(request) || request.purpose == Purpose::probe)
+    if (request.state.has_open_attempts() || request.state.waiting_on()) return;
+    if (request.purpose == Purpose::probe)
         return complete(ticket, std::unexpected(unanswered(request, false)), {}, now);
-    request.again = true;
+    request.retries.on_transient_failure();
     dispatch(ticket, now);
 }
 
@@ -291,7 +305,7 @@ void Session::take_reply(EndpointIndex index, wire::Reply&& reply, Instant now) 
     const Ticket ticket = attempt.ticket;
     attempts_.erase(found);
     Request& request = requests_.at(ticket);
-    std::erase(request.sent, reply.id);
+    request.state.on_answered(reply.id);
     // A long poll would make a node seem distant to the other requests of its client.
     if (attempt.op != wire::WatchRequest::op)
         endpoints_[index].distance.add(now - attempt.sent_at, now);
@@ -331,21 +345,22 @@ void Session::on_copy(Ticket ticket, Request& request, const Attempt& attempt, w
         return complete(ticket, std::move(*agreed), endpoints_[request.reader].address, now);
     }
     // It may still coordinate the get.
-    std::erase(request.tried, attempt.endpoint);
-    if (request.sent.empty() && !request.waiting_on)
+    request.retries.forget_try(attempt.endpoint);
+    if (!request.state.has_open_attempts() && !request.state.waiting_on())
         dispatch(ticket, now);
-    else if (request.wake == request.deadline && !request.waiting_on)
+    else if (request.wake == request.deadline && !request.state.waiting_on())
         set_wake(ticket, request, silent_from(request));
 }
 
-/// `request.sent` has the other attempts, whose replies will be of no use.
+/// The replies to the attempts that are still open will be of no use.
 void Session::time_reply(const Request& request, Instant sent_at, const wire::ClientReply& reply,
                          Instant now) {
-    if (request.sent.empty()) return response_time_.add(now - sent_at);
-    response_time_.add(now - std::min(sent_at, attempts_.at(request.sent.front()).sent_at));
+    const auto& open = request.state.open_attempts();
+    if (open.empty()) return response_time_.add(now - sent_at);
+    response_time_.add(now - std::min(sent_at, attempts_.at(open.front()).sent_at));
     if (const auto* got = std::get_if<wire::GetReply>(&reply))
         for (const auto& version : got->versions)
-            response_time_.wasted(version.value.size() * request.sent.size());
+            response_time_.wasted(version.value.size() * open.size());
 }
 
 Error Session::error_of(const wire::ErrorReply& reply, EndpointIndex index) const {
@@ -361,7 +376,7 @@ bool Session::did_nothing(const Error& error) {
 }
 
 void Session::note_refusal(Request& request, EndpointIndex index, const Error& error, Instant now) {
-    if (error.code == Code::busy) request.again = true;
+    if (error.code == Code::busy) request.retries.on_transient_failure();
     if (error.code == Code::not_joined || is_elsewhere(error)) endpoints_.avoid(index, now);
     if (is_cut_off(error)) request.unable.push_back(index);
 }
@@ -375,7 +390,7 @@ void Session::on_error(Ticket ticket, Request& request, EndpointIndex index, Err
     note_refusal(request, index, error, now);
     request.answer = std::move(error);
     // Another attempt of a read may still be answered.
-    if (request.sent.empty() && !request.waiting_on) dispatch(ticket, now);
+    if (!request.state.has_open_attempts() && !request.state.waiting_on()) dispatch(ticket, now);
 }
 
 // ---------------------------------------------------------------------------------------- time
@@ -396,10 +411,10 @@ void Session::tick(Instant now) {
 }
 
 void Session::on_woken(Ticket ticket, Request& request, Instant now) {
-    if (request.outcome) return dispatch(ticket, now);
+    if (request.state.is_in<CallState::Ending>()) return dispatch(ticket, now);
     if (now >= request.deadline) return on_deadline(ticket, request, now);
-    if (request.paused) return dispatch(ticket, now);
-    if (request.waiting_on) return on_slow_connect(ticket, request, now);
+    if (request.state.is_in<CallState::Paused>()) return dispatch(ticket, now);
+    if (request.state.is_in<CallState::Waiting>()) return on_slow_connect(ticket, request, now);
     on_silence(ticket, request, now);
 }
 
@@ -407,7 +422,7 @@ void Session::on_silence(Ticket ticket, Request& request, Instant now) {
     if (const Instant from = silent_from(request); now < from)
         return set_wake(ticket, request, from);
     const bool early = now < request.patient_until;
-    for (const auto id : request.sent) {
+    for (const auto id : request.state.open_attempts()) {
         const Attempt& attempt = attempts_.at(id);
         if (early || endpoints_[attempt.endpoint].heard <= attempt.sent_at)
             endpoints_.suspect(attempt.endpoint, now);
@@ -416,38 +431,27 @@ void Session::on_silence(Ticket ticket, Request& request, Instant now) {
     if (early && !wire::traits_of(request.body).repeatable)
         return set_wake(ticket, request, request.patient_until);
     // The attempts stay open: the first answer ends the request.
-    if (!may_repeat(request) || (!request.again && !next_for(request, now)))
+    if (!may_repeat(request) ||
+        (!request.retries.has_transient_failure() && !next_for(request, now)))
         return set_wake(ticket, request, request.deadline);
     response_time_.repeated();
     dispatch(ticket, now);
 }
 
 void Session::on_exhausted(Ticket ticket, Request& request, Instant now) {
-    // A node that was killed may be back within the timeout.
-    if (request.write && request.unknown) request.again = true;
-    if (!request.sent.empty() && !(request.write && request.again))
-        return set_wake(ticket, request, request.deadline);
-    if (request.purpose == Purpose::caller && request.answer &&
-        request.answer->code == Code::not_joined && may_learn_ring(now)) {
+    const RetrySchedule::Situation situation = situation_of(request, now);
+    if (request.retries.has_cycle_failed(situation) && request.purpose == Purpose::caller &&
+        request.answer && request.answer->code == Code::not_joined && may_learn_ring(now)) {
         // A daemon that does not serve clients may know the members that do.
-        if (!refreshing_) ask_ring(request.tried.back(), now);
-        request.again = true;
+        if (!refreshing_) ask_ring(request.retries.last_tried(), now);
+        request.retries.on_transient_failure();
     }
-    const auto pause = std::min(std::max(request.pause * 2, first_pause), longest_pause);
-    if (request.again && now + pause < request.deadline) {
-        request.again = false;
-        request.paused = true;
-        request.pause = pause;
-        request.tried.clear();
-        return set_wake(ticket, request, now + pause);
-    }
-    if (!request.sent.empty()) return set_wake(ticket, request, request.deadline);
-    complete(ticket, std::unexpected(unanswered(request, false)), {}, now);
+    follow(ticket, request, request.retries.end_cycle(situation), now);
 }
 
 void Session::on_deadline(Ticket ticket, Request& request, Instant now) {
     std::vector<EndpointIndex> to_reset;
-    for (const auto id : request.sent) {
+    for (const auto id : request.state.open_attempts()) {
         const Attempt attempt = attempts_.at(id);
         const Endpoint& endpoint = endpoints_[attempt.endpoint];
         note(request, attempt.endpoint, "did not answer");
@@ -458,16 +462,18 @@ void Session::on_deadline(Ticket ticket, Request& request, Instant now) {
         if (request.write && endpoint.greeting && !endpoint.greeting->clock.is_known())
             to_reset.push_back(attempt.endpoint);
     }
-    if (request.waiting_on && endpoints_[*request.waiting_on].state == Endpoint::State::connected) {
-        note(request, *request.waiting_on, "did not answer");
-    } else if (request.waiting_on) {
+    const std::optional<EndpointIndex> awaited = request.state.waiting_on();
+    if (awaited && endpoints_[*awaited].state == Endpoint::State::connected) {
+        note(request, *awaited, "did not answer");
+    } else if (awaited) {
         // A connection that takes this long is closed; otherwise later requests would wait for it
         // too.
-        const EndpointIndex index = *request.waiting_on;
+        const EndpointIndex index = *awaited;
         const Duration spent = now - endpoints_[index].connecting_since;
         note(request, index, "did not accept the connection");
         if (spent >= timeout_) {
-            request.waiting_on.reset();
+            // This request ends, so it must not be released with the others.
+            request.state.choose();
             endpoints_.suspect(index, now);
             outbox_.closes.push_back(index);
             release_waiting(index, "did not accept the connection within " + text_of(spent), now);
@@ -486,20 +492,19 @@ void Session::complete(Ticket ticket, Result<wire::ClientReply>&& result, std::s
                        Instant now) {
     const auto found = requests_.find(ticket);
     if (Request& open = found->second; open.write && now < open.write->open_until()) {
-        open.outcome = {ticket, std::move(result), std::move(address)};
-        open.waiting_on.reset();
+        open.state.end_with({std::move(result), std::move(address)});
         return set_wake(ticket, open, open.write->open_until());
     }
     const auto taken = requests_.extract(found);
     const Request& request = taken.mapped();
     // An earlier attempt may have been applied although the last one was not.
-    const bool maybe = request.is_in_doubt();
+    const bool maybe = request.state.may_be_applied();
     if (!result && !changes_something(request.body))
         result.error().applied = Applied::no;
     else if (!result && maybe)
         result.error().applied = Applied::maybe;
     // Late answers to these are ignored.
-    for (const auto id : request.sent) attempts_.erase(id);
+    for (const auto id : request.state.open_attempts()) attempts_.erase(id);
     if (request.write && request.write->has_lane())
         if (const auto next = wire::next_in_lane(request.write->id())) free_lanes_.push_back(*next);
 
@@ -513,8 +518,8 @@ void Session::complete(Ticket ticket, Result<wire::ClientReply>&& result, std::s
         case Purpose::ring:
             return on_ring(result, now);
         case Purpose::probe:
-            endpoints_[*request.pinned].probing = false;
-            if (!result) send_waiting(*request.pinned, now);
+            endpoints_[*request.retries.pinned()].probing = false;
+            if (!result) send_waiting(*request.retries.pinned(), now);
             return;
     }
 }
@@ -538,9 +543,7 @@ void Session::on_hello(Result<wire::ClientReply> result, const std::string& addr
     // Held requests have not been sent, whatever the outcome of the hello is.
     if (error && error->code == Code::timed_out) error->code = Code::unreachable;
     for (const Ticket ticket : std::exchange(held_, {})) {
-        const auto found = requests_.find(ticket);
-        if (found == requests_.end()) continue;
-        found->second.held = false;
+        if (!requests_.contains(ticket)) continue;
         if (error)
             complete(ticket, std::unexpected(*error), {}, now);
         else
@@ -548,49 +551,8 @@ void Session::on_hello(Result<wire::ClientReply> result, const std::string& addr
     }
 }
 
-std::string Session::text_of(Duration duration) {
-    return std::to_string(std::chrono::ceil<std::chrono::milliseconds>(duration).count()) + " ms";
-}
-
-void Session::note(Request& request, EndpointIndex index, std::string what) {
-    std::erase_if(request.failures, [index](const Failure& old) { return old.endpoint == index; });
-    request.failures.push_back({index, std::move(what)});
-}
-
-bool Session::may_repeat(const Request& request) const {
+bool Session::may_repeat(const Request& request) {
     return request.write ? request.write->may_resend() : wire::traits_of(request.body).repeatable;
-}
-
-Error Session::unanswered(const Request& request, bool deadline) const {
-    const bool maybe = changes_something(request.body) && request.is_in_doubt();
-    if (request.doubt) return *request.doubt;
-    if (request.answer && !maybe) return *request.answer;
-
-    std::string who;
-    std::string node;
-    std::string advice;  // of the last failure that has some: they are mostly the same
-    for (const auto& failure : request.failures) {
-        node = endpoints_[failure.endpoint].address;
-        const auto end = failure.what.find("; ");
-        who += (who.empty() ? "" : "; ") + node + " " + failure.what.substr(0, end);
-        if (end != std::string::npos) advice = failure.what.substr(end);
-    }
-    if (request.held) who = "no seed has returned the name of its cluster";
-    if (deadline && !who.empty()) who += " within " + text_of(request.timeout);
-    // What it says after that is only about its own attempt.
-    if (request.answer)
-        who += (who.empty() ? "" : "; ") +
-               request.answer->message.substr(0, request.answer->message.find("; "));
-    if (maybe)
-        return {Code::timed_out, who + "; " + unknown_outcome(request.body), node, Applied::maybe};
-    if (deadline && !request.sent.empty())
-        return {Code::timed_out, who + "; try again, or give it more time", node};
-    const bool is_locked_out =
-        !request.failures.empty() && std::ranges::all_of(request.failures, [this](const auto& one) {
-            return endpoints_[one.endpoint].locked;
-        });
-    return {is_locked_out ? Code::not_permitted : Code::unreachable,
-            who + (advice.empty() ? "; is dynamod running there?" : advice), node};
 }
 
 // ------------------------------------------------------------------------------------- lookups
@@ -626,7 +588,7 @@ void Session::prepare(EndpointIndex index, Instant now) {
 void Session::wait_for(Ticket ticket, EndpointIndex index, Instant now) {
     Request& request = requests_.at(ticket);
     Endpoint& endpoint = endpoints_[index];
-    request.waiting_on = index;
+    request.state.wait_for(index);
     endpoint.waiting.push_back(ticket);
     prepare(index, now);
     request.patient_until = now + (request.deadline - now) / 4;
@@ -645,7 +607,7 @@ void Session::send_waiting(EndpointIndex index, Instant now) {
     if (endpoints_[index].state != Endpoint::State::connected) return;
     for (const Ticket ticket : std::exchange(endpoints_[index].waiting, {})) {
         const auto found = requests_.find(ticket);
-        if (found == requests_.end() || found->second.waiting_on != index) continue;
+        if (found == requests_.end() || found->second.state.waiting_on() != index) continue;
         // Its timer is about to end it.
         if (found->second.write && now >= found->second.deadline) continue;
         if (is_ready(index, found->second, now))
@@ -667,8 +629,7 @@ void Session::release_waiting(EndpointIndex index, const std::string& reason, In
     endpoint.state = Endpoint::State::idle;
     for (const Ticket ticket : std::exchange(endpoint.waiting, {})) {
         const auto found = requests_.find(ticket);
-        if (found == requests_.end() || found->second.waiting_on != index) continue;
-        found->second.waiting_on.reset();
+        if (found == requests_.end() || found->second.state.waiting_on() != index) continue;
         note(found->second, index, reason);
         dispatch(ticket, now);
     }
@@ -676,12 +637,10 @@ void Session::release_waiting(EndpointIndex index, const std::string& reason, In
 
 /// Nothing was sent yet, so it is always safe to try another endpoint, if there is one.
 void Session::on_slow_connect(Ticket ticket, Request& request, Instant now) {
-    const EndpointIndex index = *request.waiting_on;
+    const EndpointIndex index = *request.state.waiting_on();
     const auto other = next_for(request, now);
-    // An endpoint that has refused a write may take it by now.
-    const bool has_next_round =
-        request.write && request.tried.size() > 1 && (request.again || request.unknown);
-    if (!other && !has_next_round) return set_wake(ticket, request, request.deadline);
+    if (!other && !request.retries.skips_slow_endpoint(situation_of(request, now)))
+        return set_wake(ticket, request, request.deadline);
     const bool is_connected = endpoints_[index].state == Endpoint::State::connected;
     if (now < request.patient_until || is_connected || !other) {
         // The connection may still come. Another endpoint is connected too, and the request goes to
@@ -689,8 +648,7 @@ void Session::on_slow_connect(Ticket ticket, Request& request, Instant now) {
         if (!other || now >= request.patient_until || is_ready(*other, request, now)) {
             note(request, index, is_connected ? "did not answer" : "did not accept the connection");
             endpoints_.suspect(index, now);
-            request.waiting_on.reset();
-            request.again = true;
+            request.retries.on_transient_failure();
             return dispatch(ticket, now);
         }
         prepare(*other, now);

@@ -1,11 +1,8 @@
-// Decides where each request goes, when it is sent again, and how it ends.
+// Takes each request of a client through its attempts, until it ends.
 //
 // It uses no socket and no clock: it is called with the channel's events and the time, and fills an
-// outbox. A request lives through
-//
-//     submit -> [held until the cluster's name is checked] -> an endpoint is chosen
-//            -> [waiting: the endpoint is not connected or greeted yet; nothing has been sent]
-//            -> sent -> reply | closed | timeout -> completed, or another endpoint is chosen
+// outbox. call_state.h draws the phases of a request, and retry_schedule.h decides when it is sent
+// again, and where.
 //
 // Another endpoint is chosen:
 // - always, while the request was only waiting;
@@ -25,8 +22,10 @@
 
 #include "libdynamo/base/random.h"
 #include "libdynamo/base/timers.h"
+#include "libdynamo/client/session/call_state.h"
 #include "libdynamo/client/session/owner_reads.h"
 #include "libdynamo/client/session/response_time.h"
+#include "libdynamo/client/session/retry_schedule.h"
 #include "libdynamo/client/session/router.h"
 #include "libdynamo/client/session/write_call.h"
 #include "libdynamo/wire/frames.h"
@@ -128,30 +127,20 @@ class Session {
     struct Request {
         Purpose purpose = Purpose::caller;
         wire::ClientRequest body;
-        std::optional<EndpointIndex> pinned;
         Duration timeout{0};
         Instant deadline;
         Instant wake;           ///< its next timer
         Instant patient_until;  ///< the endpoint has failed if it has not answered by then
-        bool held = false;      ///< held until the cluster's name is checked
-        bool paused = false;    ///< waiting between two rounds
-        std::optional<EndpointIndex> waiting_on;
-        std::vector<std::uint64_t> sent;   ///< attempts that may still be answered
-        bool unknown = false;              ///< an attempt was sent and its answer was lost
-        std::vector<EndpointIndex> tried;  ///< endpoints tried in this round
-        bool again = false;  ///< a failure in this round may be temporary: start another round
-        Duration pause{0};   ///< length of the pause before the last round
-        std::vector<Failure> failures;  ///< the latest one of each endpoint
-        std::optional<Error> answer;    ///< the latest error that a daemon returned
-        std::optional<OwnerReads> reads;
-        EndpointIndex reader = 0;           ///< the owner that was asked for the versions
-        std::vector<EndpointIndex> unable;  ///< they could not reach enough nodes
-        std::optional<WriteCall> write;
-        std::optional<Error> doubt;               ///< the first error that said "may be applied"
-        std::optional<Completion> outcome;        ///< waits for the window of the last attempt
-        std::optional<Completion> first_success;  ///< counts if no resend is applied
 
-        [[nodiscard]] bool is_in_doubt() const { return unknown || !sent.empty(); }
+        CallState state;
+        RetrySchedule retries;
+        std::optional<WriteCall> write;   ///< of a put, delete or addition
+        std::optional<OwnerReads> reads;  ///< of a get that went to the owners
+        EndpointIndex reader = 0;         ///< the owner that was asked for the versions
+
+        std::vector<Failure> failures;      ///< the latest one of each endpoint
+        std::optional<Error> answer;        ///< the latest error that a daemon returned
+        std::vector<EndpointIndex> unable;  ///< they could not reach enough nodes
     };
     struct Attempt {
         Ticket ticket = 0;
@@ -164,7 +153,10 @@ class Session {
     Ticket start(Purpose purpose, wire::ClientRequest&& body, std::optional<EndpointIndex> pinned,
                  Instant now, Duration timeout = {});
     std::optional<EndpointIndex> next_for(const Request& request, Instant now);
+    [[nodiscard]] static RetrySchedule::Situation situation_of(const Request& request, Instant now);
+    /// Makes the next attempt, unless the request has to wait or end.
     void dispatch(Ticket ticket, Instant now);
+    void follow(Ticket ticket, Request& request, RetrySchedule::Step step, Instant now);
     void send(Ticket ticket, EndpointIndex index, Instant now);
     /// Returns false if the request needs a coordinator.
     [[nodiscard]] bool ask_owners(Ticket ticket, Request& request, Instant now);
@@ -187,8 +179,6 @@ class Session {
     [[nodiscard]] bool is_ready(EndpointIndex index, const Request& request, Instant now) const;
     void on_greeting(const Attempt& attempt, const wire::ClientReply& reply, Instant now);
     void send_write(Ticket ticket, Request& request, EndpointIndex index, Instant now);
-    /// Returns false if the next attempt may be sent. Otherwise the request waits, or has ended.
-    [[nodiscard]] bool holds_back(Ticket ticket, Request& request, Instant now);
     void on_write_error(Request& request, std::uint64_t id, const Attempt& attempt,
                         const wire::ErrorReply& reply, Instant now);
     /// An attempt has ended without success.
@@ -220,10 +210,12 @@ class Session {
     void probe(Instant now);
     void close_unused(Instant now);
 
+    [[nodiscard]] static bool may_repeat(const Request& request);
+
+    // Errors (session_errors.cc).
     static void note(Request& request, EndpointIndex index, std::string what);
     /// Returns the duration for people.
     [[nodiscard]] static std::string text_of(Duration duration);
-    [[nodiscard]] bool may_repeat(const Request& request) const;
     [[nodiscard]] Error unanswered(const Request& request, bool deadline) const;
 
     ClientOptions options_;

@@ -66,9 +66,7 @@ bool Session::awaits_resend(Request& request, const Attempt& attempt, wire::Clie
     if (attempt.is_resend || !request.write->has_resend_in_doubt() ||
         !may_leave_second_value(request.body, reply))
         return false;
-    request.first_success = {attempt.ticket, std::move(reply),
-                             endpoints_[attempt.endpoint].address};
-    request.unknown = true;
+    request.state.keep_first_success({std::move(reply), endpoints_[attempt.endpoint].address});
     go_on(attempt.ticket, request, now);
     return true;
 }
@@ -101,11 +99,9 @@ void Session::on_greeting(const Attempt& attempt, const wire::ClientReply& reply
 
 void Session::send_write(Ticket ticket, Request& request, EndpointIndex index, Instant now) {
     const Greeting& greeting = *endpoints_[index].greeting;
-    const bool is_resend = request.is_in_doubt();
-    if (is_resend && (!request.write->may_resend() || !request.write->is_recognized_by(greeting))) {
-        request.waiting_on.reset();
+    const bool is_resend = request.state.may_be_applied();
+    if (is_resend && (!request.write->may_resend() || !request.write->is_recognized_by(greeting)))
         return dispatch(ticket, now);
-    }
     const bool is_greeting_old = now >= greeting.at + greeting_lasts / 3;
     // A register makes its value only after a sync. Without a ring, any key may be one.
     if (greeting.has_long_syncs && (request.write->is_consistent() || !router_.has_ring()))
@@ -125,26 +121,6 @@ void Session::send_write(Ticket ticket, Request& request, EndpointIndex index, I
     if (is_greeting_old) greet(index, now);
 }
 
-bool Session::holds_back(Ticket ticket, Request& request, Instant now) {
-    if (request.first_success && !request.write->has_resend_in_doubt())
-        request.outcome = std::exchange(request.first_success, std::nullopt);
-    if (request.outcome) {
-        Completion outcome = *std::exchange(request.outcome, std::nullopt);
-        complete(ticket, std::move(outcome.result), std::move(outcome.address), now);
-    } else if (request.is_in_doubt() && !request.write->may_resend()) {
-        if (request.sent.empty())
-            complete(ticket, std::unexpected(unanswered(request, false)), {}, now);
-        else
-            set_wake(ticket, request, request.deadline);
-    } else if (now < request.write->open_until()) {
-        request.paused = true;
-        set_wake(ticket, request, request.write->open_until());
-    } else {
-        return false;
-    }
-    return true;
-}
-
 void Session::on_write_error(Request& request, std::uint64_t id, const Attempt& attempt,
                              const wire::ErrorReply& reply, Instant now) {
     Error error = error_of(reply, attempt.endpoint);
@@ -152,9 +128,7 @@ void Session::on_write_error(Request& request, std::uint64_t id, const Attempt& 
     // It says nothing about attempts that were sent after its own.
     const bool is_never = reply.applied == wire::applied_never && id == write.last();
     if (is_never) {
-        for (const auto earlier : std::exchange(request.sent, {})) attempts_.erase(earlier);
-        request.unknown = false;
-        request.doubt.reset();
+        for (const auto earlier : request.state.on_never_applied()) attempts_.erase(earlier);
         write.rule_out_all();
     }
     if (error.applied == Applied::no) write.rule_out(id);
@@ -162,11 +136,12 @@ void Session::on_write_error(Request& request, std::uint64_t id, const Attempt& 
     if (error.applied != Applied::no) {
         const bool may_pass = error.code == Code::timed_out || error.code == Code::quorum_not_met;
         if (!may_pass) write.stop_resending();
-        if (!request.doubt && (may_pass || !attempt.is_resend))
-            request.doubt = std::move(error);
-        else
+        if (request.state.unknown_effect_error() == nullptr && (may_pass || !attempt.is_resend)) {
+            request.state.on_unknown_effect(std::move(error));
+        } else {
+            request.state.on_unknown_effect();
             request.answer = std::move(error);
-        request.unknown = true;
+        }
         return go_on(attempt.ticket, request, now);
     }
     if (error.code == Code::busy) {
@@ -177,21 +152,24 @@ void Session::on_write_error(Request& request, std::uint64_t id, const Attempt& 
         // Its time, or the releases of its peers, may have changed.
         if (greeting && now >= greeting->at + min_greeting_age) greet(attempt.endpoint, now);
     }
-    // A daemon may refuse a resend as such. If nothing is in doubt any more, the next is none.
+    // A daemon may refuse an attempt only because it is a resend. That does not end the call: once
+    // no earlier attempt can be applied, the next one is sent as a first attempt.
     const bool is_final = !did_nothing(error);
     const bool is_for_call = !attempt.is_resend || is_never;
-    if (is_final && is_for_call && !request.is_in_doubt() && !request.outcome)
+    if (is_final && is_for_call && !request.state.may_be_applied() &&
+        !request.state.is_in<CallState::Ending>())
         return complete(attempt.ticket, std::unexpected(std::move(error)),
                         endpoints_[attempt.endpoint].address, now);
-    if (is_final && request.is_in_doubt()) write.stop_resending();
-    request.again = request.again || attempt.is_resend;
+    if (is_final && request.state.may_be_applied()) write.stop_resending();
+    if (attempt.is_resend) request.retries.on_transient_failure();
     request.answer = std::move(error);
     go_on(attempt.ticket, request, now);
 }
 
 void Session::go_on(Ticket ticket, Request& request, Instant now) {
-    const bool awaits_last = std::ranges::count(request.sent, request.write->last()) > 0;
-    if (!awaits_last && !request.waiting_on) dispatch(ticket, now);
+    const bool awaits_last =
+        std::ranges::count(request.state.open_attempts(), request.write->last()) > 0;
+    if (!awaits_last && !request.state.waiting_on()) dispatch(ticket, now);
 }
 
 void Session::on_fork(std::uint64_t seed) {
@@ -200,7 +178,7 @@ void Session::on_fork(std::uint64_t seed) {
     for (auto& [ticket, request] : requests_) {
         if (!request.write) continue;
         request.write->abandon();
-        request.unknown = true;
+        request.state.on_unknown_effect();
     }
 }
 
