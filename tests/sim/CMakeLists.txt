@@ -47,7 +47,7 @@ endforeach()
 dynamo_with_bugs(dynamo_client_planted ${library_files} LINKS dynamo_wire COLD)
 
 file(GLOB sim_sources RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} CONFIGURE_DEPENDS *.cc client/*.cc
-     epilogues/*.cc)
+     epilogues/*.cc purpose/*.cc)
 list(FILTER sim_sources EXCLUDE REGEX "^main.cc$|_test.cc$")
 dynamo_layer(dynamo_sim ${sim_sources}
     LINKS dynamo_node_planted dynamo_client_planted Threads::Threads)
@@ -60,13 +60,15 @@ target_link_libraries(dyn-sim PRIVATE dynamo_sim)
 set_target_properties(dyn-sim PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
 
 set(test_program sim_tests)
-dynamo_test(sim_parts_test disk_test.cc network_test.cc ledger_test.cc recording_test.cc LINKS dynamo_sim)
+dynamo_test(sim_parts_test disk_test.cc network_test.cc ledger_test.cc recording_test.cc
+            purpose/purpose_test.cc LINKS dynamo_sim)
 
 file(GLOB scenarios CONFIGURE_DEPENDS scenarios/*.txt)
 dynamo_add_test(NAME sim_scenarios COMMAND dyn-sim --scenario ${scenarios})
 dynamo_add_test(NAME sim_scenarios_with_shards COMMAND dyn-sim --loops 3 --scenario ${scenarios})
 dynamo_add_test(NAME sim_seeds COMMAND dyn-sim --seeds 1..400 --jobs 2 --check-determinism --require-marks)
-# When it gets slow, write found_by.txt anew: ctest -V -R sim_planted | sed -n 's/.*found: //p'
+# The bugs that no scenario names. When it gets slow, write found_by.txt anew:
+#     ctest -V -R sim_planted | sed -n 's/.*found: //p'
 dynamo_add_test(NAME sim_planted COMMAND dyn-sim --planted --jobs 2 --scenario ${scenarios}
                                          --found-before ${CMAKE_CURRENT_SOURCE_DIR}/found_by.txt)
 # The core is free of I/O because nothing here could do it: no ZeroMQ, no Berkeley DB.

@@ -42,9 +42,9 @@ Cluster::Cluster(World& world)
     : world_(world),
       network_(world.timeline, world.chance, world.setup.network,
                [this](const Packet& packet) { deliver(packet); }) {
-    if (world_.trace.wordy())
-        network_.tell_of_losses(
-            [this](const Packet& packet, const char* what) { say_of(packet, what); });
+    network_.tell_of_losses([this](const Packet& packet, const char* what) {
+        if (world_.trace.wordy()) say_of(packet, what);
+    });
     for (unsigned i = 0; i < world.setup.nodes; ++i)
         processes_.push_back(std::make_unique<Process>(world_, *this, i, options_of(i)));
 }
@@ -162,6 +162,12 @@ unsigned Cluster::index_of(const NodeId& id) const {
     for (const auto& process : processes_)
         if (process->id() == id) return process->index();
     return UINT32_MAX;
+}
+
+bool Cluster::has_left(unsigned node) const {
+    const Process& process = *processes_[node];
+    return routes_.number() != 0 && !process.saved_ring().empty() &&
+           !routes_.is_member(process.id());
 }
 
 std::vector<unsigned> Cluster::owners(const Bytes& key) const {
@@ -310,6 +316,16 @@ bool holds_records(Table table) {
     return table.kind == Table::Kind::objects || table.kind == Table::Kind::hints;
 }
 
+bool has_expiry(const Object& object) {
+    return std::ranges::any_of(object.siblings,
+                               [](const Sibling& one) { return one.ends_ms != 0; });
+}
+
+/// The key of a note begins with its name, and may go on in binary.
+std::string note_name(const Bytes& key) {
+    return key.substr(0, key.find_first_not_of("abcdefghijklmnopqrstuvwxyz-"));
+}
+
 /// Only who gives up what it holds leaves out a number of the fence.
 bool is_giving_up(const Disk::Change& change) {
     return change.table == Table::notes() && change.key == "fence" && change.after &&
@@ -342,6 +358,9 @@ void Cluster::committed(unsigned node, const std::vector<Disk::Change>& changes)
     bool erases = false;
     for (const Disk::Change& change : changes) {
         if (salvaged_table(change.key) && !change.after) world_.marks.hit(Mark::table_salvaged);
+        if (change.table == Table::notes() && world_.trace.wordy())
+            world_.say(node_name(node) + (change.after ? " notes " : " erases note ") +
+                       note_name(change.key));
         if (!holds_records(change.table)) continue;
         erases = erases || !change.after || change.is_salvage;
         if (!change.is_salvage && (change.after || !gives_up)) committed_row(node, change);
@@ -354,13 +373,14 @@ void Cluster::committed_row(unsigned node, const Disk::Change& change) {
     const Row row = read_row(change);
     if (!change.after && row.hint_for.is_none())
         world_.erased[row.key].push_back(world_.timeline.now());
-    if (!row.is_sound || !is_in_ledger(row.key)) return;
     const bool hint = !row.hint_for.is_none();
     const unsigned owner = hint ? index_of(row.hint_for) : node;
     if (world_.trace.wordy())
         world_.say(node_name(node) + " commits " + row.key +
                    (hint ? " for n" + std::to_string(owner + 1) : "") +
-                   (change.after ? "" : ": erased"));
+                   (change.after ? "" : ": erased") + (row.repaired ? ": was damaged" : "") +
+                   (has_expiry(change.after ? row.after : row.before) ? ": expires" : ""));
+    if (!row.is_sound || !is_in_ledger(row.key)) return;
     if (change.after) {
         if (hint && !change.before) world_.marks.hit(Mark::hint_stored);
         if (row.repaired) world_.marks.hit(Mark::record_repaired);

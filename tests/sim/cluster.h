@@ -112,6 +112,7 @@ class Cluster final : public Surroundings {
     void stopped(unsigned node) override;
     void lost_commits() override;
     void saved_ring(unsigned node, const RingState& ring) override;
+    [[nodiscard]] bool has_left(unsigned node) const override;
     void replied(unsigned node, ClientHandle client, const wire::Reply& reply,
                  bool passed_on) override;
 

@@ -21,8 +21,6 @@ std::string object(BytesView bytes) {
     return out + "| clock of " + number(decoded->clock.size()) + "}";
 }
 
-std::string brief(BytesView id) { return id.empty() ? "-" : NodeId::from(id).brief(); }
-
 std::string ballot(const wire::RegisterBallot& ballot) {
     return number(ballot.version) + "/" + number(ballot.round % 1000000) + " ";
 }
@@ -36,7 +34,8 @@ struct Words {
                number(static_cast<std::uint64_t>(m.status)) + " " + object(m.object);
     }
     std::string operator()(const wire::WriteRequest& m) const {
-        return "write " + number(m.id % 100000) + " " + m.key + " for " + brief(m.hint_for) + " " +
+        return "write " + number(m.id % 100000) + " " + m.key +
+               (m.hint_for.empty() ? " " : " hint for " + NodeId::from(m.hint_for).brief() + " ") +
                object(m.object);
     }
     std::string operator()(const wire::ConditionalWrite& m) const {
@@ -144,6 +143,15 @@ struct Words {
     std::string operator()(const wire::MergeRequest& m) const {
         return "merge " + m.key + " w=" + number(m.w);
     }
+    std::string operator()(const wire::AddRequest& m) const { return "add " + m.key; }
+    std::string operator()(const wire::AddReply&) const { return "added"; }
+    std::string operator()(const wire::WatchRequest&) const { return "watch"; }
+    std::string operator()(const wire::WatchReply& m) const {
+        std::string out = m.lost ? "changes lost" : "changes";
+        for (const wire::ChangedKey& changed : m.changes)
+            out += " " + changed.key + (changed.age_ms == 0 ? "" : " (late)");
+        return out;
+    }
     std::string operator()(const wire::ErrorReply& m) const {
         return "error " + m.name + " applied " + m.applied + ": " + m.message;
     }
@@ -161,20 +169,33 @@ struct Words {
     std::string operator()(const wire::MergeReply& m) const {
         return m.changed ? "merged" : "merged nothing";
     }
+    std::string operator()(const wire::StageRequest& m) const {
+        if (m.kind == wire::stage_discard) return "stage discard";
+        return m.kind == wire::stage_cancel ? "stage cancel" : "stage " + m.name;
+    }
     template <typename Other>
     std::string operator()(const Other&) const {
-        return "an operator's message";
+        if constexpr (requires { Other::op; })
+            return std::string(Other::op);
+        else
+            return "an operator's message";
     }
 };
 
 }  // namespace
 
 std::string describe(const wire::Request& request) {
-    return "#" + number(request.id) + " " + std::visit(Words{}, request.body);
+    return "#" + number(request.id) + " " + std::visit(Words{}, request.body) +
+           (request.attempt.is_resend() ? " (resend)" : "");
 }
 std::string describe(const wire::Reply& reply) {
     return "#" + number(reply.id) + " " + std::visit(Words{}, reply.body);
 }
 std::string describe(const wire::PeerMessage& message) { return std::visit(Words{}, message); }
+std::string describe(Table table) {
+    constexpr std::array<const char*, 6> names = {"records",   "hints", "notes",
+                                                  "reducible", "trees", "journal"};
+    return names.at(static_cast<std::size_t>(table.kind));
+}
 
 }  // namespace dynamo::sim

@@ -3,6 +3,7 @@
 
 #include <string>
 
+#include "daemon/storage/storage.h"
 #include "libdynamo/wire/peer_frames.h"
 
 namespace dynamo::sim {
@@ -13,5 +14,6 @@ namespace dynamo::sim {
 [[nodiscard]] std::string describe(const wire::Request& request);
 [[nodiscard]] std::string describe(const wire::Reply& reply);
 [[nodiscard]] std::string describe(const wire::PeerMessage& message);
+[[nodiscard]] std::string describe(Table table);
 
 }  // namespace dynamo::sim

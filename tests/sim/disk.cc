@@ -131,15 +131,15 @@ Result<void> Disk::unharmed(const std::function<Result<void>()>& work) {
     return done;
 }
 
-Result<void> Disk::check_read() {
+Result<void> Disk::check_read(Table table) {
     if (broken_) return engine_broken();
-    if (failing_reads_ > 0 && random_.chance(failing_reads_))
-        return fail(Code::storage, "the simulated disk cannot read this");
-    return {};
+    if (!fails_reads() || !random_.chance(failing_reads_)) return {};
+    if (tell_failed_read_) tell_failed_read_(table);
+    return fail(Code::storage, "the simulated disk cannot read this");
 }
 
 Result<std::optional<Bytes>> Disk::get(Table table, BytesView key) {
-    if (const auto read = check_read(); !read) return std::unexpected(read.error());
+    if (const auto read = check_read(table); !read) return std::unexpected(read.error());
     meet(table, key);
     const Bytes* row = peek(table, key);
     return row ? std::optional<Bytes>(*row) : std::nullopt;
@@ -205,7 +205,7 @@ Result<void> Disk::scan(Table table, BytesView first, BytesView end, const Visit
 
 Result<void> Disk::scan(unsigned shard, Table table, BytesView first, BytesView end,
                         const Visit& visit) {
-    if (auto read = check_read(); !read) return read;
+    if (auto read = check_read(table); !read) return read;
     if (meet([&](const Damage& one) { return one.shard == shard && one.table == table; }) > 0)
         return fail(Code::storage, "the simulated table was damaged, and is salvaged");
     const auto rows = image_.find(table);

@@ -135,6 +135,8 @@ class Disk final : public Storage {
 
     /// Each read fails with this probability; 0 ends it.
     void fail_reads(double probability, Random random);
+    [[nodiscard]] bool fails_reads() const { return failing_reads_ > 0; }
+    void on_failed_read(std::function<void(Table)> tell) { tell_failed_read_ = std::move(tell); }
     /// Every call fails until the next start.
     void break_engine() { broken_ = true; }
     [[nodiscard]] bool is_broken() const { return broken_; }
@@ -200,7 +202,7 @@ class Disk final : public Storage {
     [[nodiscard]] std::vector<Change> take_present(unsigned shard);
     [[nodiscard]] Result<void> commit(unsigned shard, Durability durability);
     [[nodiscard]] std::uint64_t begin_sync(unsigned shard);
-    [[nodiscard]] Result<void> check_read();
+    [[nodiscard]] Result<void> check_read(Table table);
     void change(Table table, BytesView key, std::optional<Bytes> after);
     static void flip(Bytes& record, Random& chosen);
     [[nodiscard]] std::optional<std::pair<Table, Bytes>> choose(Random& chosen) const;
@@ -219,6 +221,7 @@ class Disk final : public Storage {
     Watcher watcher_;
     std::vector<std::function<void()>> when_synced_;
     std::function<void(unsigned)> begin_sync_;
+    std::function<void(Table)> tell_failed_read_;
     std::array<Syncs, most_shards> syncs_{};
     double failing_reads_ = 0;
     Random random_{0};

@@ -40,7 +40,8 @@ void Disk::check() {
 }
 
 Result<Scrubbed> Disk::scrub_shard(unsigned shard) {
-    if (const auto read = check_read(); !read) return std::unexpected(read.error());
+    if (const auto read = check_read(Table::objects(0)); !read)
+        return std::unexpected(read.error());
     return Scrubbed{.damaged_files = meet([&](const Damage& one) { return one.shard == shard; })};
 }
 

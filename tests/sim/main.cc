@@ -5,16 +5,17 @@
 #include <CLI/CLI.hpp>
 #include <csignal>
 #include <cstdio>
-#include <filesystem>
 #include <fstream>
+#include <set>
 #include <string>
 #include <thread>
 
 #include "daemon/node/runtime/options.h"
 #include "tests/sim/nemesis.h"
+#include "tests/sim/purpose/renewal.h"
+#include "tests/sim/purpose/review.h"
 #include "tests/sim/recording.h"
 #include "tests/sim/runner.h"
-#include "tests/sim/scenario.h"
 #include "tests/sim/shrink.h"
 
 namespace {
@@ -39,6 +40,8 @@ struct Arguments {
     bool planted = false;
     bool list_planted = false;
     std::vector<std::string> scenarios;
+    std::vector<std::string> to_renew;
+    unsigned max_tries = 10000;
 };
 
 unsigned long long long_of(std::uint64_t value) { return value; }
@@ -55,11 +58,12 @@ void print_violation(std::uint64_t seed, const Violation& violation) {
 
 /// The smallest run that still fails, as a scenario.
 std::string shrunk(const Setup& setup, const Violation& violation) {
-    Recording small{setup, shrink(setup, violation, 600), violation.rule};
+    Recording small{setup, shrink(setup, violation, 600)};
     const Outcome outcome = run(setup, small.plan);
     std::string text = "# Found by seed " + std::to_string(setup.seed) + ", made small.\n";
     if (outcome.violation) text += "# " + outcome.violation->text + "\n";
     for (const Strike& strike : small.plan.strikes) text += "#   " + describe(strike) + "\n";
+    if (setup.bug != Bug::none) text += "finds " + std::string(name_of(setup.bug)) + "\n";
     return text + to_text(small);
 }
 
@@ -115,51 +119,31 @@ int shrink_one(std::uint64_t seed, Bug bug, const std::string& output) {
     return 2;
 }
 
-/// A recording runs as it says; it fails when it does not violate what it names, or something else.
-bool run_recording(const std::string& file, std::istream& in, Bug bug, bool trace) {
-    Recording recording;
-    if (const std::string wrong = from_text(in, recording); !wrong.empty()) {
-        std::printf("%s:%s\n", file.c_str(), wrong.c_str());
+/// Prints what is wrong with it. Returns whether it does its job.
+bool review_file(const std::string& file, const PlayOptions& options) {
+    const auto scenario = read_scenario(file);
+    if (!scenario) {
+        std::printf("%s: %s\n", file.c_str(), scenario.error().c_str());
         return false;
     }
-    if (bug != Bug::none) recording.setup.bug = bug;
-    const Outcome outcome =
-        run(recording.setup, recording.plan, trace ? Trace::Mode::print : Trace::Mode::hash);
-    const std::string violated = outcome.violation ? outcome.violation->rule : "";
-    if (trace) print_outcome(outcome);
-    // What it names holds for its own bug only.
-    if (bug != Bug::none) recording.violates.clear();
-    if (violated == recording.violates) return true;
-    std::printf("%s: should violate %s\n", file.c_str(),
-                recording.violates.empty() ? "nothing" : recording.violates.c_str());
-    if (outcome.violation) print_violation(recording.setup.seed, *outcome.violation);
-    return false;
-}
-
-/// Whether the first word of a scenario says that it is a recording.
-bool is_recording(std::istream& in) {
-    std::string word;
-    while (in >> word && word.starts_with('#')) std::getline(in, word);
-    in.clear();
-    in.seekg(0);
-    return word == "run";
-}
-
-/// True when everything goes as it tells.
-bool run_scenario_file(const std::string& file, Bug bug, const Arguments& arguments) {
-    std::ifstream in(file);
-    return is_recording(in) ? run_recording(file, in, bug, arguments.trace)
-                            : run_scenario(file, bug, arguments.loops, arguments.trace);
+    const Review result = review(*scenario, options);
+    if (result.is_good()) std::printf("%s: as told\n", file.c_str());
+    if (!result.failure.empty()) std::printf("%s: %s\n", file.c_str(), result.failure.c_str());
+    for (const std::string& miss : result.misses)
+        std::printf("%s: is stale (try --renew): it %s\n", file.c_str(), miss.c_str());
+    return result.is_good();
 }
 
 int run_scenarios(const Arguments& arguments, Bug bug) {
     int failed = 0;
-    for (const std::string& file : arguments.scenarios) {
-        if (run_scenario_file(file, bug, arguments))
-            std::printf("%s: as told\n", file.c_str());
-        else
-            ++failed;
-    }
+    for (const std::string& file : arguments.scenarios)
+        failed += !review_file(file, {bug, arguments.loops, arguments.trace});
+    return failed == 0 ? 0 : 1;
+}
+
+int renew_scenarios(const Arguments& arguments) {
+    int failed = 0;
+    for (const std::string& file : arguments.to_renew) failed += !renew(file, arguments.max_tries);
     return failed == 0 ? 0 : 1;
 }
 
@@ -234,13 +218,12 @@ bool find_by_seeds(const PlantedBug& bug, const Arguments& arguments, Range seed
     return true;
 }
 
-/// `name`: of the only scenario to try; empty: all.
-bool find_by_scenarios(const PlantedBug& bug, const Arguments& arguments, const std::string& name) {
+bool find_by_scenarios(const PlantedBug& bug, const Arguments& arguments) {
     return std::ranges::any_of(arguments.scenarios, [&](const std::string& file) {
-        const std::string its = std::filesystem::path(file).filename();
-        if ((!name.empty() && its != name) || run_scenario_file(file, bug.bug, arguments))
+        const auto scenario = read_scenario(file);
+        if (!scenario || !finds(*scenario, {bug.bug, {}}) || !play(*scenario, {}).failure.empty())
             return false;
-        print_found(bug, its);
+        std::printf("%s could say: finds %s\n", file.c_str(), std::string(bug.name).c_str());
         return true;
     });
 }
@@ -248,31 +231,37 @@ bool find_by_scenarios(const PlantedBug& bug, const Arguments& arguments, const 
 bool find_as_before(const PlantedBug& bug, const Arguments& arguments) {
     std::ifstream in(arguments.found_before);
     std::string name;
-    std::string by;
-    while (in >> name >> by) {
-        if (name != bug.name) continue;
-        if (by.ends_with(".txt")) return find_by_scenarios(bug, arguments, by);
-        return find_by_seeds(bug, arguments, {std::stoull(by), std::stoull(by)});
-    }
+    for (std::uint64_t seed = 0; in >> name >> seed;)
+        if (name == bug.name) return find_by_seeds(bug, arguments, {seed, seed});
     return false;
 }
 
 /// True when the planted bug is found: as before, or by a scenario, or by seeds. A scenario comes
 /// first because it finds the bug again after any change of the simulator.
 bool find_planted(const PlantedBug& bug, const Arguments& arguments) {
-    const bool found = find_as_before(bug, arguments) || find_by_scenarios(bug, arguments, {}) ||
+    const bool found = find_as_before(bug, arguments) || find_by_scenarios(bug, arguments) ||
                        find_by_seeds(bug, arguments, {1, bug_seeds});
     if (!found) std::printf("NOT FOUND: %s\n", std::string(bug.name).c_str());
     std::fflush(stdout);
     return found;
 }
 
+/// --scenario alone checks that they are found.
+std::set<Bug> bugs_named_by(const std::vector<std::string>& files) {
+    std::set<Bug> bugs;
+    for (const std::string& file : files)
+        if (const auto scenario = read_scenario(file))
+            for (const Purpose::Find& find : scenario->purpose.finds) bugs.insert(find.bug);
+    return bugs;
+}
+
 /// Each in a process of its own: some make the core's own checks fail, which ends the process.
 int run_planted(const Arguments& arguments) {
     int missed = 0;
-
+    const std::set<Bug> named = bugs_named_by(arguments.scenarios);
     for (const PlantedBug& bug : planted_bugs) {
-        if (!arguments.plant.empty() && arguments.plant != bug.name) continue;
+        if (arguments.plant.empty() ? named.contains(bug.bug) : arguments.plant != bug.name)
+            continue;
         std::fflush(stdout);
         const pid_t child = fork();
         if (child == 0) _exit(find_planted(bug, arguments) ? 0 : 1);
@@ -320,6 +309,7 @@ int dispatch(const Arguments& arguments) {
         return 0;
     }
     if (arguments.planted) return run_planted(arguments);
+    if (!arguments.to_renew.empty()) return renew_scenarios(arguments);
     if (!arguments.scenarios.empty()) return run_scenarios(arguments, bug);
     if (!arguments.seeds.empty()) {
         Range range;
@@ -356,13 +346,19 @@ int main(int argc, char** argv) {
         app.add_option("--shrink", arguments.shrink, "make a seed that fails a small scenario")
             ->check(CLI::NonNegativeNumber);
     app.add_option("-o,--output", arguments.output, "with --shrink: the scenario's file");
-    auto* scenario = app.add_option("--scenario", arguments.scenarios, "run scenario files")
+    auto* scenario = app.add_option("--scenario", arguments.scenarios,
+                                    "run scenario files; each must do what it is for")
                          ->check(CLI::ExistingFile);
     app.add_flag("--trace", arguments.trace, "with --scenario: print all that happens");
     app.add_option("--loops", arguments.loops, "with --scenario: shards of most nodes")
         ->check(CLI::Range(1u, most_shards));
+    auto* renews = app.add_option("--renew", arguments.to_renew,
+                                  "rewrite those of these scenarios that miss what they are for")
+                       ->check(CLI::ExistingFile);
+    app.add_option("--tries", arguments.max_tries, "with --renew: variations of each scenario")
+        ->capture_default_str();
     auto* planted = app.add_flag("--planted", arguments.planted,
-                                 "find every planted bug, by seeds or by --scenario");
+                                 "find every planted bug that no --scenario names");
     auto* list = app.add_flag("--list-planted", arguments.list_planted, "list the planted bugs");
     app.add_option(
            "--found-before", arguments.found_before,
@@ -372,10 +368,12 @@ int main(int argc, char** argv) {
     try {
         app.parse(argc, argv);
         const auto modes = seeds->count() + replays->count() + shrinks->count() + planted->count() +
-                           list->count() + (scenario->count() > 0 && planted->count() == 0 ? 1 : 0);
+                           list->count() + (renews->count() > 0 ? 1 : 0) +
+                           (scenario->count() > 0 && planted->count() == 0 ? 1 : 0);
         if (modes != 1)
             throw CLI::ValidationError(
-                "give one of --seeds, --replay, --shrink, --scenario, --planted, --list-planted");
+                "give one of --seeds, --replay, --shrink, --scenario, --renew, --planted, "
+                "--list-planted");
     } catch (const CLI::ParseError& error) {
         return app.exit(error) == 0 ? 0 : 2;
     }

@@ -11,7 +11,10 @@ Network::Network(Timeline& timeline, Chance chance, NetworkOptions options, Deli
 Duration Network::delay(Random& random) const {
     const auto between = [&](Duration least, Duration most) {
         const auto span = static_cast<std::uint64_t>((most - least).count()) + 1;
-        return least + Duration(static_cast<std::int64_t>(random.below(span)));
+        const std::uint64_t bits = random.bits();
+        const std::uint64_t salted =
+            options_.delay_salt == 0 ? bits : Random(bits + options_.delay_salt).bits();
+        return least + Duration(static_cast<std::int64_t>(salted % span));
     };
     const bool slow = random.chance(options_.slow) && disturbed_;
     const Duration usual = between(options_.least, options_.most);

@@ -33,7 +33,8 @@ struct NetworkOptions {
     double late = 0;                            ///< probability of a replay, long after
     Duration latest{std::chrono::seconds(90)};  ///< of those
     bool reorder = true;                        ///< packets of one link may overtake each other
-    double held_when_cut = 0.5;  ///< probability that a packet waits for the cut's end
+    double held_when_cut = 0.5;    ///< probability that a packet waits for the cut's end
+    std::uint64_t delay_salt = 0;  ///< gives each packet another delay, and changes no other draw
 };
 
 /// Ends below this number are nodes, the others clients.

@@ -44,6 +44,10 @@ Process::Process(World& world, Surroundings& around, unsigned index, NodeOptions
         around_.committed(index_, changes);
     });
     disk_.on_sync_wanted([this](unsigned shard) { begin_sync(shard); });
+    disk_.on_failed_read([this](Table table) {
+        if (world_.trace.wordy())
+            world_.say(options_.self.name + " cannot read " + describe(table));
+    });
 }
 
 Now Process::now() const {
@@ -76,6 +80,11 @@ void Process::shorten_log(std::size_t lost) {
     disk_.shorten_log(lost, !has_bug(Bug::short_log_accepted));
     put_back();
     world_.marks.hit(Mark::log_shortened);
+}
+
+void Process::put_back() {
+    if (world_.trace.wordy()) world_.say(options_.self.name + " is put back");
+    is_doubtful_ = was_put_back_ = true;
 }
 
 void Process::start() {
@@ -155,6 +164,7 @@ void Process::start_as_stranger(const NodeId& id, const std::string& seed) {
 
 void Process::move_to(const std::string& host) {
     kill();
+    if (world_.trace.wordy()) world_.say(options_.self.name + " moves to " + host);
     options_.self.client_address = host + ":7100";
     options_.self.peer_address = host + ":7101";
 }
@@ -320,6 +330,12 @@ void Process::take_client(const Packet& packet) {
     }
 }
 
+std::string Process::describe_sender(unsigned from, const wire::PeerEnvelope& envelope) const {
+    const bool is_behind = envelope.fence + 2 <= node_->envelope().fence;
+    return node_name(from) + (around_.has_left(from) ? " (gone)" : "") +
+           (is_behind ? " (two fences behind)" : "");
+}
+
 void Process::take_peer(const Packet& packet) {
     auto frame = wire::decode_peer(packet.frames.header, packet.frames.body);
     if (!frame)
@@ -329,8 +345,8 @@ void Process::take_peer(const Packet& packet) {
         if (world_.setup.old_member && (index_ == old_member || packet.from == old_member))
             strip_newer_fields(message);
         if (world_.trace.wordy())
-            world_.say(options_.self.name + " <- n" + std::to_string(packet.from + 1) + "  " +
-                       describe(message));
+            world_.say(options_.self.name + " <- " + describe_sender(packet.from, frame->envelope) +
+                       "  " + describe(message));
         if (std::holds_alternative<wire::ForwardRequest>(message))
             world_.marks.hit(Mark::forwarded);
         if (const auto* reply = std::get_if<wire::ConditionalReply>(&message))
@@ -410,6 +426,9 @@ class Process::Round final : public NodeRoundIo {
 
     Result<void> save_ring(const RingState& ring) override {
         if (has_died()) return {};
+        if (world_.trace.wordy())
+            world_.say(process_.options_.self.name + " saves ring " +
+                       std::to_string(ring.head().number));
         process_.ring_ = wire::encode(ring);
         process_.around_.saved_ring(process_.index_, ring);
         return {};

@@ -64,6 +64,8 @@ class Surroundings {
     virtual void lost_commits() = 0;
     /// The node has saved this ring.
     virtual void saved_ring(unsigned node, const RingState& ring) = 0;
+    /// Returns whether the node has a ring, and is no member any more.
+    [[nodiscard]] virtual bool has_left(unsigned node) const = 0;
     /// A reply leaves for a client. `passed_on`: the node has it from another, which coordinated.
     virtual void replied(unsigned node, ClientHandle client, const wire::Reply& reply,
                          bool passed_on) = 0;
@@ -112,8 +114,9 @@ class Process {
     void doubt() { is_doubtful_ = true; }
     /// Its disk is an older image, and not all members have heard from it since.
     [[nodiscard]] bool was_put_back() { return is_doubtful() && was_put_back_; }
-    void put_back() { is_doubtful_ = was_put_back_ = true; }
+    void put_back();
     void jump_clock(std::int64_t ms) { wall_offset_ += ms; }
+    [[nodiscard]] std::int64_t clock_error_ms() const { return wall_offset_; }
     /// Fills the disk or gives room again. `told`: the loop notices and tells the core.
     void fill_disk(Disk::Full full, bool told);
 
@@ -155,6 +158,9 @@ class Process {
     void take(const Input& input);
     void take_client(const Packet& packet);
     void take_peer(const Packet& packet);
+    /// For the trace: what is unusual about the sender of a frame.
+    [[nodiscard]] std::string describe_sender(unsigned from,
+                                              const wire::PeerEnvelope& envelope) const;
     void serve(Part part, const wire::PeerEnvelope& envelope, wire::PeerMessage message);
     /// Handles a message now if there is one shard, and otherwise in the step of its part.
     void route(Part part, std::function<void()> handle);

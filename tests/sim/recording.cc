@@ -28,7 +28,6 @@ std::string word_of(bool value) { return value ? "yes" : "no"; }
 std::string word_of(const Bytes& value) { return value; }
 std::string word_of(Duration value) { return word_of(value.count()) + "us"; }
 std::string word_of(Durability value) { return std::string(durability_name(value)); }
-std::string word_of(Bug value) { return std::string(name_of(value)); }
 std::string word_of(Fault value) { return std::string(name_of(value)); }
 std::string word_of(Operation::Kind value) {
     return std::string(kind_names[static_cast<std::size_t>(value)]);
@@ -63,11 +62,6 @@ bool read(std::string_view word, Durability& value) {
     value = word == "os" ? Durability::os : word == "one" ? Durability::one : Durability::sync;
     return word == durability_name(value);
 }
-bool read(std::string_view word, Bug& value) {
-    const auto named = bug_named(word);
-    value = named.value_or(Bug::none);
-    return named || word == "none";
-}
 bool read(std::string_view word, Fault& value) {
     for (std::size_t i = 0; i < fault_count; ++i)
         if (name_of(static_cast<Fault>(i)) == word) {
@@ -99,7 +93,7 @@ bool read(std::string_view word, std::optional<unsigned>& value) {
 template <typename Visit>
 void fields(Setup& setup, const Visit& visit) {
     NetworkOptions& network = setup.network;
-    visit("seed", setup.seed), visit("planted", setup.bug), visit("nodes", setup.nodes);
+    visit("seed", setup.seed), visit("nodes", setup.nodes);
     visit("n", setup.copies), visit("q", setup.partitions), visit("r", setup.r);
     visit("w", setup.w), visit("zones", setup.zones);
     visit("last_write_wins", setup.last_write_wins);
@@ -122,7 +116,7 @@ void fields(Setup& setup, const Visit& visit) {
     visit("duplicate", network.duplicate), visit("slow", network.slow);
     visit("slowest", network.slowest), visit("late", network.late);
     visit("latest", network.latest), visit("reorder", network.reorder);
-    visit("held_when_cut", network.held_when_cut);
+    visit("held_when_cut", network.held_when_cut), visit("delay_salt", network.delay_salt);
     visit("callers", setup.callers), visit("calls", setup.calls);
     visit("caller_keys", setup.caller_keys), visit("call_mix", setup.call_mix);
     visit("old_caller", setup.old_caller), visit("one_fault", setup.one_fault);
@@ -205,7 +199,6 @@ std::string to_text(const Recording& recording) {
     for (const Operation& operation : recording.plan.operations)
         text += written("operation", operation);
     for (const Strike& strike : recording.plan.strikes) text += written("strike", strike);
-    if (!recording.violates.empty()) text += "violates " + recording.violates + "\n";
     return text;
 }
 
@@ -225,8 +218,6 @@ std::string from_text(std::istream& in, Recording& recording) {
             wrong = taken(words, recording.plan.operations.emplace_back());
         } else if (first == "strike") {
             wrong = taken(words, recording.plan.strikes.emplace_back());
-        } else if (first == "violates") {
-            std::getline(words >> std::ws, recording.violates);
         } else {
             wrong = "not understood: " + first;
         }

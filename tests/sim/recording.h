@@ -4,7 +4,6 @@
 //     faults kill,damage                                     classes that were on when it was drawn
 //     operation number=12 at=1203456us key=k0 kind=put mode=context via=5
 //     strike number=4 at=2500000us fault=corner node=1 lasts=300000us detail=77
-//     violates 7 an acknowledged write is seen by the next read     without it: nothing is violated
 //
 // Nothing in it is drawn from the seed again but the network's and the disks' chances, so it stays
 // the same run when the drawing of setups changes.
@@ -24,7 +23,6 @@ namespace dynamo::sim {
 struct Recording {
     Setup setup;
     Plan plan;
-    std::string violates;  ///< the rule, as it is named in messages; empty: none
 };
 
 [[nodiscard]] std::string to_text(const Recording& recording);

@@ -26,16 +26,9 @@ TEST(recording, is_the_same_run_when_it_is_read_back) {
     for (std::uint64_t seed = 1; seed <= 40; ++seed) {
         const sim::Setup setup = setup_of(seed, Bug::none);
         const Plan plan = plan_of(setup);
-        const Recording back = read_back(to_text({setup, plan, {}}));
+        const Recording back = read_back(to_text({setup, plan}));
         EXPECT_EQ(run(back.setup, back.plan).trace_hash, run(setup, plan).trace_hash) << seed;
     }
-}
-
-TEST(recording, names_what_is_planted_and_what_it_violates) {
-    const sim::Setup setup = setup_of(3, Bug::context_drops_all);
-    const Recording back = read_back(to_text({setup, plan_of(setup), rule::exact}));
-    EXPECT_EQ(back.setup.bug, Bug::context_drops_all);
-    EXPECT_EQ(back.violates, rule::exact);
 }
 
 TEST(recording, says_what_it_does_not_understand_and_where) {

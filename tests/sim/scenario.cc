@@ -2,20 +2,23 @@
 
 #include <algorithm>
 #include <charconv>
-#include <cstdio>
-#include <fstream>
 #include <memory>
 #include <set>
+#include <span>
 #include <sstream>
 
 #include "libdynamo/wire/state_codec.h"
 #include "tests/sim/change_watch.h"
 #include "tests/sim/checkers.h"
+#include "tests/sim/client/callers.h"
 #include "tests/sim/contest.h"
+#include "tests/sim/describe.h"
 #include "tests/sim/epilogues/epilogue.h"
 #include "tests/sim/forger.h"
 #include "tests/sim/loss_checks.h"
+#include "tests/sim/purpose/lookout.h"
 #include "tests/sim/ring_changes.h"
+#include "tests/sim/simulation.h"
 #include "tests/sim/split.h"
 #include "tests/sim/wrecker.h"
 
@@ -28,11 +31,12 @@ constexpr std::int64_t clock_jump_ms = 3'600'000;
 
 class Story {
   public:
-    Story(Bug bug, unsigned loops, bool trace)
-        : mode_(trace ? Trace::Mode::print : Trace::Mode::hash) {
-        setup_.bug = bug;
-        setup_.loops = loops;
-        setup_.deltas = loops > 1;
+    Story(const PlayOptions& options, std::vector<Event> sought)
+        : mode_(options.trace ? Trace::Mode::print : Trace::Mode::hash),
+          sought_(std::move(sought)) {
+        setup_.bug = options.bug;
+        setup_.loops = options.loops;
+        setup_.deltas = options.loops > 1;
         setup_.nodes = 5;
         setup_.network.most = Duration(500);
         setup_.network.held_when_cut = 0;
@@ -42,6 +46,9 @@ class Story {
     /// What is wrong with a line; empty when it came true.
     std::string line(const LineWords& words);
     std::string finish();
+    /// Whether an event that it has waited for did not happen.
+    [[nodiscard]] bool is_stuck() const { return awaited_in_vain_.has_value(); }
+    [[nodiscard]] Played result(std::string failure) const;
 
   private:
     std::string cluster(const LineWords& words);
@@ -57,12 +64,16 @@ class Story {
                                                                   const Process* subject) const;
     std::string expect(const LineWords& words);
     std::string announced(const LineWords& words);
+    std::string call(const LineWords& words);
+    std::string when(LineWords words);
     std::string invent(const LineWords& words);
     std::string replicate(const LineWords& words);
     std::string split(const LineWords& words);
     std::string epilogue(const LineWords& words);
     std::string shown_as(const WriteSet& set, const LineWords& expected) const;
     [[nodiscard]] std::optional<unsigned> node(const std::string& name) const;
+    /// A node or a program.
+    [[nodiscard]] std::optional<unsigned> network_end(const std::string& name) const;
     [[nodiscard]] Process& process(unsigned index) { return cluster_->process(index); }
     void cut(unsigned from, unsigned to);
     void heal();
@@ -70,6 +81,7 @@ class Story {
     std::string violated() const;
 
     Trace::Mode mode_;
+    std::vector<Event> sought_;
     Setup setup_;
     std::unique_ptr<World> world_;
     std::unique_ptr<Cluster> cluster_;
@@ -77,6 +89,10 @@ class Story {
     std::unique_ptr<Forger> forger_;
     std::unique_ptr<Contest> contest_;
     std::unique_ptr<ChangeWatch> watch_;
+    std::unique_ptr<Callers> callers_;
+    std::unique_ptr<Lookout> lookout_;
+    std::optional<std::string> awaited_in_vain_;
+    std::map<std::string, unsigned> aliases_;
     Bytes key_ = "key";
     std::map<std::string, unsigned> sessions_;
     std::set<std::pair<unsigned, unsigned>> cuts_;
@@ -118,8 +134,12 @@ std::string Story::cluster(const LineWords& words) {
             setup_.loops = number_in(*loops);
         else if (const auto every = setting(word, "purge"))
             setup_.purge_every = std::chrono::milliseconds(number_in(*every));
+        else if (const auto salt = setting(word, "delay_salt"))
+            setup_.network.delay_salt = number_in(*salt);
         else if (word == "deltas")
             setup_.deltas = true;
+        else if (word == "cuts-hold")
+            setup_.network.held_when_cut = 1;
         else if (word == "hurried")
             setup_.hurried = true;
         else if (word == "last-write-wins")
@@ -129,6 +149,7 @@ std::string Story::cluster(const LineWords& words) {
         else if (word != "durability=sync")
             return "the cluster has no setting " + word;
     }
+    if (world_) return "there is a cluster already";
     // Those beyond the members are there to join.
     if (setup_.first_members != 0) setup_.ring_changes = 1;
     world_ = std::make_unique<World>(setup_, mode_);
@@ -137,15 +158,18 @@ std::string Story::cluster(const LineWords& words) {
     workload_ = std::make_unique<Workload>(*world_, *cluster_);
     forger_ = std::make_unique<Forger>(*world_, *cluster_);
     contest_ = std::make_unique<Contest>(*world_, *cluster_);
+    callers_ = std::make_unique<Callers>(*world_, *cluster_);
+    lookout_ = std::make_unique<Lookout>(*world_, *cluster_, sought_);
     return violated();
 }
 
 std::string Story::violated() const {
     const auto& first = world_->verdict.first();
-    return first ? "violates " + first->rule + ": " + first->text : std::string{};
+    return first ? describe(*first) : std::string{};
 }
 
 std::optional<unsigned> Story::node(const std::string& name) const {
+    if (const auto alias = aliases_.find(name); alias != aliases_.end()) return alias->second;
     if (name.size() < 2) return std::nullopt;
     const unsigned place = number_in(name.substr(1));
     std::vector<unsigned> list;
@@ -155,6 +179,12 @@ std::optional<unsigned> Story::node(const std::string& name) const {
     if (name[0] == 's') list = cluster_->fallbacks(key_);
     if (place < 1 || place > list.size()) return std::nullopt;
     return list[place - 1];
+}
+
+std::optional<unsigned> Story::network_end(const std::string& name) const {
+    const unsigned program = name.starts_with('c') ? number_in(name.substr(1)) : 0;
+    if (program == 0 || program > cluster_->hosts().size()) return node(name);
+    return first_host + program - 1;
 }
 
 std::string Story::options_of(const LineWords& words, Operation& operation) const {
@@ -329,11 +359,11 @@ void Story::heal() {
 }
 
 std::string Story::network(const LineWords& words) {
-    if (words[0] == "heal") {
+    if (words == LineWords{"heal"}) {
         heal();
         return {};
     }
-    const auto first = words.size() > 1 ? node(words[1]) : std::nullopt;
+    const auto first = words.size() > 1 ? network_end(words[1]) : std::nullopt;
     if (!first) return "which node?";
     if (words[0] == "isolate") {
         for (unsigned other = 0; other < cluster_->size(); ++other) {
@@ -344,8 +374,13 @@ std::string Story::network(const LineWords& words) {
         return {};
     }
     const bool one_way = words.size() == 4 && words[2] == ">";
-    const auto second = words.size() > 2 ? node(words.back()) : std::nullopt;
+    const auto second = words.size() > 2 ? network_end(words.back()) : std::nullopt;
     if (!second) return "cut from whom?";
+    if (words[0] == "heal") {
+        if (!one_way || cuts_.erase({*first, *second}) == 0) return "there is no such cut";
+        cluster_->network().heal(*first, *second);
+        return {};
+    }
     cut(*first, *second);
     if (!one_way) cut(*second, *first);
     return {};
@@ -459,6 +494,37 @@ std::string Story::expect(const LineWords& words) {
     return held == number_in(words[4]) ? std::string{} : "it holds " + std::to_string(held);
 }
 
+/// call VERB via NODE [once]
+std::string Story::call(const LineWords& words) {
+    const bool once = words.back() == "once";
+    const auto via = words.size() == (once ? 5 : 4) ? node(words[3]) : std::nullopt;
+    if (!via) return "through which node?";
+    return callers_->begin_one(words[1], key_, *via, !once) ? "" : "there is no call " + words[1];
+}
+
+/// when EVENT [as NAME]
+std::string Story::when(LineWords words) {
+    std::string alias;
+    if (words.size() > 3 && words[words.size() - 2] == "as") {
+        alias = words.back();
+        words.resize(words.size() - 2);
+    }
+    std::string text;
+    for (const std::string& word : std::span(words).subspan(1)) {
+        const auto index = node(word);
+        text += (text.empty() ? "" : " ") + (index ? node_name(*index) : word);
+    }
+    const auto event = parse_event(text);
+    if (!event) return event.error();
+    const auto seen_at = lookout_->await(*event, std::chrono::minutes(1));
+    if (!seen_at && !world_->verdict.failed()) awaited_in_vain_ = text;
+    if (!seen_at || alias.empty()) return violated();
+    const auto index = node(*seen_at);
+    if (!index) return *seen_at + " is no node";
+    aliases_[alias] = *index;
+    return violated();
+}
+
 /// invent ahead=N [merge] [cut=o2] [unheard=o2]
 std::string Story::invent(const LineWords& words) {
     key_ = forged_key;
@@ -542,9 +608,20 @@ std::string Story::finish() {
     if (!world_->verdict.failed()) accept_all_losses(scene);
     if (!world_->verdict.failed()) check_no_false_alarm(scene);
     if (watch_ && !world_->verdict.failed()) watch_->finish(scene);
+    if (!world_->verdict.failed()) callers_->finish(scene);
     if (!world_->verdict.failed()) judge(scene);
     if (!world_->verdict.failed()) contest_->check(scene);
     return violated();
+}
+
+Played Story::result(std::string failure) const {
+    Played played;
+    played.failure = std::move(failure);
+    if (!world_) return played;
+    played.violation = world_->verdict.first();
+    played.marks = all_marks(*world_, *cluster_);
+    played.unseen = awaited_in_vain_ ? std::vector{*awaited_in_vain_} : lookout_->unseen();
+    return played;
 }
 
 std::string Story::line(const LineWords& words) {
@@ -575,6 +652,8 @@ std::string Story::line(const LineWords& words) {
     if (words[0] == "cut" || words[0] == "heal" || words[0] == "isolate") return network(words);
     if (words[0] == "expect") return expect(words);
     if (words[0] == "announced") return announced(words);
+    if (words[0] == "call") return call(words);
+    if (words[0] == "when") return when(words);
     if (words[0] == "invent") return invent(words);
     if (words[0] == "replicate") return replicate(words);
     if (words[0] == "split") return split(words);
@@ -600,30 +679,23 @@ std::string Story::line(const LineWords& words) {
 
 }  // namespace
 
-bool run_scenario(const std::string& file, Bug bug, unsigned loops, bool trace) {
-    std::ifstream in(file);
-    if (!in) {
-        std::printf("%s: cannot be read\n", file.c_str());
-        return false;
-    }
-    Story story(bug, loops, trace);
-    std::string text;
-    std::string wrong;
+Played run_script(const std::string& text, const PlayOptions& options,
+                  const std::vector<Event>& sought) {
+    Story story(options, sought);
+    std::istringstream in(text);
     unsigned number = 0;
-    while (wrong.empty() && std::getline(in, text)) {
+    for (std::string line; std::getline(in, line);) {
         ++number;
-        std::istringstream words_in(text.substr(0, text.find('#')));
+        std::istringstream words_in(line.substr(0, line.find('#')));
         LineWords words;
         for (std::string word; words_in >> word;) words.push_back(word);
-        if (!words.empty()) wrong = story.line(words);
-        if (!wrong.empty())
-            std::printf("%s:%u: %s\n    %s\n", file.c_str(), number, text.c_str(), wrong.c_str());
+        if (words.empty()) continue;
+        if (const std::string wrong = story.line(words); !wrong.empty())
+            return story.result("line " + std::to_string(number) + ": " + line + "\n    " + wrong);
+        if (story.is_stuck()) return story.result({});
     }
-    if (wrong.empty()) {
-        wrong = story.finish();
-        if (!wrong.empty()) std::printf("%s: at its end: %s\n", file.c_str(), wrong.c_str());
-    }
-    return wrong.empty();
+    const std::string wrong = story.finish();
+    return story.result(wrong.empty() ? wrong : "at its end: " + wrong);
 }
 
 }  // namespace dynamo::sim

@@ -1,11 +1,14 @@
-// Scenarios: stories with expectations, one file each (scenarios/*.txt).
+// Scripts: scenarios that are stories with expectations, one file each (scenarios/*.txt).
+// purpose/purpose.h has the lines that say what a scenario is for.
 //
 //     cluster nodes=5 n=3 r=2 w=2 q=8 durability=sync seed=1     first line; any may be left out
 //     cluster nodes=5 members=3               two nodes wait to be joined
 //     cluster hurried                         short timeouts, and one row in each offer
+//     cluster cuts-hold                       a cut loses nothing, and delivers after the healing
 //     cluster loops=2                         two nodes in three have so many shards
 //     cluster deltas                          ring states are gossiped in parts; also with --loops
 //     cluster purge=200                       milliseconds between the steps of tombstone GC
+//     cluster delay_salt=3                    other delays of packets; dyn-sim --renew sets it
 //     key cart                                what the story is about: o1 o2 o3 are its owners in
 //                                             order of preference, s1 s2 ... those who stand in
 //                                             n1 n2 ... all nodes
@@ -15,6 +18,12 @@
 //     get bob via o2 direct                   it asks that owner and the next ones itself
 //     get bob via o2 r=3 &                    "&": goes on without waiting for the answer
 //     await                                   waits for all of those
+//     call add via n1 | call add via n1 once  a program adds to the key with the real library, with
+//                                             or without resends; also put, delete, swap, update,
+//                                             and watch for the key as a prefix. It is not waited
+//                                             for. The programs are c1 c2 ...
+//     when n2 <- register-accept              goes on as soon as this happens (purpose/event.h)
+//     when <- client add as slow              the same; "slow" then names the node that it was
 //     change n1 | release n1                  a put or delete of a key with one winner;
 //                                             must succeed
 //     ahead o1 | back o1                      its clock jumps by an hour
@@ -34,7 +43,8 @@
 //     crash o1 at before-send                 at its next turn with something to store or to say
 //                                             (before-commit, before-send, mid-send, after-send)
 //     crash o1 at between-shards              at its next commit with notes of the node
-//     cut o1 o2 | cut o1 > o2 | isolate o1 | heal
+//     cut o1 o2 | cut o1 > o2 | isolate o1 | heal | heal o1 > o2
+//     cut o1 > c1                             a program's connection delivers after the healing
 //     join n4 | leave n2 | lost n2 | discard | cancel | commit      what an operator does; "via n1"
 //                                             else through the first that is up; "-> refused"
 //     rule                                    commits a new rule for unused keys at once
@@ -57,16 +67,18 @@
 //     finish                                  every node back, everything whole, all checks
 //
 // Shape:   "#" begins a comment; a value is one word; every story ends with `finish` by itself
-// Errors:  what is wrong is printed with file and line
+// Errors:  what is wrong is said with its line
 #pragma once
 
 #include <string>
+#include <vector>
 
-#include "tests/sim/bugs.h"
+#include "tests/sim/purpose/play.h"
 
 namespace dynamo::sim {
 
-/// True when every expectation is met and no invariant violated. `loops`: unless it says.
-[[nodiscard]] bool run_scenario(const std::string& file, Bug bug, unsigned loops, bool trace);
+/// It ends early, and without a failure, if an event that it waits for does not happen.
+[[nodiscard]] Played run_script(const std::string& text, const PlayOptions& options,
+                                const std::vector<Event>& sought);
 
 }  // namespace dynamo::sim

@@ -12,6 +12,7 @@
 #include "tests/sim/job_watch.h"
 #include "tests/sim/loss_checks.h"
 #include "tests/sim/nemesis.h"
+#include "tests/sim/purpose/lookout.h"
 #include "tests/sim/ring_changes.h"
 #include "tests/sim/split.h"
 
@@ -34,13 +35,16 @@ class Run {
           watch_(world_, cluster_),
           callers_(world_, cluster_) {}
 
-    Outcome play() {
+    Outcome play(const std::vector<Event>& sought) {
         cluster_.form();
+        Lookout lookout(world_, cluster_, sought);
         Workload workload(world_, cluster_);
         Nemesis nemesis(world_, cluster_, changes_);
         if (!world_.verdict.failed()) chaos(workload, nemesis);
         if (!world_.verdict.failed()) heal(workload, nemesis);
-        return outcome(workload);
+        Outcome result = outcome(workload);
+        result.unseen = lookout.unseen();
+        return result;
     }
 
   private:
@@ -118,21 +122,13 @@ class Run {
         outcome.trace_hash = world_.trace.hash();
         outcome.events = world_.timeline.happened();
         outcome.convergence = convergence_;
-        outcome.lines = world_.trace.lines();
         for (const auto& [number, entry] : workload.log()) {
             outcome.ok += entry.status == Status::ok;
             outcome.failed += entry.status == Status::failed;
             outcome.unknown += entry.status == Status::unknown;
         }
-        const Ledger::Counts& counts = world_.ledger.counts();
         if (cluster_.size() > 0) changes_.conclude();
-        world_.marks.hit(Mark::three_siblings, counts.three_siblings);
-        world_.marks.hit(Mark::new_actor_after_restart, counts.new_actor_after_restart);
-        world_.marks.hit(Mark::stand_in_coordinated, counts.minted_by_stand_in);
-        world_.marks.hit(Mark::tombstone_purged, counts.tombstones_purged);
-        world_.marks.hit(Mark::clock_compacted, counts.clocks_compacted);
-        world_.marks.hit(Mark::late_replay, cluster_.network().counts().replayed);
-        outcome.marks = world_.marks;
+        outcome.marks = all_marks(world_, cluster_);
         return outcome;
     }
 
@@ -152,8 +148,21 @@ class Run {
 
 Plan plan_of(const Setup& setup) { return {plan_operations(setup), plan_strikes(setup)}; }
 
-Outcome run(const Setup& setup, const Plan& plan, Trace::Mode mode) {
-    return Run(setup, plan, mode).play();
+Marks all_marks(const World& world, Cluster& cluster) {
+    const Ledger::Counts& counts = world.ledger.counts();
+    Marks marks = world.marks;
+    marks.hit(Mark::three_siblings, counts.three_siblings);
+    marks.hit(Mark::new_actor_after_restart, counts.new_actor_after_restart);
+    marks.hit(Mark::stand_in_coordinated, counts.minted_by_stand_in);
+    marks.hit(Mark::tombstone_purged, counts.tombstones_purged);
+    marks.hit(Mark::clock_compacted, counts.clocks_compacted);
+    marks.hit(Mark::late_replay, cluster.network().counts().replayed);
+    return marks;
+}
+
+Outcome run(const Setup& setup, const Plan& plan, Trace::Mode mode,
+            const std::vector<Event>& sought) {
+    return Run(setup, plan, mode).play(sought);
 }
 
 }  // namespace dynamo::sim

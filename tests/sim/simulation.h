@@ -8,13 +8,13 @@
 // Threads: any; a run owns all it touches
 #pragma once
 
-#include <deque>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "tests/sim/marks.h"
 #include "tests/sim/nemesis.h"
+#include "tests/sim/purpose/event.h"
 #include "tests/sim/setup.h"
 #include "tests/sim/trace.h"
 #include "tests/sim/verdict.h"
@@ -39,11 +39,15 @@ struct Outcome {
     std::uint64_t ok = 0;
     std::uint64_t failed = 0;
     std::uint64_t unknown = 0;
-    Duration convergence{0};  ///< from the healing until replicas were identical
-    std::deque<std::string> lines;
+    Duration convergence{0};          ///< from the healing until replicas were identical
+    std::vector<std::string> unseen;  ///< the sought events that did not happen
 };
 
+/// Returns the marks of the world, and those that its ledger and network have counted.
+[[nodiscard]] Marks all_marks(const World& world, Cluster& cluster);
+
 [[nodiscard]] Outcome run(const Setup& setup, const Plan& plan,
-                          Trace::Mode mode = Trace::Mode::hash);
+                          Trace::Mode mode = Trace::Mode::hash,
+                          const std::vector<Event>& sought = {});
 
 }  // namespace dynamo::sim

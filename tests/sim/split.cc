@@ -182,6 +182,8 @@ void Split::check_refused_while_heard() {
 
 void Split::let_others_act(Others others) {
     const unsigned via = others_.front();
+    if (others == Others::force && world_.trace.wordy())
+        world_.say(node_name(via) + " is to force the survivors out in turn");
     tell(via, wire::PutRequest{
                   .key = split_key("late"), .value = "late", .mode = PutMode::blind, .w = 1});
     if (others == Others::die)

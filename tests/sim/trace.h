@@ -5,7 +5,6 @@
 
 #include <cstdint>
 #include <cstdio>
-#include <deque>
 #include <string>
 
 #include "libdynamo/base/random.h"
@@ -18,9 +17,16 @@ class Trace {
     enum class Mode : std::uint8_t {
         hash,   ///< only the number
         print,  ///< every line to standard output
-        keep,   ///< the last lines, for the report of a violation
+    };
+    class Listener {
+      public:
+        virtual ~Listener() = default;
+        virtual void hear(const std::string& line) = 0;
     };
     explicit Trace(Mode mode) : mode_(mode) {}
+
+    /// It gets every line from now on, in either mode. Null ends that.
+    void listen(Listener* listener) { listener_ = listener; }
 
     /// Folds in one event: its kind and what tells it from others.
     void fold(std::uint64_t kind, std::uint64_t a, std::uint64_t b) {
@@ -29,24 +35,19 @@ class Trace {
     [[nodiscard]] std::uint64_t hash() const { return hash_; }
 
     /// Whether lines are wanted; making them costs more than the run.
-    [[nodiscard]] bool wordy() const { return mode_ != Mode::hash; }
+    [[nodiscard]] bool wordy() const { return mode_ == Mode::print || listener_ != nullptr; }
     void say(Instant when, const std::string& line) {
         const auto us = when.time_since_epoch().count();
-        char stamp[40];
-        std::snprintf(stamp, sizeof stamp, "%8lld.%06lld  ", static_cast<long long>(us / 1000000),
-                      static_cast<long long>(us % 1000000));
-        if (mode_ == Mode::print) std::printf("%s%s\n", stamp, line.c_str());
-        if (mode_ == Mode::keep) lines_.push_back(stamp + line);
-        if (lines_.size() > kept_lines) lines_.pop_front();
+        if (mode_ == Mode::print)
+            std::printf("%8lld.%06lld  %s\n", static_cast<long long>(us / 1000000),
+                        static_cast<long long>(us % 1000000), line.c_str());
+        if (listener_ != nullptr) listener_->hear(line);
     }
-    [[nodiscard]] const std::deque<std::string>& lines() const { return lines_; }
 
   private:
-    static constexpr std::size_t kept_lines = 20000;
-
     Mode mode_;
     std::uint64_t hash_ = 0;
-    std::deque<std::string> lines_;
+    Listener* listener_ = nullptr;
 };
 
 }  // namespace dynamo::sim

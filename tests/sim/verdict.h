@@ -14,6 +14,11 @@ struct Violation {
     std::string text;  ///< what was seen: values, nodes
 };
 
+[[nodiscard]] inline std::string describe(const Violation& violation) {
+    const std::string key = violation.key.empty() ? "" : "key " + violation.key + ": ";
+    return "violates " + violation.rule + ": " + key + violation.text;
+}
+
 class Verdict {
   public:
     /// Keeps the first; what follows from it is of no interest.

@@ -93,6 +93,30 @@ void Callers::begin() {
     if (setup.backups) callers_.push_back(&start([this] { back_up(); }));
 }
 
+bool Callers::begin_one(const std::string& verb, const Bytes& key, unsigned via, bool resends) {
+    if (verb == "watch") {
+        watches_[key] = {};
+        start([this, key] { watch(key); });
+        return true;
+    }
+    using Make = std::function<void(Caller&)>;
+    const std::map<std::string, Make> calls = {
+        {"put", [this, key](Caller& caller) { put(caller, key, Host::current().random()); }},
+        {"delete", [this, key](Caller& caller) { remove(caller, key); }},
+        {"add", [this, key](Caller& caller) { add(caller, key); }},
+        {"swap", [this, key](Caller& caller) { swap(caller, key); }},
+        {"update", [this, key](Caller& caller) { update(caller, key); }}};
+    if (!calls.contains(verb)) return false;
+    callers_.push_back(&start([this, make = calls.at(verb), via, resends] {
+        ClientOptions chosen = options(via);
+        chosen.routing = Routing::any;
+        if (!resends) chosen.resend = Resend::off;
+        Caller caller{*Client::open(chosen), resends};
+        make(caller);
+    }));
+    return true;
+}
+
 Host& Callers::start(std::function<void()> program) {
     const auto end = first_host + static_cast<unsigned>(hosts_.size());
     Host& host =
@@ -104,10 +128,13 @@ Host& Callers::start(std::function<void()> program) {
 }
 
 ClientOptions Callers::options() const {
+    return options(Host::current().random().below(cluster_.size()));
+}
+
+ClientOptions Callers::options(std::size_t first_seed) const {
     ClientOptions options{.seeds = {}};
-    const std::size_t first = Host::current().random().below(cluster_.size());
     for (std::size_t at = 0; at < cluster_.size(); ++at) {
-        const auto node = static_cast<unsigned>((first + at) % cluster_.size());
+        const auto node = static_cast<unsigned>((first_seed + at) % cluster_.size());
         options.seeds.push_back(cluster_.process(node).options().self.client_address);
     }
     return options;
@@ -170,12 +197,7 @@ void Callers::call_once(Caller& caller, Random& random) {
     if (drawn < 40) return touch(caller, ordinary);
     if (drawn < 46) return static_cast<void>(get(caller, ordinary));
     if (drawn < 52) return update(caller, Bytes(unledgered_prefix) + "list");
-    if (drawn < 62) {
-        Call& call = begin_call(caller, Kind::add, Bytes(sum_key));
-        if (const auto added = caller.client.add(call.key); end_call(call, added))
-            call.total = added->total;
-        return;
-    }
+    if (drawn < 62) return add(caller, Bytes(sum_key));
     if (drawn < 67) return put(caller, seat, random);
     if (drawn < 77) return remove(caller, seat);
     if (drawn < 92) return swap(caller, seat);
@@ -234,6 +256,11 @@ void Callers::touch(Caller& caller, const Bytes& key) {
     const bool expires = !world_.setup.has(Fault::clock) && !world_.setup.last_write_wins;
     world_.ledger.allow_touches(key);
     static_cast<void>(caller.client.touch(key, expires ? long_ttl : milliseconds(0)));
+}
+
+void Callers::add(Caller& caller, const Bytes& key) {
+    Call& call = begin_call(caller, Kind::add, key);
+    if (const auto added = caller.client.add(key); end_call(call, added)) call.total = added->total;
 }
 
 void Callers::remove(Caller& caller, const Bytes& key) {

@@ -31,6 +31,10 @@ class Callers {
 
     /// Starts the programs of the setup. They begin no call after the faults have ended.
     void begin();
+    /// For a script: starts a program that makes one call, first through that node. Returns false
+    /// if `verb` is not "put", "delete", "add", "swap", "update" or "watch".
+    [[nodiscard]] bool begin_one(const std::string& verb, const Bytes& key, unsigned via,
+                                 bool resends);
     /// After the healing: reads and lists all keys, and judges the history.
     void finish(const Scene& scene);
 
@@ -47,6 +51,7 @@ class Callers {
     };
     Host& start(std::function<void()> program);
     [[nodiscard]] ClientOptions options() const;
+    [[nodiscard]] ClientOptions options(std::size_t first_seed) const;
     [[nodiscard]] bool goes_on() const;
     [[nodiscard]] std::vector<Bytes> keys() const;
 
@@ -59,6 +64,7 @@ class Callers {
     bool end_call(Call& call, const Result<T>& result);
     const Call& get(Caller& caller, const Bytes& key);
     void put(Caller& caller, const Bytes& key, Random& random);
+    void add(Caller& caller, const Bytes& key);
     void remove(Caller& caller, const Bytes& key);
     void react(Caller& caller, const Bytes& key, Random& random);
     void swap(Caller& caller, const Bytes& key);
