@@ -652,7 +652,10 @@ void Session::on_slow_connect(Ticket ticket, Request& request, Instant now) {
             return dispatch(ticket, now);
         }
         prepare(*other, now);
-        return set_wake(ticket, request, std::min(request.patient_until, now + usual_connect / 10));
+        // In an outage every request in flight waits here, so the pause grows with its age.
+        const Duration age = request.timeout - (request.deadline - now);
+        const Duration pause = std::clamp(age / 25, usual_connect / 10, usual_connect);
+        return set_wake(ticket, request, std::min(request.patient_until, now + pause));
     }
     const Duration spent = now - endpoints_[index].connecting_since;
     endpoints_.suspect(index, now);

@@ -139,6 +139,19 @@ TEST_F(session_connect, takes_the_first_connection_of_two_when_one_does_not_come
     EXPECT_TRUE(completion(ticket)->result);
 }
 
+TEST_F(session_connect, wakes_rarely_while_no_connection_comes) {
+    const auto ticket = get();
+    int wakes = 0;
+    for (const Instant until = now_ + milliseconds(400); now_ < until; ++wakes)
+        pass(session_->wake_at() - now_);
+    EXPECT_LT(wakes, 80);
+    EXPECT_THAT(connects(), ElementsAre("s1:7100", "s2:7100"));
+    connected("s2:7100");
+    pass(milliseconds(20));
+    reply(sent_to("s2:7100"), wire::GetReply{});
+    EXPECT_TRUE(completion(ticket));
+}
+
 TEST_F(session_connect, uses_a_slow_connection_that_comes_before_the_second) {
     const auto ticket = put();
     pass(milliseconds(150));
