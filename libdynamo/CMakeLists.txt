@@ -51,10 +51,12 @@ foreach(layer base os keys version ring wire watch client recipes c)
 endforeach()
 include(exports.cmake)
 # A release that programs have to be compiled again for gets the next SOVERSION, and the package
-# libdynamo2 that number in its name.
+# libdynamo3 that number in its name. The name of the file begins with it too, so that an installation
+# never replaces the file that the link of another SOVERSION leads to.
+set(soversion 3)
 set_target_properties(dynamo_shared PROPERTIES
-                      OUTPUT_NAME dynamo EXPORT_NAME dynamo VERSION ${PROJECT_VERSION} SOVERSION 2
-                      LINK_DEPENDS ${exports})
+                      OUTPUT_NAME dynamo EXPORT_NAME dynamo VERSION ${soversion}.${PROJECT_VERSION}
+                      SOVERSION ${soversion} LINK_DEPENDS ${exports})
 target_link_options(dynamo_shared PRIVATE -Wl,--version-script=${exports})
 if(NOT DYNAMO_SANITIZE)
     target_link_options(dynamo_shared PRIVATE -Wl,--no-undefined)

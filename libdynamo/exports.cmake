@@ -31,7 +31,7 @@ DYNAMO_2 { global:
     dynamo_update_begin; dynamo_wants_value; dynamo_update_with; dynamo_abandon;
     dynamo_timestamp_ms; dynamo_ttl_ms; dynamo_is_retryable; dynamo_version;
 } DYNAMO_1;
-DYNAMO_CXX_2 { global: extern "C++" {
+DYNAMO_CXX_3 { global: extern "C++" {
 @patterns@;
 }; };
 ]] @ONLY)

@@ -28,7 +28,7 @@ string(APPEND version "${committed}")
 # A new package replaces the file of the older one: of two, apt would install the last that it is given.
 execute_process(COMMAND dpkg --print-architecture OUTPUT_VARIABLE architecture ERROR_QUIET
                 OUTPUT_STRIP_TRAILING_WHITESPACE)
-foreach(package dynamod dynamo-tools libdynamo2 libdynamo-dev python3-dynamo)
+foreach(package dynamod dynamo-tools libdynamo3 libdynamo-dev python3-dynamo)
     string(TOUPPER ${package} upper)
     set(ending _${PROJECT_VERSION}_${architecture}.deb)
     set(CPACK_DEBIAN_${upper}_FILE_NAME ${package}${ending})
@@ -83,17 +83,17 @@ manual.")
 
 # Only a build with the shared library has all that these three consist of.
 if(DYNAMO_SHARED)
-    install(FILES lintian-overrides RENAME libdynamo2 DESTINATION share/lintian/overrides
+    install(FILES lintian-overrides RENAME libdynamo3 DESTINATION share/lintian/overrides
             COMPONENT shared EXCLUDE_FROM_ALL)
     list(APPEND CPACK_COMPONENTS_ALL shared library python)
-    set(CPACK_COMPONENT_SHARED_GROUP libdynamo2)
-    set(CPACK_DEBIAN_LIBDYNAMO2_PACKAGE_NAME libdynamo2)
-    set(CPACK_DEBIAN_LIBDYNAMO2_PACKAGE_SECTION libs)
+    set(CPACK_COMPONENT_SHARED_GROUP libdynamo3)
+    set(CPACK_DEBIAN_LIBDYNAMO3_PACKAGE_NAME libdynamo3)
+    set(CPACK_DEBIAN_LIBDYNAMO3_PACKAGE_SECTION libs)
     file(WRITE ${CMAKE_CURRENT_BINARY_DIR}/shlibs
-         "libdynamo 2 libdynamo2 (>= ${version})\n")
-    set(CPACK_DEBIAN_LIBDYNAMO2_PACKAGE_CONTROL_EXTRA ${CMAKE_CURRENT_BINARY_DIR}/shlibs
+         "libdynamo 3 libdynamo3 (>= ${version})\n")
+    set(CPACK_DEBIAN_LIBDYNAMO3_PACKAGE_CONTROL_EXTRA ${CMAKE_CURRENT_BINARY_DIR}/shlibs
                                                       ${here}/triggers)
-    set(CPACK_DEBIAN_LIBDYNAMO2_DESCRIPTION "client library of Dynamo
+    set(CPACK_DEBIAN_LIBDYNAMO3_DESCRIPTION "client library of Dynamo
 The library finds the nodes that own a key, tries others when one fails, and
 administers clusters.
 .
@@ -104,7 +104,7 @@ This package has the shared library for C and C++ programs.")
     set(CPACK_DEBIAN_LIBDYNAMO-DEV_PACKAGE_SECTION libdevel)
     # Beside the library itself, what programs need that link the archive.
     set(CPACK_DEBIAN_LIBDYNAMO-DEV_PACKAGE_DEPENDS
-        "libdynamo2 (= ${version}), libmd-dev, libxxhash-dev, libzmq3-dev")
+        "libdynamo3 (= ${version}), libmd-dev, libxxhash-dev, libzmq3-dev")
     set(CPACK_DEBIAN_LIBDYNAMO-DEV_DESCRIPTION "client library of Dynamo, development files
 The library finds the nodes that own a key, tries others when one fails, and
 administers clusters.
@@ -115,7 +115,7 @@ and files for CMake and pkg-config.")
     set(CPACK_COMPONENT_PYTHON_GROUP python3-dynamo)
     set(CPACK_DEBIAN_PYTHON3-DYNAMO_PACKAGE_NAME python3-dynamo)
     set(CPACK_DEBIAN_PYTHON3-DYNAMO_PACKAGE_SECTION python)
-    set(CPACK_DEBIAN_PYTHON3-DYNAMO_PACKAGE_DEPENDS "libdynamo2 (>= ${version}), python3:any")
+    set(CPACK_DEBIAN_PYTHON3-DYNAMO_PACKAGE_DEPENDS "libdynamo3 (>= ${version}), python3:any")
     set(CPACK_DEBIAN_PYTHON3-DYNAMO_PACKAGE_SUGGESTS libdynamo-dev)
     set(CPACK_DEBIAN_PYTHON3-DYNAMO_DESCRIPTION "client library of Dynamo for Python
 The library finds the nodes that own a key, and tries others when one fails.
@@ -125,7 +125,7 @@ Its manual page is in libdynamo-dev.")
 endif()
 
 # finish.cmake moves the debug symbols of a package to the folder of its symbols.
-foreach(package dynamod dynamo-tools libdynamo2)
+foreach(package dynamod dynamo-tools libdynamo3)
     string(TOUPPER ${package} upper)
     if(DEFINED CPACK_DEBIAN_${upper}_PACKAGE_NAME)
         list(APPEND CPACK_COMPONENTS_ALL ${package}-symbols)

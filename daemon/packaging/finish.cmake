@@ -24,7 +24,7 @@ function(move_symbols program folder)
     run(strip --strip-unneeded --remove-section=.comment ${program})
 endfunction()
 
-foreach(name dynamod dynamo-tools libdynamo2 libdynamo-dev)
+foreach(name dynamod dynamo-tools libdynamo3 libdynamo-dev)
     set(package ${CPACK_TEMPORARY_DIRECTORY}/${name})
     if(NOT EXISTS ${package})
         continue()

@@ -150,7 +150,7 @@ struct RunReader::Impl {
     }
 };
 
-std::optional<unsigned> RunReader::level_for(PartitionSize average) {
+std::optional<unsigned> RunReader::level_for(const PartitionSize& average) {
     PartitionSize run = average;
     unsigned level = 0;
     for (; run.records > max_run_records || run.bytes > max_run_bytes; ++level) {

@@ -26,7 +26,7 @@ class RunReader {
   public:
     /// Returns the level of the tree whose nodes make good runs; none if the values are too large
     /// to gain from runs.
-    [[nodiscard]] static std::optional<unsigned> level_for(PartitionSize average);
+    [[nodiscard]] static std::optional<unsigned> level_for(const PartitionSize& average);
 
     /// `partitions`: ascending. `r`: as in KeyQuery. The client and the ring must live longer.
     RunReader(Client& client, const RingView& ring, std::vector<unsigned> partitions,

@@ -24,7 +24,7 @@ Result<std::optional<std::string>> ClientBase::value(std::string_view key,
 
 Result<void> ClientBase::require(std::string_view prefix, Requirement needed) {
     recipes::BlockingIo io(*this);
-    return recipes::require(io, std::string(prefix), needed).take();
+    return recipes::require(io, std::string(prefix), std::move(needed)).take();
 }
 
 Result<void> ClientBase::require_consistent(std::string_view key) {

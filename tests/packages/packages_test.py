@@ -248,7 +248,7 @@ class Packages(unittest.TestCase):
         self.inside("g++", "/run/project/user.cc", *flags, "-o", "/run/project/user")
         for program in ("/run/project/build/user", "/run/project/user"):
             self.assertEqual(self.inside(program, "127.0.0.1:7100"), "hello\n")
-            self.assertIn("libdynamo.so.2 => /lib", self.inside("ldd", program))
+            self.assertIn("libdynamo.so.3 => /lib", self.inside("ldd", program))
         page = self.inside("zcat", "/usr/share/man/man3/libdynamo-c.3.gz")
         (self.root / "run/user.c").write_text(program_in(page))
         flags = self.inside("pkg-config", "--cflags", "--libs", "dynamo-c").split()

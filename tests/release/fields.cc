@@ -80,11 +80,6 @@ void fields_of_types() {
     field<std::string>(&KeyPage::cursor);
 }
 
-#ifdef __LP64__
-// Programs that load libdynamo.so.2 pass it with this size.
-static_assert(sizeof(ClientOptions) == 152 + sizeof(std::optional<ClientKeys>));
-#endif
-
 void fields_of_client() {
     in_order(ClientOptions{.seeds = {},
                            .cluster = {},

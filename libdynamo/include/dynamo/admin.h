@@ -30,6 +30,7 @@ struct NodeInfo {
     unsigned weight = 100;
     std::string client_address;
     std::string peer_address;
+    Extension extension = {};
     bool operator==(const NodeInfo&) const = default;
 };
 
@@ -45,6 +46,7 @@ struct Hello {
     std::uint64_t max_value = 0;             ///< bytes
     std::uint64_t max_context = 0;           ///< bytes
     std::vector<std::string> features = {};  ///< abilities beyond the first release: dynamo-wire(7)
+    Extension extension = {};
 };
 
 /// A change that is staged and not committed yet.
@@ -57,6 +59,7 @@ struct StagedChange {
     PrefixRule rule = {};           ///< that is set; of a removal, only the prefix
     bool without_majority = false;  ///< of "lost"
     Quorums quorums = {};           ///< of "replication"
+    Extension extension = {};
 };
 
 /// One committed version of the ring, and how it differed from the one before.
@@ -68,6 +71,7 @@ struct RingEpoch {
     unsigned members = 0;      ///< number of members at that time
     unsigned moves = 0;        ///< number of (partition, node) copies that were new
     std::vector<StagedChange> changes;  ///< changes in this version, oldest first
+    Extension extension = {};
 };
 
 /// A partition whose last ring change is not complete yet (paper section 4.9).
@@ -77,6 +81,7 @@ struct MovingPartition {
     std::vector<std::string> waiting;   ///< owners in the newest list whose copy is incomplete
     std::vector<std::string> complete;  ///< owners in the newest list whose copy is complete
     unsigned sources = 0;               ///< how many owners of each older list have to be reached
+    Extension extension = {};
 };
 
 /// The ring as one node knows it.
@@ -98,6 +103,7 @@ struct RingView {
     std::vector<StagedChange> staged;
     std::vector<RingEpoch> history;  ///< known versions, oldest first; the last is the current one
     std::vector<PrefixRule> rules;   ///< sorted by prefix
+    Extension extension = {};
 
     [[nodiscard]] Quorums quorums() const { return {copies, read_quorum, write_quorum}; }
     /// Returns the name of a node, or 8 digits of its id if the ring no longer has it.
@@ -126,6 +132,7 @@ struct RingView {
 struct QuorumList {
     std::vector<std::string> owners;  ///< ids
     Quorums quorums;
+    Extension extension = {};
 };
 /// By moving partition, the oldest list first.
 using QuorumLists = std::map<unsigned, std::vector<QuorumList>>;
@@ -142,12 +149,14 @@ struct PeerView {
     std::uint64_t hints = 0;     ///< number of hints stored for it
     std::string client_address;  ///< where it answers; empty: at the address in the ring
     bool refuses_key = false;    ///< the two do not accept each other's key pairs
+    Extension extension = {};
 };
 
 /// A problem with names, addresses or ids of nodes that an operator has to solve.
 struct NodeWarning {
     std::string what;
     std::string next;  ///< what to do about it, mostly a command
+    Extension extension = {};
     bool operator==(const NodeWarning&) const = default;
 };
 
@@ -172,6 +181,7 @@ struct NodeStatus {
     /// Equal for nodes whose access files grant the same to clients; empty: none, or not known.
     std::string access = {};
     std::string engine = {};  ///< empty: a release before 0.16
+    Extension extension = {};
 };
 
 /// One copy of a key at a node: its own copy, or a hint that it stores for an owner.
@@ -182,11 +192,13 @@ struct HeldCopy {
     std::uint64_t clock_entries = 0;
     std::string digest;  ///< 32 hexadecimal digits; equal if and only if the states are equal
     ContextToken seen;   ///< covers every write that the copy has seen
+    Extension extension = {};
 };
 struct Held {
     bool owner = false;       ///< the node is in the key's preference list
     bool rebuilding = false;  ///< its copy of the partition is not complete
     std::vector<HeldCopy> copies;
+    Extension extension = {};
 };
 
 struct Plan {
@@ -200,6 +212,7 @@ struct Plan {
         unsigned owns_after = 0;
         unsigned gains = 0;  ///< partitions that it did not own before
         double gives = 0;    ///< copies that it sends, if all owners send equally many
+        Extension extension = {};
     };
     std::vector<Row> rows;        ///< every node of either ring, by name
     unsigned moves = 0;           ///< (partition, node) copies that are new
@@ -213,8 +226,10 @@ struct Plan {
         std::vector<unsigned> without_copy;
         std::vector<unsigned> without_writes;    ///< W owners are gone, or W fallbacks may be
         std::vector<unsigned> without_majority;  ///< of owners, for strongly consistent keys
+        Extension extension = {};
     };
     std::optional<Losses> losses = {};
+    Extension extension = {};
 };
 
 /// Some of the requests for keys that a node has received.
@@ -223,16 +238,19 @@ struct RequestSample {
         std::string key;
         bool writes = false;
         std::string client;  ///< its address
+        Extension extension = {};
     };
     std::vector<Request> requests;
     std::uint64_t of = 0;  ///< the number of requests that these stand for
     double seconds = 0;    ///< the time in which they came; 0: the node was not sampling
+    Extension extension = {};
 };
 
 /// Keys that one node stores, whatever for.
 struct StoredKeys {
     std::vector<std::string> keys;
     std::string next;  ///< where the next page begins; empty: this is the last
+    Extension extension = {};
 };
 
 /// Number of keys in some partitions.
@@ -240,12 +258,14 @@ struct KeyCount {
     std::uint64_t keys = 0;  ///< without deleted ones
     bool exact = true;       ///< otherwise an estimate, with an error of a few percent
     unsigned unheld = 0;     ///< partitions that no answering node has a copy of: not counted
+    Extension extension = {};
 };
 
 /// What one copy of a partition holds, without compression and free space.
 struct PartitionSize {
     double records = 0;  ///< deleted keys included
     double bytes = 0;    ///< of keys, values and versions, as they count for the limit of moves
+    Extension extension = {};
 };
 
 /// Returns the average of the sizes that are known; none if none is.
@@ -256,6 +276,7 @@ struct PartitionSize {
 struct WhatIf {
     std::vector<NodeInfo> join = {};      ///< name, zone and weight of nodes that need not exist
     std::vector<std::string> leave = {};  ///< names of members
+    Extension extension = {};
 };
 /// Returns what the change would do to a ring from Admin::saved_ring(), ignoring staged changes.
 /// Contacts no node. Returns bad_request when the bytes are no such ring or a name is unknown, and
@@ -386,6 +407,7 @@ class Admin {
         std::string zone = {};
         std::optional<unsigned> weight = {};
         std::string note = {};
+        Extension extension = {};
     };
     /// Asks the daemon at `address` for its identity, then stages its joining. Returns refused when
     /// it belongs to a cluster already, is a member, or its name is taken; otherwise the number of

@@ -43,6 +43,7 @@ struct UpdateOptions {
     std::chrono::milliseconds patience{2000};
     /// Asked before each attempt; true ends the update with cancelled.
     std::function<bool()> is_cancelled = {};
+    Extension extension = {};
 };
 
 /// The answer to an update.
@@ -51,6 +52,7 @@ struct Updated {
     std::string value;
     ContextToken context;
     unsigned runs = 0;  ///< how often the function ran
+    Extension extension = {};
 };
 
 /// The kind of key that a program needs; one of the two. Consistent keys never have siblings, so
@@ -58,6 +60,7 @@ struct Updated {
 struct Requirement {
     bool last_write_wins = false;
     bool consistent = false;
+    Extension extension = {};
 };
 
 /// Keys and their values.

@@ -33,6 +33,7 @@ struct CompareOptions {
     bool anew = false;   ///< rebuild both trees from the records first
     /// Longest time to wait for a tree; after that the records are compared one by one.
     std::chrono::milliseconds patience{30000};
+    Extension extension = {};
 };
 
 /// A key whose records differed when they were listed.
@@ -41,6 +42,7 @@ struct Suspect {
     unsigned partition = 0;
     std::string first;  ///< digest of the first node's record, bytes; empty: none, or damaged
     std::string second;
+    Extension extension = {};
 };
 
 struct KeyDifference {
@@ -60,6 +62,7 @@ struct KeyDifference {
     Kind kind = Kind::concurrent;
     HeldCopy first;  ///< without versions and digest when the node has no record
     HeldCopy second;
+    Extension extension = {};
 };
 
 /// Returns how two different copies of a key differ. `ring` is of the cluster that they were read
@@ -92,6 +95,7 @@ class Comparison {
         /// Differing leaves, or inner nodes where most leaves below them differ.
         std::uint64_t leaves_different = 0;
         std::uint64_t octets = 0;  ///< bytes exchanged with both nodes, in both directions
+        Extension extension = {};
     };
     [[nodiscard]] Cost cost() const;
 
@@ -103,6 +107,7 @@ class Comparison {
     std::vector<std::string> addresses_;
     Cost cost_;
     std::uint64_t bytes_before_ = 0;
+    Extension extension_;
 };
 
 }  // namespace dynamo

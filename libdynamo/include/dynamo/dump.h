@@ -37,6 +37,7 @@ struct DumpRecord {
     /// What the cluster had, if `state` has more so as to replace an older dump's versions. Empty:
     /// the key was gone.
     std::optional<KeyState> source = {};
+    Extension extension = {};
     [[nodiscard]] const KeyState& as_read() const { return source ? *source : state; }
 };
 
@@ -45,6 +46,7 @@ struct DumpSettings {
     Quorums quorums;
     bool last_write_wins = false;
     std::vector<PrefixRule> rules;
+    Extension extension = {};
 };
 
 /// The older dump that a dump follows.
@@ -54,6 +56,7 @@ struct DumpLink {
     /// Some records of the older dumps, without values, for has_loaded().
     std::vector<DumpRecord> witnesses;
     bool is_full = false;  ///< this dump has the unchanged keys too, and needs no older one
+    Extension extension = {};
 };
 
 /// What older dumps hold of a key.
@@ -63,6 +66,7 @@ struct DumpedKey {
     std::string digest = {};  ///< of DumpRecord::as_read(), as in KeyInfo; empty: the key was gone
     std::uint64_t high = 0;   ///< what that adds to a Merkle tree
     std::uint64_t low = 0;
+    Extension extension = {};
 };
 
 /// What a dump contains.
@@ -75,6 +79,7 @@ struct DumpHead {
     std::string prefix;                         ///< only keys with this prefix
     std::optional<DumpSettings> settings = {};  ///< none before release 0.8
     std::optional<DumpLink> since = {};
+    Extension extension = {};
     [[nodiscard]] bool is_incremental() const { return since && !since->is_full; }
 };
 
@@ -85,6 +90,7 @@ struct DumpOrigin {
     std::set<std::string> writers = {};
     bool is_salvage = false;
     bool is_limited = false;  ///< its client could read only some prefixes, or see DumpSelection
+    Extension extension = {};
 };
 /// `bytes`: those from which DumpReader has returned the head.
 [[nodiscard]] DumpOrigin dump_origin(std::string_view bytes);
@@ -96,6 +102,7 @@ struct DumpSelection {
     std::vector<std::string> prefixes = {};  ///< none: DumpHead says all
     std::set<unsigned> partitions = {};      ///< none: all
     bool is_of_limited_client = false;
+    Extension extension = {};
     bool operator==(const DumpSelection&) const = default;
 };
 /// `bytes`: those from which DumpReader has returned the head.
@@ -108,6 +115,7 @@ struct DumpTail {
     /// Keys that were listed, but fewer than R nodes answered for them.
     std::uint64_t unread_keys = 0;
     std::uint64_t unread_partitions = 0;  ///< partitions that were not listed, or only in part
+    Extension extension = {};
     [[nodiscard]] bool complete() const { return unread_keys == 0 && unread_partitions == 0; }
 };
 
@@ -117,6 +125,7 @@ struct DumpEnd {
     /// Keys with a value. Those of the older dumps count too, if it is incremental.
     std::optional<std::uint64_t> live_keys = {};
     bool accepts_falls = false;  ///< the operator knows of the keys that have gone until now
+    Extension extension = {};
 };
 /// `bytes`: those from which DumpReader has returned the tail.
 [[nodiscard]] DumpEnd dump_end(std::string_view bytes);
@@ -147,6 +156,7 @@ class DumpContentRoot {
     DumpRoot root_;
     std::uint64_t records_ = 0;
     bool is_renumbered_ = false;  ///< a record was left out
+    Extension extension_;
 };
 /// Return the content root in a tail, and that of the older dump in a head; parts of these since
 /// release 0.18. Empty if there is none. `bytes`: those from which DumpReader has returned the
@@ -196,6 +206,7 @@ class DumpWriter {
     std::string cluster_;  ///< the bytes of its id
     std::uint64_t bytes_ = 0;
     std::optional<std::string> index_ = "";  ///< none if the records are not sorted
+    Extension extension_;
 };
 
 /// Reads a dump from bytes as they arrive.
@@ -222,6 +233,7 @@ class DumpReader {
     Stage stage_ = Stage::magic;
     std::uint64_t records_ = 0;
     DumpRoot root_;
+    Extension extension_;
 };
 
 }  // namespace dynamo

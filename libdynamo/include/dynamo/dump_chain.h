@@ -27,6 +27,7 @@ struct DumpFile {
     std::uint64_t bytes = 0;
     /// Returns exactly `size` bytes.
     std::function<Result<std::string>(std::uint64_t offset, std::size_t size)> read;
+    Extension extension = {};
 };
 
 /// Returns false for dumps before release 0.8; a copy through DumpWriter has an index.

@@ -16,6 +16,8 @@
 #include <string>
 #include <string_view>
 
+#include "dynamo/extension.h"
+
 namespace dynamo {
 
 /// What went wrong. The numbers are those of the wire protocol and never change their meaning.
@@ -59,6 +61,7 @@ struct Error {
     std::string message;
     std::string node = {};
     Applied applied = Applied::no;
+    Extension extension = {};
 };
 
 template <typename T>

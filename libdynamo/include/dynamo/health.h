@@ -40,6 +40,7 @@ struct NodeWork {
         {};  ///< that its moves have made; none before release 0.16
     /// It has compared each of its copies with each other owner since so long ago; none: not yet.
     std::optional<std::uint64_t> compared_age_ms = {};
+    Extension extension = {};
     bool operator==(const NodeWork&) const = default;
 };
 
@@ -55,6 +56,7 @@ struct MemberReport {
     double share = 0;             ///< of all copies in the ring, 0 to 1
     std::int64_t silent_ms = -1;  ///< since any other member heard it last; -1: none has
     std::string heard_by;         ///< a member that has heard it within seconds; empty: none
+    Extension extension = {};
 
     /// Whether another node answers at its address, perhaps one that has lost its identity.
     [[nodiscard]] bool is_stranger() const;
@@ -74,6 +76,7 @@ struct Availability {
     std::optional<unsigned> max_w;  ///< likewise for W
     bool has_majority = true;       ///< strongly consistent keys need one
     bool needs_rebuilder = false;   ///< reads fail if the nodes that rebuild lack this partition
+    Extension extension = {};
 };
 
 struct ClusterHealth {
@@ -87,17 +90,20 @@ struct ClusterHealth {
         /// What to do. A command in it begins with dyn- and ends before a comma or a semicolon.
         std::string next;
         Cause cause = Cause::fault;
+        Extension extension = {};
     };
     struct Data {
         std::optional<std::uint64_t> keys;  ///< tombstones included; none: not counted yet
         bool is_estimate = true;            ///< some copies of partitions were not counted
         std::uint64_t bytes = 0;            ///< of all copies, on the members that answer
+        Extension extension = {};
     };
     /// Of the last change of the ring, in copies of partitions.
     struct Progress {
         unsigned done = 0;
         unsigned total = 0;
         std::optional<std::int64_t> left_ms;  ///< at the pace so far; none while it may be blocked
+        Extension extension = {};
     };
 
     std::vector<Reason> reasons;  ///< why it is not healthy
@@ -119,6 +125,7 @@ struct ClusterHealth {
     unsigned lost = 0;                   ///< partitions with a loss that is not accepted
     std::set<unsigned> lost_partitions;  ///< which ones; empty if no member tells
     Data data;
+    Extension extension = {};
 
     [[nodiscard]] bool healthy() const { return reasons.empty(); }
     /// Returns "healthy", "changing" (no reason is a fault) or "degraded".

@@ -9,6 +9,8 @@
 #include <string_view>
 #include <vector>
 
+#include "dynamo/extension.h"
+
 namespace dynamo {
 
 /// Limits of a job, applied by each node separately.
@@ -17,6 +19,7 @@ struct JobTerms {
     std::uint64_t pause_us = 0;  ///< pauses while the p99 latency of requests is above; 0: never
     unsigned from_minute = 0;    ///< start of its working hours: minutes after midnight UTC
     unsigned to_minute = 0;  ///< end of its working hours; equal to from_minute: it always works
+    Extension extension = {};
 };
 
 /// A job to start.
@@ -26,6 +29,7 @@ struct NewJob {
     std::string scope;          ///< the partitions as people read them, at most 256 bytes
     std::int64_t began_ms = 0;  ///< wall time
     JobTerms terms;
+    Extension extension = {};
 };
 
 enum class JobState : std::uint8_t { running, paused, done, cancelled };
@@ -50,6 +54,7 @@ struct JobShare {
     std::uint64_t octets = 0;     ///< bytes of these records
     /// While it waits for_owners: ids of the owners that are down, 32 hexadecimal digits.
     std::vector<std::string> away;
+    Extension extension = {};
 };
 
 /// A job about some keys: their copies are compared, and repaired unless `dry_run`. Nodes do not
@@ -61,12 +66,14 @@ struct KeyJob {
     std::vector<std::string> keys;  ///< only these, at most 4096; none: all
     bool dry_run = false;
     JobTerms terms;
+    Extension extension = {};
 };
 /// What one node reports about its share of a KeyJob.
 struct KeyJobShare {
     JobShare share;
     std::uint64_t page = 0;         ///< to be passed with the next call
     std::vector<std::string> keys;  ///< more keys that differ; the same one may come several times
+    Extension extension = {};
 };
 
 }  // namespace dynamo

@@ -30,6 +30,7 @@ struct ClientKeys {
     KeyPair own;
     /// Public keys of daemons, tried in this order; an empty one stands for a daemon without a key.
     std::vector<std::string> daemons;
+    Extension extension = {};
 };
 
 [[nodiscard]] Result<KeyPair> make_key_pair();

@@ -29,6 +29,7 @@ struct LockOptions {
     std::optional<std::chrono::milliseconds> wait = {};
     /// Asked five times a second while waiting.
     std::function<bool()> is_cancelled = {};
+    Extension extension = {};
 };
 
 class Lock {

@@ -19,9 +19,8 @@ enum class Routing : std::uint8_t {
     any,          ///< any node; it forwards writes that it may not coordinate
 };
 
-/// Whether a write whose outcome is unknown is resent (client.h). Programs that were compiled
-/// before 0.10.0 have padding in its place, so every value but one means `on`.
-enum class Resend : std::uint32_t { on, off = 0x9E3779B9 };
+/// Whether a write whose outcome is unknown is resent (client.h).
+enum class Resend : std::uint32_t { on, off };
 
 struct ClientOptions {
     std::vector<std::string> seeds = {"127.0.0.1:7100"};  ///< "host", "host:port", "[v6]:port"
@@ -40,6 +39,7 @@ struct ClientOptions {
     /// Where the client is. Nodes of this zone come first until others are measured to be as near.
     /// Empty: the zone of the first seed.
     std::string zone = {};
+    Extension extension = {};
 };
 
 /// Returns the seeds, cluster, zone, timeout and keys that the tools would use: those of $DYN_SEEDS
@@ -51,6 +51,7 @@ struct GetOptions {
     bool trace = false;  ///< return which nodes were asked, and when each answered
     /// From the call to the answer, the time in the queue included; 0: ClientOptions::timeout.
     std::chrono::milliseconds timeout{0};
+    Extension extension = {};
 };
 struct PutOptions {
     PutMode mode = PutMode::observe;
@@ -65,6 +66,7 @@ struct PutOptions {
     /// The value counts as deleted after this time; 0: it is kept. Or keep_ttl, or expire_at().
     std::chrono::milliseconds ttl{0};
     std::chrono::milliseconds timeout{0};  ///< as in GetOptions
+    Extension extension = {};
 };
 /// Returns the options of a put that replaces what a get has returned, and keeps its expiry.
 [[nodiscard]] PutOptions replacing(const Got& got);
@@ -76,6 +78,7 @@ struct DelOptions {
     unsigned observe_r = 0;
     bool trace = false;
     std::chrono::milliseconds timeout{0};  ///< as in GetOptions
+    Extension extension = {};
 };
 struct AddOptions {
     unsigned w = 0;  ///< 0: the cluster's W
@@ -83,10 +86,12 @@ struct AddOptions {
     /// Unless the counter has an end already: it ends after this time; 0: never.
     std::chrono::milliseconds ttl{0};
     std::chrono::milliseconds timeout{0};  ///< as in GetOptions
+    Extension extension = {};
 };
 struct TouchOptions {
     unsigned w = 0;                        ///< 0: the cluster's W
     std::chrono::milliseconds timeout{0};  ///< as in GetOptions
+    Extension extension = {};
 };
 /// Which keys to list. A listing goes through the partitions in order, and through each by
 /// position.
@@ -107,6 +112,7 @@ struct KeyQuery {
     std::string from = {};  ///< with `sorted`: only this key and later ones
     std::string to = {};    ///< with `sorted`: only keys before this one; empty: no bound
     bool states = false;    ///< with `partition`: set KeyInfo::state where R owners agree
+    Extension extension = {};
 };
 
 }  // namespace dynamo

@@ -45,6 +45,7 @@ struct TreeFileHead {
     std::string node;
     std::string node_id;       ///< 32 hexadecimal digits
     std::int64_t wall_ms = 0;  ///< when the first tree was read
+    Extension extension = {};
 };
 
 /// The hash of a leaf or of an inner node.
@@ -63,6 +64,7 @@ struct PartitionTree {
         TreeWorth worth;
     };
     std::vector<Leaf> leaves;  ///< sorted by place
+    Extension extension = {};
 
     /// Returns the hash of a node at a level; the root's level is 0.
     [[nodiscard]] TreeWorth worth(unsigned level, std::uint32_t node) const;
@@ -70,6 +72,7 @@ struct PartitionTree {
 
 struct TreeFileTail {
     std::uint64_t partitions = 0;
+    Extension extension = {};
 };
 
 /// Returns the bytes of a file: call head() first and tail() last.
@@ -83,6 +86,7 @@ class TreeFileWriter {
   private:
     std::uint64_t partitions_ = 0;
     DumpRoot root_;
+    Extension extension_;
 };
 
 /// Reads a file from bytes as they arrive.
@@ -111,6 +115,7 @@ class TreeFileReader {
     unsigned of_cluster_ = 0;           ///< Q
     std::optional<unsigned> previous_;  ///< the last partition that was read
     DumpRoot root_;
+    Extension extension_;
 };
 
 /// Reads the trees of one node.
@@ -132,6 +137,7 @@ class TreeReader {
         std::uint64_t leaves_different = 0;
         std::uint64_t leaves_empty = 0;  ///< differing leaves under which the node has no records
         std::vector<std::string> keys;   ///< the node's keys under the differing leaves
+        Extension extension = {};
     };
     [[nodiscard]] Result<Changes> changes(const PartitionTree& saved, bool anew);
 
@@ -162,6 +168,7 @@ class TreeReader {
     unsigned partition_bits_;
     std::chrono::milliseconds patience_;
     std::uint64_t bytes_before_;
+    Extension extension_;
 };
 
 }  // namespace dynamo

@@ -25,6 +25,7 @@ class ClientBase;
 struct ScanOptions {
     bool values = true;  ///< false: only the keys, with an empty Got
     unsigned r = 0;      ///< for the values; 0: the cluster's R
+    Extension extension = {};
 };
 
 struct Scanned {
@@ -70,6 +71,7 @@ class Scan {
     bool is_listed_ = false;
     std::vector<std::string> unread_;
     std::deque<Scanned> read_;
+    Extension extension_;
 };
 
 }  // namespace dynamo

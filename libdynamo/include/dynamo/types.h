@@ -40,6 +40,7 @@ struct Version {
     /// When it ends, in milliseconds since 1970; 0: never. Then it counts as deleted, and a get
     /// returns it as a tombstone until it is removed.
     std::int64_t ends_ms = 0;
+    Extension extension = {};
 };
 
 /// The result of Got::values(): a std::vector of pointers to versions. The versions exist as long
@@ -93,6 +94,7 @@ struct TraceStep {
     std::chrono::microseconds at{0};  ///< since the coordinator received the request
     std::string node;                 ///< its name, or 8 digits of its id
     std::string what;                 ///< "coordinates", "read asked", "stored": dynamo-wire(7)
+    Extension extension = {};
 };
 
 /// The answer to a get.
@@ -104,6 +106,7 @@ struct Got {
     std::vector<TraceStep> trace = {};  ///< if requested
     Legacy legacy = {};                 ///< used by values(); do not change it
     bool is_counter = false;  ///< its one value is a total; false on strongly consistent keys
+    Extension extension = {};
 
     /// Returns the differing live values, without tombstones: none = absent, one = the value, more
     /// = a conflict.
@@ -117,6 +120,7 @@ struct Stored {
                            ///< observing delete wrote nothing.
     std::string node;      ///< address of the node that answered
     std::vector<TraceStep> trace;  ///< if requested
+    Extension extension = {};
 };
 
 /// The answer to an addition.
@@ -124,6 +128,7 @@ struct Added {
     std::int64_t total = 0;        ///< of the counter, as far as the coordinator knows
     std::string node;              ///< address of the node that answered
     std::vector<TraceStep> trace;  ///< if requested
+    Extension extension = {};
 };
 
 /// All that is known of one key: its versions, including tombstones, and every write that was seen.
@@ -138,6 +143,7 @@ struct KeyState {
 struct Merged {
     bool changed = false;  ///< the coordinator's copy lacked a part of the state
     std::string node;      ///< address of the node that answered
+    Extension extension = {};
 };
 
 /// One key of a listing.
@@ -149,6 +155,7 @@ struct KeyInfo {
     std::string digest;  ///< digest of its state, as in HeldCopy; empty where its owners differ
     std::uint64_t bytes = 0;  ///< of its values; 0 from daemons before release 0.8
     KeyState state = {};      ///< see KeyQuery::states; if it is empty, Client::state() has it
+    Extension extension = {};
 };
 
 /// A page of a listing.
@@ -157,6 +164,7 @@ struct KeyPage {
     std::string cursor;    ///< start of the next page; empty: this is the last
     bool lost = false;     ///< keys may be missing: its partition is lost (KeyQuery::allow_lost)
     bool partial = false;  ///< keys may be missing or old: few owners answered (KeyQuery::r)
+    Extension extension = {};
 };
 
 /// The three kinds of put (dynamo(7)). The numbers are those of the wire protocol.
@@ -186,6 +194,7 @@ struct PrefixRule {
         open = 2,      ///< compare-and-set: of several writers at once, one succeeds
     };
     Consistency consistency = Consistency::ordinary;
+    Extension extension = {};
     bool operator==(const PrefixRule&) const = default;
 };
 

@@ -9,6 +9,8 @@
 #include <string>
 #include <vector>
 
+#include "dynamo/extension.h"
+
 namespace dynamo {
 
 /// The rate limit of background work.
@@ -18,6 +20,7 @@ struct BackgroundPace {
     bool idle = false;   ///< there are too few requests to be delayed by it
     std::uint64_t p99_us = 0;     ///< latency of the requests of the last seconds
     std::uint64_t target_us = 0;  ///< p99 above which background work slows down; 0: not known yet
+    Extension extension = {};
 };
 
 /// A node's comparisons of one partition with one of its other owners.
@@ -28,11 +31,13 @@ struct PairAge {
     /// Time since the last complete comparison, or since the first one was due.
     std::uint64_t age_ms = 0;
     std::uint64_t differences = 0;  ///< found by the last comparison
+    Extension extension = {};
 };
 
 struct HeldHints {
     std::string node_id;  ///< id of the owner that they are for, 32 hexadecimal digits
     std::uint64_t hints = 0;
+    Extension extension = {};
 };
 
 struct UpkeepStatus {
@@ -55,12 +60,14 @@ struct UpkeepStatus {
     std::uint64_t lost = 0;               ///< lost partitions of the cluster that the node knows of
     std::int64_t scrub_age_ms = -1;       ///< since the last complete scrub of its files; -1: none
     std::uint64_t scrub_interval_ms = 0;  ///< 0: the node does not scrub by itself
+    Extension extension = {};
 };
 
 /// A partition of which too few owners have a whole copy, so that it may lack acknowledged writes.
 struct PartitionLoss {
     unsigned partition = 0;
     std::int64_t since_ms = 0;  ///< when the loss was found, in milliseconds since 1970
+    Extension extension = {};
 };
 
 /// The losses that one node knows of, and that no operator has accepted.
@@ -68,6 +75,7 @@ struct LossReport {
     std::vector<PartitionLoss> partitions;  ///< ascending
     /// Keys in these partitions of which the node has only the name. More keys may be lost.
     std::vector<std::string> keys;
+    Extension extension = {};
 };
 
 /// Work left at a node that is about to be stopped (dyn-ring(1), drain).
@@ -76,6 +84,7 @@ struct DrainStatus {
     std::uint64_t requests = 0;  ///< client requests in progress
     std::uint64_t idle_ms = 0;   ///< since the last client request; 0: some are in progress
     std::uint64_t hints = 0;     ///< number of hints that it stores
+    Extension extension = {};
 };
 
 /// Where a scrub reads, and how far it has come.
@@ -86,6 +95,7 @@ struct ScrubPlace {
     std::string next;  ///< start of the next slice; empty: the first record
     /// Reads the pages of all files from the disk instead. ScrubSlice::damaged then counts files.
     bool files = false;
+    Extension extension = {};
 };
 struct ScrubSlice {
     std::uint64_t records = 0;
@@ -94,6 +104,7 @@ struct ScrubSlice {
     std::int64_t oldest_ms = 0;  ///< wall time of the oldest version among hints; 0: none
     std::uint64_t rest_ms = 0;   ///< the node asks for a pause of this length
     bool ended = false;          ///< there are no more slices
+    Extension extension = {};
 };
 
 /// A reason why a node keeps tombstones.
@@ -104,6 +115,7 @@ struct PurgeWait {
     std::string reason;
     std::string node_id;       ///< id of the member, 32 hexadecimal digits; empty: the node itself
     std::uint64_t number = 0;  ///< a count, a time or a fence number, depending on the reason
+    Extension extension = {};
 };
 
 /// Which tombstones a node keeps, and how close they are to removal. The fence is a number that all
@@ -117,11 +129,13 @@ struct PurgeStatus {
     std::uint64_t reduced = 0;  ///< records reduced since the daemon started
     std::uint64_t next_ms = 0;  ///< time until the next step
     std::vector<PurgeWait> waits;
+    Extension extension = {};
 };
 
 struct TreeCheck {
     bool right = false;
     std::uint64_t records = 0;
+    Extension extension = {};
 };
 
 }  // namespace dynamo

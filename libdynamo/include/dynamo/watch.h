@@ -39,12 +39,14 @@ struct WatchQuery {
     std::string prefix = {};
     std::string since = {};  ///< token of an earlier watch; empty: begin now
     bool current = false;    ///< first return the state of every key, and of deleted ones
+    Extension extension = {};
 };
 
 struct Change {
     std::string key;
     Got got;               ///< its state; without values if it was deleted
     bool current = false;  ///< it may not have changed: see above, or WatchQuery::current
+    Extension extension = {};
 };
 
 class Watch {

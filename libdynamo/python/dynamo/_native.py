@@ -46,12 +46,12 @@ class Options(ctypes.Structure):
 
 def load() -> ctypes.CDLL:
     own = Path(__file__).with_name("libdynamo.so")
-    name = os.environ.get("DYNAMO_LIBRARY") or (str(own) if own.exists() else "libdynamo.so.2")
+    name = os.environ.get("DYNAMO_LIBRARY") or (str(own) if own.exists() else "libdynamo.so.3")
     try:
         library = ctypes.CDLL(name)
     except OSError as error:
         raise ImportError(f"{error}; install the packages libzmq5, libmd0 and libxxhash0, "
-                          "and libdynamo2 unless this package came from a wheel; "
+                          "and libdynamo3 unless this package came from a wheel; "
                           "or set DYNAMO_LIBRARY to a libdynamo.so") from None
     handle, options, out = c_void_p, POINTER(Options), POINTER(c_void_p)
     keyed = [handle, c_char_p, c_size_t]
