@@ -20,7 +20,7 @@ dynamo_layer(cli_io FOLDERS common/io common/lists LINKS dynamo_recipes fmt::fmt
 dynamo_layer(cli_tool FOLDERS common/args common/tool LINKS cli_io dynamo_release COLD)
 target_link_libraries(cli_tool PRIVATE CLI11::CLI11)
 dynamo_layer(cli_bulk FOLDERS common/kv common/bulk common/dumps LINKS cli_tool ZLIB::ZLIB)
-dynamo_layer(cli_common FOLDERS common/cluster common/report LINKS cli_bulk COLD)
+dynamo_layer(cli_common FOLDERS common/cluster common/report LINKS cli_bulk dynamo_operations COLD)
 dynamo_layer(cli_bulk_tools ${bulk_sources} FOLDERS dump get keys put load LINKS cli_common)
 dynamo_layer(cli_other_tools ${other_sources} FOLDERS cluster diff repair ring ring/view stats top watch
              LINKS cli_common dynamo_salvage COLD)

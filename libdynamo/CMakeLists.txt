@@ -33,6 +33,7 @@ dynamo_layer(dynamo_client FOLDERS client client/session client/channel archive 
              LINKS dynamo_watch dynamo_keys dynamo_os PkgConfig::ZMQ)
 dynamo_layer(dynamo_recipes FOLDERS recipes health LINKS dynamo_client COLD)
 target_link_libraries(dynamo_recipes PRIVATE nlohmann_json::nlohmann_json)
+dynamo_layer(dynamo_operations FOLDERS plan transfers stop LINKS dynamo_recipes COLD)
 dynamo_layer(dynamo_c FOLDERS c LINKS dynamo_recipes)
 target_compile_definitions(dynamo_c PRIVATE DYNAMO_VERSION="${PROJECT_VERSION}")
 
@@ -42,7 +43,7 @@ target_compile_definitions(dynamo_c PRIVATE DYNAMO_VERSION="${PROJECT_VERSION}")
 add_library(dynamo STATIC)
 add_library(dynamo::dynamo ALIAS dynamo)
 add_library(dynamo_shared SHARED EXCLUDE_FROM_ALL)
-foreach(layer base os keys version ring wire watch client recipes c)
+foreach(layer base os keys version ring wire watch client recipes operations c)
     set_target_properties(dynamo_${layer} PROPERTIES POSITION_INDEPENDENT_CODE ON)
     # By default g++ inlines no function that another library could replace.
     target_compile_options(dynamo_${layer} PRIVATE -fno-semantic-interposition)

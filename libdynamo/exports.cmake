@@ -1,9 +1,9 @@
 # Writes the version script of libdynamo.so, and sets `exports` to its path. The library exports what
 # the installed headers declare: their functions, and the methods of their classes. Nested types, whose
-# names begin with a capital, stay inside.
+# names begin with a capital, stay inside unless they are listed here.
 file(GLOB headers CONFIGURE_DEPENDS include/dynamo/*.h)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${headers})
-set(patterns "dynamo::Scan::Iterator::*")
+set(patterns "dynamo::Scan::Iterator::*" "dynamo::PlanEstimate::Node::[!A-Z]*")
 foreach(header ${headers})
     file(READ ${header} text)
     string(REGEX REPLACE "//[^\n]*|\\[\\[nodiscard\\]\\]" "" text "${text}")

@@ -6,10 +6,9 @@
 #include <nlohmann/json.hpp>
 
 #include "cli/common/cluster/print.h"
-#include "cli/common/cluster/wait.h"
+#include "cli/common/cluster/transfers.h"
 #include "cli/common/io/interrupt.h"
-#include "cli/ring/estimate.h"
-#include "cli/ring/plan_notes.h"
+#include "dynamo/plan.h"
 #include "libdynamo/text/phrases.h"
 #include "libdynamo/text/words.h"
 
@@ -110,7 +109,7 @@ Result<std::vector<WantedChange>> unstaged(Admin& admin, const std::string& memb
 }
 
 /// Refuses all that dyn-ring commit does only with an option.
-Result<void> check_plan(Admin& admin, const Plan& plan) {
+Result<void> check_unattended(Admin& admin, const Plan& plan) {
     const bool loses =
         plan.losses && !(plan.losses->without_copy.empty() && plan.losses->without_writes.empty() &&
                          plan.losses->without_majority.empty());
@@ -118,10 +117,8 @@ Result<void> check_plan(Admin& admin, const Plan& plan) {
         return fail(Code::refused,
                     "partitions would keep too few copies, so the change is only staged; see "
                     "dyn-ring plan, then commit or discard it");
-    const Estimate costs = estimate(admin, plan, 0);
-    for (const std::string& obstacle :
-         {returned_text(costs), stuck_text(costs), full_text(plan, costs)})
-        if (!obstacle.empty()) return fail(Code::busy, obstacle);
+    if (const auto checked = check_plan(plan, estimate_plan(admin, plan)); !checked)
+        return fail(Code::busy, checked.error().message);
     return {};
 }
 
@@ -272,7 +269,7 @@ Result<void> RingApply::commit(Admin& admin, const std::string& member,
     const auto left = unstaged(admin, member, changes);
     if (!left) return std::unexpected(left.error());
     if (!left->empty()) return fail(Code::busy, "another command changes the ring");
-    if (auto safe = check_plan(admin, *plan); !safe) return safe;
+    if (auto safe = check_unattended(admin, *plan); !safe) return safe;
     const auto number = admin.commit(plan->id);
     if (!number) return as_temporary(number.error());
     has_changed_ = true;
@@ -312,7 +309,7 @@ int RingApply::finish(Admin& all, const RingView& ring, const WantedChanges& wan
     advise_of_unlisted(reporter, wanted);
     for (const std::string& note : size_notes(ring)) reporter.warn(note);
     // Progress shows only from time to time.
-    const auto number = wait_until_at_rest(all, ring.number, timeout_ + std::chrono::seconds(30));
+    const auto number = wait_with_progress(all, ring.number, timeout_ + std::chrono::seconds(30));
     if (!number) return reporter.error(number.error(), {}, "see dyn-ring transfers");
     const nlohmann::ordered_json object = {{"schema", reporter.schema()},
                                            {"ring", *number},

@@ -10,10 +10,9 @@
 #include "cli/common/cluster/pace.h"
 #include "cli/common/cluster/print.h"
 #include "cli/common/cluster/transfers.h"
-#include "cli/common/cluster/wait.h"
 #include "cli/common/io/files.h"
 #include "cli/common/tool/connected.h"
-#include "cli/ring/estimate.h"
+#include "cli/ring/plan_output.h"
 #include "libdynamo/text/phrases.h"
 #include "libdynamo/text/rule_commands.h"
 
@@ -262,10 +261,10 @@ int RingCommit::plan() {
     if (!*plan) {
         return nothing_staged(*admin);
     }
-    return show_plan(**plan, estimate(*admin, **plan, rate_));
+    return show_plan(**plan, estimate_plan(*admin, **plan, {.rate = rate_}));
 }
 
-int RingCommit::show_plan(const Plan& plan, const Estimate& costs) const {
+int RingCommit::show_plan(const Plan& plan, const PlanEstimate& costs) const {
     const std::string json = dumped(plan_json(plan, costs)) + "\n";
     if (output_) {
         if (*output_ == "-") {
@@ -307,7 +306,7 @@ int RingCommit::simulated() {
     if (!plan) {
         return reporter.error(plan.error(), *saved_);
     }
-    return show_plan(*plan, not_asked(*plan));
+    return show_plan(*plan, estimate_simulated_plan(*plan));
 }
 
 int RingCommit::save(CommonOptions::Operator& with) {
@@ -333,17 +332,15 @@ int RingCommit::commit(Admin& admin) {
     if (!*plan) {
         return nothing_staged(admin);
     }
-    const Estimate costs = estimate(admin, **plan, 0);
+    const PlanEstimate costs = estimate_plan(admin, **plan);
     if (!reporter.json() && !plan_id_) {
         write_note(plan_text(**plan, costs));
     }
-    if (!costs.returned.empty()) {
-        return reporter.error(Error{Code::refused, returned_text(costs)}, (*plan)->id);
-    }
-    const std::string obstacle = costs.stuck > 0 ? stuck_text(costs) : full_text(**plan, costs);
-    if (!obstacle.empty() && !accept_outage_) {
-        return reporter.error(Error{Code::refused, obstacle}, (*plan)->id,
-                              "if this will pass soon, add --accept-outage");
+    if (const auto checked = check_plan(**plan, costs, {.accept_outage = accept_outage_});
+        !checked) {
+        return reporter.error(
+            checked.error(), (*plan)->id,
+            costs.returned.empty() ? "if this will pass soon, add --accept-outage" : "");
     }
     // Without --plan the plan was printed, and this is a part of it.
     if (plan_id_) {
@@ -372,7 +369,7 @@ int RingCommit::cancel(Admin& admin) {
     }
     int exit = exits::done;
     if (const auto plan = admin.plan()) {
-        const Estimate costs = estimate(admin, *plan, 0);
+        const PlanEstimate costs = estimate_plan(admin, *plan);
         warn(costs);
         exit = make(admin, plan->id, &costs.down);
     } else {
@@ -384,7 +381,7 @@ int RingCommit::cancel(Admin& admin) {
     return exit;
 }
 
-void RingCommit::warn(const Estimate& costs) const {
+void RingCommit::warn(const PlanEstimate& costs) const {
     std::string text = down_text(costs);
     if (!text.empty()) {
         text.pop_back();
@@ -452,7 +449,7 @@ int RingCommit::wait() {
 }
 
 Result<std::uint64_t> RingCommit::wait_for(Admin& admin, std::uint64_t number) const {
-    return wait_until_at_rest(admin, number, patience());
+    return wait_with_progress(admin, number, patience());
 }
 
 std::chrono::milliseconds RingCommit::patience() const {

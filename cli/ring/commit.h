@@ -11,8 +11,7 @@
 #include <string>
 
 #include "cli/common/tool/options.h"
-#include "cli/ring/estimate.h"
-#include "dynamo/admin.h"
+#include "dynamo/plan.h"
 
 namespace dynamo::cli {
 
@@ -27,14 +26,14 @@ class RingCommit {
     void declare_accept_loss(App& verb);
     int plan();
     int simulated();
-    [[nodiscard]] int show_plan(const Plan& plan, const Estimate& costs) const;
+    [[nodiscard]] int show_plan(const Plan& plan, const PlanEstimate& costs) const;
     int save(CommonOptions::Operator& with);
     int commit(Admin& admin);
     int cancel(Admin& admin);
     int wait();
     int transfers(Admin& admin);
     /// Prints what waits for nodes that are down.
-    void warn(const Estimate& costs) const;
+    void warn(const PlanEstimate& costs) const;
     /// Commits a plan. `down`: null for a plan that was committed already or does not exist.
     [[nodiscard]] int make(Admin& admin, const std::string& id,
                            const DownReceivers* down = nullptr);

@@ -11,14 +11,8 @@
 
 #include "cli/common/tool/options.h"
 #include "dynamo/admin.h"
-#include "dynamo/health.h"
 
 namespace dynamo::cli {
-
-/// Returns what a drained member still has to do, such as "3 requests in progress, 12 hints for
-/// n4"; empty if it is done.
-[[nodiscard]] std::string left_at(const ClusterHealth& survey, const MemberReport& member,
-                                  const DrainStatus& status);
 
 class RingDrain {
   public:

@@ -3,7 +3,6 @@
 // Threads: one owner
 #pragma once
 
-#include <string>
 #include <vector>
 
 #include "cli/common/tool/options.h"
@@ -17,7 +16,6 @@ class RingOkToStop {
 
   private:
     int run(Admin& admin);
-    [[nodiscard]] Result<std::vector<std::string>> obstacles(Admin& admin) const;
 
     const CommonOptions& common_;
     std::vector<Operand> names_;

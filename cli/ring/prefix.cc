@@ -8,9 +8,9 @@
 #include "cli/common/cluster/prefix_search.h"
 #include "cli/common/cluster/print.h"
 #include "cli/common/cluster/rule_commit.h"
-#include "cli/common/cluster/wait.h"
 #include "cli/common/kv/key_list.h"
 #include "cli/ring/rule_effects.h"
+#include "dynamo/transfers.h"
 #include "libdynamo/text/rule_commands.h"
 
 namespace dynamo::cli {

@@ -14,6 +14,7 @@
 #include "cli/common/tool/connected.h"
 #include "cli/common/tool/only_seed.h"
 #include "dynamo/health.h"
+#include "libdynamo/recipes/find_member.h"
 #include "libdynamo/text/rule_commands.h"
 
 namespace dynamo::cli {

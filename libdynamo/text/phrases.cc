@@ -4,6 +4,8 @@
 #include <array>
 #include <charconv>
 
+#include "dynamo/types.h"
+#include "dynamo/upkeep.h"
 #include "libdynamo/text/words.h"
 
 namespace dynamo {
@@ -61,6 +63,26 @@ std::string unused_placement_text(const std::string& node, const ZoneAndWeight& 
                   ", then dyn-ring commit");
 }
 
+std::string count_text(std::uint64_t count, std::string_view noun) {
+    return concat(count, " ", noun, count == 1 ? "" : "s");
+}
+
+std::string quorums_text(const Quorums& quorums) {
+    return concat("N=", quorums.copies, " R=", quorums.read_quorum, " W=", quorums.write_quorum);
+}
+
+std::string pace_text(const BackgroundPace& pace) {
+    if (pace.idle && !pace.fixed) return "free";
+    return bytes_text(pace.rate) + "/s" + (pace.fixed ? " by hand" : "");
+}
+
+std::string decimal_text(double number, int decimals) {
+    std::array<char, 32> digits{};
+    const auto written = std::to_chars(digits.data(), digits.data() + digits.size(), number,
+                                       std::chars_format::fixed, decimals);
+    return {digits.data(), written.ptr};
+}
+
 std::string bytes_text(std::uint64_t bytes) {
     constexpr std::array units = {"B", "KiB", "MiB", "GiB", "TiB", "PiB"};
     auto amount = static_cast<double>(bytes);
@@ -69,10 +91,7 @@ std::string bytes_text(std::uint64_t bytes) {
         amount /= 1024;
         ++unit;
     }
-    std::array<char, 16> digits{};
-    const auto written = std::to_chars(digits.data(), digits.data() + digits.size(), amount,
-                                       std::chars_format::fixed, unit == 0 ? 0 : 1);
-    return concat(std::string_view(digits.data(), written.ptr), " ", units[unit]);
+    return concat(decimal_text(amount, unit == 0 ? 0 : 1), " ", units[unit]);
 }
 
 std::string age_text(std::int64_t milliseconds) {

@@ -12,6 +12,9 @@
 
 namespace dynamo {
 
+struct BackgroundPace;
+struct Quorums;
+
 /// Returns texts and integers, one after the other.
 template <typename... Parts>
 [[nodiscard]] std::string concat(const Parts&... parts) {
@@ -48,6 +51,14 @@ struct ZoneAndWeight {
                                                 const ZoneAndWeight& started,
                                                 const ZoneAndWeight& in_ring);
 
+/// Returns "1 key" or "2 keys".
+[[nodiscard]] std::string count_text(std::uint64_t count, std::string_view noun);
+/// Returns "N=3 R=2 W=2".
+[[nodiscard]] std::string quorums_text(const Quorums& quorums);
+/// Returns "free", "4.0 MiB/s" or "1.0 KiB/s by hand".
+[[nodiscard]] std::string pace_text(const BackgroundPace& pace);
+/// Returns a number with this many decimals, such as "1.5".
+[[nodiscard]] std::string decimal_text(double number, int decimals);
 /// Returns "12.3 KiB".
 [[nodiscard]] std::string bytes_text(std::uint64_t bytes);
 /// Returns an age, such as "3s" or "2m10s".

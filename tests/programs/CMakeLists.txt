@@ -5,7 +5,7 @@ if(DYNAMO_SANITIZE)
 else()
     set(library dynamo_shared)
 endif()
-add_executable(library_test health_test.cc library_test.cc sessions_test.cc)
+add_executable(library_test health_test.cc library_test.cc sessions_test.cc stop_test.cc)
 target_link_libraries(library_test PRIVATE GTest::gtest GTest::gtest_main)
 add_executable(cart ${PROJECT_SOURCE_DIR}/libdynamo/examples/cart.cc)
 foreach(program library_test cart)
@@ -16,10 +16,11 @@ endforeach()
 
 set(tests programs_test.py:Cpp)
 if(NOT DYNAMO_SANITIZE)
-    list(APPEND tests programs_test.py:Manuals programs_test.py:Carts programs_test.py:Interface
-                      programs_test.py:FromGit python_test.py:Python web_test.py:Frameworks
-                      web_test.py:Shop django_test.py:DjangoCalls django_test.py:DjangoLastWriteWins
-                      django_test.py:DjangoConsistent django_test.py:DjangoSiblings django_test.py:DjangoOutage)
+    list(APPEND tests programs_test.py:Manuals programs_test.py:AdminManual programs_test.py:Carts
+                      programs_test.py:Interface programs_test.py:FromGit python_test.py:Python
+                      web_test.py:Frameworks web_test.py:Shop django_test.py:DjangoCalls
+                      django_test.py:DjangoLastWriteWins django_test.py:DjangoConsistent
+                      django_test.py:DjangoSiblings django_test.py:DjangoOutage)
 endif()
 foreach(test ${tests})
     string(REPLACE ":" ";" test ${test})

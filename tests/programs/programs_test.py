@@ -119,6 +119,35 @@ class Manuals(Programs):
         self.reports_a_wrong_address(sys.executable, "program.py")
 
 
+class AdminManual(Programs):
+    def test_joins_a_node_and_drains_another(self):
+        piece, program = code_in("libdynamo-admin.3")
+        self.write("join.cc", program)
+        self.write("drain.cc", f"""#include <dynamo/stop.h>
+            #include <iostream>
+            dynamo::Result<void> piece(dynamo::Admin* admin) {{\n{piece}return {{}};}}
+            int main() {{
+                auto admin = dynamo::Admin::open(dynamo::options_from_environment().value());
+                const auto done = piece(&*admin);
+                if (!done) std::cerr << done.error().message << std::endl;
+                return done ? 0 : dynamo::exit_code_of(done.error().code);
+            }}""")
+        for name in ("join", "drain"):
+            self.ok("g++", "-std=c++23", f"{name}.cc", *LINK, "-o", name)
+        for number in range(20):
+            self.ok("dyn-put", f"key:{number}", "value")
+        address = self.ok("dyn-cluster", "add").decode().strip()
+
+        self.assertRegex(self.ok("./join", address).decode(), r"(?s)^6 copies move, about \d+ bytes\n.*ring \d+ is at rest\n$")
+        self.assertEqual(self.ok("dyn-ring", "transfers"), b"")
+        self.assertIn(address.encode(), self.ok("dyn-ring", "members"))
+        self.assertEqual(self.tool("./join", address).returncode, 6, "it is a member already")
+        self.reports_a_wrong_address("./join", address)
+
+        self.assertRegex(self.ok("./drain"), rb"^6 partitions keep 2 copies\n$")
+        self.assertIn(b"n2 is drained as well", self.tool("dyn-ring", "ok-to-stop", "n1").stdout)
+
+
 class Carts(Programs):
     def test_keep_every_item_while_a_node_is_killed(self):
         programs = [[BUILD / "tests/cart"], [sys.executable, ROOT / "libdynamo/examples/cart.py"]] * 2
@@ -174,7 +203,7 @@ class Interface(unittest.TestCase):
         headers = re.sub(r"//.*", "", "".join(path.read_text() for path in INCLUDE.glob("dynamo/*.h")))
         types = "|".join(re.findall(r"^(?:class|struct) (\w+) ", headers, re.M))
         functions = "|".join(re.findall(r"^[\w\[][^\n(;]* (\w+)\(", headers, re.M))
-        public = re.compile(rf"dynamo::(?:({types})::(?:[~a-z]\w*|\1\(|Iterator::)|(?:{functions})[(\[])")
+        public = re.compile(rf"dynamo::(?:({types})::(?:[~a-z]\w*|\1\(|Iterator::|Node::)|(?:{functions})[(\[])")
         exported = {name.partition("@")[0] for name in self.symbols("-D", LIBRARY)}
         inner = [name for name in exported if not public.match(name)
                  and not re.match(r"dynamo_|(typeinfo|vtable).* for dynamo::\w+$", name)]

@@ -37,6 +37,9 @@ LAYERS = {
     "libdynamo/admin": ["libdynamo/client"],
     "libdynamo/recipes": ["libdynamo/bulk", "libdynamo/async"],
     "libdynamo/health": ["libdynamo/text", "libdynamo/os"],
+    "libdynamo/plan": ["libdynamo/recipes"],
+    "libdynamo/transfers": ["libdynamo/text"],
+    "libdynamo/stop": ["libdynamo/recipes"],
     "libdynamo/c": ["libdynamo/include", "libdynamo/recipes"],
     "libdynamo/examples": [],
 

@@ -32,13 +32,6 @@ Result<std::uint64_t> pace_from_text(const std::string& text) {
 
 }  // namespace
 
-std::string pace_text(const BackgroundPace& pace) {
-    if (pace.idle && !pace.fixed) {
-        return "free";
-    }
-    return bytes_text(pace.rate) + "/s" + (pace.fixed ? " by hand" : "");
-}
-
 nlohmann::ordered_json pace_json(const BackgroundPace& pace) {
     return {{"rate", pace.rate},
             {"fixed", pace.fixed},

@@ -16,7 +16,6 @@
 
 namespace dynamo::cli {
 
-[[nodiscard]] std::string pace_text(const BackgroundPace& pace);
 [[nodiscard]] nlohmann::ordered_json pace_json(const BackgroundPace& pace);
 
 /// Parses "4MiB" or "40MiB/s" as bytes per second.

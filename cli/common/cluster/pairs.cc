@@ -72,21 +72,6 @@ std::vector<std::string> addresses_of(const RingView& ring) {
     return addresses;
 }
 
-Result<NodeInfo> find_member(const RingView& ring, const std::string& name, bool former) {
-    const auto member = std::ranges::find(ring.nodes, name, &NodeInfo::name);
-    if (member != ring.nodes.end()) {
-        return *member;
-    }
-    const auto left = std::ranges::find(ring.leaving, name, &NodeInfo::name);
-    if (former && left != ring.leaving.end()) {
-        return *left;
-    }
-    std::vector<std::string> names;
-    std::ranges::transform(ring.nodes, std::back_inserter(names), &NodeInfo::name);
-    return fail(Code::bad_request,
-                fmt::format("no member is named {}; there are {}", name, fmt::join(names, ", ")));
-}
-
 Result<NodeInfo> member_named(const RingView& ring, const std::string& name) {
     const auto at = std::ranges::find_if(ring.nodes, [&](const NodeInfo& node) {
         return node.name == name || node.client_address == name;

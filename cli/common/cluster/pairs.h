@@ -20,9 +20,6 @@ struct Pair {
 
 /// Returns the client addresses of the members, in their order.
 [[nodiscard]] std::vector<std::string> addresses_of(const RingView& ring);
-/// Finds the member with this name; with `former`, also a removed one that still holds data.
-[[nodiscard]] Result<NodeInfo> find_member(const RingView& ring, const std::string& name,
-                                           bool former = false);
 /// Finds the member with this name or client address.
 [[nodiscard]] Result<NodeInfo> member_named(const RingView& ring, const std::string& name);
 

@@ -2,10 +2,8 @@
 
 #include <fmt/format.h>
 
-#include <vector>
-
 #include "cli/common/io/output.h"
-#include "libdynamo/text/reserved_keys.h"
+#include "libdynamo/recipes/stored_keys.h"
 
 namespace dynamo::cli {
 namespace {
@@ -23,31 +21,6 @@ Result<void> check_same_owners(Admin& admin, const RingView& searched) {
 }
 
 }  // namespace
-
-Result<std::set<std::string>> stored_with_prefix(Admin& admin, const RingView& ring,
-                                                 const std::string& prefix) {
-    std::vector<NodeInfo> nodes = ring.nodes;
-    nodes.insert(nodes.end(), ring.leaving.begin(), ring.leaving.end());
-    std::set<std::string> found;
-    for (const bool hints : {true, false}) {
-        for (const NodeInfo& node : nodes) {
-            std::string next;
-            do {
-                auto page = admin.stored_keys_at(node.client_address, prefix, hints, next);
-                if (!page) {
-                    Error error = page.error();
-                    error.message = "what " + node.name + " stores is unknown: " + error.message;
-                    return std::unexpected(error);
-                }
-                std::erase_if(page->keys,
-                              [](const std::string& key) { return is_reserved_key(key); });
-                found.insert(page->keys.begin(), page->keys.end());
-                next = page->next;
-            } while (!next.empty() && found.size() < most_found);
-        }
-    }
-    return found;
-}
 
 Result<void> check_no_keys(Admin& admin, const std::string& prefix) {
     const auto ring = admin.ring();
@@ -69,7 +42,7 @@ Result<void> check_no_keys(Admin& admin, const std::string& prefix) {
         Code::refused,
         fmt::format("{}{} {} stored with this prefix, for example {}; move or delete them "
                     "first, see dyn-keys --prefix",
-                    found->size() >= most_found ? "at least " : "", found->size(),
+                    found->size() >= max_found_keys ? "at least " : "", found->size(),
                     found->size() == 1 ? "key is" : "keys are", printable(*found->begin())));
 }
 

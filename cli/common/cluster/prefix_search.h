@@ -1,24 +1,14 @@
-// Looks for keys with a prefix in everything that the nodes of a ring store.
-//
-// Hints come first, at all nodes: one that is delivered meanwhile is then found at its owner.
+// Makes sure that no node stores a key with a prefix, before the prefix gets another rule.
 //
 // Threads: one owner
 // Errors:  those of the first node that does not answer: it may store a key
 #pragma once
 
-#include <cstddef>
-#include <set>
 #include <string>
 
 #include "dynamo/admin.h"
 
 namespace dynamo::cli {
-
-/// The search ends with this many keys.
-inline constexpr std::size_t most_found = 1000;
-
-[[nodiscard]] Result<std::set<std::string>> stored_with_prefix(Admin& admin, const RingView& ring,
-                                                               const std::string& prefix);
 
 /// Refuses while a key with the prefix is stored anywhere.
 [[nodiscard]] Result<void> check_no_keys(Admin& admin, const std::string& prefix);

@@ -130,10 +130,6 @@ nlohmann::ordered_json rules_json(const std::vector<PrefixRule>& rules) {
     return list;
 }
 
-std::string quorums_text(const Quorums& quorums) {
-    return fmt::format("N={} R={} W={}", quorums.copies, quorums.read_quorum, quorums.write_quorum);
-}
-
 nlohmann::ordered_json quorums_json(const Quorums& quorums) {
     return {{"copies", quorums.copies},
             {"read_quorum", quorums.read_quorum},

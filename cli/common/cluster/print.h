@@ -28,8 +28,6 @@ namespace dynamo::cli {
 [[nodiscard]] std::string rule_text(const PrefixRule& rule);
 [[nodiscard]] nlohmann::ordered_json rule_json(const PrefixRule& rule);
 [[nodiscard]] nlohmann::ordered_json rules_json(const std::vector<PrefixRule>& rules);
-/// Returns "N=3 R=2 W=2".
-[[nodiscard]] std::string quorums_text(const Quorums& quorums);
 [[nodiscard]] nlohmann::ordered_json quorums_json(const Quorums& quorums);
 /// Returns "add n4 127.0.0.1:7104 zone z1 weight 100  # more room".
 [[nodiscard]] std::string staged_text(const StagedChange& change);

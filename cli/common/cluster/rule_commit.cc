@@ -6,7 +6,7 @@
 #include <thread>
 
 #include "cli/common/cluster/print.h"
-#include "cli/common/cluster/wait.h"
+#include "dynamo/transfers.h"
 
 namespace dynamo::cli {
 namespace {

@@ -2,94 +2,19 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
-#include <iterator>
-#include <map>
 #include <nlohmann/json.hpp>
-#include <set>
 
 #include "cli/common/cluster/pace.h"
-#include "libdynamo/text/words.h"
+#include "cli/common/io/progress.h"
 
 namespace dynamo::cli {
 namespace {
-
-const MemberReport* find(const ClusterHealth& survey, const std::string& name) {
-    for (const auto* reports : {&survey.members, &survey.leaving}) {
-        const auto found = std::ranges::find(*reports, name,
-                                             [](const MemberReport& one) { return one.node.name; });
-        if (found != reports->end()) {
-            return &*found;
-        }
-    }
-    return nullptr;
-}
-
-bool answers(const ClusterHealth& survey, const std::string& name) {
-    const MemberReport* const report = find(survey, name);
-    return report != nullptr && survey.is_up(*report);
-}
-
-/// Returns why a node cannot receive data; empty if it can.
-std::string why_not(const ClusterHealth& survey, const std::string& name) {
-    if (!answers(survey, name)) {
-        return name + " does not answer";
-    }
-    const auto& status = find(survey, name)->status;
-    return status && status->writes_refused ? "the disk of " + name + " is full" : "";
-}
-
-std::string blocker_of_gain(const ClusterHealth& survey, const std::string& node,
-                            const MovingPartition& moving) {
-    if (std::string own = why_not(survey, node); !own.empty()) {
-        return own;
-    }
-    std::vector<std::string> silent;
-    unsigned reached = 0;
-    for (const std::string& source : moving.from) {
-        answers(survey, source) ? static_cast<void>(++reached) : silent.push_back(source);
-    }
-    return reached >= moving.sources ? "" : fmt::format("waits for {}", fmt::join(silent, ", "));
-}
-
-std::string blocker_of_leave(const ClusterHealth& survey, const MemberReport& former) {
-    if (!survey.is_up(former)) {
-        return former.node.name + " does not answer";
-    }
-    // Every new owner of its partitions has to confirm, and any member can be one.
-    for (const MemberReport& member : survey.members) {
-        if (std::string other = why_not(survey, member.node.name); !other.empty()) {
-            return "may wait: " + other;
-        }
-    }
-    return {};
-}
-
-TransferRow row_of_leave(const ClusterHealth& survey, const MemberReport& former) {
-    TransferRow row{.node = former.node.name, .gains = false, .work = former.work};
-    row.blocker = blocker_of_leave(survey, former);
-    if (former.state == "leaving") {
-        // It delivers the partitions that it still serves when the new owners have copied them.
-        const auto served =
-            std::ranges::count_if(survey.ring.moving, [&](const MovingPartition& moving) {
-                return std::ranges::find(moving.from, former.node.name) != moving.from.end();
-            });
-        row.left = former.work.leaving + static_cast<unsigned>(served);
-        row.goes_on = former.work.leaving > 0 || former.work.hints > 0;
-    }
-    return row;
-}
-
-bool is_owner(const RingView& ring, unsigned partition, const std::string& id) {
-    return std::ranges::any_of(ring.owners.at(partition),
-                               [&](unsigned owner) { return ring.nodes[owner].id == id; });
-}
 
 std::string known_count_text(const std::optional<unsigned>& count) {
     return count ? std::to_string(*count) : "-";
 }
 
-std::string state_text(const TransferRow& row) {
+std::string state_text(const NodeTransfer& row) {
     if (!row.blocker.empty()) {
         return row.blocker;
     }
@@ -109,109 +34,9 @@ std::string state_text(const TransferRow& row) {
 
 }  // namespace
 
-std::vector<std::string> takers_of(const ClusterHealth& survey, const MovingPartition& moving) {
-    std::vector<std::string> come;
-    std::ranges::copy_if(moving.waiting, std::back_inserter(come), [&](const std::string& node) {
-        return std::ranges::find(moving.from, node) == moving.from.end() && answers(survey, node);
-    });
-    return come.empty() ? moving.waiting : come;
-}
-
-std::vector<TransferRow> transfers_of(const ClusterHealth& survey) {
-    std::map<std::string, TransferRow> gains;
-    std::map<std::string, std::set<std::string>> partners;
-    for (const MovingPartition& moving : survey.ring.moving) {
-        for (const std::string& node : takers_of(survey, moving)) {
-            TransferRow& row = gains[node];
-            row.left = row.left.value_or(0) + 1;
-            partners[node].insert(moving.from.begin(), moving.from.end());
-            std::string blocker = blocker_of_gain(survey, node, moving);
-            row.goes_on = row.goes_on || blocker.empty();
-            if (row.blocker.empty()) {
-                row.blocker = std::move(blocker);
-            }
-        }
-    }
-    std::vector<TransferRow> rows;
-    for (auto& [node, row] : gains) {
-        row.node = node;
-        partners[node].erase(node);
-        row.partners.assign(partners[node].begin(), partners[node].end());
-        std::ranges::sort(row.partners, is_named_before);
-        if (const MemberReport* const report = find(survey, node)) {
-            row.work = report->work;
-        }
-        rows.push_back(std::move(row));
-    }
-    std::ranges::sort(rows, is_named_before, &TransferRow::node);
-    for (const MemberReport& former : survey.leaving) {
-        rows.push_back(row_of_leave(survey, former));
-    }
-    return rows;
-}
-
-std::vector<TransferRow> transfers_of(Admin& admin, const ClusterHealth& survey) {
-    std::vector<TransferRow> rows = transfers_of(survey);
-    if (const RingEpoch* const change = survey.ring.last_change();
-        change != nullptr && !survey.ring.moving.empty()) {
-        if (const auto before = admin.ring_version(change->number - 1)) {
-            count_done(survey.ring, *before, rows);
-        }
-    }
-    for (TransferRow& row : rows) {
-        const MemberReport* const report = row.goes_on ? find(survey, row.node) : nullptr;
-        if (report == nullptr || !survey.only_seed.empty()) {
-            continue;
-        }
-        if (const auto upkeep = admin.upkeep_at(report->node.client_address, false)) {
-            row.pace = upkeep->pace;
-        }
-    }
-    return rows;
-}
-
-void count_done(const RingView& ring, const RingView& before, std::vector<TransferRow>& rows) {
-    for (TransferRow& row : rows) {
-        const auto node = std::ranges::find(ring.nodes, row.node, &NodeInfo::name);
-        if (!row.gains || node == ring.nodes.end()) {
-            continue;
-        }
-        std::set<unsigned> given;
-        for (unsigned partition = 0; partition < ring.partitions; ++partition) {
-            if (is_owner(ring, partition, node->id) && !is_owner(before, partition, node->id)) {
-                given.insert(partition);
-            }
-        }
-        for (const MovingPartition& moving : ring.moving) {
-            if (std::ranges::find(moving.waiting, row.node) != moving.waiting.end()) {
-                given.erase(moving.partition);
-            }
-        }
-        row.done = static_cast<unsigned>(given.size());
-    }
-}
-
-std::vector<std::string> blockers_of(const std::vector<TransferRow>& rows) {
-    std::vector<std::string> sentences;
-    for (const TransferRow& row : rows) {
-        if (!row.blocker.empty()) {
-            sentences.push_back(fmt::format("{} cannot {}: {}", row.node,
-                                            row.gains ? "take over" : "hand over", row.blocker));
-        } else if (row.pace && row.pace->fixed) {
-            sentences.push_back(fmt::format("{} {} data at {}", row.node,
-                                            row.gains ? "receives" : "sends",
-                                            pace_text(*row.pace)));
-        } else if (row.work.move_limit > 0) {
-            sentences.push_back(fmt::format("the moves of {} are limited to {}/s", row.node,
-                                            bytes_text(row.work.move_limit)));
-        }
-    }
-    return sentences;
-}
-
-Table transfers_table(const std::vector<TransferRow>& rows) {
+Table transfers_table(const std::vector<NodeTransfer>& rows) {
     Table table({{"NODE"}, {"DOES"}, {"LEFT", true}, {"DONE", true}, {"FROM"}, {"STATE"}});
-    for (const TransferRow& row : rows) {
+    for (const NodeTransfer& row : rows) {
         table.add({row.node, row.gains ? "takes over" : "hands over", known_count_text(row.left),
                    known_count_text(row.done),
                    row.partners.empty() ? "-" : fmt::format("{}", fmt::join(row.partners, ",")),
@@ -220,9 +45,9 @@ Table transfers_table(const std::vector<TransferRow>& rows) {
     return table;
 }
 
-nlohmann::ordered_json transfers_json(const RingView& ring, const std::vector<TransferRow>& rows) {
+nlohmann::ordered_json transfers_json(const RingView& ring, const std::vector<NodeTransfer>& rows) {
     auto list = nlohmann::ordered_json::array();
-    for (const TransferRow& row : rows) {
+    for (const NodeTransfer& row : rows) {
         nlohmann::ordered_json one = {{"node", as_utf8(row.node)},
                                       {"does", row.gains ? "takes_over" : "hands_over"}};
         if (row.left) {
@@ -258,6 +83,18 @@ nlohmann::ordered_json transfers_json(const RingView& ring, const std::vector<Tr
             {"ring", ring.number},
             {"transfers", std::move(list)},
             {"partitions", std::move(partitions)}};
+}
+
+Result<std::uint64_t> wait_with_progress(Admin& admin, std::uint64_t ring,
+                                         std::chrono::milliseconds idle_timeout) {
+    Progress progress("partition copies");
+    const auto show = [&progress](unsigned done, unsigned total) {
+        progress.show(done, 0, static_cast<double>(done) / total);
+    };
+    auto at_rest =
+        wait_until_at_rest(admin, ring, {.idle_timeout = idle_timeout, .on_progress = show});
+    progress.clear();
+    return at_rest;
 }
 
 }  // namespace dynamo::cli

@@ -125,10 +125,6 @@ Result<std::string> from_hex_text(std::string_view text) {
     return out;
 }
 
-std::string count_text(std::uint64_t count, std::string_view noun) {
-    return fmt::format("{} {}{}", count, noun, count == 1 ? "" : "s");
-}
-
 std::string dumped(const nlohmann::ordered_json& json) {
     std::string text = json.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace);
     return without_controls(std::move(text));

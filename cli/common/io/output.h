@@ -50,9 +50,6 @@ void silence_notes();
 
 [[nodiscard]] Result<std::string> from_hex_text(std::string_view text);
 
-/// Returns "1 key" or "3 keys".
-[[nodiscard]] std::string count_text(std::uint64_t count, std::string_view noun);
-
 // ---------------------------------------------------------------------------------------- JSON
 
 /// Returns one line of JSON. Bytes that are not UTF-8 are replaced; this never throws.

@@ -120,7 +120,7 @@ std::string section(const HtmlTable& table) {
                        table.html());
 }
 
-std::string transfers(const std::vector<TransferRow>& rows) {
+std::string transfers(const std::vector<NodeTransfer>& rows) {
     return rows.empty() ? ""
                         : section(html_table("Data that moves",
                                              "What the last ring change still moves, in partitions",

@@ -18,9 +18,9 @@ namespace dynamo::cli {
 
 struct Report {
     ClusterHealth health;
-    std::vector<TransferRow> transfers;  ///< what the last ring change still moves
-    std::optional<KeyCount> keys;        ///< of the whole cluster; none: a partition was silent
-    std::int64_t wall_ms = 0;            ///< when all this was asked
+    std::vector<NodeTransfer> transfers;  ///< what the last ring change still moves
+    std::optional<KeyCount> keys;         ///< of the whole cluster; none: a partition was silent
+    std::int64_t wall_ms = 0;             ///< when all this was asked
 };
 
 /// Asks all nodes.

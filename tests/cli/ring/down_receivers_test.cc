@@ -1,4 +1,4 @@
-#include "cli/ring/down_receivers.h"
+#include "libdynamo/plan/down_receivers.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,10 +1,12 @@
-#include "cli/ring/estimate.h"
+#include "libdynamo/plan/estimate.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <nlohmann/json.hpp>
 
+#include "cli/ring/plan_output.h"
+#include "libdynamo/plan/stuck.h"
 #include "tests/cli/ring/ring_of_three.h"
 
 namespace dynamo::cli {
@@ -35,21 +37,21 @@ NodeStatus with_disk(const std::string& name, std::uint64_t stored, std::uint64_
 
 TEST(plan, says_when_partitions_are_too_few_for_the_nodes) {
     Plan plan = two_more();
-    EXPECT_THAT(not_asked(plan).notes, testing::IsEmpty());
+    EXPECT_THAT(estimate_simulated_plan(plan).notes, testing::IsEmpty());
     plan.after.nodes.push_back(node("n4"));
     plan.after.owners[0] = {0, 1, 3};
-    EXPECT_THAT(plan_text(plan, not_asked(plan)),
+    EXPECT_THAT(plan_text(plan, estimate_simulated_plan(plan)),
                 HasSubstr("NOTE 4 partitions are too few to balance 4 nodes: a node holds from 1 "
                           "to 4; a new cluster can have --partitions 256"));
     plan.after.partitions = 16;
-    EXPECT_THAT(not_asked(plan).notes, testing::IsEmpty());
+    EXPECT_THAT(estimate_simulated_plan(plan).notes, testing::IsEmpty());
 }
 
 TEST(plan, counts_the_partitions_that_a_node_gains_by_their_own_sizes) {
-    const Estimate costs =
-        estimate(two_more(),
-                 {with_disk("n1", 4096, 4096), with_disk("n2", 0, 9000), with_disk("n3", 0, 9000)},
-                 1024, PartitionSize{10, 1024}, {0, 7, 0.5});
+    const PlanEstimate costs = estimate_costs(
+        two_more(),
+        {with_disk("n1", 4096, 4096), with_disk("n2", 0, 9000), with_disk("n3", 0, 9000)}, 1024,
+        PartitionSize{10, 1024}, {0, 7, 0.5});
     EXPECT_EQ(costs.nodes[1].receives, 7168U);
     EXPECT_EQ(costs.nodes[2].receives, 512U);
     EXPECT_EQ(costs.nodes[0].sends, 7680U);
@@ -58,7 +60,7 @@ TEST(plan, counts_the_partitions_that_a_node_gains_by_their_own_sizes) {
 
 TEST(plan, has_the_fields_that_scripts_lean_on) {
     const Plan plan = two_more();
-    const Estimate costs = estimate(
+    const PlanEstimate costs = estimate_costs(
         plan, {with_disk("n1", 4096, 4096), with_disk("n2", 0, 4096), with_disk("n3", 0, 8192)},
         1024);
     const auto json = plan_json(plan, costs);
@@ -84,12 +86,13 @@ TEST(plan, has_the_fields_that_scripts_lean_on) {
 TEST(plan, is_estimated_by_those_who_answer) {
     const Plan plan = two_more();
     const Result<NodeStatus> silent = fail(Code::unreachable, "nobody there");
-    const Estimate costs = estimate(plan, {with_disk("n1", 4096, 4096), silent, silent}, 0);
+    const PlanEstimate costs =
+        estimate_costs(plan, {with_disk("n1", 4096, 4096), silent, silent}, 0);
     EXPECT_EQ(costs.bytes, 8192);
     EXPECT_FALSE(costs.nodes[1].peak);
     EXPECT_EQ(costs.seconds, 1u) << "at the usual pace";
     EXPECT_THAT(plan_text(plan, costs), HasSubstr("copies ok  disk unknown for n2, n3\n"));
-    const Estimate unknown = estimate(plan, {silent, silent, silent}, 1024);
+    const PlanEstimate unknown = estimate_costs(plan, {silent, silent, silent}, 1024);
     EXPECT_FALSE(unknown.known);
     EXPECT_TRUE(plan_json(plan, unknown)["bytes"].is_null());
     EXPECT_THAT(plan_text(plan, unknown), HasSubstr("(minimum 8)\n"));
@@ -97,7 +100,7 @@ TEST(plan, is_estimated_by_those_who_answer) {
 
 TEST(plan, of_a_saved_ring_asks_nobody_and_cannot_be_committed) {
     const Plan plan = two_more();
-    const Estimate costs = not_asked(plan);
+    const PlanEstimate costs = estimate_simulated_plan(plan);
     EXPECT_THAT(plan_text(plan, costs), HasSubstr("copies ok  disk not asked\n"));
     EXPECT_FALSE(plan_json(plan, costs).contains("next"));
     EXPECT_TRUE(plan_json(plan, costs)["bytes"].is_null());
@@ -105,7 +108,7 @@ TEST(plan, of_a_saved_ring_asks_nobody_and_cannot_be_committed) {
 
 TEST(plan, has_a_row_a_node_for_programs) {
     const Plan plan = two_more();
-    const Estimate costs = estimate(
+    const PlanEstimate costs = estimate_costs(
         plan, {with_disk("n1", 4096, 4096), with_disk("n2", 0, 4096), with_disk("n3", 0, 8192)}, 0);
     EXPECT_EQ(plan_tsv(plan, costs),
               "n1\tz1\t100\t4->4\t50%\t8192\t0\t127.0.0.1:7101\n"
@@ -116,7 +119,7 @@ TEST(plan, has_a_row_a_node_for_programs) {
 TEST(plan, names_the_partitions_that_it_leaves_too_few_copies) {
     Plan plan = two_more();
     plan.short_partitions = {0, 1, 3};
-    Estimate costs = estimate(plan, all_well(), 0);
+    PlanEstimate costs = estimate_costs(plan, all_well(), 0);
     EXPECT_THAT(plan_text(plan, costs), HasSubstr("copies fewer than W=2 of 3 partitions  disk"));
     EXPECT_TRUE(plan_json(plan, costs)["short_keys"].is_null());
     costs.short_keys = {300, true, 0};
@@ -141,25 +144,25 @@ TEST(plan, says_what_cannot_move_while_nodes_are_away) {
     plan.after.write_quorum = 2;
     plan.after.nodes.push_back(node("n4"));
     plan.after.owners[0] = {3, 1, 2};
-    Estimate costs;
+    PlanEstimate costs;
     find_stuck(assess_health(three_nodes(), reports), plan, costs);
     EXPECT_EQ(costs.stuck, 1u);
-    EXPECT_THAT(stuck_text(costs), HasSubstr("1 partition cannot move while n2, n3 are down"));
+    EXPECT_THAT(costs.stuck_text(), HasSubstr("1 partition cannot move while n2, n3 are down"));
     EXPECT_TRUE(is_doubtful(plan, costs));
 
     // This machine alone does not reach the second.
     reports[0]->peers[0] = {node("n2").id, false, 900, 0};
-    Estimate fine;
+    PlanEstimate fine;
     find_stuck(assess_health(three_nodes(), reports), plan, fine);
     EXPECT_EQ(fine.stuck, 0u);
-    EXPECT_EQ(stuck_text(fine), "");
+    EXPECT_EQ(fine.stuck_text(), "");
 
     // Nobody waits for who is lost.
     reports[0]->peers[0].suspected = true;
     RingView ring = three_nodes();
     ring.staged = {{"lost", node("n2"), 0, ""}, {"lost", node("n3"), 0, ""}};
     plan.after.owners[0] = {0, 3};
-    Estimate lost;
+    PlanEstimate lost;
     find_stuck(assess_health(ring, reports), plan, lost);
     EXPECT_EQ(lost.stuck, 0u);
 }

@@ -5,10 +5,11 @@
 
 #include "cli/common/cluster/print.h"
 #include "cli/common/cluster/transfers.h"
-#include "cli/common/cluster/wait.h"
-#include "cli/ring/absence.h"
-#include "cli/ring/drain.h"
 #include "cli/ring/view/difference.h"
+#include "libdynamo/stop/absence.h"
+#include "libdynamo/stop/drain.h"
+#include "libdynamo/transfers/transfers.h"
+#include "libdynamo/transfers/wait.h"
 #include "tests/cli/ring/ring_of_three.h"
 
 namespace dynamo::cli {

@@ -1,37 +1,37 @@
-#include "cli/ring/down_receivers.h"
-
-#include <fmt/format.h>
+#include "libdynamo/plan/down_receivers.h"
 
 #include <algorithm>
 
-namespace dynamo::cli {
+#include "libdynamo/text/phrases.h"
+
+namespace dynamo {
 namespace {
 
 std::string members_text(const DownReceivers& down) {
     const std::string copies =
-        fmt::format("{} partition {}", down.copies, down.copies == 1 ? "copy" : "copies");
+        concat(down.copies, " partition ", down.copies == 1 ? "copy" : "copies");
     const std::string meanwhile =
         "Until then fewer owners serve these partitions, " +
         (down.leaving.empty() ? "and former owners keep their copies"
-                              : fmt::format("former owners keep their copies, and {} cannot leave",
-                                            fmt::join(down.leaving, ", ")));
+                              : concat("former owners keep their copies, and ",
+                                       join_texts(down.leaving, ", "), " cannot leave"));
     if (down.members.size() == 1) {
-        return fmt::format(
-            "{0} is down and receives {1} only when it is back. {2}. Start {0}, or, if it does "
-            "not come back, run dyn-ring remove {0}\n",
-            down.members.front(), copies, meanwhile);
+        return concat(down.members.front(), " is down and receives ", copies,
+                      " only when it is back. ", meanwhile, ". Start ", down.members.front(),
+                      ", or, if it does not come back, run dyn-ring remove ", down.members.front(),
+                      "\n");
     }
-    return fmt::format(
-        "{} are down and receive {} only when they are back. {}. Start them, or, if they do "
-        "not come back, run dyn-ring remove {}\n",
-        fmt::join(down.members, ", "), copies, meanwhile, fmt::join(down.members, " "));
+    return concat(join_texts(down.members, ", "), " are down and receive ", copies,
+                  " only when they are back. ", meanwhile,
+                  ". Start them, or, if they do not come back, run dyn-ring remove ",
+                  join_texts(down.members, " "), "\n");
 }
 
 std::string joining_text(const DownReceivers& down) {
     const bool one = down.joining.size() == 1;
-    return fmt::format("{} {} to join, but {} not answer: start {}, or run dyn-ring discard\n",
-                       fmt::join(down.joining, ", "), one ? "is" : "are", one ? "does" : "do",
-                       one ? "it" : "them");
+    return concat(join_texts(down.joining, ", "), " ", one ? "is" : "are", " to join, but ",
+                  one ? "does" : "do", " not answer: start ", one ? "it" : "them",
+                  ", or run dyn-ring discard\n");
 }
 
 }  // namespace
@@ -77,4 +77,4 @@ DownReceivers find_down_receivers(const RingView& before, const Plan& plan,
     return down;
 }
 
-}  // namespace dynamo::cli
+}  // namespace dynamo

@@ -10,7 +10,7 @@
 
 #include "dynamo/admin.h"
 
-namespace dynamo::cli {
+namespace dynamo {
 
 struct MoveSizes {
     std::optional<PartitionSize> average;  ///< of all partitions
@@ -22,4 +22,4 @@ struct MoveSizes {
 [[nodiscard]] MoveSizes ask_move_sizes(Admin& admin, const RingView& before, const Plan& plan,
                                        const std::vector<std::string>& silent);
 
-}  // namespace dynamo::cli
+}  // namespace dynamo

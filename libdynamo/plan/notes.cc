@@ -1,17 +1,16 @@
-#include "cli/ring/plan_notes.h"
-
-#include <fmt/format.h>
+#include "libdynamo/plan/notes.h"
 
 #include <algorithm>
 #include <bit>
 #include <map>
 #include <set>
 
-#include "cli/common/cluster/prefix_search.h"
-#include "cli/common/cluster/print.h"
-#include "cli/common/dumps/unread.h"
+#include "dynamo/plan.h"
+#include "libdynamo/recipes/stored_keys.h"
+#include "libdynamo/text/phrases.h"
+#include "libdynamo/text/utf8.h"
 
-namespace dynamo::cli {
+namespace dynamo {
 namespace {
 
 using Notes = std::vector<std::string>;
@@ -35,15 +34,14 @@ void note_weights(const RingView& before, const Plan& plan, Notes& notes) {
         const bool holds_all = row.owns_after == before.partitions;
         const std::string why =
             holds_all && plan.after.nodes.size() <= plan.after.copies
-                ? fmt::format("each of {} nodes has to hold a copy; add a node",
-                              plan.after.nodes.size())
+                ? concat("each of ", plan.after.nodes.size(),
+                         " nodes has to hold a copy; add a node")
             : holds_all && zones.size() > 1 && zones.at(row.node.zone) == 1
                 ? "its zone has to hold a copy, and has no other node; add one there"
             : holds_all ? "no node can hold more"
                         : "its share comes out the same";
-        notes.push_back(
-            fmt::format("the weight of {} has no effect: it keeps {} partitions, because {}",
-                        row.node.name, row.owns_after, why));
+        notes.push_back(concat("the weight of ", row.node.name, " has no effect: it keeps ",
+                               row.owns_after, " partitions, because ", why));
     }
 }
 
@@ -61,10 +59,11 @@ void note_uneven_zones(const Plan& plan, Notes& notes) {
     constexpr double uneven = 1.4;
     if (most.node.zone != least.node.zone && load(most) > uneven * load(least) &&
         most.owns_after > least.owns_after + 1) {
-        notes.push_back(fmt::format(
-            "{} holds {:.1f} times as much as {} for its weight, because copies go to different "
-            "zones first; add nodes to zone {}",
-            most.node.name, load(most) / load(least), least.node.name, printable(most.node.zone)));
+        notes.push_back(concat(
+            most.node.name, " holds ", decimal_text(load(most) / load(least), 1),
+            " times as much as ", least.node.name,
+            " for its weight, because copies go to different zones first; add nodes to zone ",
+            printable(most.node.zone)));
     }
 }
 
@@ -76,10 +75,9 @@ void note_new_zones(const RingView& before, const RingView& after, Notes& notes)
     std::erase(known, "");
     for (const auto& [zone, nodes] : nodes_by_zone(after)) {
         if (!known.empty() && !nodes_by_zone(before).contains(zone)) {
-            notes.push_back(fmt::format(
-                "{}; the ring has {}",
-                zone.empty() ? "a node has no zone" : "zone " + printable(zone) + " is new",
-                names_text(known)));
+            notes.push_back(
+                concat(zone.empty() ? "a node has no zone" : "zone " + printable(zone) + " is new",
+                       "; the ring has ", names_text(known)));
         }
     }
 }
@@ -99,22 +97,22 @@ void note_zone_loss(const RingView& after, Notes& notes) {
                 })));
         }
         const std::size_t copies = after.owners.front().size();
-        by_effect[fmt::format("{} of {} copies{}{}", least, copies,
-                              least == 0            ? ", so some keys could not be read"
-                              : least <= copies / 2 ? ", too few for locks and consistent keys"
-                                                    : "",
-                              2 * zone.second >= after.nodes.size()
-                                  ? ", and no majority to change the ring"
-                                  : "")]
+        by_effect[concat(least, " of ", copies, " copies",
+                         least == 0            ? ", so some keys could not be read"
+                         : least <= copies / 2 ? ", too few for locks and consistent keys"
+                                               : "",
+                         2 * zone.second >= after.nodes.size()
+                             ? ", and no majority to change the ring"
+                             : "")]
             .push_back(zone.first.empty() ? "-" : printable(zone.first));
     }
     for (const auto& [effect, names] : by_effect) {
-        notes.push_back(fmt::format(
-            "the loss of {} would leave {}",
-            by_effect.size() == 1
-                ? "any one zone"
-                : (names.size() == 1 ? "zone " : "one of the zones ") + names_text(names),
-            effect));
+        notes.push_back(
+            concat("the loss of ",
+                   by_effect.size() == 1
+                       ? "any one zone"
+                       : (names.size() == 1 ? "zone " : "one of the zones ") + names_text(names),
+                   " would leave ", effect));
     }
 }
 
@@ -122,20 +120,18 @@ void note_zone_loss(const RingView& after, Notes& notes) {
 void note_spare_nodes(const RingView& ring, Notes& notes) {
     const std::size_t nodes = ring.nodes.size();
     if (ring.copies > nodes) {
-        notes.push_back(
-            fmt::format("N={} exceeds the {}, so a key has fewer copies until more nodes join",
-                        ring.copies, count_text(nodes, "node")));
+        notes.push_back(concat("N=", ring.copies, " exceeds the ", count_text(nodes, "node"),
+                               ", so a key has fewer copies until more nodes join"));
     }
     const bool reads = ring.read_quorum >= nodes;
     const bool writes = ring.write_quorum >= nodes;
     if (nodes > 1 && (reads || writes)) {
-        notes.push_back(
-            fmt::format("{} leaves none of the {} nodes to spare: {} fail while any node is down, "
-                        "also for a restart",
-                        quorums_text(ring.quorums()), nodes,
-                        !writes ? "reads"
-                        : reads ? "reads and writes"
-                                : "writes"));
+        notes.push_back(concat(quorums_text(ring.quorums()), " leaves none of the ", nodes,
+                               " nodes to spare: ",
+                               !writes ? "reads"
+                               : reads ? "reads and writes"
+                                       : "writes",
+                               " fail while any node is down, also for a restart"));
     }
 }
 
@@ -180,10 +176,10 @@ std::vector<std::string> size_notes(const RingView& ring) {
     }
     const std::size_t better =
         std::clamp<std::size_t>(std::bit_ceil(min_per_node * nodes), 256, 16384);
-    notes.push_back(
-        fmt::format("{} partitions are too few to balance {} nodes: a node holds from {} to {}; a "
-                    "new cluster can have --partitions {}, see dynamo-sizing(7)",
-                    ring.partitions, nodes, least, most, better));
+    notes.push_back(concat(ring.partitions, " partitions are too few to balance ", nodes,
+                           " nodes: a node holds from ", least, " to ", most,
+                           "; a new cluster can have --partitions ", better,
+                           ", see dynamo-sizing(7)"));
     return notes;
 }
 
@@ -191,9 +187,9 @@ std::vector<std::string> plan_notes(const ClusterHealth& before, const Plan& pla
     const RingView& after = plan.after;
     Notes notes = size_notes(after);
     if (after.quorums() != before.ring.quorums()) {
-        notes.push_back(
-            fmt::format("{} becomes {}; requests meet both until all owners have caught up",
-                        quorums_text(before.ring.quorums()), quorums_text(after.quorums())));
+        notes.push_back(concat(quorums_text(before.ring.quorums()), " becomes ",
+                               quorums_text(after.quorums()),
+                               "; requests meet both until all owners have caught up"));
         if (after.read_quorum + after.write_quorum <= after.copies) {
             notes.emplace_back(
                 "R + W is not more than N, so a read may miss an acknowledged write");
@@ -246,21 +242,4 @@ std::vector<std::string> keys_without_majority(Admin& admin, const ClusterHealth
     return {keys.begin(), keys.end()};
 }
 
-std::string losses_text(const Plan::Losses& losses, const std::vector<std::string>& keys) {
-    const auto line = [](const std::string& what, const std::vector<unsigned>& partitions) {
-        constexpr std::size_t max_ranges = 8;
-        return fmt::format("LOSS {}: {}", what,
-                           partitions.empty()
-                               ? "none"
-                               : fmt::format("{} ({})", count_text(partitions.size(), "partition"),
-                                             ranges_text(partitions, max_ranges)));
-    };
-    std::vector<std::string> shown(keys.size());
-    std::ranges::transform(keys, shown.begin(), printable);
-    return fmt::format("{}\n{}\n{}{}\n", line("no copy is left", losses.without_copy),
-                       line("acknowledged writes may be missing", losses.without_writes),
-                       line("consistent keys lose their majority", losses.without_majority),
-                       keys.empty() ? "" : ", with at least " + names_text(shown));
-}
-
-}  // namespace dynamo::cli
+}  // namespace dynamo

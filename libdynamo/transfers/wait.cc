@@ -1,21 +1,20 @@
-#include "cli/common/cluster/wait.h"
-
-#include <fmt/format.h>
+#include "libdynamo/transfers/wait.h"
 
 #include <algorithm>
 #include <thread>
 
-#include "cli/common/io/progress.h"
+#include "libdynamo/text/phrases.h"
+#include "libdynamo/transfers/transfers.h"
 
-namespace dynamo::cli {
+namespace dynamo {
 namespace {
 
 using Clock = std::chrono::steady_clock;
 
-/// Whether a transfer makes progress. A large partition can take longer than `patience`. A node of
+/// Whether a transfer makes progress. A large partition can take longer than the timeout. A node of
 /// an older release counts no steps; it then keeps sending offers without finishing a comparison,
 /// while one that is stuck starts comparison after comparison.
-bool gets_on(const TransferRow& row, const NodeWork& before) {
+bool gets_on(const NodeTransfer& row, const NodeWork& before) {
     const NodeWork& now = row.work;
     const bool has_stepped =
         now.move_steps ? now.move_steps > before.move_steps
@@ -31,17 +30,17 @@ Error not_at_rest(Admin& admin, const Result<ClusterHealth>& seen, std::uint64_t
     if (!seen) {
         return {
             Code::timed_out,
-            fmt::format("ring {} is committed, but no node tells whether all data has moved: {}",
-                        ring, seen.error().message),
+            concat("ring ", ring, " is committed, but no node tells whether all data has moved: ",
+                   seen.error().message),
             seen.error().node, Applied::yes};
     }
     const auto obstacles = obstacles_of(*seen, transfers_of(admin, *seen), ring);
-    return {Code::timed_out,
-            fmt::format(
-                "ring {} is committed, but not every node knows it, or data is still moving{}{}",
-                ring, obstacles.empty() ? "" : ": ", fmt::join(obstacles, "; ")),
-            {},
-            Applied::yes};
+    return {
+        Code::timed_out,
+        concat("ring ", ring, " is committed, but not every node knows it, or data is still moving",
+               obstacles.empty() ? "" : ": ", join_texts(obstacles, "; ")),
+        {},
+        Applied::yes};
 }
 
 }  // namespace
@@ -60,7 +59,7 @@ bool Headway::is_made_in(const ClusterHealth& survey) {
     bool made = survey.ring.number > ring_ || left < least_;
     least_ = made ? left : least_;
     ring_ = survey.ring.number;
-    for (const TransferRow& row : transfers_of(survey)) {
+    for (const NodeTransfer& row : transfers_of(survey)) {
         if (!row.goes_on || row.work == NodeWork{} || !row.work.error.empty()) {
             continue;
         }
@@ -82,16 +81,16 @@ bool is_at_rest(const ClusterHealth& survey, std::uint64_t ring) {
                                 [&](const MemberReport& former) { return survey.is_up(former); });
 }
 
-std::vector<std::string> obstacles_of(const ClusterHealth& survey, std::vector<TransferRow> rows,
+std::vector<std::string> obstacles_of(const ClusterHealth& survey, std::vector<NodeTransfer> rows,
                                       std::uint64_t ring) {
     // Removed nodes that do not answer are not waited for.
-    std::erase_if(rows, [](const TransferRow& row) { return !row.gains && !row.left; });
+    std::erase_if(rows, [](const NodeTransfer& row) { return !row.gains && !row.left; });
     std::vector<std::string> sentences = blockers_of(rows);
     const std::uint64_t newest = std::max(ring, survey.newest_ring);
     for (const MemberReport& member : survey.members) {
         if (is_behind(member, newest)) {
-            sentences.push_back(fmt::format("{} knows ring {}, not {}", member.node.name,
-                                            member.status->ring, newest));
+            sentences.push_back(
+                concat(member.node.name, " knows ring ", member.status->ring, ", not ", newest));
         } else if (survey.ring.moving.empty() && member.answers() && member.work.moving > 0) {
             sentences.push_back(member.node.name + " has not heard that all data has moved");
         } else if (!member.work.error.empty()) {
@@ -99,25 +98,23 @@ std::vector<std::string> obstacles_of(const ClusterHealth& survey, std::vector<T
         }
     }
     if (survey.open_vote > 0) {
-        sentences.push_back(fmt::format("the vote on ring {} is open", survey.open_vote));
+        sentences.push_back(concat("the vote on ring ", survey.open_vote, " is open"));
     }
     if (!sentences.empty()) {
         return sentences;
     }
-    for (const TransferRow& row : rows) {
+    for (const NodeTransfer& row : rows) {
         const bool hints_only = !row.gains && row.left == 0u && row.work.hints > 0;
-        sentences.push_back(
-            hints_only ? fmt::format("{} delivers {} hints", row.node, row.work.hints)
-                       : fmt::format("{} {} {} partitions", row.node,
-                                     row.gains ? "receives" : "sends", row.left.value_or(0)));
+        sentences.push_back(hints_only ? concat(row.node, " delivers ", row.work.hints, " hints")
+                                       : concat(row.node, " ", row.gains ? "receives" : "sends",
+                                                " ", row.left.value_or(0), " partitions"));
     }
     return sentences;
 }
 
-Result<void> wait_until_known(Admin& admin, std::uint64_t ring,
-                              std::chrono::milliseconds patience) {
+Result<void> wait_until_known(Admin& admin, std::uint64_t ring, std::chrono::milliseconds timeout) {
     const auto lags = [ring](const MemberReport& node) { return is_behind(node, ring); };
-    for (const auto end = Clock::now() + patience; Clock::now() < end;
+    for (const auto end = Clock::now() + timeout; Clock::now() < end;
          std::this_thread::sleep_for(std::chrono::milliseconds(50))) {
         const auto seen = admin.health();
         if (seen && seen->ring.number >= ring && std::ranges::none_of(seen->members, lags) &&
@@ -127,39 +124,36 @@ Result<void> wait_until_known(Admin& admin, std::uint64_t ring,
     }
     return std::unexpected(Error{
         Code::timed_out,
-        fmt::format("ring {} is committed, but not every node knows it; see dyn-ring check", ring),
+        concat("ring ", ring, " is committed, but not every node knows it; see dyn-ring check"),
         {},
         Applied::yes});
 }
 
 Result<std::uint64_t> wait_until_at_rest(Admin& admin, std::uint64_t ring,
-                                         std::chrono::milliseconds patience) {
-    auto end = Clock::now() + patience;
+                                         const WaitOptions& options) {
+    auto end = Clock::now() + options.idle_timeout;
     unsigned most = 0;
     Headway headway;
-    Progress progress("partition copies");
     for (;;) {
         const auto asked = Clock::now();
         const auto seen = admin.health();
         if (seen && is_at_rest(*seen, ring)) {
-            progress.clear();
             return seen->ring.number;
         }
         if (seen) {
             unsigned left = 0;
-            for (const TransferRow& row : transfers_of(*seen)) {
+            for (const NodeTransfer& row : transfers_of(*seen)) {
                 left += row.left.value_or(0);
             }
             most = std::max(most, left);
-            if (most > 0) {
-                progress.show(most - left, 0, static_cast<double>(most - left) / most);
+            if (most > 0 && options.on_progress) {
+                options.on_progress(most - left, most);
             }
             if (headway.is_made_in(*seen)) {
-                end = Clock::now() + patience;
+                end = Clock::now() + options.idle_timeout;
             }
         }
         if (Clock::now() >= end) {
-            progress.clear();
             return std::unexpected(not_at_rest(admin, seen, ring));
         }
         // Always pause: a survey of a large ring is expensive.
@@ -168,4 +162,4 @@ Result<std::uint64_t> wait_until_at_rest(Admin& admin, std::uint64_t ring,
     }
 }
 
-}  // namespace dynamo::cli
+}  // namespace dynamo

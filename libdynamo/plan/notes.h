@@ -9,14 +9,10 @@
 
 #include "dynamo/health.h"
 
-namespace dynamo::cli {
+namespace dynamo {
 
 /// Returns one sentence each.
 [[nodiscard]] std::vector<std::string> plan_notes(const ClusterHealth& before, const Plan& plan);
-
-/// Returns the notes that need no cluster: whether it has too few nodes for its quorums, or too few
-/// partitions for its nodes.
-[[nodiscard]] std::vector<std::string> size_notes(const RingView& ring);
 
 /// Returns the members that are staged as lost, and live again.
 [[nodiscard]] std::vector<std::string> returned_nodes(const ClusterHealth& before);
@@ -26,8 +22,4 @@ namespace dynamo::cli {
                                                              const ClusterHealth& before,
                                                              const Plan::Losses& losses);
 
-/// Returns one line for each kind of loss.
-[[nodiscard]] std::string losses_text(const Plan::Losses& losses,
-                                      const std::vector<std::string>& keys);
-
-}  // namespace dynamo::cli
+}  // namespace dynamo

@@ -1,12 +1,10 @@
-#include "cli/ring/absence.h"
-
-#include <fmt/format.h>
+#include "libdynamo/stop/absence.h"
 
 #include <algorithm>
 
 #include "libdynamo/text/phrases.h"
 
-namespace dynamo::cli {
+namespace dynamo {
 namespace {
 
 /// Returns why a member's copies cannot be used; empty if they can.
@@ -33,12 +31,7 @@ std::string group_text(const ClusterHealth& survey, const std::set<unsigned>& me
     return join_texts(names, " and ");
 }
 
-/// The copies of one partition, without a group of members.
-struct CopiesLeft {
-    std::size_t owners = 0;
-    std::size_t whole = 0;  ///< at other owners that answer
-    bool loses_one = false;
-};
+}  // namespace
 
 std::vector<CopiesLeft> copies_left(const ClusterHealth& survey,
                                     const std::set<unsigned>& members) {
@@ -57,8 +50,6 @@ std::vector<CopiesLeft> copies_left(const ClusterHealth& survey,
     }
     return all;
 }
-
-}  // namespace
 
 Absence absence_of(const ClusterHealth& survey, const std::set<unsigned>& members) {
     const RingView& ring = survey.ring;
@@ -92,12 +83,12 @@ Absence absence_of(const ClusterHealth& survey, const std::set<unsigned>& member
     }
     const std::string names = group_text(survey, members);
     if (few > 0) {
-        absence.felt =
-            fmt::format("without {}, {} partitions have too few reachable copies for R={} W={}{}{}",
-                        names, few, ring.read_quorum, ring.write_quorum, faults.empty() ? "" : ": ",
-                        fmt::join(faults, ", "));
+        absence.felt = concat("without ", names, ", ", few,
+                              " partitions have too few reachable copies for R=", ring.read_quorum,
+                              " W=", ring.write_quorum, faults.empty() ? "" : ": ",
+                              join_texts({faults.begin(), faults.end()}, ", "));
     } else if (survey.moving > 0) {
-        absence.felt = fmt::format("a change of the ring is under way and may need {}", names);
+        absence.felt = concat("a change of the ring is under way and may need ", names);
     }
     return absence;
 }
@@ -117,48 +108,11 @@ std::vector<std::string> stop_obstacles(const ClusterHealth& survey,
     if (const Absence absence = absence_of(survey, members); !absence.felt.empty()) {
         obstacles.push_back(absence.felt);
     } else if (without_majority > 0) {
-        obstacles.push_back(
-            fmt::format("without {}, locks and consistent keys fail in {} partitions",
-                        group_text(survey, members), without_majority));
+        obstacles.push_back(concat("without ", group_text(survey, members),
+                                   ", locks and consistent keys fail in ", without_majority,
+                                   " partitions"));
     }
     return obstacles;
 }
 
-std::vector<std::string> wipe_obstacles(const ClusterHealth& survey,
-                                        const std::set<unsigned>& members) {
-    std::vector<std::string> obstacles = stop_obstacles(survey, members);
-    std::size_t voters = 0;
-    std::size_t silent = 0;
-    for (unsigned at = 0; at < survey.members.size(); ++at) {
-        const MemberReport& member = survey.members[at];
-        if (!members.contains(at)) {
-            voters += member.answers() ? 1 : 0;
-        } else if (!member.answers()) {
-            ++silent;
-        } else if (const std::uint64_t hints = member.status->hints_held; hints > 0) {
-            obstacles.push_back(fmt::format("{} holds {} hints", member.node.name, hints));
-        }
-    }
-    // A hint on a silent node, or what a removed one has not handed over, may be one of W copies.
-    const auto at_risk =
-        std::ranges::count_if(copies_left(survey, members), [&](const CopiesLeft& left) {
-            const std::size_t elsewhere = left.loses_one ? survey.leaving.size() : silent;
-            return (left.loses_one || silent > 0) &&
-                   left.owners - left.whole + elsewhere >=
-                       std::min<std::size_t>(survey.ring.write_quorum, left.owners);
-        });
-    if (at_risk > 0) {
-        obstacles.push_back(fmt::format(
-            "{} partitions may have writes that no other node that is up has, with W={}", at_risk,
-            survey.ring.write_quorum));
-    }
-    if (voters <= survey.members.size() / 2) {
-        obstacles.emplace_back("no majority would be left to change the ring");
-    }
-    if (survey.lost > 0) {
-        obstacles.push_back(lost_text(survey.lost) + "; see dyn-repair lost");
-    }
-    return obstacles;
-}
-
-}  // namespace dynamo::cli
+}  // namespace dynamo

@@ -1,9 +1,9 @@
-#include "cli/ring/move_sizes.h"
+#include "libdynamo/plan/move_sizes.h"
 
 #include <algorithm>
 #include <map>
 
-namespace dynamo::cli {
+namespace dynamo {
 
 MoveSizes ask_move_sizes(Admin& admin, const RingView& before, const Plan& plan,
                          const std::vector<std::string>& silent) {
@@ -39,4 +39,4 @@ MoveSizes ask_move_sizes(Admin& admin, const RingView& before, const Plan& plan,
     return moved;
 }
 
-}  // namespace dynamo::cli
+}  // namespace dynamo
