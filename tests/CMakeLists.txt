@@ -137,7 +137,7 @@ function(dynamo_test name)
     set_tests_properties(${name} PROPERTIES TIMEOUT ${TEST_TIMEOUT} LABELS unit)
 endfunction()
 
-foreach(area support libdynamo daemon bench paper models sim cluster hosts cli redis interop programs install packages release tidy fuzz)
+foreach(area support libdynamo daemon bench paper models sim cluster hosts cli redis interop programs abi install packages release tidy fuzz)
     if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${area}/CMakeLists.txt)
         add_subdirectory(${area})
     endif()
