@@ -52,6 +52,10 @@ std::string PlanEstimate::returned_text() const {
 }
 
 Result<void> check_plan(const Plan& plan, const PlanEstimate& costs, const CheckOptions& options) {
+    if (costs.nodes.size() != plan.rows.size()) {
+        return fail(Code::bad_request,
+                    "the estimate is of another plan; call estimate_plan() again");
+    }
     if (!costs.returned.empty()) {
         return fail(Code::refused, costs.returned_text());
     }

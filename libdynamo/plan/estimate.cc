@@ -177,6 +177,7 @@ PlanEstimate estimate_plan(Admin& admin, const Plan& plan, const EstimateOptions
     if (ring) {
         costs.staged = ring->staged;
     }
+    costs.is_surveyed = seen.has_value();
     if (seen) {
         costs.notes = plan_notes(*seen, plan);
         costs.returned = returned_nodes(*seen);

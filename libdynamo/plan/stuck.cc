@@ -20,7 +20,8 @@ void find_stuck(const ClusterHealth& before, const Plan& plan, PlanEstimate& cos
             away.insert(member.node.id);
         }
     }
-    if (away.empty()) {
+    // A simulated plan may be for a cluster with another number of partitions.
+    if (away.empty() || plan.after.owners.size() != ring.partitions) {
         return;
     }
     std::set<std::string> names;

@@ -7,6 +7,7 @@
 #include <thread>
 
 #include "dynamo/stop.h"
+#include "libdynamo/base/bounded_wait.h"
 #include "libdynamo/recipes/find_member.h"
 #include "libdynamo/stop/absence.h"
 #include "libdynamo/text/phrases.h"
@@ -245,8 +246,9 @@ std::expected<DrainedNodes, DrainError> drain_nodes(Admin& admin,
     if (const auto failed = set_drained(admin, *before, true)) {
         return std::unexpected(*failed);
     }
-    const auto statuses = wait_until_idle(
-        admin, *before, options.idle_timeout + std::chrono::milliseconds(idle_enough_ms));
+    const auto idle_timeout =
+        bounded_wait(options.idle_timeout) + std::chrono::milliseconds(idle_enough_ms);
+    const auto statuses = wait_until_idle(admin, *before, idle_timeout);
     if (!statuses) {
         return std::unexpected(statuses.error());
     }

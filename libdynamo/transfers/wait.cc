@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <thread>
 
+#include "libdynamo/base/bounded_wait.h"
 #include "libdynamo/text/phrases.h"
 #include "libdynamo/transfers/transfers.h"
 
@@ -114,7 +115,7 @@ std::vector<std::string> obstacles_of(const ClusterHealth& survey, std::vector<N
 
 Result<void> wait_until_known(Admin& admin, std::uint64_t ring, std::chrono::milliseconds timeout) {
     const auto lags = [ring](const MemberReport& node) { return is_behind(node, ring); };
-    for (const auto end = Clock::now() + timeout; Clock::now() < end;
+    for (const auto end = Clock::now() + bounded_wait(timeout); Clock::now() < end;
          std::this_thread::sleep_for(std::chrono::milliseconds(50))) {
         const auto seen = admin.health();
         if (seen && seen->ring.number >= ring && std::ranges::none_of(seen->members, lags) &&
@@ -131,7 +132,7 @@ Result<void> wait_until_known(Admin& admin, std::uint64_t ring, std::chrono::mil
 
 Result<std::uint64_t> wait_until_at_rest(Admin& admin, std::uint64_t ring,
                                          const WaitOptions& options) {
-    auto end = Clock::now() + options.idle_timeout;
+    auto end = Clock::now() + bounded_wait(options.idle_timeout);
     unsigned most = 0;
     Headway headway;
     for (;;) {
@@ -150,7 +151,7 @@ Result<std::uint64_t> wait_until_at_rest(Admin& admin, std::uint64_t ring,
                 options.on_progress(most - left, most);
             }
             if (headway.is_made_in(*seen)) {
-                end = Clock::now() + options.idle_timeout;
+                end = Clock::now() + bounded_wait(options.idle_timeout);
             }
         }
         if (Clock::now() >= end) {

@@ -27,6 +27,8 @@ FUNCTIONS = {"FunctionDecl", "CXXMethodDecl", "CXXConstructorDecl", "CXXDestruct
 # These structs are complete by their meaning, or only pair others. All others end with an Extension.
 CLOSED = {"ContextToken", "Histogram::Bucket", "KeyPair", "KeyState", "PartitionTree::Leaf", "Quorums",
           "RingWithLists", "Scanned", "TreeWorth", "Extension::Holder", "TreeReader::Scope"}
+# These classes have no smart pointer and no Extension, but keep or need no more state than this.
+CLOSED |= {"Admin", "ClientBase", "DumpChain", "DumpRoot", "Extension", "Legacy", "Scan::Iterator"}
 
 
 def output_of(*words, text=""):
@@ -126,9 +128,13 @@ def breaks(interface, records):
 
 def structs_that_cannot_grow(interface):
     for line in sorted(interface):
-        struct = re.match(r"struct ([A-Z]\S*)", line)
-        if struct and struct[1] not in CLOSED and " Extension extension;" not in line:
-            yield f"struct {struct[1]} cannot grow: end it with `Extension extension = {{}};`"
+        record = re.match(r"(struct|class) ([A-Z]\S*)", line)
+        if not record or record[2] in CLOSED:
+            continue
+        if record[1] == "struct" and " Extension extension;" not in line:
+            yield f"struct {record[2]} cannot grow: end it with `Extension extension = {{}};`"
+        if record[1] == "class" and not re.search(r" Extension extension_;|_ptr<", line):
+            yield f"class {record[2]} cannot grow: end it with `Extension extension_;`"
 
 
 def errors_of(interface, records, version):

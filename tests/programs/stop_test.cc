@@ -10,7 +10,7 @@ using NodeNames = std::vector<std::string>;
 TEST(stopping, is_refused_for_a_second_node_until_the_first_is_undrained) {
     auto admin = Admin::open(options_from_environment().value()).value();
     const auto drained =
-        drain_nodes(admin, {"n2", "n2"}, {.idle_timeout = std::chrono::minutes(1)});
+        drain_nodes(admin, {"n2", "n2"}, {.idle_timeout = std::chrono::milliseconds::max()});
     ASSERT_TRUE(drained) << drained.error().cause.message;
     const auto verdict = ok_to_stop(admin, {"n1"});
     const auto second = drain_nodes(admin, {"n1"});

@@ -10,6 +10,8 @@
 #include <cstdint>
 #include <vector>
 
+#include "dynamo/extension.h"
+
 namespace dynamo {
 
 class Histogram {
@@ -35,6 +37,7 @@ class Histogram {
     std::uint64_t count_ = 0;
     std::uint64_t sum_ = 0;
     std::uint64_t max_ = 0;
+    Extension extension_;
 };
 
 }  // namespace dynamo

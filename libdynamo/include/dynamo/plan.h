@@ -73,6 +73,8 @@ struct PlanEstimate {
     std::vector<std::string> returned;  ///< members that are staged as lost, and live again
     /// Consistent keys that the survivors know in Plan::Losses::without_majority.
     std::vector<std::string> keys_without_majority;
+    /// Whether Admin::health() has answered. If not, no node is known to be down or back again.
+    bool is_surveyed = false;
     Extension extension = {};
 
     /// Whether partitions are stuck or a node lacks space, so that the change cannot end for now.
@@ -103,6 +105,7 @@ struct CheckOptions {
 
 /// Returns refused, with the reason, for a plan that gives up a member that is up again or that is
 /// blocked. Admin::commit() does not check these two; it refuses a loss of copies by itself.
+/// `costs` must be the estimate of this plan; bad_request if it has another number of nodes.
 [[nodiscard]] Result<void> check_plan(const Plan& plan, const PlanEstimate& costs,
                                       const CheckOptions& options = {});
 /// Returns whether a person should decide: check_plan() refuses the plan, it may lose data, or it

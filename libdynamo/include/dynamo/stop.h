@@ -62,7 +62,8 @@ struct DrainError {
 /// Makes other nodes take over the work of these members, and waits until they have no clients and
 /// no hints. Returns refused if requests would fail without them, also because of a drain that
 /// began at the same time; it then takes its own drain back. Returns timed_out if they have work
-/// left: they stay drained, and another call continues the wait.
+/// left, or if one was undrained or restarted meanwhile. After any error but refused, some may
+/// stay drained: another call continues the wait, and undrain_nodes() ends it.
 [[nodiscard]] std::expected<DrainedNodes, DrainError> drain_nodes(
     Admin& admin, const std::vector<std::string>& names, const DrainOptions& options = {});
 

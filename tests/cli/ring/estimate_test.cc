@@ -47,6 +47,16 @@ TEST(plan, says_when_partitions_are_too_few_for_the_nodes) {
     EXPECT_THAT(estimate_simulated_plan(plan).notes, testing::IsEmpty());
 }
 
+TEST(plan, is_not_checked_with_the_estimate_of_another_plan) {
+    Plan plan = two_more();
+    const PlanEstimate costs = estimate_simulated_plan(plan);
+    EXPECT_TRUE(check_plan(plan, costs));
+    plan.rows.push_back({node("n4"), 0, 4, 4, 0});
+    const auto checked = check_plan(plan, costs);
+    ASSERT_FALSE(checked);
+    EXPECT_EQ(checked.error().code, Code::bad_request);
+}
+
 TEST(plan, counts_the_partitions_that_a_node_gains_by_their_own_sizes) {
     const PlanEstimate costs = estimate_costs(
         two_more(),
