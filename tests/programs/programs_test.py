@@ -138,6 +138,9 @@ class AdminManual(Programs):
             self.ok("dyn-put", f"key:{number}", "value")
         address = self.ok("dyn-cluster", "add").decode().strip()
 
+        self.ok("dyn-ring", "set", "n1", "--weight", "2")
+        self.assertIn(b"other changes are staged", self.tool("./join", address).stderr)
+        self.ok("dyn-ring", "discard")
         self.assertRegex(self.ok("./join", address).decode(), r"(?s)^6 copies move, about \d+ bytes\n.*ring \d+ is at rest\n$")
         self.assertEqual(self.ok("dyn-ring", "transfers"), b"")
         self.assertIn(address.encode(), self.ok("dyn-ring", "members"))

@@ -30,6 +30,8 @@ def classes_with_tests(path):
 
 class Registered(unittest.TestCase):
     tests = listed_tests()
+    if not all("command" in test for test in tests):
+        sys.exit("some test programs are missing; build all targets first")
     commands = [test["command"] for test in tests]
 
     def test_every_python_class_runs(self):

@@ -48,8 +48,8 @@ struct WaitOptions {
 };
 
 /// Waits until all nodes that answer know version `ring`, and all data has moved. Returns the ring
-/// version at that time, which is a later one if another change was committed meanwhile. An error
-/// names what is left, and what blocks it.
+/// version at that time, which is a later one if another change was committed meanwhile. It does
+/// not wait for a node that is down. An error names what is left, and what blocks it.
 [[nodiscard]] Result<std::uint64_t> wait_until_at_rest(Admin& admin, std::uint64_t ring,
                                                        const WaitOptions& options = {});
 
