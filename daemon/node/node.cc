@@ -403,7 +403,7 @@ Node::~Node() = default;
 
 void Node::on_sent(const Outbox& outbox, Instant now) {
     parts_->runtime.note_latencies(outbox.answered, now);
-    for (const auto& shard : parts_->shards) shard->coordinator.on_sent();
+    for (const auto& shard : parts_->shards) shard->on_sent(now);
 }
 
 bool Node::has_read_much() const {

@@ -42,9 +42,27 @@ bool FailureDetector::silent_since(const NodeId& node, Instant asked) {
     if (!known) return false;
     // The node has answered another request since, so this one or its reply was lost, or is slow.
     if (known->last_answer > asked) return !healthy(node);
+    if (was_held_back(asked)) return !healthy(node);
     if (healthy(node)) known->first_probe = runtime_.now.instant;
     suspect(node, "does not answer");
     return true;
+}
+
+void FailureDetector::on_sent(unsigned shard, Instant stepped, Instant sent) {
+    Departures& departures = departures_[shard];
+    // An iteration without a step has asked nothing, however long ago the last step was.
+    if (stepped > departures.last && sent - stepped >= runtime_.options.replica_timeout / 2) {
+        departures.stall_began = departures.last;
+        departures.stall_ended = sent;
+    }
+    departures.last = sent;
+}
+
+bool FailureDetector::was_held_back(Instant asked) const {
+    return std::ranges::any_of(departures_, [&](const Departures& shard) {
+        return asked > shard.stall_began && asked <= shard.stall_ended &&
+               runtime_.now.instant < shard.stall_ended + runtime_.options.replica_timeout;
+    });
 }
 
 void FailureDetector::unreachable(const NodeId& node) {

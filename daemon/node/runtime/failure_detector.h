@@ -5,16 +5,18 @@
 //        ▲                                                                            │
 //        └───────────────────────(an answer, or a new process run)────────────────────┘
 //
-// A peer's own requests prove nothing: it may not hear this node.
+// A peer's own requests prove nothing: it may not hear this node. Nor does its silence count while
+// a slow commit of this node has held the request back.
 //
 // Only suspected peers are probed; without traffic no node needs to know whether a peer is up.
 // Suspicions are not gossiped and do not change the ring.
 //
 // Shape:   knows members only; the node itself and unknown nodes count as healthy, unless the ring
 //          marks them lost
-// Threads: event loop only
+// Threads: event loop only, but for on_sent()
 #pragma once
 
+#include <array>
 #include <map>
 #include <optional>
 
@@ -36,6 +38,9 @@ class FailureDetector final : public BackgroundPart {
     /// A request sent at `asked` is unanswered: the node is suspected, unless it has answered
     /// since. Returns whether it is suspected after the call.
     bool silent_since(const NodeId& node, Instant asked);
+    /// The messages of a shard's loop iteration have left. `stepped`: the time of the shard's last
+    /// step. Each shard may call it for itself while the others take steps.
+    void on_sent(unsigned shard, Instant stepped, Instant sent);
     /// The node's address refuses connections.
     void unreachable(const NodeId& node);
     /// One late answer makes a node suspected. Returns when that was, as long as the first probe
@@ -74,6 +79,15 @@ class FailureDetector final : public BackgroundPart {
         std::uint64_t run = 0;
         bool drained = false;
     };
+    /// When the messages of a shard have left.
+    struct Departures {
+        Instant last;
+        /// The last slow commit has held back what was asked between these two times.
+        Instant stall_began;
+        Instant stall_ended;
+    };
+    /// Returns whether a slow commit has left the peer less than the replica timeout to answer.
+    [[nodiscard]] bool was_held_back(Instant asked) const;
     /// Returns the entry of another member; null for the node itself and for unknown nodes.
     Peer* peer(const NodeId& node);
     void suspect(const NodeId& node, const char* why);
@@ -81,6 +95,7 @@ class FailureDetector final : public BackgroundPart {
     NodeRuntime& runtime_;
     std::map<NodeId, Peer> peers_;
     std::map<NodeId, Instant> suspects_;  ///< by node: when it is probed next
+    std::array<Departures, most_shards> departures_{};
 };
 
 }  // namespace dynamo

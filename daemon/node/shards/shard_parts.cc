@@ -90,6 +90,11 @@ void ShardParts::on_peer(const Sender& from, const wire::PeerMessage& message, N
 
 void ShardParts::on_sent(const Outbox& outbox, Instant now) {
     runtime.note_latencies(outbox.answered, now);
+    on_sent(now);
+}
+
+void ShardParts::on_sent(Instant now) {
+    services.failure_detector.on_sent(runtime.shard, runtime.now.instant, now);
     coordinator.on_sent();
 }
 

@@ -49,6 +49,8 @@ struct ShardParts {
     void on_sent(const Outbox& outbox, Instant now);
     [[nodiscard]] Instant wake_at() const;
 
+    /// Its messages have left, with those of the whole node or alone.
+    void on_sent(Instant now);
     [[nodiscard]] bool has_news() const {
         return runtime.doubts_run() || !outdated_peers.empty() || store.has_key_changes() ||
                !runtime.storage.salvaged().empty() ||

@@ -2,6 +2,8 @@
 // until its answer has left.
 #include <gtest/gtest.h>
 
+#include <algorithm>
+
 #include "tests/daemon/node/take_round.h"
 #include "tests/daemon/node/test_cluster.h"
 
@@ -29,6 +31,25 @@ TEST(latency, of_a_request_that_is_answered_in_one_step_includes_its_commit) {
     EXPECT_GE(rig.stat(0, "put.latency.p50"), 7000);
     EXPECT_EQ(rig.stat(0, "get.latency.count"), 1);
     EXPECT_NEAR(rig.stat(0, "get.latency.p99"), 2000, 200);
+}
+
+TEST(latency, of_its_own_commit_makes_a_coordinator_suspect_nobody) {
+    TestCluster rig;
+    Now now{Instant(seconds(5000)), 1'700'000'000'000};
+    Node& node = rig.node(0);
+    const auto suspicions_at = [&](Instant at) {
+        now.instant = at;
+        node.tick(now);
+        return std::ranges::count_if(
+            test::take_round(node, rig.storage(0), {}, at).log,
+            [](const auto& line) { return line.text.contains("does not answer"); });
+    };
+    const wire::PutRequest put{.key = "k", .value = "v", .mode = PutMode::blind};
+    node.on_client(1, {7, seconds(10), {}, put}, now);
+    const Instant sent = now.instant + seconds(1);
+    ASSERT_EQ(test::take_round(node, rig.storage(0), {}, sent).peers.size(), 2U);
+    EXPECT_EQ(suspicions_at(sent), 0);
+    EXPECT_EQ(suspicions_at(sent + milliseconds(400)), 2);
 }
 
 TEST(latency, is_none_of_an_answer_that_a_failed_commit_has_undone) {

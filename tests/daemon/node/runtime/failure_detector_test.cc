@@ -36,6 +36,35 @@ TEST(failure_detector, does_not_count_what_was_heard_before_the_question) {
     EXPECT_TRUE(work.failure_detector.silent_since(node_id(1), asked));
 }
 
+TEST(failure_detector, gives_a_full_timeout_from_the_end_of_a_slow_commit) {
+    NodeFixture work(0, ring_of(3));
+    work.pass(1s);
+    const Instant earlier = work.runtime.now.instant;
+    work.failure_detector.on_sent(1, earlier, earlier);
+    work.pass(1ms);
+    const Instant asked = work.runtime.now.instant;
+    work.pass(1s);
+    work.failure_detector.on_sent(1, asked, work.runtime.now.instant);
+    EXPECT_FALSE(work.failure_detector.silent_since(node_id(1), asked));
+    EXPECT_TRUE(work.failure_detector.silent_since(node_id(2), earlier));
+    work.pass(399ms);
+    EXPECT_FALSE(work.failure_detector.silent_since(node_id(1), asked));
+    work.pass(1ms);
+    EXPECT_TRUE(work.failure_detector.silent_since(node_id(1), asked));
+}
+
+TEST(failure_detector, takes_an_idle_shard_for_no_slow_one) {
+    NodeFixture work(0, ring_of(3));
+    work.pass(1s);
+    const Instant stepped = work.runtime.now.instant;
+    work.failure_detector.on_sent(1, stepped, stepped);
+    work.pass(1ms);
+    const Instant asked = work.runtime.now.instant;
+    work.pass(400ms);
+    work.failure_detector.on_sent(1, stepped, work.runtime.now.instant);
+    EXPECT_TRUE(work.failure_detector.silent_since(node_id(1), asked));
+}
+
 TEST(failure_detector, trusts_again_whoever_is_heard) {
     NodeFixture work(0, ring_of(3));
     work.failure_detector.unreachable(node_id(1));
