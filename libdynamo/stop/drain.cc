@@ -7,7 +7,7 @@
 #include <thread>
 
 #include "dynamo/stop.h"
-#include "libdynamo/base/bounded_wait.h"
+#include "libdynamo/os/bounded_wait.h"
 #include "libdynamo/recipes/find_member.h"
 #include "libdynamo/stop/absence.h"
 #include "libdynamo/text/phrases.h"

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <thread>
 
-#include "libdynamo/base/bounded_wait.h"
+#include "libdynamo/os/bounded_wait.h"
 #include "libdynamo/text/phrases.h"
 #include "libdynamo/transfers/transfers.h"
 

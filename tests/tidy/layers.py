@@ -38,7 +38,7 @@ LAYERS = {
     "libdynamo/recipes": ["libdynamo/bulk", "libdynamo/async"],
     "libdynamo/health": ["libdynamo/text", "libdynamo/os"],
     "libdynamo/plan": ["libdynamo/recipes"],
-    "libdynamo/transfers": ["libdynamo/text"],
+    "libdynamo/transfers": ["libdynamo/text", "libdynamo/os"],
     "libdynamo/stop": ["libdynamo/recipes"],
     "libdynamo/c": ["libdynamo/include", "libdynamo/recipes"],
     "libdynamo/examples": [],
