@@ -1,5 +1,5 @@
 #!/usr/bin/python3 -B
-"""Runs the tests of a release, unedited, against today's programs and Python package.
+"""Runs the tests of a release, unedited, against today's programs, headers and Python package.
 
 These are its tests of the tools, the recipes, the gateways and the Python clients, without those
 that it labels long. Each failure must be in differences.toml, and each entry there must occur.
@@ -161,10 +161,11 @@ def main():
         names = given.tests or list(tests)
         if not names or set(names) - set(tests):
             parser.error(f"the tests of {given.commit} are: {' '.join(tests)}")
-        # The tests take two parts of the product from their own tree.
+        # The tests take three parts of the product from their own tree.
         shutil.copy(ROOT / HTTP_DESCRIPTION, sources / HTTP_DESCRIPTION)
-        shutil.rmtree(sources / "libdynamo/python")
-        shutil.copytree(ROOT / "libdynamo/python", sources / "libdynamo/python")
+        for folder in ("libdynamo/python", "libdynamo/include"):
+            shutil.rmtree(sources / folder)
+            shutil.copytree(ROOT / folder, sources / folder)
 
         def run(name):
             if name == "cli_golden":
