@@ -67,7 +67,8 @@ void Epilogue::load_dumps() {
             world_.verdict.fail(rule::loads, key, wrong_load(number, value, expected));
     }
     world_.marks.hit(Mark::consistent_key_loaded);
-    check_tokens_go_on(round_of(newest));
+    // A member of an older release neither follows the tokens of a dump nor passes their lead on.
+    if (!world_.setup.old_member) check_tokens_go_on(round_of(newest));
 }
 
 /// Also for a lock that the dumps do not have, and after a restart of all nodes.
