@@ -250,7 +250,11 @@ Error BdbEnvironment::error(int code, std::string_view doing) const {
     // again after the next start.
     if (const auto unread = page_guard_->failed_reads().any(); unread && is_stopped())
         return {Code::storage, error.message + " (" + unread->message + ")"};
-    if (const auto files = page_guard_->versions().damaged(); !files.empty())
+    const auto files = page_guard_->versions().damaged();
+    // One thread can see that the library has stopped before the other has reported the cause.
+    if (files.empty() && page_guard_->has_failed_call() && is_stopped())
+        return {Code::storage, error.message + " (a call on a file has failed with an I/O error)"};
+    if (!files.empty())
         error.message += " (" + files.begin()->first + ": " + files.begin()->second + ")";
     note_damage(error);
     return error;

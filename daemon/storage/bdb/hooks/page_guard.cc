@@ -282,7 +282,9 @@ void BdbPageGuard::note_failed_read(const std::string& file, off_t offset, std::
 }
 
 void BdbPageGuard::note_failed_call(std::string_view doing, const std::string& file, int number) {
-    if (serving_ || number != EIO) return;
+    if (number != EIO) return;
+    has_failed_call_ = true;
+    if (serving_) return;
     const auto path = directory_ / file;
     failed_reads_.add(path, 0, 0, system_error(doing, path, number));
     is_recovery_void_ = true;

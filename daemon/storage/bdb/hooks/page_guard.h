@@ -79,6 +79,8 @@ class BdbPageGuard {
                                                                  int number);
     /// Another call of the library has failed. During recovery, EIO counts like a failed read.
     void note_failed_call(std::string_view doing, const std::string& file, int number);
+    /// Whether such a call has failed with EIO since the guard was opened.
+    [[nodiscard]] bool has_failed_call() const { return has_failed_call_; }
     [[nodiscard]] FailedReads& failed_reads() { return failed_reads_; }
     /// Whether a read has failed during recovery. The library would take that for the end of the
     /// log, and cut the log there (__log_recover in log.c), so it gets no further access to files.
@@ -124,6 +126,7 @@ class BdbPageGuard {
     std::atomic<int> last_failure_ = 0;
     std::atomic<std::uint64_t> log_bytes_ = 0;
     std::atomic<bool> serving_ = false;
+    std::atomic<bool> has_failed_call_ = false;
     std::shared_mutex length_lock_;  // shared by writes: none may extend a file that is truncated
     std::mutex lock_;                // guards what follows
     std::array<bool, slot_count> busy_{};
