@@ -81,8 +81,8 @@ std::string notes_text(const Plan& plan, const PlanEstimate& estimate) {
     return text + (estimate.returned.empty() ? "" : estimate.returned_text() + "\n");
 }
 
-std::string size_text(const PlanEstimate& estimate, std::uint64_t octets, bool plain_numbers) {
-    return !estimate.known ? "-" : plain_numbers ? std::to_string(octets) : bytes_text(octets);
+std::string size_text(const PlanEstimate& estimate, std::uint64_t bytes, bool plain_numbers) {
+    return !estimate.known ? "-" : plain_numbers ? std::to_string(bytes) : bytes_text(bytes);
 }
 
 Table plan_table(const Plan& plan, const PlanEstimate& estimate, bool plain_numbers) {

@@ -77,7 +77,7 @@ struct PlanEstimate {
     bool is_surveyed = false;
     Extension extension = {};
 
-    /// Whether partitions are stuck or a node lacks space, so that the change cannot end for now.
+    /// Whether partitions are stuck or a node lacks space, which keeps the change from ending.
     [[nodiscard]] bool is_blocked() const;
     /// Returns "12 partitions cannot move while n4, n5 are down" with the possible solutions; empty
     /// if all can move.

@@ -8,13 +8,13 @@ namespace dynamo::sim {
 namespace {
 
 /// Returns what is wrong with the line, or nothing.
-std::string add_to_purpose(Purpose& purpose, const std::string& verb, const std::string& rest) {
-    if (verb == "finds") {
+std::string add_to_purpose(Purpose& purpose, const std::string& keyword, const std::string& rest) {
+    if (keyword == "finds") {
         const std::string name = rest.substr(0, rest.find(' '));
         const auto bug = bug_named(name);
         if (!bug) return "no planted bug is called " + name;
         purpose.finds.push_back({*bug, rest.substr(std::min(rest.size(), name.size() + 1))});
-    } else if (verb == "hits") {
+    } else if (keyword == "hits") {
         const auto* const name = std::ranges::find(mark_names, rest);
         if (name == mark_names.end()) return "no mark is called " + rest;
         purpose.hits.push_back(static_cast<Mark>(name - mark_names.begin()));
@@ -32,24 +32,25 @@ std::expected<Scenario, std::string> parse_scenario(const std::string& text) {
     Scenario scenario;
     scenario.text = text;
     std::istringstream in(text);
-    std::string first_verb;
+    std::string first_word;
     unsigned number = 0;
     for (std::string line; std::getline(in, line);) {
         ++number;
         std::istringstream words(line.substr(0, line.find('#')));
-        std::string verb;
+        std::string keyword;
         std::string rest;
-        std::getline(words >> verb >> std::ws, rest);
+        std::getline(words >> keyword >> std::ws, rest);
         rest.erase(rest.find_last_not_of(' ') + 1);
-        const bool is_purpose = verb == "finds" || verb == "hits" || verb == "sees";
+        const bool is_purpose = keyword == "finds" || keyword == "hits" || keyword == "sees";
         scenario.steps += (is_purpose ? "" : line) + "\n";
-        if (is_purpose || verb.empty()) scenario.heading += line + "\n";
-        if (!is_purpose && first_verb.empty()) first_verb = verb;
+        if (is_purpose || keyword.empty()) scenario.heading += line + "\n";
+        if (!is_purpose && first_word.empty()) first_word = keyword;
         if (!is_purpose) continue;
-        if (const std::string wrong = add_to_purpose(scenario.purpose, verb, rest); !wrong.empty())
+        if (const std::string wrong = add_to_purpose(scenario.purpose, keyword, rest);
+            !wrong.empty())
             return std::unexpected("line " + std::to_string(number) + ": " + wrong);
     }
-    scenario.is_recording = first_verb == "run";
+    scenario.is_recording = first_word == "run";
     return scenario;
 }
 
