@@ -6,6 +6,7 @@
 #include <climits>
 #include <thread>
 
+#include "daemon/storage/bdb/environment.h"
 #include "daemon/storage/format/format.h"
 #include "tests/daemon/storage/bdb/fixture.h"
 #include "tests/daemon/storage/bdb/hooks/system_faults.h"
@@ -185,6 +186,31 @@ TEST_F(BdbAfterFailure, has_each_synced_commit_if_the_next_log_file_could_not_be
         ::_exit(0);
     });
     // The high-water mark has the last commit that was reported as good.
+    expect_all_commits();
+}
+
+/// The thread whose call has failed stops the library first, and reports why afterwards. Another
+/// thread that comes in between reports a panic without a cause, and the first report counts.
+TEST_F(BdbAfterFailure, reports_no_damage_if_another_thread_meets_the_panic_first) {
+    for (const bool has_failed_call : {false, true}) {
+        in_child([&] {
+            const auto environment = BdbEnvironment::open(options_);
+            if (!environment) ::_exit(1);
+            DbEnv& library = (*environment)->handle();
+            if (has_failed_call) {
+                const SystemFaults faults(
+                    [](std::string_view call, int) { return call == "open" ? EIO : 0; });
+                Db table(&library, 0);
+                if (table.open(nullptr, "catalog.db", nullptr, DB_BTREE, DB_AUTO_COMMIT, 0) != EIO)
+                    ::_exit(2);
+            }
+            (*environment)->note_panic(DB_RUNRECOVERY);
+            (*environment)->note_panic(EIO);
+            const auto broken = (*environment)->broken();
+            const Code expected = has_failed_call ? Code::storage : Code::corrupt;
+            ::_exit(broken && broken->code == expected ? 0 : 3);
+        });
+    }
     expect_all_commits();
 }
 
