@@ -95,7 +95,7 @@ class RocksKilledInFlush : public Rocks {
                         storage_->commit(Durability::os));
         log_ = newest(".log");
         const fs::path killed = scratch_.path() / "killed";
-        fs::copy(options_.directory, killed);
+        copy_open_store(killed);
         storage_.reset();
         for (const char* suffix : {".sst", ".keys", ".log"}) fs::copy(newest(suffix), killed);
         fs::remove_all(options_.directory);

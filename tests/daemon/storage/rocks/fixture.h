@@ -59,10 +59,29 @@ class Rocks : public testing::Test {
             std::this_thread::yield();
         }
     }
+    /// Copies the files of one moment. The library's threads make, extend and delete files while
+    /// the store is open, so a copy during which that has happened is made again.
+    void copy_open_store(const std::filesystem::path& copy) const {
+        const auto sizes = [this] {
+            std::map<std::filesystem::path, std::uintmax_t> found;
+            std::error_code gone;
+            for (const auto& entry : std::filesystem::directory_iterator(options_.directory))
+                found[entry.path()] = entry.file_size(gone);
+            return found;
+        };
+        for (int attempts = 0; attempts < 1000; ++attempts) {
+            const auto before = sizes();
+            std::error_code failed;
+            std::filesystem::copy(options_.directory, copy, failed);
+            if (!failed && sizes() == before) return;
+            std::filesystem::remove_all(copy);
+        }
+        FAIL() << "the store cannot be copied";
+    }
     /// Leaves the files as a kill would.
     void crash() {
         const std::filesystem::path copy = scratch_.path() / "copy";
-        std::filesystem::copy(options_.directory, copy);
+        copy_open_store(copy);
         storage_.reset();
         std::filesystem::remove_all(options_.directory);
         std::filesystem::rename(copy, options_.directory);
