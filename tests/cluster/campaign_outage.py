@@ -93,6 +93,17 @@ class OutageRound(Round):
             self.succeed("dyn-ring", "leave", self.leaving.name)
         return self.ask(self.nodes[0], "plan")["plan"]
 
+    def wait_committed(self, plan, ring_before, is_acknowledged):
+        """The node that commits may still be starting. A commit that it has acknowledged is not
+        repeated: that one must not be lost."""
+        def is_known():
+            self.supervise()
+            if not is_acknowledged:
+                self.cluster.told(self.nodes[0], "commit", plan=plan)
+            return all(self.cluster.told(node, "status").get("ring", 0) > ring_before
+                       for node in self.nodes if node is not self.leaving)
+        eventually(is_known, "all nodes have the new ring", TIMEOUT)
+
     def end_move(self):
         def has_ended():
             self.supervise()
@@ -149,6 +160,7 @@ class OutageRound(Round):
     def damage(self, _older):
         self.step = "during the outage"
         plan = self.plan_move() if self.plan.move else None
+        ring_before = self.ask(self.nodes[0], "status")["ring"]
         seconds = self.chance.choice((1, 2, 3))
         with contextlib.ExitStack() as outage:
             if self.with_damage:
@@ -170,10 +182,8 @@ class OutageRound(Round):
                 self.stop([node], clean=False)
                 node.start()
         self.wait_supervised()
-        if not is_committed:
-            # It fails if the first one has succeeded after all.
-            self.cluster.told(self.nodes[0], "commit", plan=plan)
         if plan:
+            self.wait_committed(plan, ring_before, is_committed)
             self.end_move()
 
     def wait_supervised(self):
