@@ -17,6 +17,7 @@
 #include "cli/common/tool/spec.h"
 #include "cli/keys/level.h"
 #include "cli/keys/sizes.h"
+#include "libdynamo/admin/run_listing.h"
 
 namespace dynamo::cli {
 namespace {
@@ -370,10 +371,13 @@ int KeysTool::list(Client& client, KeyQuery query, const std::string& delimiter)
     if (is_inside && after->ends_with(delimiter)) {
         static_cast<void>(level.take(*after));
     }
+    RunListing runs(client);
+    const bool takes_runs = RunListing::suits(pager.query()) && rate_ == 0 && !limit_;
     std::uint64_t counted = 0;
     std::size_t left = limit_ ? *limit_ : std::numeric_limits<std::size_t>::max();
     while (!pager.at_end() && left > 0 && !interrupted()) {
-        auto page = next_at_rate(pager, client, rate, left);
+        auto page = takes_runs ? pager.advance(runs.keys(pager.query()))
+                               : next_at_rate(pager, client, rate, left);
         if (!page) {
             const bool takes_cursor = !adds_up && !count_ && delimiter.empty();
             return reporter.error(page.error(), {},

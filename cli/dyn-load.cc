@@ -244,7 +244,9 @@ Result<void> LoadTool::pump(Client& client, ChainInput& input, ResumeNote& note)
     if (full()) {
         pause = milliseconds(50);
     }
-    loader_->flush();
+    if (pause.count() > 0) {
+        loader_->flush();
+    }
     if (!idle() || time_to_next().count() > 0) {
         client.poll(std::min(pause, milliseconds(50)));
     }
@@ -512,6 +514,7 @@ Result<void> LoadTool::prepare(Client& client, CommonOptions::Operator& with,
     const std::string name = files_.size() == 1 ? files_.front() : "the oldest dump";
     const DumpHead& oldest = input.oldest_head();
     RecordLoader::Settings settings{args_.restore, args_.dry_run, args_.w};
+    settings.has_rate = args_.max_rate != 0;
     // Its own cluster gets from a chain what a full dump would have.
     settings.takes_sources = !oldest.is_incremental() && oldest.cluster_id == with.ring.cluster_id;
     settings.on_doubt = [this](const std::string& key, LoadStep::Doubt doubt) {

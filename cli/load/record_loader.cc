@@ -86,8 +86,10 @@ LoadTarget RecordLoader::target(const std::string& key, KeyState held) const {
 
 void RecordLoader::read(const std::string& key,
                         std::function<void(const Result<LoadTarget>&)> then) {
+    ++reads_;
     client_.state_async(key, settings_.r,
                         [this, key, then = std::move(then)](Result<KeyState> held) {
+                            --reads_;
                             // The cluster holds nothing of a lost key.
                             held || held.error().code == Code::lost
                                 ? then(target(key, std::move(held).value_or(KeyState{})))

@@ -46,6 +46,7 @@ class RecordLoader {
         std::function<void(const std::string& key, LoadStep::Doubt)> on_doubt = {};
         /// By partition, from before the load. Keys of an empty one need not be read.
         std::vector<std::optional<PartitionSize>> sizes = {};
+        bool has_rate = false;
     };
     using Done = std::function<void(Result<Loaded>)>;
 
@@ -54,8 +55,13 @@ class RecordLoader {
 
     /// `key`: where the record goes.
     void start(const std::string& key, const DumpRecord& record, const Done& done);
-    /// Call it before each poll of the client.
-    void flush() { runs_.flush(); }
+    /// Call it before each poll of the client that waits. The answers to reads soon bring more
+    /// records for the open runs, unless the load has a rate.
+    void flush() {
+        if (reads_ == 0 || settings_.has_rate) {
+            runs_.flush();
+        }
+    }
     /// Returns whether a merge has changed what a node stores, even if readers get the same.
     [[nodiscard]] bool has_stored() const { return has_stored_; }
 
@@ -93,6 +99,7 @@ class RecordLoader {
     std::uint64_t source_;  ///< of strongly consistent keys (libdynamo/version/loaded_register.h)
     Settings settings_;
     RunMerger runs_;
+    std::size_t reads_ = 0;  ///< in flight
     bool has_stored_ = false;
     bool can_read_ = true;  ///< no read has failed that was made only to count
 };

@@ -16,6 +16,8 @@ namespace {
 // An owner serves no request while it stores a run, so one takes a few milliseconds.
 constexpr std::size_t max_merged_records = 512;
 constexpr std::size_t max_merged_bytes = 256U << 10;
+/// A run of so many records leaves when the next record is of another partition.
+constexpr std::size_t min_early_records = 16;
 /// A coordinator passes larger ones on, so the client sends them once instead of N times.
 constexpr std::size_t max_state_bytes = 16U << 10;
 /// After a failure, and while partitions move, before the owner or the ring is asked again.
@@ -70,7 +72,7 @@ class RunMerger::Impl : public std::enable_shared_from_this<Impl> {
     /// Returns none unless a run for the partition can succeed.
     [[nodiscard]] std::vector<std::string> ready_owners(unsigned partition);
     void probe(const std::string& address, Owner& owner);
-    void close_run();
+    void close_run(std::uint16_t partition);
     void send(const std::shared_ptr<MergedRun>& run, std::size_t owner,
               wire::MergeRunRequest request);
     void on_reply(const std::shared_ptr<MergedRun>& run, std::size_t owner,
@@ -88,8 +90,9 @@ class RunMerger::Impl : public std::enable_shared_from_this<Impl> {
     std::shared_ptr<const RingView> ring_;
     bool is_ring_doubtful_ = true;
     Instant next_ring_request_;
-    std::map<std::string, Owner> owners_;  ///< by address
-    std::optional<MergedRun> open_;
+    std::map<std::string, Owner> owners_;      ///< by address
+    std::map<std::uint16_t, MergedRun> open_;  ///< by partition
+    std::uint16_t last_partition_ = 0;
     std::size_t runs_in_flight_ = 0;
     /// They wait here and not in the client, so that an outage can end them all at once.
     std::deque<MergedRecord> singles_;
@@ -149,25 +152,30 @@ void RunMerger::Impl::merge(MergedRecord record) {
     if (!ring_ || record.state.octets.size() > max_state_bytes || ring_->is_consistent(record.key))
         return merge_singly(std::move(record));
     const auto partition = static_cast<std::uint16_t>(ring_->partition_of(record.key));
-    if (open_ && open_->partition != partition) close_run();
-    if (!open_) {
+    if (const auto last = open_.find(std::exchange(last_partition_, partition));
+        last != open_.end() && last->first != partition &&
+        last->second.records.size() >= min_early_records)
+        close_run(last->first);
+    if (!open_.contains(partition)) {
         auto owners = ready_owners(partition);
         if (owners.empty()) return merge_singly(std::move(record));
-        open_ = {ring_->number, partition, std::move(owners)};
+        open_[partition] = {ring_->number, partition, std::move(owners)};
     }
-    open_->bytes += record.key.size() + record.state.octets.size();
-    open_->records.push_back(std::move(record));
-    if (open_->records.size() == max_merged_records || open_->bytes >= max_merged_bytes)
-        close_run();
+    MergedRun& run = open_[partition];
+    run.bytes += record.key.size() + record.state.octets.size();
+    run.records.push_back(std::move(record));
+    if (run.records.size() == max_merged_records || run.bytes >= max_merged_bytes)
+        close_run(partition);
 }
 
 void RunMerger::Impl::flush() {
-    if (open_ && runs_in_flight_ == 0) close_run();
+    if (runs_in_flight_ == 0)
+        while (!open_.empty()) close_run(open_.begin()->first);
     send_singles();
 }
 
-void RunMerger::Impl::close_run() {
-    const auto run = std::make_shared<MergedRun>(*std::exchange(open_, std::nullopt));
+void RunMerger::Impl::close_run(std::uint16_t partition) {
+    const auto run = std::make_shared<MergedRun>(std::move(open_.extract(partition).mapped()));
     if (run->records.size() < min_run_) {
         for (MergedRecord& record : run->records) merge_singly(std::move(record));
         return;

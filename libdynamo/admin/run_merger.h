@@ -4,6 +4,7 @@
 //                    │             │               │
 //                    └─────────────┴───────────────┴──► Client::merge_async(), key by key
 //
+// Each partition can have an open run, because keys that get another prefix come in no order.
 // The first owner checks each state as a coordinator would, so one that it refuses is stored
 // nowhere. A record is done only when all N owners have it. Whatever does not go that way is merged
 // by itself, with W and hints: short runs, large values, strongly consistent keys, moving
@@ -40,8 +41,8 @@ class RunMerger {
 
     /// Keys in the order of a dump make the longest runs.
     void merge(std::string key, KeyState state, Done done);
-    /// Call it before each poll. The open run waits for more records only while others are in
-    /// flight.
+    /// Call it before each poll that waits. The open runs wait for more records only while others
+    /// are in flight.
     void flush();
 
   private:

@@ -35,9 +35,11 @@ constexpr unsigned runs_between_tries = 64;
 struct RunAnswers {
     std::size_t index = 0;  ///< of its partition, among those that are read
     std::uint32_t node = 0;
-    std::multiset<std::string> awaited;  ///< addresses, once for each request
-    std::optional<wire::KeysReply> page;
+    std::multiset<std::string> awaited;       ///< addresses, once for each request
+    std::optional<wire::KeysReply> page;      ///< with states
+    std::optional<wire::KeyRunReply> counts;  ///< without
     std::vector<wire::TreeNodesReply> trees;
+    bool is_refused = false;  ///< to a limited client, or by an older release
 };
 
 Bytes bytes_of_sum(const TreeSum& sum) {
@@ -45,6 +47,45 @@ Bytes bytes_of_sum(const TreeSum& sum) {
     append_big_endian(bytes, sum.high);
     append_big_endian(bytes, sum.low);
     return bytes;
+}
+
+/// The keys of a run, and the hash of their records.
+struct ReadRun {
+    std::vector<KeyInfo> keys;
+    Bytes sum;
+};
+
+/// Both return none if the reply is not the whole run.
+std::optional<ReadRun> run_of(wire::KeysReply page, const ClusterId& cluster) {
+    if (!page.next.empty()) return std::nullopt;
+    ReadRun run;
+    run.keys.reserve(page.rows.size());
+    TreeSum sum;
+    for (wire::KeyRow& row : page.rows) {
+        if (row.state.empty() || row.row.size() <= position_bytes) return std::nullopt;
+        sum += tree_sum(cluster, row.row, row.state);
+        row.row.erase(0, position_bytes);
+        run.keys.push_back({.key = std::move(row.row), .state = {std::move(row.state)}});
+    }
+    run.sum = bytes_of_sum(sum);
+    return run;
+}
+
+std::optional<ReadRun> run_of(wire::KeyRunReply reply) {
+    const std::size_t count = reply.keys.size();
+    if (reply.sum.empty() || reply.values.size() != count || reply.bytes.size() != count)
+        return std::nullopt;
+    ReadRun run{.keys = std::vector<KeyInfo>(count), .sum = std::move(reply.sum)};
+    for (std::size_t at = 0; at < count; ++at) {
+        run.keys[at].key = std::move(reply.keys[at]);
+        run.keys[at].values = reply.values[at];
+        run.keys[at].bytes = reply.bytes[at];
+    }
+    for (const std::uint32_t at : reply.tombstones) {
+        if (at >= count) return std::nullopt;
+        run.keys[at].tombstone = true;
+    }
+    return run;
 }
 
 }  // namespace
@@ -55,6 +96,7 @@ struct RunReader::Impl {
     std::vector<unsigned> partitions;
     unsigned level = 0;
     unsigned r = 0;
+    Content content = Content::states;
     ClusterId cluster = {};
     std::deque<std::shared_ptr<RunAnswers>> in_flight = {};
     // The run that is requested next.
@@ -75,10 +117,16 @@ struct RunReader::Impl {
         auto& silent = parts.silent;
         const auto take = [run, address, &silent](Session::Completion completion) {
             run->awaited.erase(run->awaited.find(address));
-            if (!completion.result) return;
+            if (!completion.result) {
+                const Code code = completion.result.error().code;
+                if (code == Code::not_permitted || code == Code::unknown_op) run->is_refused = true;
+                return;
+            }
             silent.erase(address);
             if (auto* const page = std::get_if<wire::KeysReply>(&*completion.result))
                 run->page = std::move(*page);
+            if (auto* const counts = std::get_if<wire::KeyRunReply>(&*completion.result))
+                run->counts = std::move(*counts);
             if (auto* const tree = std::get_if<wire::TreeNodesReply>(&*completion.result))
                 run->trees.push_back(std::move(*tree));
         };
@@ -102,10 +150,14 @@ struct RunReader::Impl {
             return;
         const NodeInfo& source = *owners[run->node % owners.size()];
         const auto tree_level = static_cast<std::uint8_t>(level);
-        wire::KeysRequest keys{.partition = partition, .level = tree_level, .node = run->node};
-        (void)from_hex(source.id, keys.states_from);
-        keys.consistent_states = true;
-        ask(run, source.client_address, std::move(keys));
+        if (content == Content::states) {
+            wire::KeysRequest keys{.partition = partition, .level = tree_level, .node = run->node};
+            (void)from_hex(source.id, keys.states_from);
+            keys.consistent_states = true;
+            ask(run, source.client_address, std::move(keys));
+        } else {
+            ask(run, source.client_address, wire::KeyRunRequest{partition, tree_level, run->node});
+        }
         wire::TreeRequest tree{partition, tree_level, {run->node}};
         tree.consistent = true;
         for (const NodeInfo* const owner : owners) ask(run, owner->client_address, tree);
@@ -123,29 +175,20 @@ struct RunReader::Impl {
         parts.silent.insert(run.awaited.begin(), run.awaited.end());
     }
 
-    [[nodiscard]] bool counts(const RunAnswers& run) const {
-        if (!run.page || !run.page->next.empty() ||
-            run.trees.size() < quorum(partitions[run.index]))
-            return false;
-        TreeSum sum;
-        bool has_consistent_keys = false;
-        for (const wire::KeyRow& row : run.page->rows) {
-            if (row.state.empty() || row.row.size() <= position_bytes) return false;
-            sum += tree_sum(cluster, row.row, row.state);
-            const BytesView key = BytesView(row.row).substr(position_bytes);
-            has_consistent_keys = has_consistent_keys || ring.is_consistent(key);
-        }
-        if (has_consistent_keys && !is_voted_for(run, sum)) return false;
-        return std::ranges::all_of(run.trees, [&](const auto& tree) {
-            return tree.settled && tree.sums == bytes_of_sum(sum);
-        });
+    [[nodiscard]] bool counts(const RunAnswers& answers, const ReadRun& run) const {
+        if (answers.trees.size() < quorum(partitions[answers.index])) return false;
+        const bool has_consistent_keys = std::ranges::any_of(
+            run.keys, [this](const KeyInfo& info) { return ring.is_consistent(info.key); });
+        if (has_consistent_keys && !is_voted_for(answers, run.sum)) return false;
+        return std::ranges::all_of(
+            answers.trees, [&](const auto& tree) { return tree.settled && tree.sums == run.sum; });
     }
 
     /// The record of a consistent key may lag behind an acknowledged write, on all owners. The
     /// votes of a majority cannot.
-    [[nodiscard]] bool is_voted_for(const RunAnswers& run, const TreeSum& sum) const {
+    [[nodiscard]] bool is_voted_for(const RunAnswers& run, const Bytes& sum) const {
         const auto votes =
-            std::ranges::count(run.trees, bytes_of_sum(sum), &wire::TreeNodesReply::consistent_sum);
+            std::ranges::count(run.trees, sum, &wire::TreeNodesReply::consistent_sum);
         return 2 * votes > std::ssize(ring.owners[partitions[run.index]]);
     }
 };
@@ -161,8 +204,8 @@ std::optional<unsigned> RunReader::level_for(const PartitionSize& average) {
 }
 
 RunReader::RunReader(Client& client, const RingView& ring, std::vector<unsigned> partitions,
-                     unsigned level, unsigned r)
-    : impl_(new Impl{ClientAccess::parts(client), ring, std::move(partitions), level, r}) {
+                     unsigned level, unsigned r, Content content)
+    : impl_(new Impl{ClientAccess::parts(client), ring, std::move(partitions), level, r, content}) {
     Bytes cluster;
     (void)from_hex(ring.cluster_id, cluster);
     impl_->cluster = ClusterId::from(cluster);
@@ -195,21 +238,18 @@ std::optional<std::vector<KeyInfo>> RunReader::take(unsigned partition, std::uin
     const std::shared_ptr<RunAnswers> run = std::move(in_flight.front());
     in_flight.pop_front();
     impl.wait_for(*run);
-    if (!impl.counts(*run)) {
+    std::optional<ReadRun> read;
+    if (run->page) read = run_of(std::move(*run->page), impl.cluster);
+    if (run->counts) read = run_of(std::move(*run->counts));
+    if (!read || !impl.counts(*run, *read)) {
         // A run that was not read has cost nothing.
-        if (run->page) ++impl.misses;
+        if (run->page || run->counts || run->is_refused) ++impl.misses;
         return std::nullopt;
     }
     impl.misses = 0;
-    std::vector<KeyInfo> keys;
-    keys.reserve(run->page->rows.size());
-    for (wire::KeyRow& row : run->page->rows) {
-        row.row.erase(0, position_bytes);
-        if (is_reserved_key(row.row)) continue;
-        keys.push_back(
-            {.key = std::move(row.row), .partition = partition, .state = {std::move(row.state)}});
-    }
-    return keys;
+    std::erase_if(read->keys, [](const KeyInfo& info) { return is_reserved_key(info.key); });
+    for (KeyInfo& info : read->keys) info.partition = partition;
+    return std::move(read->keys);
 }
 
 }  // namespace dynamo

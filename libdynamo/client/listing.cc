@@ -1,11 +1,11 @@
 // Client::keys: merges the listings of several owners into one page.
 #include <algorithm>
-#include <charconv>
 
 #include "libdynamo/base/bytes.h"
 #include "libdynamo/base/hash.h"
 #include "libdynamo/base/numbers.h"
 #include "libdynamo/client/channel/clock.h"
+#include "libdynamo/client/listing_cursor.h"
 #include "libdynamo/client/listing_quorum.h"
 #include "libdynamo/client/parts.h"
 #include "libdynamo/text/prefix_end.h"
@@ -14,16 +14,6 @@
 #include "libdynamo/wire/state_codec.h"
 
 namespace dynamo {
-
-struct Listing : KeyQuery {
-    bool is_reversed = false;
-};
-
-/// The start of a page: "PARTITION:ROW", with the row in hexadecimal digits.
-struct ListingPlace {
-    unsigned partition = 0;
-    Bytes row;
-};
 
 /// What the owners have answered.
 struct Listed {
@@ -41,40 +31,6 @@ constexpr unsigned most_keys = 1000;
 /// A cursor of a sorted listing is this, and the next key in hexadecimal digits.
 constexpr std::string_view key_cursor = "key:";
 constexpr Duration while_index_is_built = std::chrono::milliseconds(50);
-
-std::string to_text(const ListingPlace& place) {
-    return std::to_string(place.partition) + ":" + to_hex(place.row);
-}
-
-/// Ends a cursor, so that it cannot skip the keys of another listing. Older releases have none.
-std::string cursor_tag(const Listing& query, const RingState& ring) {
-    Bytes tag;
-    append_big_endian(tag,
-                      checksum(Bytes(ring.cluster.bytes()) + (query.sorted ? "" : query.prefix),
-                               query.is_reversed ? 2
-                               : query.partition ? 1
-                                                 : 0),
-                      4);
-    return "." + to_hex(tag);
-}
-
-Result<ListingPlace> place_of(const Listing& query, unsigned partitions) {
-    ListingPlace place{query.partition.value_or(0), {}};
-    if (!query.cursor.empty()) {
-        const char* end = query.cursor.data() + query.cursor.size();
-        const auto number = std::from_chars(query.cursor.data(), end, place.partition);
-        const std::string_view rest(number.ptr, static_cast<std::size_t>(end - number.ptr));
-        const bool whole = number.ec == std::errc{} && rest.starts_with(':') &&
-                           from_hex(rest.substr(1), place.row);
-        if (!whole || (query.partition && place.partition != *query.partition))
-            return fail(Code::bad_request,
-                        "'" + query.cursor + "' is not a cursor of this listing");
-    }
-    if (place.partition >= partitions)
-        return fail(Code::bad_request, "there is no partition " + std::to_string(place.partition) +
-                                           "; the ring has " + std::to_string(partitions));
-    return place;
-}
 
 /// The owners' answers about one row: the first one, and how many were equal to it.
 struct Row {
@@ -151,7 +107,7 @@ Result<KeyPage> Client::Parts::keys(const Listing& asked) {
         (!is_new || !ring_routes.moving().empty()))
         page = list(query, true);
     if (page) {
-        const std::string tag = cursor_tag(query, *ring);
+        const std::string tag = cursor_tag(query, ring->cluster);
         if (asked.cursor != query.cursor && asked.cursor != query.cursor + tag)
             return fail(Code::bad_request,
                         "'" + asked.cursor +

@@ -416,6 +416,34 @@ struct KeysReply {
     }
 };
 
+/// Returns all keys that this one node holds under a node of a partition's tree, in the order of
+/// KeysRequest. The other owners need not list them, if their trees have the same hash.
+struct KeyRunRequest {
+    std::uint16_t partition = 0;
+    std::uint8_t level = 0;
+    std::uint32_t node = 0;
+    static constexpr std::string_view op = "key_run";
+    static constexpr auto fields(auto&& use) {
+        return use(field("partition", &KeyRunRequest::partition),
+                   field("level", &KeyRunRequest::level), field("node", &KeyRunRequest::node));
+    }
+};
+/// The first three lists have an element for each key, as in KeyRow.
+struct KeyRunReply {
+    std::vector<Bytes> keys;
+    std::vector<std::uint32_t> values;
+    std::vector<std::uint64_t> bytes;
+    std::vector<std::uint32_t> tombstones;  ///< places in `keys`
+    /// Of their records, as in TreeNodesReply. All is empty if they are too many or one is damaged.
+    Bytes sum;
+    static constexpr Traits traits{.shows_records = true};
+    static constexpr auto fields(auto&& use) {
+        return use(bin("keys", &KeyRunReply::keys), field("values", &KeyRunReply::values),
+                   field("bytes", &KeyRunReply::bytes),
+                   field("tombstones", &KeyRunReply::tombstones), bin("sum", &KeyRunReply::sum));
+    }
+};
+
 /// Returns a page of the keys with a prefix that this one node holds, of all its partitions, from
 /// its index of keys.
 struct RangeRequest {
@@ -553,8 +581,8 @@ using ClientRequest =
           FlushRequest, ScrubRequest, CheckRequest, GcRequest, JobRequest, JobsRequest,
           DrainRequest, KeyJobRequest, TimedPutRequest, AddRequest, WatchRequest, StoredKeysRequest,
           LostRequest, AcceptLossRequest, SetCounterRequest, RangeRequest, TouchRequest,
-          ReverseRangeRequest, CreateRequest, CommitRuleRequest, LimitMovesRequest,
-          MergeRunRequest>;
+          ReverseRangeRequest, CreateRequest, CommitRuleRequest, LimitMovesRequest, MergeRunRequest,
+          KeyRunRequest>;
 using ClientReply =
     OneOf<ErrorReply, HelloReply, GetReply, PutReply, DelReply, RingReply, StatsReply, StatusReply,
           StageReply, PlanReply, CommitReply, PeekReply, KeysReply, TreeNodesReply, RootsReply,
@@ -562,6 +590,6 @@ using ClientReply =
           GcReply, JobReply, JobsReply, DrainReply, KeyJobReply, TimedPutReply, AddReply,
           WatchReply, StoredKeysReply, LostReply, AcceptLossReply, SetCounterReply, RangeReply,
           TouchReply, ReverseRangeReply, CreateReply, CommitRuleReply, LimitMovesReply,
-          MergeRunReply>;
+          MergeRunReply, KeyRunReply>;
 
 }  // namespace dynamo::wire

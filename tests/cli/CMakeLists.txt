@@ -112,8 +112,8 @@ dynamo_cluster_tests(report_test.py Pages)
 # A browser takes longer to install than most tests to run.
 set_tests_properties(cli_cluster_pages PROPERTIES LABELS "cluster;long")
 dynamo_cluster_tests(rules_test.py Rules RulesAtOnce RulesWhileDataMoves)
-dynamo_cluster_tests(runs_test.py LoadedRuns LoadedRunsOnRocks DumpedRuns ConsistentRuns ConsistentRunsOnRocks
-                     Sizes UnknownSizes)
+dynamo_cluster_tests(runs_test.py LoadedRuns LoadedRunsOnRocks DumpedRuns ListedRuns ListedRunsOnRocks
+                     ConsistentRuns ConsistentRunsOnRocks Sizes UnknownSizes)
 dynamo_cluster_tests(selections_test.py Selections RepairsOfSeveralScopes)
 dynamo_cluster_tests(ok_to_stop_test.py OkToStop Wipes OtherOptions)
 dynamo_cluster_tests(moves_test.py MoveLimits Pauses PlansAcrossEngines AllReplicas RebuildingReplica ComparedAsOf)

@@ -1,11 +1,12 @@
 #!/usr/bin/env python3
-"""Dumps and loads by sorted runs, and the sizes of partitions; against real daemons.
+"""Dumps, listings and loads by runs, and the sizes of partitions; against real daemons.
 
     usage: runs_test.py BIN [TEST...]
 """
 import json
 import pathlib
 import re
+import signal
 import subprocess
 import unittest
 
@@ -39,6 +40,11 @@ class Source(Tools):
     def total(self, name, *words):
         rows = self.tool("dyn-stats", "--all", "--format", "tsv", *words).stdout.decode().splitlines()
         return sum(float(row.split("\t")[-1]) for row in rows if row.split("\t")[-2] == name)
+
+    def received(self, *words):
+        """The bytes that a tool receives."""
+        self.ok("env", "ASAN_OPTIONS=detect_leaks=0", "strace", "-f", "-s", "0", "-e", "trace=recvfrom", "-o", "calls", *words)
+        return sum(map(int, re.findall(r"= (\d+)$", (pathlib.Path(self.scratch) / "calls").read_text(), re.M)))
 
 
 class Loads(Source):
@@ -124,6 +130,15 @@ class LoadedRuns(Loads):
         self.exits(1, "dyn-get", *self.seed, "k770")
         eventually(lambda: all(b"k1234%d" % digit in heard.read_bytes() for digit in range(10)), "it hears all", 60, 0.1)
 
+    def test_keys_that_get_another_prefix_come_in_runs_too(self):
+        cluster = self.target()
+        told = self.json("dyn-load", *self.seed, "--prefix", "k", "--to-prefix", "copy:", "dump")
+        self.assertEqual(told["changed"], KEYS)
+        self.assertGreater(self.total("merge.run_records", *self.seed), 3 * 0.8 * KEYS)
+        self.assertEqual(sorted(cluster.ok("dyn-keys").split()), sorted(b"copy:%d" % number for number in range(KEYS)))
+        self.assertEqual(cluster.ok("dyn-get", "copy:77").strip(), b"%0100d" % 77)
+        self.ok("dyn-merkle-diff", *self.seed, "--all-replicas")
+
     def test_an_owner_is_killed_meanwhile(self):
         cluster = self.target()
         load = self.begin_load("--max-rate", "8000")
@@ -176,13 +191,9 @@ class DumpedRuns(Source):
             self.ok("dyn-cluster", back, "n2")
 
     def test_each_record_is_sent_once(self):
-        def received(*options):
-            self.ok("env", "ASAN_OPTIONS=detect_leaks=0", "strace", "-f", "-s", "0", "-e", "trace=recvfrom", "-o", "calls",
-                    "dyn-dump", "-o", "dump", *options)
-            return sum(map(int, re.findall(r"= (\d+)$", (pathlib.Path(self.scratch) / "calls").read_text(), re.M)))
-
         self.eventually(lambda: self.tool("dyn-merkle-diff", "--all-replicas").returncode == 0, "the owners are equal")
-        self.assertLess(received(), 0.7 * received("--max-rate", "100000000"))
+        dump = ("dyn-dump", "-o", "dump")
+        self.assertLess(self.received(*dump), 0.7 * self.received(*dump, "--max-rate", "100000000"))
 
     def test_an_owner_that_has_missed_writes_is_outvoted(self):
         self.ok("dyn-ring", "throttle", "pause")
@@ -194,6 +205,61 @@ class DumpedRuns(Source):
         self.ok("dyn-ring", "show", "--sizes")
         self.assertEqual(self.root(), expected)
         self.ok("dyn-ring", "throttle", "auto")
+
+
+class ListedRuns(Source):
+    BY_PAGES = ("--rate", "100000000")
+
+    @classmethod
+    def fill(cls):
+        cls.must("dyn-ring", "prefix", "seat:", "--consistent")
+        super().fill()
+        for number in range(20):
+            cls.must("dyn-put", "-w", "3", "--blind", f"k{number}", "another")
+            cls.must("dyn-del", "-w", "3", f"k{100 + number}")
+            cls.must("dyn-put", f"seat:{number}", "taken")
+            cls.must("dyn-incr", "-w", "3", f"visits:{number}")
+
+    def assert_same_as_by_pages(self):
+        for options in (("--format", "tsv"), ("--conflicts-only",), ("--largest", "50"), ("--count",)):
+            self.assertEqual(self.ok("dyn-keys", *options), self.ok("dyn-keys", *options, *self.BY_PAGES), options)
+
+    def test_they_list_the_same_as_pages_also_with_an_owner_down(self):
+        self.assert_same_as_by_pages()
+        self.assertEqual(len(self.ok("dyn-keys", "--conflicts-only").split()), 20)
+        for way, back in (("kill", "restart"), ("pause", "resume")):
+            self.ok("dyn-cluster", way, "n2")
+            self.assert_same_as_by_pages()
+            self.ok("dyn-cluster", back, "n2")
+
+    def test_each_key_is_sent_once(self):
+        self.eventually(lambda: self.tool("dyn-merkle-diff", "--all-replicas").returncode == 0, "the owners are equal")
+        self.assertLess(self.received("dyn-keys"), 0.3 * self.received("dyn-keys", *self.BY_PAGES))
+
+    def test_an_owner_that_has_missed_writes_is_outvoted(self):
+        self.ok("dyn-ring", "throttle", "pause")
+        self.addCleanup(self.ok, "dyn-ring", "throttle", "auto")
+        self.ok("dyn-cluster", "kill", "n3")
+        self.ok("dyn-put", "--batch", "-", "--format", "tsv", stdin="".join(f"new{number}\tv\n" for number in range(20)))
+        self.ok("dyn-del", "--batch", "-", stdin="".join(f"k{number}\n" for number in range(200, 220)))
+        expected = self.ok("dyn-keys", *self.BY_PAGES)
+        self.ok("dyn-cluster", "restart", "n3")
+        self.ok("dyn-ring", "show", "--sizes")
+        self.assertEqual(self.ok("dyn-keys"), expected)
+
+    def test_an_interrupted_listing_goes_on_at_its_cursor(self):
+        listing = subprocess.Popen(["dyn-keys", "--format", "ndjson"], env=self.environment, stdout=subprocess.PIPE)
+        self.addCleanup(listing.kill)
+        with listing:
+            lines = [listing.stdout.readline() for _ in range(KEYS // 4)]
+            listing.send_signal(signal.SIGINT)
+            *keys, last = (json.loads(line) for line in lines + listing.stdout.readlines())
+        rest = self.ok("dyn-keys", "--cursor", last["cursor"]).decode().split()
+        self.assertEqual([one["key"] for one in keys] + rest, self.ok("dyn-keys", *self.BY_PAGES).decode().split())
+
+
+class ListedRunsOnRocks(ListedRuns):
+    daemon_options = (*ListedRuns.daemon_options, "--engine", "rocksdb")
 
 
 class ConsistentRuns(Tools):

@@ -92,6 +92,8 @@ Bytes data_session() {
     ask(session, 5, wire::MergeRequest{"cart:7", object, 1});
     for (std::uint16_t partition = 0; partition < 4; ++partition)
         ask(session, 6, wire::MergeRunRequest{2, partition, {"cart:8"}, {object}, {0}});
+    for (std::uint16_t partition = 0; partition < 4; ++partition)
+        ask(session, 7, wire::KeyRunRequest{partition, 1, 0});
     wait(session, 4);
     return session;
 }

@@ -84,6 +84,11 @@ bool are_published(const NodeView& node, std::uint16_t partition, const RowRange
     return store.may(CopyUse::vote, partition);
 }
 
+bool shows_tombstone(const NodeRuntime& runtime, const Object& object) {
+    Object room;
+    return std::ranges::any_of(shown(runtime, object, room).siblings, &Sibling::tombstone);
+}
+
 }  // namespace
 
 Result<void> holds(const NodeView& node, std::uint16_t partition) {
@@ -111,9 +116,7 @@ wire::KeyRow row_of(const NodeRuntime& runtime, BytesView row, BytesView record)
     listed.digest = digest_bytes(*canonical);
     listed.bytes = object->value_bytes();
     listed.values = static_cast<std::uint32_t>(values_shown(runtime, key, *object));
-    Object room;
-    listed.tombstone =
-        std::ranges::any_of(shown(runtime, *object, room).siblings, &Sibling::tombstone);
+    listed.tombstone = shows_tombstone(runtime, *object);
     return listed;
 }
 
@@ -195,6 +198,44 @@ Result<wire::KeysReply> answer(const NodeView& node, const wire::KeysRequest& re
     if (reply.lost && !request.allow_lost)
         return fail(Code::lost,
                     "keys may be missing: it has lost data on too many nodes; see dyn-repair lost");
+    return reply;
+}
+
+Result<wire::KeyRunReply> answer(const NodeView& node, const wire::KeyRunRequest& request) {
+    if (const auto held = holds(node, request.partition); !held)
+        return std::unexpected(held.error());
+    LocalStore& store = node.stores.of(request.partition);
+    if (!may_have(store, request.level, request.node))
+        return fail(Code::bad_request, "no tree has such a node");
+    const RowRange range =
+        rows_under(store.trees().partition_bits(), request.partition, request.level, request.node);
+    wire::KeyRunReply reply;
+    TreeSum sum;
+    std::size_t bytes = 0;
+    bool is_whole = true;
+    const auto visit = [&](BytesView row, BytesView record) {
+        const auto encoded = object_bytes(row, record);
+        const auto object = encoded ? wire::decode_object(*encoded) : fail(Code::corrupt, {});
+        is_whole = object && !is_partial(record) && row.size() > position_bytes &&
+                   reply.keys.size() < rows_examined && bytes <= bytes_examined;
+        if (!is_whole) return false;
+        bytes += row.size() + record.size();
+        sum += tree_sum(node.runtime.cluster, row, *encoded);
+        const BytesView key = row.substr(position_bytes);
+        if (shows_tombstone(node.runtime, *object))
+            reply.tombstones.push_back(static_cast<std::uint32_t>(reply.keys.size()));
+        reply.keys.emplace_back(key);
+        reply.values.push_back(
+            static_cast<std::uint32_t>(values_shown(node.runtime, key, *object)));
+        reply.bytes.push_back(object->value_bytes());
+        return true;
+    };
+    if (const auto scanned = store.scan_objects(request.partition, range.first, range.last, visit);
+        !scanned)
+        return std::unexpected(scanned.error());
+    // The scan may have met damage.
+    if (!is_whole || !holds(node, request.partition)) return wire::KeyRunReply{};
+    append_sum(reply.sum, sum);
     return reply;
 }
 

@@ -2,6 +2,7 @@
 //
 //     peek    one key: the node's own copy and every hint that it keeps for an owner
 //     keys    a page of the keys of a partition
+//     key_run all keys under a node of its tree, and the hash of their records
 //     tree    hashes of its Merkle tree nodes (paper section 4.7)
 //     roots   the roots of several trees, and the sizes of their partitions
 //
@@ -33,6 +34,8 @@ inline constexpr std::size_t rows_returned = 1000;
                                              const wire::PeekRequest& request);
 [[nodiscard]] Result<wire::KeysReply> answer(const NodeView& node,
                                              const wire::KeysRequest& request);
+[[nodiscard]] Result<wire::KeyRunReply> answer(const NodeView& node,
+                                               const wire::KeyRunRequest& request);
 [[nodiscard]] Result<wire::TreeNodesReply> answer(const NodeView& node,
                                                   const wire::TreeRequest& request);
 [[nodiscard]] Result<wire::RootsReply> answer(const NodeView& node,

@@ -95,7 +95,8 @@ std::vector<ClientRequest> client_requests() {
         ReverseRangeRequest{{"cart:", true, "cart:7", "cart:9", 100}}, CreateRequest{},
         CommitRuleRequest{17, "session:", 60000, true, 0, false, "note"},
         LimitMovesRequest{4u << 20},
-        MergeRunRequest{2, 17, {"cart:7"}, {encode(sample_object())}, {0}});
+        MergeRunRequest{2, 17, {"cart:7"}, {encode(sample_object())}, {0}},
+        KeyRunRequest{17, 3, 5});
 }
 Pace sample_pace() { return {4u << 20, true, false, 1800, 2400}; }
 
@@ -170,7 +171,7 @@ std::vector<ClientReply> client_replies() {
         RangeReply{{{{"row-1", Bytes(16, '\x55'), 2, true}}, "cart:8"}, {0, 17}, true},
         TouchReply{{"context", true, {}}}, ReverseRangeReply{{{{}, "cart:7"}, {3, 17}}},
         CreateReply{{1}}, CommitRuleReply{{18}}, LimitMovesReply{4u << 20},
-        MergeRunReply{{0, 3}, {1}});
+        MergeRunReply{{0, 3}, {1}}, KeyRunReply{{"cart:7"}, {2}, {40}, {0}, Bytes(16, 's')});
 }
 
 RegisterValue sample_register() { return {{18, 5, 77}, {{17, 4, 76}}, encode(sample_object())}; }

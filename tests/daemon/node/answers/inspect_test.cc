@@ -214,6 +214,29 @@ TEST(keys, of_one_page_examine_a_bounded_number_of_rows) {
     EXPECT_EQ(keys_at(rig, 0, {}).rows.size(), rows_returned);
 }
 
+TEST(key_run, has_the_hash_of_the_tree_unless_a_record_is_damaged) {
+    TestCluster rig(one_partition(1));
+    for (const char* key : {"a", "b", "c"}) (void)rig.put(0, key, "value");
+    const auto run = std::get<wire::KeyRunReply>(rig.call(0, wire::KeyRunRequest{}));
+    EXPECT_EQ(run.keys, names_of(keys_at(rig, 0, {})));
+    EXPECT_EQ(run.values, std::vector<std::uint32_t>(3, 1));
+    EXPECT_EQ(run.bytes, std::vector<std::uint64_t>(3, 5));
+    EXPECT_EQ(run.sum,
+              std::get<wire::TreeNodesReply>(rig.call(0, wire::TreeRequest{0, 0, {0}})).sums);
+
+    damage(rig, 0, "b");
+    const auto damaged = std::get<wire::KeyRunReply>(rig.call(0, wire::KeyRunRequest{}));
+    EXPECT_TRUE(damaged.keys.empty() && damaged.sum.empty());
+}
+
+TEST(key_run, is_empty_if_it_would_hold_the_loop) {
+    TestCluster rig(one_partition(1));
+    for (std::size_t i = 0; i <= rows_examined; ++i) store(rig, 0, std::to_string(i));
+    EXPECT_TRUE(std::get<wire::KeyRunReply>(rig.call(0, wire::KeyRunRequest{})).sum.empty());
+    EXPECT_FALSE(
+        std::get<wire::KeyRunReply>(rig.call(0, wire::KeyRunRequest{0, 1, 0})).sum.empty());
+}
+
 TEST(stored_keys, of_one_page_examine_a_bounded_number_of_bytes) {
     TestCluster rig(one_partition(1));
     constexpr std::size_t value_bytes = 512u << 10;
