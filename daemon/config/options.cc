@@ -224,9 +224,9 @@ OptionGroup timing_group(Config& config) {
         {"stall-timeout", "TIME", bind_duration(config.stall_timeout, ZeroDuration::off),
          "End the process when a loop makes no progress for this long; 0: never",
          "The daemon logs an error, writes `DIR/shard-suspect`, and exits 8. A loop makes progress "
-         "while it begins iterations, waits for work, reads from the disk or writes. Time in which "
-         "the process is stopped or the machine is suspended does not count, nor does a start or "
-         "a stop."},
+         "while it begins iterations, waits for work, reads from the disk or writes. The thread "
+         "that saves the ring is watched in the same way. Time in which the process is stopped or "
+         "the machine is suspended does not count, nor does a start or a stop."},
     };
     return {"Timing", "", std::move(rows)};
 }
@@ -242,9 +242,8 @@ OptionGroup logging_group(Config& config) {
          "  slow put of 'cart:7' took 412 ms: n1 coordinates (0 ms);\n"
          "  n1 stored (0 ms); n2 has not answered; n3 stored (412 ms)\n"
          "There is at most one such line in ten seconds, which says how many were left out; "
-         "`requests.slow` in dyn-stats(1) counts all. Commits and syncs that take longer are "
-         "logged "
-         "too."},
+         "`requests.slow` in dyn-stats(1) counts all. Commits, syncs and iterations of the loop "
+         "that take longer are logged too; an iteration with what it was mostly spent on."},
     };
     return {"Logging",
             "The daemon logs to standard error, one line per event. Under systemd(1) each line has "

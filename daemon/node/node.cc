@@ -81,40 +81,53 @@ std::optional<unsigned> Node::shard_for(const wire::Request& request) const {
 void Node::on_client(ClientHandle client, wire::Request&& request, Now now) {
     Parts& parts = *parts_;
     parts.step(now);
+    if (!parts.waits_for_ring(client, request)) parts.serve(client, std::move(request));
+}
+
+void Node::Parts::serve(ClientHandle client, wire::Request&& request) {
     const Origin origin{client, request.id, {}};
-    if (!parts.admits(origin, request)) return;
-    if (const auto shard = parts.shards.holder_of(request.body)) {
-        parts.shards[*shard].on_client(client, std::move(request), now);
-        return parts.follow_shards();
+    if (!admits(origin, request)) return;
+    if (const auto shard = shards.holder_of(request.body)) {
+        shards[*shard].on_client(client, std::move(request), runtime.now);
+        return follow_shards();
     }
-    parts.follow_shards();
-    parts.shards.collect_counters();
+    follow_shards();
+    shards.collect_counters();
     const Duration timeout = request.timeout;
     std::visit(
         [&]<typename Request>(Request& body) {
             if constexpr (Coordinated<Request> || std::is_same_v<Request, wire::MergeRunRequest>)
                 DYN_CHECK(!"a shard has taken it");
             else if constexpr (std::is_same_v<Request, wire::WatchRequest>)
-                parts.watches.on(origin, std::move(body), timeout);
+                watches.on(origin, std::move(body), timeout);
             else if constexpr (std::is_same_v<Request, wire::StageRequest>)
-                parts.answer(origin, parts.announcer.stage(body));
+                answer_when_saved(origin, announcer.stage(body));
             else if constexpr (std::is_same_v<Request, wire::PlanRequest>)
-                parts.answer(origin, parts.membership.plan());
+                answer(origin, membership.plan());
             else if constexpr (std::is_same_v<Request, wire::CreateRequest>)
-                parts.answer(origin, parts.membership.create_on_request());
+                answer_when_saved(origin, membership.create_on_request());
             else if constexpr (std::is_same_v<Request, wire::CommitRequest>)
-                parts.vote.commit({client, request.id}, body, timeout);
+                vote.commit({client, request.id}, body, timeout);
             else if constexpr (std::is_same_v<Request, wire::CommitRuleRequest>)
-                parts.vote.commit({client, request.id, true}, body, timeout);
+                vote.commit({client, request.id, true}, body, timeout);
             else if constexpr (std::is_same_v<Request, wire::JobRequest>)
-                parts.answer(origin, parts.jobs.on(body), true);
+                answer(origin, jobs.on(body), true);
+            else if constexpr (std::is_same_v<Request, wire::ScrubRequest>)
+                answer_scrub(origin, dynamo::answer(view(), body));
             else if constexpr (std::is_same_v<Request, wire::LimitMovesRequest>)
-                parts.answer(origin, answer(parts.view(), body), true);
+                answer(origin, dynamo::answer(view(), body), true);
             else
-                parts.answer(origin, answer(parts.view(), body));
+                answer(origin, dynamo::answer(view(), body));
         },
         request.body);
-    parts.follow_ring();
+    follow_ring();
+}
+
+/// A scrub has thousands of steps, one after the other. One that has repaired nothing promises
+/// nothing.
+void Node::Parts::answer_scrub(const Origin& origin, Result<wire::ScrubReply> reply) {
+    if (!reply || reply->damaged > 0) return answer(origin, std::move(reply));
+    services.answer(origin, std::move(*reply), {.is_durable = true});
 }
 
 // -------------------------------------------------------------------------------------- from peers
@@ -151,7 +164,8 @@ bool Node::Parts::accepts(const wire::PeerEnvelope& envelope, const wire::PeerMe
         return false;
     }
     if (const auto* notice = std::get_if<wire::IdentityNotice>(&message)) {
-        membership.identity().on(*notice);
+        // While it saves its first ring, a new member seems to the others to have lost its data.
+        if (membership.ring() || !membership.latest()) membership.identity().on(*notice);
         return false;
     }
     const ClusterId cluster = ClusterId::from(envelope.cluster);
@@ -182,8 +196,11 @@ std::optional<unsigned> Node::Parts::holder_of(const wire::PeerMessage& message)
 }
 
 void Node::Parts::dispatch(const wire::PeerEnvelope& envelope, wire::PeerMessage& message) {
-    if (const auto shard = holder_of(message))
-        return shards[*shard].on_peer(Sender(envelope), message, runtime.now);
+    if (const auto shard = holder_of(message)) {
+        Sender sender(envelope);
+        if (is_unaffected(envelope, message)) sender.ring = runtime.routes.number();
+        return shards[*shard].on_peer(sender, message, runtime.now);
+    }
     const NodeId from = NodeId::from(envelope.from);
     std::visit(
         [&]<typename Message>(Message& body) {
@@ -199,7 +216,7 @@ void Node::Parts::dispatch(const wire::PeerEnvelope& envelope, wire::PeerMessage
                                  std::is_same_v<Message, wire::LossGroups>) {
                 loss_keeper.on(from, body);
             } else if constexpr (std::is_same_v<Message, wire::Ping>) {
-                membership.answer(envelope, announcer.answer(from, body));
+                announcer.on(envelope, body);
             } else if constexpr (std::is_same_v<Message, wire::ExchangeOffer> ||
                                  std::is_same_v<Message, wire::TreeOffer>) {
                 anti_entropy.on(from, envelope.ring, body);
@@ -229,6 +246,7 @@ void Node::Parts::dispatch(const wire::PeerEnvelope& envelope, wire::PeerMessage
                 static_assert(std::is_same_v<Message, wire::Pong>);
                 membership.seeds().on(envelope, body);
                 announcer.on(from, body);
+                commit_replies.on_pong(from, envelope.ring);
                 vote.on(from, body);
             }
         },
@@ -289,7 +307,7 @@ std::optional<unsigned> Node::shard_for(const wire::PeerEnvelope& envelope,
 /// for lost. So the first ring waits for the commit of that note, and so do the messages behind it.
 bool Node::Parts::holds_back(const wire::PeerEnvelope& envelope, wire::PeerMessage& message) {
     if (held_back.empty()) {
-        if (membership.ring() || formed_in || !std::holds_alternative<wire::GossipState>(message))
+        if (membership.latest() || formed_in || !std::holds_alternative<wire::GossipState>(message))
             return false;
         // Gossip brings the ring again.
         if (!runtime.node_notes().put(Table::notes(), formed_row, "1")) return true;
@@ -322,18 +340,22 @@ void Node::on_peer(const wire::PeerEnvelope& envelope, wire::PeerMessage&& messa
         }
         parts.hear(envelope, {from, envelope.run, envelope.fence, envelope.drained,
                               wire::traits_of(message).is_answer, now.instant});
-        if (!is_gossip(message) && (envelope.ring != parts.runtime.routes.number() ||
-                                    envelope.fingerprint != parts.runtime.routes.fingerprint()))
+        if (!is_gossip(message) && !parts.is_ahead(envelope) &&
+            (envelope.ring != parts.runtime.routes.number() ||
+             envelope.fingerprint != parts.runtime.routes.fingerprint()))
             parts.membership.on_other_ring(envelope);
     }
-    const bool waited = parts.runtime.routes.number() == 0;
-    parts.dispatch(envelope, message);
-    // A removed node can bring the ring too, but its fence number may be outdated.
-    if (waited && parts.membership.joined() && parts.runtime.routes.is_member(from))
-        parts.fence_keeper.on_joined(envelope.fence);
-    parts.follow_ring();
-    parts.follow_fence();
-    parts.follow_shards();
+    if (!parts.waits_for_ring(envelope, message)) parts.handle(envelope, message);
+}
+
+void Node::Parts::handle(const wire::PeerEnvelope& envelope, wire::PeerMessage& message) {
+    const bool waited = membership.latest() == nullptr;
+    dispatch(envelope, message);
+    if (waited && membership.latest())
+        first_ring_from = {.from = NodeId::from(envelope.from), .fence = envelope.fence};
+    follow_ring();
+    follow_fence();
+    follow_shards();
 }
 
 void Node::Parts::take_news(ShardParts& shard) {
@@ -389,6 +411,7 @@ void Node::on_unreachable(const NodeId& node, Now now) {
     parts_->membership.whereabouts().unreachable(node);
     parts_->failure_detector.unreachable(node);
     parts_->announcer.unreachable(node);
+    parts_->commit_replies.unreachable(node);
     for (const auto& shard : parts_->shards) shard->coordinator.on_unreachable(node);
     parts_->follow_shards();
 }
@@ -411,15 +434,21 @@ bool Node::has_read_much() const {
                                [](const auto& shard) { return shard->read_turns.has_read_much(); });
 }
 
-void Node::on_load(const LoadSample& sample) { parts_->runtime.measured(sample); }
+void Node::on_load(const LoadSample& sample) {
+    parts_->runtime.measured(sample);
+    parts_->runtime.throttle.note_sync_time(sample.sync_time);
+}
 
-void Node::tick(Now now) {
+void Node::tick(Now now, const AfterWork& after_work) {
     Parts& parts = *parts_;
     for (auto& [sender, held] : parts.take_held()) on_peer(sender, std::move(held), now);
     parts.step(now);
     parts.follow_shards();
     parts.shards.collect_counters();
-    parts.tell_all(&BackgroundPart::tick);
+    for (std::size_t at = 0; at < parts.background.size(); ++at) {
+        parts.background[at]->tick();
+        if (after_work) after_work(parts.background_names[at]);
+    }
     parts.follow_ring();
     parts.follow_transfer();
 }
@@ -453,7 +482,10 @@ Outbox& Node::outbox() {
 
 const Member& Node::self() const { return parts_->runtime.options.self; }
 
-bool Node::is_ready() const { return !parts_->membership.is_listening(); }
+bool Node::is_ready() const {
+    const Membership& membership = parts_->membership;
+    return !membership.is_listening() && (membership.ring() || !membership.unsaved());
+}
 
 wire::PeerEnvelope Node::envelope() const {
     const NodeRuntime& runtime = parts_->runtime;

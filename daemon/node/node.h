@@ -5,7 +5,7 @@
 //
 //     drain → step → commit → send
 //
-//     on_client / on_peer / on_unreachable / on_load / tick     any number of times
+//     on_client / on_peer / on_unreachable / on_load / on_saved / tick     any number of times
 //     finish_round()                      commits, and sends what is durable (round.h)
 //
 // A node may divide its partitions among several shards, each with a storage of its own. The steps
@@ -22,9 +22,11 @@
 //          dropped and counted; neither changes anything
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <span>
+#include <string_view>
 #include <vector>
 
 #include "daemon/node/runtime/held_messages.h"
@@ -42,8 +44,8 @@ struct ShardParts;
 class Node {
   public:
     /// `ring` is what was persisted. Without one, on a first start, a node without seeds creates a
-    /// cluster, and its outbox then holds the ring to persist. `random` seeds the run id and the
-    /// actors' incarnations, so it must never repeat a stream between two runs.
+    /// cluster. It may serve only when the save of its first round is done. `random` seeds the run
+    /// id and the actors' incarnations, so it must never repeat a stream between two runs.
     Node(NodeOptions options, std::optional<RingState> ring, const std::vector<Storage*>& shards,
          Random random, Now now);
     ~Node();
@@ -73,8 +75,15 @@ class Node {
     /// The transport found that the node's address refuses connections.
     void on_unreachable(const NodeId& node, Now now);
     void on_load(const LoadSample& sample);
+    /// The save that a round has begun is done (round.h).
+    void on_saved(Now now);
+    [[nodiscard]] bool is_saving() const;
+    /// The process ends after the next round: replies that only wait for peers leave with it.
+    void on_stop();
+    /// Is told the name of each kind of background work when it has had its turn.
+    using AfterWork = std::function<void(std::string_view)>;
     /// Does what is due. Call it at wake_at() or later; an early call does nothing.
-    void tick(Now now);
+    void tick(Now now, const AfterWork& after_work = {});
     [[nodiscard]] Instant wake_at() const;
     /// The same without what the shards' own wake_at() returns.
     [[nodiscard]] Instant own_wake_at() const;
@@ -95,7 +104,7 @@ class Node {
     void commit_failed(const Error& error);
 
     [[nodiscard]] const Member& self() const;
-    /// False while the node looks for members before it creates a cluster.
+    /// False while the node looks for members before it creates a cluster, or saves its first ring.
     [[nodiscard]] bool is_ready() const;
     /// Returns the current ring; none if the node has not joined.
     [[nodiscard]] const RingState* ring() const;

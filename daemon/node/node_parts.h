@@ -17,7 +17,9 @@
 #include "daemon/node/gc/tombstone_collector.h"
 #include "daemon/node/gc/tombstone_count.h"
 #include "daemon/node/membership/announcer.h"
+#include "daemon/node/membership/commit_replies.h"
 #include "daemon/node/membership/membership.h"
+#include "daemon/node/membership/ring_waiters.h"
 #include "daemon/node/membership/vote.h"
 #include "daemon/node/moves/move_limit.h"
 #include "daemon/node/moves/transfer.h"
@@ -73,7 +75,9 @@ struct Node::Parts {
           scrubber(runtime, stores),
           watches(services, stores),
           vote(runtime, membership, failure_detector),
+          commit_replies(runtime, failure_detector),
           announcer(runtime, membership, failure_detector),
+          ring_waiters(membership),
           token_lead(runtime) {
         list_background();
         runtime.report(fence_keeper.start());
@@ -91,44 +95,51 @@ struct Node::Parts {
         transfer.on_ring();
         known_ring = runtime.routes.number();
         known_revision = membership.revision();
+        membership.call_before_save([this] { before_ring_save(); });
     }
 
     /// The background parts, in the order of their ticks. Transfers rely on what anti-entropy knows
     /// after a failed commit, and registers on both, so that is told in the reverse order.
     void list_background() {
-        add(fence_keeper);
-        add(salvages);
-        for (const auto& shard : shards) add(*shard, shard->coordinator);
-        add(failure_detector);
-        add(membership);
-        for (const auto& shard : shards) add(*shard, shard->handoff);
-        add(jobs);
+        add("tombstone GC", fence_keeper);
+        add("a salvage", salvages);
+        for (const auto& shard : shards) add("timeouts of requests", *shard, shard->coordinator);
+        add("probes", failure_detector);
+        add("gossip", membership);
+        for (const auto& shard : shards) add("hinted handoff", *shard, shard->handoff);
+        add("repair jobs", jobs);
         for (const auto& shard : shards) {
-            add(*shard, shard->register_copies);
-            add(relays.emplace_back([this, &own = *shard] { follow_registers(own); }));
-            add(*shard, shard->registers.unpublished());
-            add(*shard, shard->registers.gc());
-            add(*shard, shard->removals);
+            constexpr std::string_view name = "upkeep of consistent keys";
+            add(name, *shard, shard->register_copies);
+            add(name, relays.emplace_back([this, &own = *shard] { follow_registers(own); }));
+            add(name, *shard, shard->registers.unpublished());
+            add(name, *shard, shard->registers.gc());
+            add(name, *shard, shard->removals);
         }
-        add(transfer);
-        add(anti_entropy);
-        add(stored_progress);
-        for (const auto& shard : shards) add(*shard, shard->record_repair);
-        add(loss_keeper);
-        add(scrubber);
-        add(tombstones);
-        for (const auto& shard : shards) add(*shard, shard->sweeper);
-        for (const auto& shard : shards) add(*shard, shard->store.trees());
-        for (const auto& shard : shards) add(*shard, shard->store.index());
-        add(vote);
-        add(announcer);
-        add(relays.emplace_back([this] { follow_shards(); }));
-        add(watches);
-        add(token_lead);
+        add("moves", transfer);
+        add("comparisons of partitions", anti_entropy);
+        add("comparisons of partitions", stored_progress);
+        for (const auto& shard : shards) add("repairs of records", *shard, shard->record_repair);
+        add("notes of lost partitions", loss_keeper);
+        add("the scrub", scrubber);
+        add("tombstone GC", tombstones);
+        for (const auto& shard : shards) add("expiry", *shard, shard->sweeper);
+        for (const auto& shard : shards) add("Merkle trees", *shard, shard->store.trees());
+        for (const auto& shard : shards) add("the index of keys", *shard, shard->store.index());
+        add("a ring change", vote);
+        add("a ring change", commit_replies);
+        add("a ring change", announcer);
+        add("watches", relays.emplace_back([this] { follow_shards(); }));
+        add("watches", watches);
+        add("upkeep of consistent keys", token_lead);
     }
-    void add(BackgroundPart& part) { own_background.push_back(background.emplace_back(&part)); }
-    void add(ShardParts& shard, BackgroundPart& part) {
+    void add(std::string_view name, BackgroundPart& part) {
+        own_background.push_back(background.emplace_back(&part));
+        background_names.push_back(name);
+    }
+    void add(std::string_view name, ShardParts& shard, BackgroundPart& part) {
         shard.background.push_back(background.emplace_back(&part));
+        background_names.push_back(name);
     }
     void tell_all(void (BackgroundPart::*event)()) {
         for (BackgroundPart* part : background) (part->*event)();
@@ -165,7 +176,6 @@ struct Node::Parts {
             known_ring = runtime.routes.number();
             tell_all(&BackgroundPart::on_new_ring);
         }
-        if (is_replaced) vote.on_replaced();
         // Under the other line of rings it may have handed partitions over.
         if (is_replaced && runtime.is_in_ring) {
             runtime.report(anti_entropy.given_up());
@@ -193,8 +203,16 @@ struct Node::Parts {
     /// Notes in the ring which partitions became complete here, and that this node has handed over
     /// all of its data.
     void follow_transfer() {
-        if (const auto complete = transfer.take_complete(); !complete.empty())
+        if (membership.is_saving_change()) {
+            // What it holds is asked anew under the next state.
+            (void)transfer.is_emptied(false);
+            return;
+        }
+        if (const auto complete = transfer.take_complete(); !complete.empty()) {
             membership.note_complete(complete);
+            // The end of a change takes two notes in a row: of a new owner, then of an old one.
+            if (!transfer.is_copying()) membership.hurry_notes();
+        }
         const bool leaves = runtime.is_in_ring && !runtime.routes.is_member(runtime.self());
         const bool holds_nothing = leaves && runtime.routes.served_by(runtime.self()).empty() &&
                                    transfer.has_left() && stores.hints_counted() &&
@@ -203,7 +221,8 @@ struct Node::Parts {
     }
 
     void answer_operators() {
-        for (Vote::Outcome& outcome : vote.take_outcomes()) {
+        for (Vote::Outcome& outcome : vote.take_outcomes()) commit_replies.add(std::move(outcome));
+        for (Vote::Outcome& outcome : commit_replies.take_due()) {
             const Origin origin{outcome.who.client, outcome.who.request, {}};
             if (outcome.reply && outcome.who.commits_rule)
                 answer(origin,
@@ -229,6 +248,8 @@ struct Node::Parts {
                 vote,         announcer,  progress, anti_entropy,   transfer,         jobs,
                 fence_keeper, tombstones, scrubber, tombstone_count};
     }
+    void serve(ClientHandle client, wire::Request&& request);
+    void answer_scrub(const Origin& origin, Result<wire::ScrubReply> reply);
     /// Returns whether a request may be served at all; otherwise it has been answered.
     [[nodiscard]] bool admits(const Origin& origin, const wire::Request& request);
 
@@ -257,6 +278,29 @@ struct Node::Parts {
     [[nodiscard]] bool is_split_from(const wire::PeerEnvelope& envelope);
     [[nodiscard]] std::optional<unsigned> holder_of(const wire::PeerMessage& message) const;
     void dispatch(const wire::PeerEnvelope& envelope, wire::PeerMessage& message);
+    /// Dispatches the message, and follows what it has changed.
+    void handle(const wire::PeerEnvelope& envelope, wire::PeerMessage& message);
+
+    // What the node does around the saves of its ring (node_saves.cc).
+    void before_ring_save();
+    [[nodiscard]] RingAhead ring_ahead() const;
+    /// Answers an operator who may have changed the ring, once that change is saved.
+    template <typename Reply>
+    void answer_when_saved(const Origin& origin, Result<Reply> result) {
+        if (!membership.is_saving_change()) return answer(origin, std::move(result));
+        ring_waiters.add_first([this, origin, result = std::move(result)]() mutable {
+            answer(origin, std::move(result));
+        });
+    }
+    /// Both return whether the message is taken, because it has to wait for the unsaved ring.
+    [[nodiscard]] bool waits_for_ring(ClientHandle client, wire::Request& request);
+    [[nodiscard]] bool waits_for_ring(const wire::PeerEnvelope& envelope,
+                                      wire::PeerMessage& message);
+    /// Returns whether the sender has the ring version that this node is saving.
+    [[nodiscard]] bool is_ahead(const wire::PeerEnvelope& envelope) const;
+    /// Returns whether such a sender's request is about a partition whose lists stay as they are.
+    [[nodiscard]] bool is_unaffected(const wire::PeerEnvelope& envelope,
+                                     const wire::PeerMessage& message) const;
 
     NodeRuntime runtime;
     FailureDetector failure_detector;
@@ -278,11 +322,14 @@ struct Node::Parts {
     TombstoneCount tombstone_count;
     Watches watches;
     Vote vote;
+    CommitReplies commit_replies;
     Announcer announcer;
+    RingWaiters ring_waiters;
     TokenLead token_lead;
     std::deque<Relay> relays;
     std::vector<BackgroundPart*> background;
-    std::vector<BackgroundPart*> own_background;  ///< without those of the shards
+    std::vector<std::string_view> background_names;  ///< for operators, in the same order
+    std::vector<BackgroundPart*> own_background;     ///< without those of the shards
     Instant next_new_run;  ///< when the run may be replaced again because of what others claim
     Heard last_heard;      ///< from a peer
     std::uint64_t known_ring = 0;
@@ -293,6 +340,7 @@ struct Node::Parts {
     HeldMessages held;                 ///< of steps of the whole node
     Messages held_back;
     std::optional<std::uint64_t> formed_in;  ///< the commit that precedes the first ring
+    std::optional<Heard> first_ring_from;    ///< while that ring is being saved
 };
 
 }  // namespace dynamo

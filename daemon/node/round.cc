@@ -25,11 +25,15 @@ bool is_syncing(RoundShards shards) {
     });
 }
 
-bool waits_for_disk(const Outbox& outbox, const HeldMessages& held, RoundShards shards) {
-    if (outbox.sync || outbox.ring || outbox.vote) return true;
+bool holds_too_much(const HeldMessages& held, RoundShards shards) {
     return held.bytes() > max_held_bytes || std::ranges::any_of(shards, [](const ShardParts* one) {
                return one->runtime.unsynced.records() > max_unsynced_records;
            });
+}
+
+Seal seal_for(const Outbox& outbox) {
+    if (outbox.has_node_notes) return Seal::now;
+    return outbox.seals ? Seal::soon : Seal::none;
 }
 
 Result<void> commit_round(Outbox& outbox, const HeldMessages& held, RoundShards shards, RoundIo& io,
@@ -37,7 +41,7 @@ Result<void> commit_round(Outbox& outbox, const HeldMessages& held, RoundShards 
     const bool needs_sync = outbox.sync || outbox.has_ballot || configured == Durability::sync;
     Durability durability =
         configured == Durability::one && outbox.has_own_write ? Durability::one : Durability::os;
-    if (waits_for_disk(outbox, held, shards) && (needs_sync || is_syncing(shards)))
+    if (holds_too_much(held, shards) && (needs_sync || is_syncing(shards)))
         durability = Durability::sync;
     std::bitset<most_shards> to_sync;
     for (std::size_t at = 0; at < shards.size(); ++at) {
@@ -45,13 +49,13 @@ Result<void> commit_round(Outbox& outbox, const HeldMessages& held, RoundShards 
         to_sync[at] = (needs_sync || storage.is_behind()) && storage.has_changes();
     }
 
-    auto committed = io.commit(durability, outbox.has_node_notes);
+    auto committed = io.commit(durability, seal_for(outbox));
     for (std::size_t at = 0; at < shards.size(); ++at) {
         NodeRuntime& runtime = shards[at]->runtime;
         DYN_CHECK(!committed || !runtime.storage.has_changes());
         // Also after a failure: some of several shards may have committed.
         runtime.unsynced.close(to_sync[at] ? runtime.storage.begin_sync() : 0);
-        // The ring may be saved next, and the process may end after the errors are sent.
+        // The process may end after the errors are sent.
         if (!committed) (void)runtime.storage.commit(Durability::sync);
     }
     return committed;
@@ -81,13 +85,17 @@ void move_others(std::vector<Item>& from, std::vector<Item>& to, const Stays& st
 }
 
 void hold_promises(Outbox& outbox, HeldMessages& held, RoundShards shards) {
-    if (!is_syncing(shards)) return;
     const NodeRuntime& runtime = shards.front()->runtime;
+    const bool is_open = !runtime.saves.holds_all();
+    if (is_open && !is_syncing(shards)) return;
     HeldMessages::Batch batch;
-    move_others(outbox.clients, batch.clients, [](const auto& to) { return may_leave(to); });
-    move_others(outbox.peers, batch.peers, [&](const auto& to) { return may_leave(to, runtime); });
+    move_others(outbox.clients, batch.clients,
+                [&](const auto& to) { return is_open && may_leave(to); });
+    move_others(outbox.peers, batch.peers,
+                [&](const auto& to) { return is_open && may_leave(to, runtime); });
     if (batch.clients.empty() && batch.peers.empty()) return;
-    move_others(outbox.answered, batch.answered, [](const auto& one) { return one.is_durable; });
+    move_others(outbox.answered, batch.answered,
+                [&](const auto& one) { return is_open && one.is_durable; });
     batch.commits.reserve(shards.size());
     for (const ShardParts* shard : shards)
         batch.commits.push_back(shard->runtime.unsynced.awaited());
@@ -96,7 +104,7 @@ void hold_promises(Outbox& outbox, HeldMessages& held, RoundShards shards) {
 
 bool is_oldest_due(const HeldMessages& held, RoundShards shards) {
     const HeldMessages::Batch* const batch = held.oldest();
-    if (batch == nullptr) return false;
+    if (batch == nullptr || shards.front()->runtime.saves.holds_all()) return false;
     for (std::size_t at = 0; at < shards.size(); ++at)
         if (shards[at]->runtime.storage.synced() < batch->commits[at]) return false;
     return true;
@@ -128,26 +136,31 @@ void send_round(Part& part, Outbox& outbox, RoundIo& io) {
 
 }  // namespace
 
-Result<void> finish_round(Node& node, NodeRoundIo& io, Durability configured) {
+void finish_round(Node& node, NodeRoundIo& io, Durability configured) {
     const RoundShards shards = node.shards();
     if (const auto committed = commit_round(node.outbox(), node.held(), shards, io, configured);
         !committed)
         node.commit_failed(committed.error());
     for (ShardParts* shard : shards) follow_disk(*shard);
     Outbox& outbox = node.outbox();
-    if (outbox.ring) {
-        if (const auto saved = io.save_ring(*outbox.ring); !saved)
-            return not_saved("the ring", saved.error());
-    }
-    if (outbox.vote) {
-        if (const auto saved = io.save_vote(*outbox.vote); !saved)
-            return not_saved("a vote", saved.error());
-    }
+    Saves& saves = shards.front()->runtime.saves;
+    saves.gather(outbox);
+    if (const Save* const save = saves.begin()) io.begin_save(*save);
     hold_promises(outbox, node.held(), shards);
     for (std::size_t at = 0; at < shards.size(); ++at)
         release_due(shards[at]->held, shards.subspan(at, 1), outbox);
     release_due(node.held(), shards, outbox);
     send_round(node, outbox, io);
+}
+
+Result<void> carry_out(const Save& save, SaveIo& io) {
+    if (auto synced = io.sync_shards(save.secures_notes); !synced) return synced;
+    if (save.ring)
+        if (const auto saved = io.save_ring(*save.ring); !saved)
+            return not_saved("the ring", saved.error());
+    if (save.vote)
+        if (const auto saved = io.save_vote(*save.vote); !saved)
+            return not_saved("a vote", saved.error());
     return {};
 }
 

@@ -28,7 +28,7 @@ constexpr std::size_t drain_bytes = 1u << 20;
 /// The same for what the messages ask for: to read a large value takes milliseconds. After each few
 /// messages the time is checked. The transport takes turns between clients, so one that asks for
 /// much waits, and not the others.
-constexpr auto longest_drain = std::chrono::milliseconds(20);
+constexpr auto longest_drain = std::chrono::milliseconds(4);
 constexpr std::size_t few_messages = 8;
 /// If two commits fail within this time, the loop ends.
 constexpr auto failure_memory = std::chrono::minutes(1);
@@ -87,15 +87,13 @@ constexpr std::uint64_t least_bytes_between_looks = 256u << 10;
 constexpr std::uint64_t nearly_full = 4;
 constexpr auto load_interval_if_nearly_full = std::chrono::milliseconds(50);
 constexpr auto directory_scrub_interval = std::chrono::minutes(1);
+constexpr std::size_t max_waiting_scrubs = 64;
 /// How often the storage engine is asked whether it has work of its own, and one part in how many
 /// of the time this work takes.
 constexpr Duration tidy_interval = std::chrono::seconds(1);
 constexpr Duration tidy_interval_if_full = std::chrono::milliseconds(20);
 constexpr int tidy_share = 50;
 constexpr int tidy_share_if_full = 2;
-
-/// Much shorter than --replica-timeout.
-constexpr Duration long_wait = std::chrono::milliseconds(20);
 
 }  // namespace
 
@@ -107,7 +105,8 @@ Loop::Loop(Node& node, ShardSet& storage, DataDirectory& directory, Transport& t
       transport_(transport),
       log_(log),
       options_(std::move(options)),
-      stalls_(options_.request_timeout) {}
+      stalls_(options_.request_timeout),
+      files_(storage, directory, log, bell_) {}
 
 Loop::~Loop() {
     for (Storage* shard : storage_.shards()) shard->call_after_sync({});
@@ -117,7 +116,7 @@ Result<void> Loop::begin() {
     if (auto opened = bell_.open(); !opened) return opened;
     for (Storage* shard : storage_.shards()) shard->call_after_sync([this] { bell_.ring(); });
     sample_load(now_of_system().instant);
-    if (auto settled = settle(); !settled) return settled;
+    if (auto settled = settle_saves(); !settled) return settled;
     if (storage_.shards().size() > 1) start_shards();
     return {};
 }
@@ -129,8 +128,10 @@ Result<void> Loop::run(int signals) {
         heartbeat.idle();
         was_signalled_ = wait(patience(now_of_system().instant), signals);
         heartbeat.busy();
+        activities_.begin(now_.instant);
         auto turned = shard_loops_.empty() ? turn() : route(was_signalled_);
         if (!turned) return turned;
+        warn_if_long();
         if (was_signalled_) return answer_held();
     }
 }
@@ -152,7 +153,8 @@ const Now& Loop::read_clock() {
 }
 
 Duration Loop::patience(Instant now) const {
-    if (more_) return Duration(0);
+    // With several shards, the bell may have been cleared after the save had ended.
+    if (more_ || has_file_news()) return Duration(0);
     return std::max(next_due() - now, Duration(0));
 }
 
@@ -166,24 +168,73 @@ Instant Loop::next_due() const {
 Result<void> Loop::turn() {
     bell_.clear();
     const auto began = now_of_system();
-    step(began);
+    if (auto followed = follow_files(); !followed) return followed;
+    step(read_clock());
     return finish(began.instant);
 }
 
 /// Everything that had arrived before the signal is answered.
 Result<void> Loop::answer_held() {
     if (auto halted = halt_shards(); !halted) return halted;
+    files_.wait_for_scrub();
+    if (auto followed = follow_files(); !followed) return followed;
+    if (auto settled = settle_saves(); !settled) return settled;
+    node_.on_stop();
     node_.outbox().sync = true;
-    return settle();
+    return settle_saves();
+}
+
+bool Loop::has_file_news() const {
+    return files_.has_saved() || (!scrubs_.empty() && !files_.is_scrubbing());
+}
+
+Result<void> Loop::follow_files() {
+    if (!scrubs_.empty() && !files_.is_scrubbing())
+        for (auto& [client, request] : std::exchange(scrubs_, {}))
+            node_.on_client(client, std::move(request), read_clock());
+    return files_.has_saved() ? follow_save() : Result<void>{};
+}
+
+Result<void> Loop::follow_save() {
+    if (const auto saved = files_.take_saved(); !saved)
+        return std::unexpected(storage_.broken().value_or(saved.error()));
+    node_.on_saved(read_clock());
+    spent_on("a new ring state or fence number");
+    return {};
+}
+
+Result<void> Loop::settle_saves() {
+    auto settled = settle();
+    while (settled && node_.is_saving()) {
+        settled = follow_save();
+        if (settled) settled = settle();
+    }
+    return settled;
 }
 
 Result<void> Loop::finish(Instant began) {
     if (auto settled = settle(); !settled) return settled;
     ++stats_.iterations;
     stats_.iteration.record(now_of_system().instant - began);
+    spent_on("sending");
     make_room_for_deletes();
     tidy();
+    spent_on("upkeep of the storage engine");
     return {};
+}
+
+void Loop::spent_on(std::string_view activity) {
+    activities_.note(activity, now_of_system().instant);
+}
+
+void Loop::warn_if_long() {
+    if (options_.slow == Duration(0) || activities_.total() < options_.slow) return;
+    const auto [name, took] = activities_.longest();
+    log_.write_rarely(
+        "long iteration", Severity::warning,
+        fmt::format("an iteration of the loop took {} ms, and all requests waited; "
+                    "{} ms went to {}",
+                    in_milliseconds(activities_.total()), in_milliseconds(took), name));
 }
 
 // -------------------------------------------------------------------------------------------- step
@@ -215,6 +266,7 @@ void Loop::receive() {
     took_much_ = false;
     // Peers come first, because clients mostly wait for a peer's answer.
     const bool peers_done = receive_peers(!shard_loops_.empty());
+    spent_on(requests_of_peers);
     const bool clients_done = drain([&] {
         const bool done = transport_.receive_clients(
             few_messages, drain_bytes,
@@ -223,6 +275,7 @@ void Loop::receive() {
         return done;
     });
     more_ = !peers_done || !clients_done;
+    spent_on(requests_of_clients);
 }
 
 bool Loop::receive_peers(bool passes_on) {
@@ -236,7 +289,9 @@ bool Loop::receive_peers(bool passes_on) {
 void Loop::do_what_is_due(Now now) {
     if (now.instant >= next_load_ || taken_bytes_ >= bytes_between_looks())
         sample_load(now.instant);
-    if (now.instant >= node_.wake_at()) node_.tick(now);
+    spent_on("measuring the disk");
+    if (now.instant >= node_.wake_at())
+        node_.tick(now, [this](std::string_view work) { spent_on(work); });
 }
 
 /// `receive` takes a few messages and returns whether that was all. Returns the same for all that
@@ -282,7 +337,12 @@ void Loop::take_peer_frame(const Received& received, bool passes_on) {
 void Loop::serve(wire::PeerFrame& frame, Now now) {
     add_keys(frame.messages);
     expect_keys();
-    for (auto& message : frame.messages) node_.on_peer(frame.envelope, std::move(message), now);
+    for (auto& message : frame.messages) {
+        const std::string_view work = background_work_in(message);
+        if (!work.empty()) spent_on(requests_of_peers);
+        node_.on_peer(frame.envelope, std::move(message), now);
+        if (!work.empty()) spent_on(work);
+    }
 }
 
 /// Tells a client that has connected to the port for peers which port serves clients.
@@ -363,19 +423,23 @@ void Loop::serve(const Received& from, std::variant<wire::Request, wire::Rejecte
     if (!admits(from, asked)) return;
     if (std::holds_alternative<wire::StatsRequest>(asked.body)) sample_load(now.instant);
     if (const auto* scrub = std::get_if<wire::ScrubRequest>(&asked.body);
-        scrub != nullptr && scrub->partition == 0 && scrub->first.empty())
+        scrub != nullptr && scrub->partition == 0 && scrub->first.empty()) {
         scrub_directory(now.instant);
+        if (scrubs_.size() < max_waiting_scrubs)
+            return scrubs_.push_back({from.sender, std::move(asked)});
+    }
     const std::size_t before = node_.outbox().clients.size();
     const auto* const stats = std::get_if<wire::StatsRequest>(&asked.body);
     // Samples name keys.
     const std::uint32_t sample_ms =
         stats != nullptr && from.limit == nullptr ? stats->sample_ms : 0;
     if (from.limit != nullptr) from.limit->confine(asked.body);
+    const std::string_view work = work_in(asked);
+    if (!work.empty()) spent_on(requests_of_clients);
     node_.on_client(from.sender, std::move(asked), now);
+    if (!work.empty()) spent_on(work);
     auto& replies = node_.outbox().clients;
     for (std::size_t at = before; at < replies.size(); ++at) {
-        if (auto* const status = std::get_if<wire::StatusReply>(&replies[at].reply.body))
-            add_keys_in_use(*status);
         auto* const sampled = std::get_if<wire::StatsReply>(&replies[at].reply.body);
         if (sampled != nullptr && sample_ms > 0)
             sampler_.answer(*sampled, now.instant, std::chrono::milliseconds(sample_ms));
@@ -412,7 +476,7 @@ void Loop::reject(ClientHandle client, const wire::Rejected& rejected) {
 // ------------------------------------------------------------------------------------------ settle
 
 Result<void> Loop::settle() {
-    if (auto finished = finish_round(node_, *this, options_.durability); !finished) return finished;
+    finish_round(node_, *this, options_.durability);
     if (fatal_) return std::unexpected(*fatal_);
     // Check this after reads too: otherwise each read would fail, and the process would go on
     // forever.
@@ -420,10 +484,11 @@ Result<void> Loop::settle() {
     return {};
 }
 
-Result<void> Loop::commit(Durability durability, bool has_node_notes) {
+Result<void> Loop::commit(Durability durability, Seal seal) {
     const auto began = now_of_system().instant;
-    auto committed = storage_.commit(durability, has_node_notes);
+    auto committed = storage_.commit(durability, seal);
     count_commit(now_of_system().instant - began);
+    spent_on("the commit");
     if (!committed) note_failed_commit(committed.error(), began);
     return committed;
 }
@@ -482,6 +547,9 @@ Instant Loop::send(Outbox& outbox) {
     outbox.clients.insert(outbox.clients.begin(), std::move_iterator(rejections_.begin()),
                           std::move_iterator(rejections_.end()));
     rejections_.clear();
+    for (Outbox::ToClient& to : outbox.clients)
+        if (auto* const status = std::get_if<wire::StatusReply>(&to.reply.body))
+            add_keys_in_use(*status);
     pack_for_clients(outbox.clients, batching_, [&](ClientHandle client, wire::Frames frames) {
         return transport_.send_client(client, std::move(frames));
     });
@@ -554,7 +622,7 @@ void Loop::check_room(Instant now) {
 
 void Loop::scrub_directory(Instant now) {
     next_directory_scrub_ = now + directory_scrub_interval;
-    for (const std::string& damage : directory_.scrub()) log_.write(Severity::warning, damage);
+    files_.scrub();
 }
 
 std::vector<std::pair<std::string, double>> Loop::gauges() const {
@@ -564,8 +632,7 @@ std::vector<std::pair<std::string, double>> Loop::gauges() const {
         gauges.emplace_back("storage.disk_bytes", static_cast<double>(*disk));
     gauges.emplace_back("storage.hourly_growth_bytes", std::floor(growth_.bytes_per_hour()));
     gauges.emplace_back("storage.set_aside", static_cast<double>(options_.shards_set_aside));
-    gauges.emplace_back("storage.repaired_copies",
-                        static_cast<double>(directory_.repaired_copies()));
+    gauges.emplace_back("storage.repaired_copies", static_cast<double>(files_.repaired_copies()));
     gauges.emplace_back("storage.merged_records", static_cast<double>(usage_.merged_rows));
     gauges.emplace_back("storage.sync.p50", static_cast<double>(usage_.sync_time.count()));
     gauges.emplace_back("storage.checkpoints", static_cast<double>(usage_.checkpoints));
@@ -606,136 +673,6 @@ void Loop::tidy() {
     const Duration took = now - began;
     const Duration rest = took * ((is_full_ ? tidy_share_if_full : tidy_share) - 1);
     next_tidy_ = now + std::min(rest, std::max(took, tidy_interval));
-}
-
-// ------------------------------------------------------------------------------------------ shards
-
-// What the loop does if the shards have loops of their own: it routes messages to them, sends what
-// they have packed, and halts them for the steps of the whole node.
-
-void Loop::start_shards() {
-    for (unsigned shard = 0; shard < storage_.shards().size(); ++shard)
-        shard_loops_.push_back(
-            std::make_unique<ShardLoop>(node_, shard, options_.durability, bell_));
-    resume_shards();
-}
-
-Result<void> Loop::route(bool is_last) {
-    take_reports();
-    const Now began = now_of_system();
-    receive();
-    for (const auto& loop : shard_loops_) wait_for([&] { return loop->hand_over(); });
-    // After the bell was cleared for the last time.
-    for (const auto& loop : shard_loops_) loop->follow_disk();
-    const bool is_quiet = !has_due_messages(node_) && noticed_.empty() && from_peers_.empty() &&
-                          arrived_.empty() && rejections_.empty() &&
-                          taken_bytes_ < bytes_between_looks();
-    if (is_quiet && !is_last && now_of_system().instant < next_due()) return {};
-
-    if (auto halted = halt_shards(); !halted) return halted;
-    const Now now = read_clock();
-    const auto noticed = std::exchange(noticed_, {});
-    follow(noticed, now);
-    for (wire::PeerFrame& frame : from_peers_) serve(frame, now);
-    from_peers_.clear();
-    serve_arrived(now);
-    forget(noticed.gone);
-    // The peers have answered meanwhile. If a timer came first, they would seem to be down.
-    if (now.instant - began.instant >= long_wait) {
-        (void)transport_.wait(Duration(0), bell_.descriptor());
-        more_ = !receive_peers(false) || more_;
-    }
-    do_what_is_due(now_);
-    if (auto finished = finish(now.instant); !finished) return finished;
-    ++stats_.halts;
-    resume_shards();
-    return {};
-}
-
-/// The rest of the frame is handled later, as if the network had held it back.
-void Loop::pass_on(wire::PeerFrame frame, Instant now) {
-    const Sender sender(frame.envelope);
-    std::vector<wire::PeerMessage> rest;
-    for (wire::PeerMessage& message : frame.messages) {
-        if (const auto shard = node_.shard_for(frame.envelope, message, now))
-            shard_loops_[*shard]->add(sender, std::move(message));
-        else
-            rest.push_back(std::move(message));
-    }
-    if (!rest.empty()) from_peers_.push_back({std::move(frame.envelope), std::move(rest)});
-}
-
-/// No request overtakes one of the same client that waits for the whole node.
-void Loop::pass_on_last_arrived() {
-    auto& [from, requests] = arrived_.back();
-    if (std::any_of(arrived_.begin(), arrived_.end() - 1,
-                    [&](const Arrived& earlier) { return earlier.from.sender == from.sender; }))
-        return;
-    const bool batches = batching_.contains(from.sender);
-    auto next = requests.begin();
-    for (; next != requests.end(); ++next) {
-        auto* const request = std::get_if<wire::Request>(&*next);
-        const auto shard = request ? node_.shard_for(*request) : std::nullopt;
-        if (!shard) break;
-        if (admits(from, *request))
-            shard_loops_[*shard]->add(from.sender, batches, std::move(*request));
-    }
-    requests.erase(requests.begin(), next);
-    if (requests.empty()) arrived_.pop_back();
-}
-
-void Loop::take_reports() {
-    bell_.clear();
-    for (const auto& loop : shard_loops_) {
-        ShardLoop::Report report = loop->take_report();
-        write_log(report.log);
-        for (auto& [address, node, frames] : report.peers)
-            (void)transport_.send_peer(address, node, std::move(frames));
-        for (auto& [client, frames] : report.clients)
-            (void)transport_.send_client(client, std::move(frames));
-        for (const auto& [step, commit] : report.times) {
-            ++stats_.iterations;
-            stats_.iteration.record(step);
-            count_commit(commit);
-        }
-    }
-    Transport::Noticed noticed = transport_.take_noticed();
-    if (noticed.empty()) return;
-    for (const auto& loop : shard_loops_) loop->tell(noticed.paces);
-    noticed_.add(noticed);
-}
-
-/// It sends meanwhile: the peers wait for it, and the shards for room in their reports.
-void Loop::wait_for(const std::function<bool()>& is_done) {
-    while (!is_done()) {
-        bell_.wait();
-        take_reports();
-    }
-}
-
-/// Returns when all shards have handled and sent all that they were given.
-Result<void> Loop::halt_shards() {
-    for (;;) {
-        std::optional<Error> failure;
-        for (const auto& loop : shard_loops_) {
-            wait_for([&] { return loop->is_idle(); });
-            auto failed = loop->failure();
-            if (failed && (!failure || failure->code == Code::storage_full))
-                failure = std::move(failed);
-        }
-        take_reports();
-        if (!failure) return {};
-        note_failed_commit(*failure, now_of_system().instant);
-        node_.commit_failed(*failure);
-        if (auto settled = settle(); !settled) return settled;
-        for (const auto& [client, is_slow] : noticed_.paces) node_.on_slow(client, is_slow);
-        resume_shards();
-    }
-}
-
-void Loop::resume_shards() {
-    node_wakes_at_ = node_.own_wake_at();
-    for (const auto& loop : shard_loops_) loop->resume();
 }
 
 }  // namespace dynamo

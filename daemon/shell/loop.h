@@ -1,14 +1,14 @@
 // The loop connects the node to the network and the disk: drain → step → commit → send.
 //
-//     wait ──▶ drain peers, then clients ──▶ node ──▶ commit, save ring ──▶ send ──┐
-//      ▲                                                                           │
-//      └───────────────────────────────────────────────────────────────────────────┘
+//     wait ──▶ drain peers, then clients ──▶ node ──▶ commit, begin a save ──▶ send ──┐
+//      ▲                                                                              │
+//      └──────────────────────────────────────────────────────────────────────────────┘
 //
 // Everything that arrived together is handled in one step, committed as one transaction, and
 // answered with one frame to each peer and one batch to each client that sends batches. So a busy
 // node forms batches by itself. A drain is bounded in messages and bytes, for peers and clients
 // alike, so that neither waits for the other. The loop does not wait for syncs: what depends on one
-// is sent in a later round (daemon/node/round.h).
+// is sent in a later round (daemon/node/round.h). Other file work goes to node_files.h.
 //
 // With several shards, each has a loop of its own (shard_loop.h). This one still owns all sockets.
 // It decodes what arrives, and routes the messages about keys to the shards. For all others, and
@@ -32,9 +32,11 @@
 #include "daemon/node/local/shard_set.h"
 #include "daemon/node/round.h"
 #include "daemon/node/runtime/stalls.h"
+#include "daemon/shell/activities.h"
 #include "daemon/shell/data_dir/data_directory.h"
 #include "daemon/shell/growth.h"
 #include "daemon/shell/loop_options.h"
+#include "daemon/shell/node_files.h"
 #include "daemon/shell/process/log.h"
 #include "daemon/shell/request_sampler.h"
 #include "daemon/shell/shard_loop.h"
@@ -70,7 +72,17 @@ class Loop final : private NodeRoundIo {
     [[nodiscard]] bool wait(Duration at_most, int signals);
     [[nodiscard]] Result<void> turn();
     [[nodiscard]] Result<void> answer_held();
+    /// Returns whether follow_files() has something to do.
+    [[nodiscard]] bool has_file_news() const;
+    [[nodiscard]] Result<void> follow_files();
+    /// Tells the node of the end of its save, and waits for that if it has to.
+    [[nodiscard]] Result<void> follow_save();
+    /// Runs rounds until no save is left. Only while no request is served.
+    [[nodiscard]] Result<void> settle_saves();
     [[nodiscard]] Result<void> finish(Instant began);
+    /// The time since the last call went to this activity.
+    void spent_on(std::string_view activity);
+    void warn_if_long();
     void step(Now now);
     /// Call it after a message was received, and before it is handled.
     const Now& read_clock();
@@ -99,17 +111,11 @@ class Loop final : private NodeRoundIo {
     void reject(ClientHandle client, const wire::Rejected& rejected);
     [[nodiscard]] bool refer_client(const Received& received);
     void sample_load(Instant now);
-    /// Verifies and repairs identity, ring and vote.
     void scrub_directory(Instant now);
     [[nodiscard]] std::uint64_t bytes_between_looks() const;
     [[nodiscard]] Result<void> settle();
-    [[nodiscard]] Result<void> commit(Durability durability, bool has_node_notes) override;
-    [[nodiscard]] Result<void> save_ring(const RingState& ring) override {
-        return directory_.save_ring(ring);
-    }
-    [[nodiscard]] Result<void> save_vote(const wire::Ballots& vote) override {
-        return directory_.save_vote(vote);
-    }
+    [[nodiscard]] Result<void> commit(Durability durability, Seal seal) override;
+    void begin_save(const Save& save) override { files_.begin_save(save); }
     [[nodiscard]] Instant send(Outbox& outbox) override;
     void count_commit(Duration took);
     /// Sets `fatal_` if the loop has to end.
@@ -147,13 +153,16 @@ class Loop final : private NodeRoundIo {
     LoopStats stats_;
     RequestSampler sampler_;
     Stalls stalls_;
+    Activities activities_;
     Now now_;  // no earlier than the arrival of any message that was handled
     std::set<ClientHandle> batching_;  // clients that send batches, and so understand them
     std::vector<Outbox::ToClient> rejections_;
     std::vector<Arrived> arrived_;  // frames of clients that are not handled yet
-    std::vector<BytesView> keys_;   // of messages that are handled one after the other
-    bool more_ = false;             // a drain stopped at its bounds
-    bool took_much_ = false;        // the last step took many bytes, or read as many
+    // They wait for the scrub of the data directory, which is the first part of theirs.
+    std::vector<std::pair<ClientHandle, wire::Request>> scrubs_;
+    std::vector<BytesView> keys_;  // of messages that are handled one after the other
+    bool more_ = false;            // a drain stopped at its bounds
+    bool took_much_ = false;       // the last step took many bytes, or read as many
     bool is_full_ = false;
     bool was_signalled_ = false;
     Usage usage_;  // at the last look at the load
@@ -167,8 +176,9 @@ class Loop final : private NodeRoundIo {
     bool is_tidy_idle_ = false;  ///< the last call had nothing to do
     Instant next_directory_scrub_{};
 
-    Bell bell_;                   // rings after a sync, and for the loops of the shards
-    Transport::Noticed noticed_;  // waits for a step of the whole node
+    Bell bell_;  // rings after a sync or a save, and for the loops of the shards
+    NodeFiles files_;
+    Transport::Noticed noticed_;                           // waits for a step of the whole node
     std::vector<wire::PeerFrame> from_peers_;              // wait for a step of the whole node
     Instant node_wakes_at_{};                              // as of its last step
     std::vector<std::unique_ptr<ShardLoop>> shard_loops_;  // none if there is one shard

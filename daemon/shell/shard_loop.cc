@@ -160,7 +160,7 @@ std::optional<Error> ShardLoop::step() {
     return finished ? std::nullopt : std::optional(std::move(finished.error()));
 }
 
-Result<void> ShardLoop::commit(Durability durability, bool /*has_node_notes*/) {
+Result<void> ShardLoop::commit(Durability durability, Seal /*seal*/) {
     commit_began_ = now_of_system().instant;
     auto committed = shard_.runtime.storage.commit(durability);
     commit_ended_ = now_of_system().instant;

@@ -99,7 +99,7 @@ class ShardLoop final : private RoundIo {
     /// Handles taken messages until a step is full. Returns the error of its commit.
     [[nodiscard]] std::optional<Error> step();
     void handle_next_few(Now now);
-    [[nodiscard]] Result<void> commit(Durability durability, bool has_node_notes) override;
+    [[nodiscard]] Result<void> commit(Durability durability, Seal seal) override;
     [[nodiscard]] Instant send(Outbox& outbox) override;
     void pack(const std::vector<Outbox::ToPeer>& messages, Report& report) const;
     void publish(Report report);

@@ -69,6 +69,8 @@ inline constexpr std::size_t max_row_value_bytes = 136u << 20;
 /// Returns too_large when a row is beyond its limits; every engine calls it before a change.
 [[nodiscard]] Result<void> check_row(BytesView key, BytesView value);
 
+/// The log has rows of journals. This one ends when the store is closed with empty journals.
+inline constexpr unsigned format_with_journals = 2;
 /// Formats of a store that older releases do not read: records may have versions that end; notes
 /// may have registers; other stores may hold a part of the partitions.
 inline constexpr unsigned format_with_ends = 3;
@@ -184,6 +186,9 @@ class Storage {
     /// The helper thread calls it when such a sync has ended. It replaces the one before, which is
     /// not running any more when this returns.
     virtual void call_after_sync(const std::function<void()>& /*call*/) {}
+    /// Returns when the disk has all commits so far. `secures_notes`: their vital notes
+    /// (row_rules.h) survive the loss of the log too. Thread-safe, and not for a loop to call.
+    [[nodiscard]] virtual Result<void> make_durable(bool /*secures_notes*/) { return {}; }
     /// Whether writes come faster than the engine's own threads can order them. Then writers have
     /// to wait for syncs, whatever their durability, and the engine makes those slower.
     /// Thread-safe.
@@ -204,8 +209,6 @@ class Storage {
     /// the loss of the log. tidy() does the work.
     virtual void flush() {}
     [[nodiscard]] virtual bool is_flushing() const { return false; }
-    /// The vital notes (row_rules.h) of the present transaction shall survive the loss of the log.
-    virtual void secure_notes() {}
 
     /// Reads the next few pages of the engine's files from the disk, past all caches, and repairs
     /// what is damaged. `first` is empty, or the `next` of the last step.

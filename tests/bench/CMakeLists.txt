@@ -34,6 +34,19 @@ dynamo_add_test(NAME bench_diff
                         --keys 2000 --differences 0,10,100 --partitions 16 --runs 1)
 set_tests_properties(bench_diff PROPERTIES LABELS cluster TIMEOUT 900)
 
+# Nor is that a time: during no job does a loop sync, rename or remove a file.
+set(count_loop_calls ${CMAKE_CURRENT_SOURCE_DIR}/disturbance --bin ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}
+                     --count --files --rounds 1 --keys 2000 --rate 100 --sync 1)
+foreach(engine ${DYNAMO_TEST_ENGINES})
+    dynamo_add_test(NAME bench_loop_calls_${engine}
+                    COMMAND ${count_loop_calls} --engine ${engine}
+                            --jobs join,rule,hints,rebuild,leave,dump,load,list,scrub,gc)
+    dynamo_add_test(NAME bench_loop_calls_${engine}_with_shards
+                    COMMAND ${count_loop_calls} --engine ${engine} --loops 2 --jobs rule,leave,gc)
+    set_tests_properties(bench_loop_calls_${engine} bench_loop_calls_${engine}_with_shards
+                         PROPERTIES LABELS "cluster;${engine}" TIMEOUT 900)
+endforeach()
+
 # The paper's results. The quick run judges no timing: only figure 8, and that no write is lost.
 add_executable(load_balance load_balance.cc)
 target_link_libraries(load_balance PRIVATE dynamo_ring)

@@ -20,11 +20,10 @@ class Fleet::Round final : public NodeRoundIo {
   public:
     Round(Fleet& fleet, std::size_t index) : fleet_(fleet), index_(index) {}
 
-    Result<void> commit(Durability durability, bool /*has_node_notes*/) override {
+    Result<void> commit(Durability durability, Seal /*seal*/) override {
         return fleet_[index_].storage->commit(durability);
     }
-    Result<void> save_ring(const RingState& /*ring*/) override { return {}; }
-    Result<void> save_vote(const wire::Ballots& /*vote*/) override { return {}; }
+    void begin_save(const Save& /*save*/) override {}
     Instant send(Outbox& outbox) override {
         for (Outbox::ToPeer& to : outbox.peers) fleet_.send(index_, std::move(to));
         for (Outbox::ToClient& to : outbox.clients)
@@ -85,7 +84,11 @@ void Fleet::start(std::size_t index) {
 void Fleet::finish_step(std::size_t index) {
     Machine& machine = machines_[index];
     Round round(*this, index);
-    DYN_CHECK(finish_round(*machine.node, round, Durability::sync).has_value());
+    finish_round(*machine.node, round, Durability::sync);
+    while (machine.node->is_saving()) {
+        machine.node->on_saved(clocks());
+        finish_round(*machine.node, round, Durability::sync);
+    }
     const Instant wakes = std::max(machine.node->wake_at(), now() + Duration(50));
     if (wakes >= machine.wakes) return;
     machine.wakes = wakes;

@@ -38,6 +38,7 @@ enum class Stream : std::uint64_t {
     stall = 22,
     rules = 23,
     epilogue = 24,
+    save = 25,
 };
 
 class Chance {

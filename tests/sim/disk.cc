@@ -62,6 +62,10 @@ class Disk::Shard final : public Storage {
         return disk_.commit(number_, durability);
     }
     std::uint64_t begin_sync() override { return disk_.begin_sync(number_); }
+    Result<void> make_durable(bool /*secures_notes*/) override {
+        if (disk_.sync(number_, disk_.last_commit(number_))) return {};
+        return fail(Code::storage, "the simulated disk cannot sync");
+    }
     [[nodiscard]] std::uint64_t synced() const override { return disk_.syncs_[number_].synced; }
     [[nodiscard]] bool has_changes() const override {
         return std::ranges::find(disk_.present_, number_, &Change::shard) != disk_.present_.end();

@@ -59,6 +59,7 @@ class Disk final : public Storage {
     void on_sync_wanted(std::function<void(unsigned)> begin) { begin_sync_ = std::move(begin); }
     /// Returns the last commit of the shard that waits for a sync; none if the disk has it.
     [[nodiscard]] std::optional<std::uint64_t> wanted_sync(unsigned shard) const;
+    [[nodiscard]] std::uint64_t last_commit(unsigned shard) const { return syncs_[shard].last; }
     /// Syncs the shard up to that commit. Returns false if that fails.
     [[nodiscard]] bool sync(unsigned shard, std::uint64_t commit);
     [[nodiscard]] bool has_failed_sync() const { return sync_failed_; }

@@ -175,6 +175,8 @@ void Nemesis::strike_process(const Strike& strike) {
             lose_power(process, strike.detail);
             return down_for(strike.node, strike.lasts);
         case Fault::boundary:
+            // Few turns begin a save, so this crash waits for one.
+            if (strike.detail / 5 % 3 == 0) return process.arm(Boundary::in_save, strike.lasts);
             return process.arm(static_cast<Boundary>(1 + strike.detail % 5), strike.lasts);
         case Fault::pause:
             process.pause(true);

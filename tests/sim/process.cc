@@ -5,6 +5,7 @@
 
 #include "daemon/node/round.h"
 #include "daemon/node/shards/shard_parts.h"
+#include "libdynamo/base/numbers.h"
 #include "libdynamo/wire/state_codec.h"
 #include "tests/sim/describe.h"
 
@@ -125,6 +126,7 @@ void Process::stop() {
     routed_.clear();
     syncing_.clear();
     sending_ = 0;
+    has_saved_ = false;
     paused_ = false;
     armed_ = Boundary::none;
 }
@@ -267,7 +269,9 @@ void Process::begin_sync(unsigned shard) {
 
 void Process::check_fence_is_durable(std::uint64_t fence) {
     if (std::exchange(fence_told_, fence) == fence) return;
-    if (disk_.peek(Table::notes(), fence_row) && !disk_.peek_synced(Table::notes(), fence_row))
+    // The next number may be on its way to the disk already.
+    const Bytes* const noted = disk_.peek(Table::notes(), fence_row);
+    if (noted && number_at(*noted, 0) == fence && !disk_.peek_synced(Table::notes(), fence_row))
         world_.verdict.fail(rule::durable, {},
                             options_.self.name + " names a fence number that is not on its disk");
 }
@@ -276,6 +280,7 @@ void Process::turn() {
     turn_due_ = Instant::max();
     if (!node_ || sending_ > 0 || paused_) return;
     has_synced_ = false;
+    if (std::exchange(has_saved_, false)) route({}, [this] { node_->on_saved(now()); });
     for (std::size_t taken = 0; taken < inputs_per_turn && !inbox_.empty(); ++taken) {
         const Input input = std::move(inbox_.front());
         inbox_.pop_front();
@@ -396,9 +401,9 @@ class Process::Round final : public NodeRoundIo {
         if (wrote_) process_.around_.announced(process_.index_, process_.disk_.changes());
     }
 
-    Result<void> commit(Durability durability, bool has_node_notes) override {
+    Result<void> commit(Durability durability, Seal seal) override {
         is_committed_ = true;
-        waits_ = durability == Durability::sync || has_node_notes;
+        waits_ = durability == Durability::sync || seal == Seal::now;
         if (reaches(Boundary::before_commit)) {
             // As after any failed commit. The round's last sync would commit the changes.
             process_.disk_.rollback();
@@ -407,7 +412,7 @@ class Process::Round final : public NodeRoundIo {
         if (reaches(Boundary::between_shards))
             process_.disk_.allow_commits(1 + chance(Stream::disk).below(process_.loops_ - 1));
         auto committed = part_ ? process_.shards_->shards()[*part_]->commit(durability)
-                               : process_.shards_->commit(durability, has_node_notes);
+                               : process_.shards_->commit(durability, seal);
         if (is_dead_) return fail(Code::storage, "the process has died");
         if (!committed) {
             const bool synced = committed.error().code != Code::storage;
@@ -424,19 +429,8 @@ class Process::Round final : public NodeRoundIo {
         return forgot_failure_ ? Result<void>{} : committed;
     }
 
-    Result<void> save_ring(const RingState& ring) override {
-        if (has_died()) return {};
-        if (world_.trace.wordy())
-            world_.say(process_.options_.self.name + " saves ring " +
-                       std::to_string(ring.head().number));
-        process_.ring_ = wire::encode(ring);
-        process_.around_.saved_ring(process_.index_, ring);
-        return {};
-    }
-
-    Result<void> save_vote(const wire::Ballots& vote) override {
-        if (!has_died()) process_.vote_ = vote;
-        return {};
+    void begin_save(const Save& save) override {
+        if (!has_died()) process_.begin_save(save);
     }
 
     Instant send(Outbox& outbox) override {
@@ -550,13 +544,14 @@ void Process::settle(Part part) {
         return die_of("the engine is broken");
     }
     Round round(*this, part);
-    round.end(part ? finish_round(node_->shard(*part), round, world_.setup.durability)
-                   : finish_round(*node_, round, world_.setup.durability));
+    if (part) return round.end(finish_round(node_->shard(*part), round, world_.setup.durability));
+    finish_round(*node_, round, world_.setup.durability);
+    round.end({});
 }
 
 void Process::wake_for_work() {
-    wake(inbox_.empty() && !has_synced_ ? node_->wake_at() - steady_offset()
-                                        : world_.timeline.now());
+    wake(inbox_.empty() && !has_synced_ && !has_saved_ ? node_->wake_at() - steady_offset()
+                                                       : world_.timeline.now());
 }
 
 /// Some nodes hear of rings late: what they coordinate and answer by then, they do by an old one.

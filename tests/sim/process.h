@@ -1,12 +1,12 @@
 // One daemon process on one machine: the node core, its disk, and the loop that drives them.
 //
-//     drain → step → commit → save the ring → send
-//           ▲      ▲        ▲               ▲  ▲ in the middle
-//           └──────┴────────┴───────────────┴──┴── where a crash can be armed
+//     drain → step → commit → begin a save → send
+//           ▲      ▲        ▲              ▲  ▲ in the middle
+//           └──────┴────────┴──────────────┴──┴── where a crash can be armed
 //
 // The order is the daemon's own code (daemon/node/round.h). Time passes between the commit and the
 // sending, so that packets queue up and are taken as a batch. Syncs go on beside the turns, one at
-// a time for each shard.
+// a time for each shard. So does a save, each part of which takes its time (process_saves.cc).
 //
 // With several shards, each takes its own step for the messages that are routed to it. The turn
 // of the whole node follows if anything is left for it.
@@ -28,6 +28,7 @@
 
 #include "daemon/node/local/shard_set.h"
 #include "daemon/node/node.h"
+#include "daemon/node/runtime/saves.h"
 #include "daemon/node/runtime/stalls.h"
 #include "tests/sim/disk.h"
 #include "tests/sim/network.h"
@@ -43,6 +44,7 @@ enum class Boundary : std::uint8_t {
     mid_send,
     after_send,
     between_shards,  ///< in a commit with notes of the node: some shards have committed
+    in_save,         ///< after one of the parts of a save with more than a sync
 };
 
 /// What the processes need of what is around them.
@@ -145,6 +147,7 @@ class Process {
     /// A shard that takes a step by itself; none: the whole node.
     using Part = std::optional<unsigned>;
     class Round;
+    class SaveParts;
 
     [[nodiscard]] Now now() const;
     /// The steady clocks of two machines, or of two boots, have nothing in common.
@@ -153,6 +156,10 @@ class Process {
     void wake_for_work();
     [[nodiscard]] Duration disk_time(Random random) const;
     void begin_sync(unsigned shard);
+    void begin_save(const Save& save);
+    /// Does the parts one after the other. The process crashes when `crashes_with` are left.
+    void go_on_saving(std::deque<std::function<void()>> parts,
+                      std::optional<std::size_t> crashes_with);
     void check_fence_is_durable(std::uint64_t fence);
     void turn();
     void take(const Input& input);
@@ -176,7 +183,7 @@ class Process {
     /// Of the requests of one put, those to more than W - 1 others are lost: only anti-entropy
     /// finds the rest.
     void keep_exactly_w(std::vector<Outbox::ToPeer>& peers);
-    /// The second half of a turn: commit, save the ring, send.
+    /// The second half of a turn: commit, begin a save, send.
     void settle(Part part = {});
 
     [[nodiscard]] bool is_unheard(const Outbox::ToPeer& to) const;
@@ -208,6 +215,7 @@ class Process {
     Instant turn_due_ = Instant::max();
     unsigned sending_ = 0;     ///< steps whose messages have not left
     bool has_synced_ = false;  ///< since the last turn
+    bool has_saved_ = false;   ///< and the node has not heard of it
     bool paused_ = false;
     bool refuses_ = true;
     bool retired_ = false;

@@ -62,6 +62,7 @@ bool Process::seals() { return loops_ > 1 && node_->outbox().has_node_notes; }
 
 Boundary Process::crash_in(Part part) {
     if (armed_ == Boundary::between_shards) return !part && seals() ? armed_ : Boundary::none;
+    if (armed_ == Boundary::in_save) return Boundary::none;
     const Outbox& said = outbox_of(part);
     const bool speaks = !crash_must_store_ && (!said.clients.empty() || !said.peers.empty());
     return has_changes(part) || (speaks && armed_ > Boundary::before_ring) ? armed_

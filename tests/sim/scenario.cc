@@ -308,6 +308,7 @@ std::string Story::fault(const LineWords& words) {
         {"mid-send", Boundary::mid_send},
         {"after-send", Boundary::after_send},
         {"between-shards", Boundary::between_shards},
+        {"in-save", Boundary::in_save},
     };
     const auto at = words.size() == 4 ? boundaries.find(words[3]) : boundaries.end();
     if (at == boundaries.end()) return "crash where?";

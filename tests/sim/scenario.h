@@ -43,6 +43,7 @@
 //     crash o1 at before-send                 at its next turn with something to store or to say
 //                                             (before-commit, before-send, mid-send, after-send)
 //     crash o1 at between-shards              at its next commit with notes of the node
+//     crash o1 at in-save                     in its next save that is more than a sync
 //     cut o1 o2 | cut o1 > o2 | isolate o1 | heal | heal o1 > o2
 //     cut o1 > c1                             a program's connection delivers after the healing
 //     join n4 | leave n2 | lost n2 | discard | cancel | commit      what an operator does; "via n1"

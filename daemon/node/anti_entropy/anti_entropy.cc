@@ -127,7 +127,11 @@ std::size_t AntiEntropy::count(Purpose purpose) const {
 
 bool AntiEntropy::has_room_for_move() const {
     const bool gives_way = count(Purpose::job) + count(Purpose::rebuild) > 0;
-    return count(Purpose::gain) + count(Purpose::leave) < (gives_way ? 1 : width());
+    const std::size_t moves = count(Purpose::gain) + count(Purpose::leave);
+    // These only wait for a sync of the new owner.
+    const auto confirming = static_cast<std::size_t>(std::ranges::count(
+        running_, Pass::State::confirming, [](const Running& one) { return one.pass.state(); }));
+    return moves < PassWindow::max_passes && moves - confirming < (gives_way ? 1 : width());
 }
 
 bool AntiEntropy::has_credit(const Pass& pass) const {

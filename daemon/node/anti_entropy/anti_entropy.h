@@ -71,6 +71,7 @@ class AntiEntropy final : public BackgroundPart {
     void on(const NodeId& from, const wire::WriteReply& reply);
     void tick() override;
     [[nodiscard]] Instant wake_at() const override;
+    void on_ring_ahead(RingAhead ahead) { rebuilds_.on_ring_ahead(ahead); }
     [[nodiscard]] const Rebuilds& rebuilds() const { return rebuilds_; }
     /// Complete comparisons, for `stats` and the simulator.
     [[nodiscard]] std::uint64_t passes() const { return passes_; }

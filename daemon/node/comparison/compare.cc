@@ -12,10 +12,12 @@ namespace {
 /// Most states, and bytes of states, in one reply. One state always fits.
 constexpr std::size_t max_states_given = 128;
 constexpr std::size_t max_bytes_given = 1u << 20;
+/// While there are requests: to store so many bytes takes a millisecond or two.
+constexpr std::size_t max_bytes_beside_requests = 128u << 10;
 /// For one offer this node reads at most so many times the rows that an offer may have, and no
-/// more after these bytes.
+/// more after so many times the bytes of a reply.
 constexpr std::size_t offers_read = 4;
-constexpr std::size_t max_bytes_read = 2 * max_bytes_given;
+constexpr std::size_t replies_read = 2;
 /// The same for a run, while no request would wait for it.
 constexpr std::size_t run_factor = 32;
 /// While few requests would, for a few milliseconds.
@@ -77,8 +79,9 @@ class Comparison {
     std::vector<wire::ExchangeItem>::const_iterator item_;
     std::size_t factor_;
     bool may_ask_ = may_ask_for_rows(runtime_, offer_);
-    std::uint64_t max_bytes_ =
-        std::min<std::uint64_t>(max_bytes_given, runtime_.throttle.burst_bytes(kind_));
+    std::uint64_t step_bytes_ =
+        runtime_.throttle.is_idle() ? max_bytes_given : max_bytes_beside_requests;
+    std::uint64_t max_bytes_ = std::min(step_bytes_, runtime_.throttle.burst_bytes(kind_));
     WallMs expired_by_ = runtime_.expired_by();
     std::size_t rows_ = 0;
     std::size_t bytes_ = 0;
@@ -89,7 +92,7 @@ bool Comparison::take(BytesView row, BytesView record) {
     // Also if it stops here: the next offer begins with this row.
     while (item_ != offer_.items.end() && item_->row < row) want_item();
     if (rows_++ == factor_ * offers_read * runtime_.options.exchange_rows ||
-        bytes_read_ > max_bytes_read)
+        bytes_read_ > replies_read * step_bytes_)
         return stop_at(row);
     bytes_read_ += row.size() + record.size();
     const bool offered = item_ != offer_.items.end() && item_->row == row;
@@ -277,7 +280,7 @@ void answer_offer(NodeRuntime& runtime, LocalStore& store, const Offerer& from,
     runtime.counters.add("exchange.states_given", reply.states.size());
     const Duration rest = runtime.throttle.owed(kind, runtime.now.instant);
     reply.rest_us = static_cast<std::uint64_t>(rest.count());
-    runtime.send(from.node, std::move(reply));
+    runtime.send(from.node, std::move(reply), store.is_durable(offer.partition));
 }
 
 void answer_offer(NodeRuntime& runtime, LocalStore& store, const Offerer& from,
@@ -297,7 +300,7 @@ void answer_offer(NodeRuntime& runtime, LocalStore& store, const Offerer& from,
     } else if (reply.status == wire::PeerStatusCode::ok) {
         reply.status = wire::PeerStatusCode::not_ready;
     }
-    runtime.send(from.node, std::move(reply));
+    runtime.send(from.node, std::move(reply), store.is_durable(offer.partition));
 }
 
 }  // namespace dynamo

@@ -105,7 +105,8 @@ bool Pass::offer_again() {
 /// An offer only asks, so it promises nothing. While a copy is filled, each would otherwise wait
 /// for the sync of the last run.
 void Pass::send(wire::PeerMessage offer) {
-    runtime_.send(turn_.partner, std::move(offer), fills_copy());
+    runtime_.send(turn_.partner, std::move(offer),
+                  fills_copy() || store_.is_durable(turn_.partition));
 }
 
 void Pass::abandon(const std::string& what, const Error& error) {
@@ -243,7 +244,7 @@ Result<wire::ExchangeOffer> Pass::make_offer() {
 
 bool Pass::is_refusal(const wire::ExchangeReply& reply) const {
     // The partner was restored from a backup: its data is outdated.
-    if (reply.fence + 1 < runtime_.fence.number()) return true;
+    if (runtime_.fence.is_too_old(reply.fence)) return true;
     return reply.status == wire::PeerStatusCode::not_owner ||
            reply.status == wire::PeerStatusCode::behind ||
            reply.status == wire::PeerStatusCode::storage ||

@@ -129,7 +129,7 @@ void ReadRound::take(const NodeId& from, Encoded state, Bytes mark, std::uint64_
 void ReadRound::on(const NodeId& from, const wire::ReadReply& reply) {
     lost_ms_ = std::max(lost_ms_, reply.lost_ms);
     // A node that was restored from a backup may return values whose tombstones were removed since.
-    const bool is_old = reply.fence + 1 < services_.runtime.fence.number();
+    const bool is_old = services_.runtime.fence.is_too_old(reply.fence);
     if (reply.status == wire::PeerStatusCode::ok && !is_old) {
         if (reply.same && own_)
             take(from, {}, *own_, reply.fence);

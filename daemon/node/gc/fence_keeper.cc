@@ -54,7 +54,7 @@ void FenceKeeper::on_new_ring() {
     outvoted_.clear();
     probes_.clear();
     settled_ = false;
-    ring_came_at_ = runtime_.fence.number();
+    ring_came_at_ = runtime_.fence.highest();
     runtime_.fence.disturb();
     next_step_ = runtime_.now.instant;
 }
@@ -77,6 +77,10 @@ void FenceKeeper::rolled_back() {
     raisable_ring_.reset();  // what was dropped in this step is there again
     given_up_ = false;
     flushing_at_.reset();
+    // The hints that it found delivered may be back. A number that is committed has to stay.
+    if (rise_ &&
+        (rise_->stage == Rise::Stage::syncing_data || rise_->written_in == runtime_.outbox.commits))
+        abandon_rise();
     if (const auto read = start(); !read)
         runtime_.log(Severity::error, "the fence number cannot be read: " + read.error().message);
     // What was dropped in this step is there again, and is still out of date.
@@ -120,12 +124,24 @@ void FenceKeeper::on_heard_again(const NodeId& from) {
 void FenceKeeper::on(const NodeId& from, const wire::FenceAsk& ask, std::uint64_t fence) {
     if (runtime_.losses.unhealed() > 0 && ask.faults != runtime_.losses.faults_fingerprint())
         runtime_.send_losses(from);
+    // With the old number the member would have to ask again, a whole interval later.
+    if (rise_ && fence == runtime_.fence.highest() && runtime_.routes.find(from))
+        waiting_[from] = ask.id;
+    else
+        answer(from, ask.id);
+    if (fence + 1 < runtime_.fence.number() && runtime_.routes.find(from)) probe(from);
+}
+
+void FenceKeeper::answer_waiting() {
+    for (const auto& [member, id] : std::exchange(waiting_, {})) answer(member, id);
+}
+
+void FenceKeeper::answer(const NodeId& member, std::uint64_t id) {
     // Two nodes that return together must not confirm each other's old number.
     const bool is_noted = runtime_.fence.is_noted() && !(has_left_ && runtime_.fence.unsure());
     // A node that has left takes no note of numbers, so its own must not outvote a member's.
     const bool is_settled = settled() && runtime_.is_in_ring;
-    runtime_.send(from, wire::FenceReply{ask.id, runtime_.fence.number(), is_settled, is_noted});
-    if (fence + 1 < runtime_.fence.number() && runtime_.routes.find(from)) probe(from);
+    runtime_.send(member, wire::FenceReply{id, runtime_.fence.number(), is_settled, is_noted});
 }
 
 void FenceKeeper::probe(const NodeId& member) {
@@ -154,8 +170,7 @@ FenceKeeper::News FenceKeeper::go_back(const NodeId& member, std::uint64_t numbe
         runtime_.log(Severity::error, "the fence number cannot be stored: " + set.error().message);
         return News::none;
     }
-    runtime_.outbox.sync = true;
-    for (LocalStore* store : stores_.all()) store->storage().secure_notes();
+    runtime_.outbox.secures_notes = true;
     // What this node has said of its number is void, as after a start.
     runtime_.begin_run();
     on_new_ring();
@@ -203,6 +218,8 @@ void FenceKeeper::be_sure(std::uint64_t told) {
 }
 
 void FenceKeeper::decide_if_out_of_date() {
+    // With its next number this node may be current, and must not have dropped its data then.
+    if (rise_) return;
     // If be_sure() could not read the disk, this may be a new member, which has nothing to lose.
     if (!runtime_.fence.is_known() || (runtime_.fence.unsure() && !runtime_.fence.is_noted()))
         return;
@@ -237,9 +254,6 @@ void FenceKeeper::catch_up_if_undecided() {
             return;
     }
     raise(next);
-    if (runtime_.fence.number() != next) return;
-    runtime_.log(Severity::info, "the other members are hardly ahead: this node keeps its data");
-    runtime_.fence.out_of_date(false);
 }
 
 void FenceKeeper::give_up_all(std::uint64_t number) {
@@ -271,8 +285,10 @@ Result<void> FenceKeeper::take_over(std::uint64_t number) {
     flushed_at_ = 0;
     flushing_at_.reset();
     // Every envelope names the number from now on.
-    runtime_.outbox.sync = true;
-    return runtime_.fence.set(runtime_.node_notes(), number);
+    runtime_.outbox.sync = runtime_.outbox.holds_all = true;
+    auto set = runtime_.fence.set(runtime_.node_notes(), number);
+    if (set) abandon_rise();
+    return set;
 }
 
 bool FenceKeeper::all_answered() const {
@@ -326,22 +342,49 @@ Result<std::uint64_t> FenceKeeper::strays() const {
 
 void FenceKeeper::raise(std::uint64_t number) {
     DYN_CHECK(number == runtime_.fence.number() + 1);
-    // Others may hear a number whose commit then fails. Two behind them, this node would take
-    // itself for a restored backup and drop its data.
-    if (raised_in_ == runtime_.outbox.commits) return;
+    if (rise_) return;
     const auto may = may_raise();
     if (!may || !*may || !is_flushed_for(number)) return;
-    if (const auto set = runtime_.fence.set(runtime_.node_notes(), number); !set) {
-        runtime_.log(Severity::error, "the fence number cannot be stored: " + set.error().message);
-        return;
+    runtime_.fence.begin_rise();
+    rise_ = {.save = runtime_.ask_for_sync()};
+}
+
+void FenceKeeper::on_saved() {
+    if (!rise_ || !runtime_.saves.is_done(rise_->save)) return;
+    rise_->stage == Rise::Stage::syncing_data ? write_rise() : end_rise();
+}
+
+/// All data here is on the disk before the number, so after a power failure none of it is older
+/// than that.
+void FenceKeeper::write_rise() {
+    if (const auto put = runtime_.fence.write_rise(runtime_.storage); !put) {
+        runtime_.log(Severity::error, "the fence number cannot be stored: " + put.error().message);
+        return abandon_rise();
     }
-    // All data here was written before the number, so after a power failure none of it is older
-    // than that.
-    runtime_.outbox.sync = true;
-    raised_in_ = runtime_.outbox.commits;
+    runtime_.outbox.secures_notes = runtime_.outbox.seals = true;
+    rise_->stage = Rise::Stage::syncing_number;
+    rise_->save = runtime_.ask_for_sync();
+    rise_->written_in = runtime_.outbox.commits;
+}
+
+void FenceKeeper::end_rise() {
+    rise_.reset();
+    runtime_.fence.end_rise();
     runtime_.counters.add("purge.raised");
-    for (LocalStore* store : stores_.all()) store->storage().secure_notes();
-    (void)is_flushed_for(number + 1);
+    if (runtime_.fence.out_of_date() && highest_heard_ <= runtime_.fence.number() + 1) {
+        runtime_.log(Severity::info,
+                     "the other members are hardly ahead: this node keeps its data");
+        runtime_.fence.out_of_date(false);
+    }
+    (void)is_flushed_for(runtime_.fence.number() + 1);
+    answer_waiting();
+}
+
+/// The members that have asked do so again.
+void FenceKeeper::abandon_rise() {
+    rise_.reset();
+    waiting_.clear();
+    runtime_.fence.abandon_rise();
 }
 
 bool FenceKeeper::is_flushed_for(std::uint64_t number) {

@@ -7,6 +7,11 @@
 // member raises its number only while it keeps no hints and no records but its own. A member that
 // is down stops this, and nothing else.
 //
+// A rise takes two saves (daemon/node/runtime/saves.h). The number vouches for what all shards
+// hold, so it is written when they are synced, and named when it is synced itself:
+//
+//     raise() ──► syncing_data ──save──► syncing_number ──save──► the node names it
+//
 // *Large clusters.* A member that has answered for a number is not asked for it again. Of many
 // members only a few ask in each interval, chosen by chance, so that neither the messages of a node
 // nor the rises grow with the cluster. The others know that all have reached the number before
@@ -66,6 +71,7 @@ class FenceKeeper final : public BackgroundPart {
     void on_peers() override;
     /// A member at `fence` has sent the first ring to this node.
     void on_joined(std::uint64_t fence) { be_sure(fence); }
+    void on_saved() override;
     void rolled_back() override;
     /// A member was heard: its fence number, and whether its run is a new one.
     void on_member(const NodeId& from, std::uint64_t fence, bool new_run);
@@ -80,7 +86,7 @@ class FenceKeeper final : public BackgroundPart {
     /// whether that is worth it.
     [[nodiscard]] bool begin_step();
     void ask_members();
-    /// Goes to the next number, unless something that this node holds forbids it.
+    /// Begins to go to the next number, unless something that this node holds forbids it.
     void raise(std::uint64_t number);
     [[nodiscard]] Instant next_step() const { return next_step_; }
     void step_by(Instant latest) { next_step_ = std::min(next_step_, latest); }
@@ -118,7 +124,19 @@ class FenceKeeper final : public BackgroundPart {
         std::uint64_t own = 0;  ///< this node's fence number when it asked
     };
 
+    struct Rise {
+        enum class Stage : std::uint8_t { syncing_data, syncing_number };
+        Stage stage = Stage::syncing_data;
+        Saves::Number save = 0;        ///< ends the stage
+        std::uint64_t written_in = 0;  ///< the commit with the number
+    };
+
     [[nodiscard]] bool is_alone() const;
+    void answer(const NodeId& member, std::uint64_t id);
+    void answer_waiting();
+    void write_rise();
+    void end_rise();
+    void abandon_rise();
     void be_sure(std::uint64_t told);
     [[nodiscard]] Duration interval() const;
     [[nodiscard]] bool takes_turn_to_ask();
@@ -149,13 +167,14 @@ class FenceKeeper final : public BackgroundPart {
     std::map<NodeId, Said> said_;                  ///< by the other members
     std::set<NodeId> outvoted_;                    ///< members that are ahead, and have to go back
     std::map<NodeId, Probe> probes_;
-    std::optional<std::uint64_t> asks_at_;  ///< the number for which this node asks the members
-    std::uint64_t highest_heard_ = 0;       ///< of the members, since this node is out of date
+    std::optional<Rise> rise_;
+    std::map<NodeId, std::uint64_t> waiting_;  ///< ids of questions that the rise will answer
+    std::optional<std::uint64_t> asks_at_;     ///< the number for which this node asks the members
+    std::uint64_t highest_heard_ = 0;          ///< of the members, since this node is out of date
     bool settled_ = false;
     bool given_up_ = false;
     bool has_left_ = false;  ///< it was out of the ring, and has not heard all members since
     std::optional<std::uint64_t> given_up_in_;    ///< commit that dropped all data
-    std::optional<std::uint64_t> raised_in_;      ///< the commit with the latest fence number
     std::optional<std::uint64_t> raisable_ring_;  ///< only own records under this ring
     std::uint64_t ring_came_at_ = 0;              ///< fence number at the ring change or start
     std::uint64_t flushed_at_ = 0;  ///< the tables have the changes of all lower numbers

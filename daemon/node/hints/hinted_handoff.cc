@@ -251,7 +251,7 @@ void HintedHandoff::deliver(Found found) {
 /// The loss must be on the disk before the hint is erased, which is the only trace of it.
 bool HintedHandoff::report_loss(const RecordLocation& hint) {
     if (reported_.insert(hint.storage_key()).second) runtime_.note_lost_hints(hint.partition);
-    if (!runtime_.losses.is_durable(runtime_.node_commits())) return false;
+    if (!runtime_.has_durable_losses()) return false;
     reported_.erase(hint.storage_key());
     return true;
 }

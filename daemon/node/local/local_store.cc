@@ -270,7 +270,7 @@ Result<void> LocalStore::store(const RecordLocation& slot, const Changing& chang
                    : runtime_.storage.put(slot.table(), stored_key(slot, room), after);
     if (!put) return put;
     forget_oversized(slot);
-    runtime_.unsynced.note_record(number_at(slot.row, 0));
+    runtime_.unsynced.note_record(big_endian_at(slot.row, 0));
     if (in_tree) digests_.forget(slot.row);
     if (in_tree && !changing.record.partial && encoded.size() >= StateDigests::large)
         digests_.note(slot.row, digest(encoded));
@@ -286,13 +286,18 @@ Result<void> LocalStore::store(const RecordLocation& slot, const Changing& chang
 }
 
 bool LocalStore::is_durable(const RecordLocation& own) const {
-    return !runtime_.unsynced.has(number_at(own.row, 0));
+    return !runtime_.unsynced.has(big_endian_at(own.row, 0));
+}
+
+bool LocalStore::is_durable(std::uint16_t partition) const {
+    const std::uint16_t partitions = runtime_.routes.partitions();
+    return partition < partitions && !runtime_.unsynced.has_in(partition, partitions);
 }
 
 /// Notes since when a record has not changed, if something can be removed from it now or later.
 Result<void> LocalStore::note_reducible(const RecordLocation& slot, const Changing& changing) {
     if (!slot.hint_for.is_none()) return {};
-    const std::uint64_t number = runtime_.fence.number();
+    const std::uint64_t number = runtime_.fence.highest();
     if (dynamo::reducible(changing.record.object))
         return reducible_.note(slot.partition, slot.row, {number, 0});
     if (const WallMs end = first_end(changing.record.object); end != 0)
@@ -307,7 +312,7 @@ Result<void> LocalStore::erase(const RecordLocation& slot, const Changing& chang
     auto erased = runtime_.storage.erase(slot.table(), slot.storage_key());
     if (!erased) return erased;
     forget_oversized(slot);
-    runtime_.unsynced.note_record(number_at(slot.row, 0));
+    runtime_.unsynced.note_record(big_endian_at(slot.row, 0));
     if (in_tree) digests_.forget(slot.row);
     if (in_tree) trees_.changed(slot.partition, slot.row, changing.before, {});
     if (in_tree)

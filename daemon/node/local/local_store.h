@@ -185,6 +185,8 @@ class LocalStore {
 
     /// Returns whether power loss would leave what state_of() returns.
     [[nodiscard]] bool is_durable(const RecordLocation& own) const;
+    /// The same for all records of the partition.
+    [[nodiscard]] bool is_durable(std::uint16_t partition) const;
 
     /// Returns the digest of what state_of() has just returned.
     [[nodiscard]] Digest digest_of(const RecordLocation& own, BytesView state);

@@ -123,31 +123,74 @@ Result<void> ShardSet::note_incomplete(unsigned shard, std::uint64_t count,
     return noted;
 }
 
-Result<void> ShardSet::commit(Durability durability, bool has_node_notes) {
-    if (!has_node_notes || shards_.size() == 1) return commit_each(durability);
-    return seal(static_cast<unsigned>(shards_.size()), false);
+Result<void> ShardSet::commit(Durability durability, Seal wanted) {
+    if (shards_.size() == 1) return commit_each(durability);
+    if (wanted == Seal::now) return seal(static_cast<unsigned>(shards_.size()), false);
+    wants_seal_ = wants_seal_ || wanted == Seal::soon;
+    const bool is_due = (wants_seal_ || are_others_ahead_) && is_last_half_synced();
+    return is_due ? seal_half(durability) : commit_each(durability);
 }
 
-/// A shard syncs its earlier commits only if the present one has a change: the note is that too.
-Result<void> ShardSet::seal(unsigned count, bool is_moving) {
-    const Note next{note_.seal + 1, count, is_moving};
+Result<void> ShardSet::make_durable(bool secures_notes) const {
+    for (Storage* shard : shards_)
+        if (auto synced = shard->make_durable(secures_notes); !synced) return synced;
+    return {};
+}
+
+Result<void> ShardSet::put_notes(unsigned first, unsigned end, const Note& next) {
     Bytes note;
     for (const std::uint64_t number : {next.seal, next.count, std::uint64_t{next.is_moving}})
         append_number(note, number);
     const auto fence = shards_.front()->get(Table::notes(), fence_row);
-    for (unsigned shard = 0; shard < count; ++shard) {
+    for (unsigned shard = first; shard < end; ++shard) {
         Storage& storage = *shards_[shard];
         // Without the copy the shard only seems older than it is.
         if (shard > 0 && fence && *fence)
             if (auto put = storage.put(Table::notes(), fence_key(shard), **fence); !put)
                 return undone(put.error());
-        const auto put = count == 1 ? storage.erase(Table::notes(), note_key(shard))
-                                    : storage.put(Table::notes(), note_key(shard), note);
+        const auto put = next.count == 1 ? storage.erase(Table::notes(), note_key(shard))
+                                         : storage.put(Table::notes(), note_key(shard), note);
         if (!put) return undone(put.error());
     }
+    return {};
+}
+
+/// A shard syncs its earlier commits only if the present one has a change: the note is that too.
+Result<void> ShardSet::seal(unsigned count, bool is_moving) {
+    // Otherwise a crash could leave the others two ahead of the first shard.
+    if (!is_last_half_synced())
+        if (auto synced = shards_.front()->make_durable(false); !synced)
+            return undone(synced.error());
+    const Note next{note_.seal + 1, count, is_moving};
+    if (auto put = put_notes(0, count, next); !put) return put;
     auto committed = commit_each(Durability::sync);
-    if (committed) note_ = count == 1 ? Note{} : next;
-    return committed;
+    if (!committed) return committed;
+    note_ = count == 1 ? Note{} : next;
+    wants_seal_ = are_others_ahead_ = false;
+    return {};
+}
+
+Result<void> ShardSet::seal_half(Durability durability) {
+    const auto count = static_cast<unsigned>(shards_.size());
+    const Note next{note_.seal + 1, count, false};
+    const bool ends = are_others_ahead_;
+    // On a full disk a half that is tried again and again would fail every commit.
+    are_others_ahead_ = false;
+    wants_seal_ = wants_seal_ && ends;
+    auto done = ends ? put_notes(0, 1, next) : put_notes(1, count, next);
+    if (done) done = commit_each(durability);
+    if (!done) return done;
+    are_others_ahead_ = !ends;
+    if (ends) note_ = next;
+    last_half_.clear();
+    for (Storage* shard : shards_) last_half_.push_back(shard->begin_sync());
+    return {};
+}
+
+bool ShardSet::is_last_half_synced() const {
+    for (std::size_t shard = 0; shard < last_half_.size(); ++shard)
+        if (shards_[shard]->synced() < last_half_[shard]) return false;
+    return true;
 }
 
 Result<void> ShardSet::commit_each(Durability durability) {

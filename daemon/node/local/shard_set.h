@@ -10,6 +10,11 @@
 // It also counts a *seal* up in every shard. A shard whose seal does not fit the first one's is
 // missing, or comes from another time. rejoin() then has its partitions rebuilt.
 //
+// The loop waits for such a commit. So what happens all the time is ordered by saves instead
+// (daemon/node/runtime/saves.h), and its seal follows in later commits, of which none waits:
+//
+//     Seal::soon ──► the other shards count up ──they are synced──► the first shard counts up
+//
 //     notes "shard/" u8 number   u64 seal, u64 number of shards, u64 whether rows are being moved
 //           "shard/fence" u8 number   the fence number (daemon/node/runtime/fence.h) at that seal
 //
@@ -34,6 +39,9 @@ namespace dynamo {
 /// Returns the shard that holds a row if there are so many `shards`.
 [[nodiscard]] unsigned home_of(Table table, BytesView key, std::uint16_t partitions,
                                unsigned shards);
+
+/// When a commit has the seals counted up.
+enum class Seal : std::uint8_t { none, soon, now };
 
 class ShardSet {
   public:
@@ -61,7 +69,9 @@ class ShardSet {
     [[nodiscard]] Result<void> drop_indexes();
 
     /// As in Storage, but after an error the changes of some shards may be committed.
-    [[nodiscard]] Result<void> commit(Durability durability, bool has_node_notes);
+    [[nodiscard]] Result<void> commit(Durability durability, Seal wanted);
+    /// As in Storage.
+    [[nodiscard]] Result<void> make_durable(bool secures_notes) const;
     [[nodiscard]] bool has_changes() const;
     [[nodiscard]] bool is_flushing() const;
     [[nodiscard]] Result<Usage> usage() const;
@@ -78,6 +88,11 @@ class ShardSet {
   private:
     /// Commits all shards, and notes in the first `count` how many there are.
     [[nodiscard]] Result<void> seal(unsigned count, bool is_moving);
+    /// Writes `next` to the shards from `first` up to `end`.
+    [[nodiscard]] Result<void> put_notes(unsigned first, unsigned end, const Note& next);
+    /// Commits all shards with the next half of a seal.
+    [[nodiscard]] Result<void> seal_half(Durability durability);
+    [[nodiscard]] bool is_last_half_synced() const;
     [[nodiscard]] Result<void> note_incomplete(unsigned shard, std::uint64_t count,
                                                std::uint16_t partitions);
     /// Returns the fence number that all shards have reached; none if none has a number.
@@ -92,6 +107,9 @@ class ShardSet {
     std::vector<Storage*> shards_;
     Note note_;               ///< of the first shard
     std::size_t tidies_ = 0;  ///< the shard whose turn it is
+    bool wants_seal_ = false;
+    bool are_others_ahead_ = false;         ///< of the first shard's seal
+    std::vector<std::uint64_t> last_half_;  ///< its commit in each shard
 };
 
 /// The beginning of the key of a shard's note.

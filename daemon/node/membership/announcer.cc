@@ -4,16 +4,42 @@
 #include <utility>
 
 namespace dynamo {
+namespace {
+
+/// A node that is saving its first ring knows none of those that ask.
+constexpr std::size_t max_strangers = 16;
+
+}  // namespace
 
 Result<wire::StageReply> Announcer::stage(const wire::StageRequest& request) {
     auto reply = members_.stage(request);
     if (!reply) return reply;
-    staged_at_ = runtime_.now.instant;
     for (const Member& member : runtime_.routes.members())
         if (member.id != runtime_.self() && !is_down(member.id)) awaited_.insert(member.id);
-    ask();
+    is_unsaved_ = members_.is_saving_change();
+    if (!is_unsaved_) begin();
     reply->announcing = is_announcing();
     return reply;
+}
+
+void Announcer::begin() {
+    staged_at_ = runtime_.now.instant;
+    ask();
+}
+
+void Announcer::on(const wire::PeerEnvelope& from, const wire::Ping& ping) {
+    const NodeId node = NodeId::from(from.from);
+    members_.answer(from, answer(node, ping));
+    const bool is_known = runtime_.routes.find(node) != nullptr;
+    if (members_.is_saving_change() && (is_known || answered_early_.size() < max_strangers))
+        answered_early_[node] = ping;
+}
+
+void Announcer::on_saved() {
+    for (const auto& [node, ping] : answered_early_) runtime_.send(node, answer(node, ping));
+    if (members_.is_saving_change()) return;
+    answered_early_.clear();
+    if (std::exchange(is_unsaved_, false)) begin();
 }
 
 wire::Pong Announcer::answer(const NodeId& from, const wire::Ping& ping) const {
@@ -21,6 +47,7 @@ wire::Pong Announcer::answer(const NodeId& from, const wire::Ping& ping) const {
 }
 
 void Announcer::on(const NodeId& from, const wire::Pong& pong) {
+    if (is_unsaved_) return;
     if (pong.last_change >= last_change_of(runtime_.self())) awaited_.erase(from);
 }
 

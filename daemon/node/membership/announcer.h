@@ -5,11 +5,13 @@
 //                       ◄──  Pong: the last change of this node that it knows
 //
 // Both are sent again until a member confirms: a message can be lost, and a node at a new address
-// is ignored at first (whereabouts.h). Members that are down are left to gossip.
+// is ignored at first (whereabouts.h). Members that are down are left to gossip. A member that is
+// still saving the change answers once more when it has.
 //
 // Threads: event loop only
 #pragma once
 
+#include <map>
 #include <set>
 
 #include "daemon/node/membership/membership.h"
@@ -32,17 +34,20 @@ class Announcer final : public BackgroundPart {
     [[nodiscard]] bool is_announcing() const { return !awaited_.empty(); }
 
     [[nodiscard]] wire::Pong answer(const NodeId& from, const wire::Ping& ping) const;
+    void on(const wire::PeerEnvelope& from, const wire::Ping& ping);
     void on(const NodeId& from, const wire::Pong& pong);
+    void on_saved() override;
     /// The node's address refuses connections.
     void unreachable(const NodeId& node) { awaited_.erase(node); }
     void tick() override;
     [[nodiscard]] Instant wake_at() const override {
-        return is_announcing() ? asks_again_ : Instant::max();
+        return is_announcing() && !is_unsaved_ ? asks_again_ : Instant::max();
     }
 
   private:
     [[nodiscard]] std::uint64_t last_change_of(const NodeId& issuer) const;
     [[nodiscard]] bool is_down(const NodeId& node) const;
+    void begin();
     void ask();
     void give_up();
 
@@ -51,6 +56,8 @@ class Announcer final : public BackgroundPart {
     FailureDetector& detector_;
     Instant started_;
     std::set<NodeId> awaited_;
+    std::map<NodeId, wire::Ping> answered_early_;  ///< while a change was being saved
+    bool is_unsaved_ = false;                      ///< the change that was staged last
     Instant staged_at_;
     Instant asks_again_;
 };

@@ -75,11 +75,12 @@ Membership::Membership(NodeRuntime& runtime, std::optional<RingState> ring)
         take_up(std::move(*ring));
     else
         plan_creation();
+    if (unsaved_) put_in_force(std::exchange(unsaved_, std::nullopt)->ring);
     warn_at_start();
 }
 
 void Membership::plan_creation() {
-    if (ring_ || seeds_.count() > 0) return;
+    if (latest() || seeds_.count() > 0) return;
     creates_at_ = runtime_.now.instant + runtime_.options.listen_before_founding;
     if (runtime_.options.listen_before_founding == Duration{0}) create();
 }
@@ -90,21 +91,21 @@ void Membership::heard_itself(const wire::Ping& question) {
 }
 
 void Membership::create() {
-    DYN_CHECK(!ring_ && !identity_.is_looked_for());
+    DYN_CHECK(!latest() && !identity_.is_looked_for());
     adopt(found(ClusterId::random(runtime_.random), runtime_.options.founding,
                 runtime_.options.self, runtime_.now.wall_ms));
-    runtime_.log(Severity::info,
-                 "created cluster " + ring_->settings.name + " (" + ring_->cluster.brief() + ")");
+    runtime_.log(Severity::info, "created cluster " + latest()->settings.name + " (" +
+                                     latest()->cluster.brief() + ")");
 }
 
 Result<wire::CreateReply> Membership::create_on_request() {
-    if (!ring_) {
+    if (!latest()) {
         if (identity_.is_looked_for()) return fail(Code::refused, waits_for());
         if (is_listening()) return fail(Code::busy, waits_for());
         if (const auto all = seeds_.check_may_create(); !all) return std::unexpected(all.error());
         create();
     }
-    return wire::CreateReply{{ring_->head().number}};
+    return wire::CreateReply{{latest()->head().number}};
 }
 
 bool Membership::joined() const { return ring_ && names(*ring_, runtime_.self()); }
@@ -112,6 +113,7 @@ bool Membership::joined() const { return ring_ && names(*ring_, runtime_.self())
 std::string Membership::waits_for() const {
     if (const wire::Warning* refusal = identity_.refusal())
         return refusal->what + "; " + refusal->next;
+    if (unsaved_) return "it is saving its first ring; try again";
     return is_listening() ? "it looks for members before it creates a cluster; try again"
                           : seeds_.waits_for();
 }
@@ -277,7 +279,7 @@ void Membership::on(const wire::PeerEnvelope& from, const wire::GossipDelta& mes
         return;
     auto joined_state = with_delta(*ring_, summary_, message);
     if (!joined_state) return tell_state(from, true);
-    if (*joined_state != *ring_) adopt(std::move(*joined_state));
+    if (*joined_state != *ring_) extend(std::move(*joined_state));
 }
 
 void Membership::on(const wire::PeerEnvelope& from, const wire::GossipState& message) {
@@ -294,18 +296,30 @@ void Membership::on(const wire::PeerEnvelope& from, const wire::GossipState& mes
         return;
     }
     if (settle_precedence(from, *theirs, message.answer)) return;
-    if (*theirs != *ring_) {
-        RingState joined_state = *ring_;
-        const auto changed = join(joined_state, *theirs);
-        if (!changed) {
-            runtime_.counters.add("gossip.refused");
-            log_once(Severity::error, "the ring of " + from.peer_address +
-                                          " is refused: " + changed.error().message);
-            return;
-        }
-        if (*changed) adopt(std::move(joined_state));
+    if (*theirs == *ring_) return;
+    if (const auto merged = merge(*theirs); !merged) {
+        runtime_.counters.add("gossip.refused");
+        log_once(Severity::error,
+                 "the ring of " + from.peer_address + " is refused: " + merged.error().message);
+        return;
     }
-    if (message.answer && *theirs != *ring_) tell_state(from, false);
+    // If the sender knows all that this node knows, the state in force would tell it nothing.
+    if (message.answer && *theirs != *latest()) tell_state(from, false);
+}
+
+Result<void> Membership::merge(const RingState& other) {
+    DYN_CHECK(!is_saving_change());
+    RingState joined_state = *latest();
+    const auto changed = join(joined_state, other);
+    if (!changed) return std::unexpected(changed.error());
+    if (*changed) adopt(std::move(joined_state));
+    return {};
+}
+
+void Membership::extend(RingState next) {
+    if (!unsaved_) return adopt(std::move(next));
+    if (const auto merged = merge(next); !merged)
+        log_once(Severity::error, "news of the ring are refused: " + merged.error().message);
 }
 
 bool Membership::settle_precedence(const wire::PeerEnvelope& from, RingState& theirs,
@@ -314,9 +328,7 @@ bool Membership::settle_precedence(const wire::PeerEnvelope& from, RingState& th
     const Precedence first = precedence(*ring_, theirs);
     if (first == Precedence::theirs) {
         if (continues(theirs, *ring_) && !is_shut_out(theirs, runtime_.self())) return false;
-        is_replaced_ = true;
-        adopt(std::move(theirs));
-        if (runtime_.is_shut_out) runtime_.log(Severity::error, removal_text());
+        adopt(std::move(theirs), Source::other_line);
         return true;
     }
     // Nothing is taken from the other side, not even what it has staged.
@@ -403,16 +415,53 @@ void Membership::take_up(RingState ring) {
     whereabouts_.on_ring();
 }
 
-void Membership::adopt(RingState ring) {
-    const std::uint64_t before = ring_ ? ring_->head().number : 0;
-    DYN_CHECK(!ring_ || ring.cluster == ring_->cluster);
-    DYN_CHECK(ring.head().number >= before || is_replaced_);
+void Membership::adopt(RingState ring, Source source) {
+    const RingState* const before = latest();
+    const bool replaces_line = source == Source::other_line;
+    DYN_CHECK(!before || ring.cluster == before->cluster);
+    DYN_CHECK(!before || ring.head().number >= before->head().number || replaces_line);
+    const bool has_new_head = !before || ring.head() != before->head();
+    const bool is_change =
+        has_new_head || source != Source::gossip_or_note || ring.history != before->history;
     forget_rings(ring, runtime_.options.kept_rings);
-    take_up(std::move(ring));
-    runtime_.outbox.ring = *ring_;
+    creates_at_.reset();
+    if (!unsaved_) unsaved_.emplace();
+    Unsaved& unsaved = *unsaved_;
+    unsaved.ring = std::move(ring);
+    unsaved.save = runtime_.saves.next();
+    unsaved.is_change = unsaved.is_change || is_change;
+    unsaved.tells_all = unsaved.tells_all || source == Source::this_node;
+    unsaved.replaces_line = replaces_line;
+    if (has_new_head) unsaved.routes.emplace(unsaved.ring, wire::digest_of(unsaved.ring.head()));
+    runtime_.outbox.ring = unsaved.ring;
     // If that fails, an older release refuses the ring itself.
-    if (wire::has_replication(*ring_))
+    if (wire::has_replication(unsaved.ring))
         (void)runtime_.storage.lock_out_older_releases(format_with_replication);
+    if (before_save_) before_save_();
+}
+
+void Membership::on_ring_saved(RingState ring) {
+    if (!unsaved_) return;
+    // Later notes or a change have been gathered for the next save.
+    if (!runtime_.saves.is_done(unsaved_->save)) return put_in_force(std::move(ring));
+    const Unsaved saved = *std::exchange(unsaved_, std::nullopt);
+    const bool is_first = !ring_;
+    const bool was_in_ring = runtime_.is_in_ring;
+    is_replaced_ = saved.replaces_line;
+    put_in_force(std::move(ring));
+    if (saved.tells_all) tell_all();
+    if (saved.replaces_line && runtime_.is_shut_out) runtime_.log(Severity::error, removal_text());
+    if (saved.tells_all && was_in_ring && is_released(*ring_, runtime_.self()))
+        runtime_.log(Severity::info,
+                     "this node has left the ring and handed over all data: it may be stopped");
+    if (!is_first) return;
+    next_gossip_ = runtime_.now.instant + runtime_.options.gossip_interval;
+    warn_at_start();
+}
+
+void Membership::put_in_force(RingState ring) {
+    const std::uint64_t before = ring_ ? ring_->head().number : 0;
+    take_up(std::move(ring));
     const Epoch& head = ring_->head();
     if (head.number == before) return;
     runtime_.counters.add("ring.adopted");
@@ -422,7 +471,7 @@ void Membership::adopt(RingState ring) {
 }
 
 void Membership::adopt_first(RingState ring) {
-    DYN_CHECK(!ring_);
+    DYN_CHECK(!latest());
     if (!concerns(ring, runtime_.self())) return;
     if (runtime_.options.refuse_other_name &&
         ring.settings.name != runtime_.options.founding.name) {
@@ -435,8 +484,6 @@ void Membership::adopt_first(RingState ring) {
         return;
     }
     adopt(std::move(ring));
-    next_gossip_ = runtime_.now.instant + runtime_.options.gossip_interval;
-    warn_at_start();
 }
 
 void Membership::log_once(Severity severity, std::string text) {
@@ -448,12 +495,13 @@ void Membership::log_once(Severity severity, std::string text) {
 
 Result<wire::StageReply> Membership::stage(const wire::StageRequest& request) {
     if (auto member = check_joined(); !member) return std::unexpected(member.error());
+    DYN_CHECK(!is_saving_change());
     if (is_staged(*ring_, request)) return wire::StageReply{staged(*ring_).size()};
     auto change = check_change(*ring_, request);
     if (!change) return std::unexpected(change.error());
     if (auto all_read = check_releases(change->kind); !all_read)
         return std::unexpected(all_read.error());
-    RingState next = *ring_;
+    RingState next = *latest();
     if (is_about_rule(change->kind))
         stage_rule(next, runtime_.self(), change->kind, change->rule, std::move(change->note),
                    runtime_.now.wall_ms);
@@ -466,10 +514,8 @@ Result<wire::StageReply> Membership::stage(const wire::StageRequest& request) {
     else
         dynamo::stage(next, runtime_.self(), change->kind, change->subject, std::move(change->note),
                       runtime_.now.wall_ms);
-    adopt(std::move(next));
-    // The operator's next command may go to another member, sooner than gossip would.
-    tell_all();
-    return wire::StageReply{staged(*ring_).size()};
+    adopt(std::move(next), Source::this_node);
+    return wire::StageReply{staged(*latest()).size()};
 }
 
 Result<std::string> Membership::stage_at_once(const wire::CommitRuleRequest& request) {
@@ -490,15 +536,15 @@ Result<std::string> Membership::stage_at_once(const wire::CommitRuleRequest& req
     // An earlier attempt may have left it, here or at another node.
     if (const auto left = plan_rules(*ring_, head_); left && has_effect(*change, *ring_, *left))
         return wire::plan_id(*left);
-    RingState next = *ring_;
+    DYN_CHECK(!is_saving_change());
+    RingState next = *latest();
     stage_rule(next, rule_issuer(next, runtime_.self()), kind, change->rule,
                std::move(change->note), runtime_.now.wall_ms);
     const auto epoch = plan_rules(next, head_);
     if (!epoch) return std::unexpected(epoch.error());
     if (auto fits = check_nesting(rules_to_be(next)); !fits)
         return fail(Code::refused, "with what is staged, " + fits.error().message);
-    adopt(std::move(next));
-    tell_all();
+    adopt(std::move(next), Source::this_node);
     return wire::plan_id(*epoch);
 }
 
@@ -532,10 +578,10 @@ Result<wire::PlanReply> Membership::plan() const {
 }
 
 Result<Epoch> Membership::proposed(const wire::CommitRequest& request) const {
-    if (joined() && staged(*ring_).empty())
+    if (joined() && staged(*latest()).empty())
         return fail(Code::stale_plan, "nothing is staged: plan " + quote(request.plan) +
                                           " was committed or discarded; see dyn-ring history");
-    auto epoch = joined() ? plan_rules(*ring_, head_) : planned();
+    auto epoch = joined() ? plan_rules(*latest(), head_) : planned();
     if (!epoch || wire::plan_id(*epoch) != request.plan) epoch = planned();
     if (!epoch) return epoch;
     if (const std::string present = wire::plan_id(*epoch); present != request.plan)
@@ -543,7 +589,8 @@ Result<Epoch> Membership::proposed(const wire::CommitRequest& request) const {
                                           quote(request.plan) +
                                           ": something was staged or committed since; look at it "
                                           "with dyn-ring plan and commit that");
-    if (const std::size_t few = short_partitions(*ring_, *epoch).size(); few != request.accept_loss)
+    if (const std::size_t few = short_partitions(*latest(), *epoch).size();
+        few != request.accept_loss)
         return fail(Code::refused, few_copies_text(few, epoch->partitions,
                                                    runtime_.routes.replication().write_quorum));
     const Issued& parent = ring_->head().issued;
@@ -574,7 +621,7 @@ Result<RingState> Membership::followed_by(BytesView epoch) const {
     auto decoded = wire::decode_epoch(epoch);
     if (!decoded) return std::unexpected(decoded.error());
     if (decoded->parent != head_) return fail(Code::bad_request, "it was planned on another ring");
-    RingState next = *ring_;
+    RingState next = *latest();
     if (decoded->number != next.head().number + 1)
         return fail(Code::bad_request, "it has a wrong number");
     next.epochs.push_back(std::move(*decoded));
@@ -588,27 +635,29 @@ bool Membership::may_follow(BytesView epoch) const { return followed_by(epoch).h
 Result<void> Membership::chosen(BytesView epoch) {
     auto next = followed_by(epoch);
     if (!next) return std::unexpected(next.error());
-    adopt(std::move(*next));
-    tell_all();
+    adopt(std::move(*next), Source::this_node);
     return {};
 }
 
 void Membership::note_complete(const std::set<std::uint16_t>& partitions) {
+    // The notes are about the lists in force. The unsaved state may have forgotten their ring.
     RingState next = *ring_;
     bool changed = false;
     for (const std::uint16_t partition : partitions)
         changed = dynamo::note_synced(next, runtime_.self(), partition) || changed;
-    if (changed) adopt(std::move(next));
+    if (changed) extend(std::move(next));
+}
+
+void Membership::hurry_notes() {
+    if (unsaved_ && runtime_.routes.peers().size() <= max_out_of_turn) unsaved_->tells_all = true;
 }
 
 void Membership::note_released() {
     DYN_CHECK(ring_ && !joined() && runtime_.routes.served_by(runtime_.self()).empty());
-    RingState next = *ring_;
+    DYN_CHECK(!is_saving_change());
+    RingState next = *latest();
     next.released[runtime_.self()] = next.head().number;
-    runtime_.log(Severity::info,
-                 "this node has left the ring and handed over all data: it may be stopped");
-    adopt(std::move(next));
-    tell_all();
+    adopt(std::move(next), Source::this_node);
 }
 
 void Membership::tell(const NodeId& peer) {
@@ -616,7 +665,7 @@ void Membership::tell(const NodeId& peer) {
     runtime_.send(peer, wire::GossipState{wire::encode(*ring_), false});
 }
 
-/// Operators wait for these changes, so they are sent at once and not with the next gossip.
+/// The operator's next command may go to another member, sooner than gossip would.
 void Membership::tell_all() {
     const auto delta = delta_for(*ring_, summary_, summary_before_);
     const wire::GossipState whole{wire::encode(*ring_), false};
@@ -632,10 +681,10 @@ void Membership::tell_all() {
 
 Result<Epoch> Membership::planned() const {
     if (auto member = check_joined(); !member) return std::unexpected(member.error());
-    if (staged(*ring_).empty())
+    if (staged(*latest()).empty())
         return fail(Code::refused,
                     "nothing is staged; stage a change first: dyn-ring join ADDRESS");
-    return dynamo::plan(*ring_, head_);
+    return dynamo::plan(*latest(), head_);
 }
 
 Result<void> Membership::check_joined() const {

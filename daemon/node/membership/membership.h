@@ -7,7 +7,14 @@
 // Each gossip interval the node sends the digest of its ring state to one random member or seed. A
 // receiver whose state differs answers with its whole state, and both end with the join of the two.
 // Of large states only the differences are sent (ring_delta.h).
-// The loop persists the state before anything that depends on it is sent.
+//
+// A new state is in force only when it is saved (daemon/node/runtime/saves.h). Until then the node
+// serves and gossips under the old one, as if the news had come later:
+//
+//     gossip, an operator, a vote, a note ──adopt()──► unsaved ──on_saved()──► in force
+//
+// Notes of progress are gathered in the unsaved state. Any other *change* is saved before the next
+// is made: the node lets its causes wait meanwhile (ring_waiters.h).
 //
 // Operators stage changes, plan them, and commit them. A vote (vote.h) decides a commit, so that
 // each ring version is chosen only once. transfer.h moves the data; the ring notes which copies are
@@ -21,6 +28,7 @@
 // Errors:  refused, stale_plan, not_joined: returned to operators
 #pragma once
 
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -38,9 +46,27 @@ namespace dynamo {
 
 class Membership final : public BackgroundPart {
   public:
-    /// `ring`: what was persisted. Without one and without seeds the node creates a cluster and has
-    /// it persisted.
+    /// `ring`: what was persisted. Without one and without seeds the node may create a cluster at
+    /// once. That ring is in force before it is saved, so the node must not serve until then.
     Membership(NodeRuntime& runtime, std::optional<RingState> ring);
+
+    struct Unsaved {
+        RingState ring;
+        Saves::Number save = 0;
+        bool is_change = false;        ///< it has more than new notes of progress
+        bool tells_all = false;        ///< operators wait for it
+        bool replaces_line = false;    ///< of rings
+        std::optional<Routes> routes;  ///< if it has another ring version
+    };
+    /// Returns the state that waits for its save; null if there is none.
+    [[nodiscard]] const Unsaved* unsaved() const { return unsaved_ ? &*unsaved_ : nullptr; }
+    [[nodiscard]] bool is_saving_change() const { return unsaved_ && unsaved_->is_change; }
+    /// `call` may write what has to be on the disk before the unsaved state.
+    void call_before_save(std::function<void()> call) { before_save_ = std::move(call); }
+    /// The disk has this state, so it comes into force.
+    void on_ring_saved(RingState ring);
+    /// Returns the unsaved state, or else the one in force; null if there is neither.
+    [[nodiscard]] const RingState* latest() const { return unsaved_ ? &unsaved_->ring : ring(); }
 
     [[nodiscard]] Identity& identity() { return identity_; }
     [[nodiscard]] Whereabouts& whereabouts() { return whereabouts_; }
@@ -48,7 +74,7 @@ class Membership final : public BackgroundPart {
     /// Returns whether the node will create a cluster unless it hears of a reason not to.
     [[nodiscard]] bool is_listening() const { return creates_at_.has_value(); }
 
-    /// Returns the ring state; null if the node has not joined.
+    /// Returns the ring state in force; null if the node has not joined.
     [[nodiscard]] const RingState* ring() const { return ring_ ? &*ring_ : nullptr; }
     [[nodiscard]] bool joined() const;
     /// Returns why a node that has not joined cannot serve a request, and what to do.
@@ -92,6 +118,8 @@ class Membership final : public BackgroundPart {
     [[nodiscard]] Result<void> chosen(BytesView epoch);
     /// Notes in the ring that this node holds these partitions completely.
     void note_complete(const std::set<std::uint16_t>& partitions);
+    /// In a small cluster, has the unsaved notes sent to all peers, ahead of gossip.
+    void hurry_notes();
     /// Notes in the ring that this node was removed and has handed over all of its data.
     void note_released();
     /// Sends a peer our ring state now; if that is large, the peer asks for what it lacks.
@@ -107,8 +135,17 @@ class Membership final : public BackgroundPart {
     [[nodiscard]] Instant wake_at() const override;
 
   private:
+    /// Where a new state comes from.
+    enum class Source : std::uint8_t { gossip_or_note, this_node, other_line };
+
     void take_up(RingState ring);
-    void adopt(RingState ring);
+    /// The same, and logs a new ring version.
+    void put_in_force(RingState ring);
+    void adopt(RingState ring, Source source = Source::gossip_or_note);
+    /// Joins a state with latest(), and adopts the result.
+    [[nodiscard]] Result<void> merge(const RingState& other);
+    /// Adopts what `next` has added to the state in force.
+    void extend(RingState next);
     void adopt_first(RingState ring);
     /// Without a ring and without seeds that could name one, the node creates a cluster.
     void plan_creation();
@@ -136,7 +173,7 @@ class Membership final : public BackgroundPart {
     [[nodiscard]] bool shuts_out_sender(const wire::PeerEnvelope& from) const;
     void look_for_forced();
     [[nodiscard]] Result<RingState> followed_by(BytesView epoch) const;
-    /// Sends all peers what the last adopt() has changed.
+    /// Sends all peers what the last take_up() has changed.
     void tell_all();
     void log_once(Severity severity, std::string text);
 
@@ -145,6 +182,8 @@ class Membership final : public BackgroundPart {
     Identity identity_;
     Whereabouts whereabouts_;
     std::optional<RingState> ring_;
+    std::optional<Unsaved> unsaved_;
+    std::function<void()> before_save_;
     std::optional<Instant> creates_at_;
     bool has_other_name_ = false;  ///< at the start, the ring had another name for this node
     std::uint64_t revision_ = 0;

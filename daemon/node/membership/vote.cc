@@ -125,16 +125,38 @@ void Vote::begin() {
 void Vote::ask_all() {
     Proposal& proposal = *proposal_;
     proposal.id = runtime_.next_id();
-    proposal.asks_again = runtime_.now.instant + pause();
+    proposal.asks_again = Instant::max();  // until the questions have left
     const wire::VoteAsk ask{proposal.id, proposal.number, proposal.ballot.round,
                             proposal.accepting ? proposal.choice : Bytes{}};
     for (const Member& member : runtime_.routes.members()) {
         if (member.id == runtime_.self() || proposal.granted.contains(member.id)) continue;
-        members_.tell(member.id);
-        runtime_.send(member.id, ask);
+        unsent_asks_[member.id] = ask;
     }
     if (runtime_.routes.is_member(runtime_.self()) && !proposal.granted.contains(runtime_.self()))
         count(runtime_.self(), judge(runtime_.self(), ask));
+    send_unsent();
+}
+
+void Vote::save_ballots() {
+    runtime_.outbox.vote = voter_;
+    voter_save_ = runtime_.saves.next();
+}
+
+void Vote::on_saved() { send_unsent(); }
+
+void Vote::send_unsent() {
+    if (!runtime_.saves.is_done(voter_save_)) return;
+    for (auto& [member, reply] : std::exchange(unsent_replies_, {}))
+        runtime_.send(member, std::move(reply));
+    auto asks = std::exchange(unsent_asks_, {});
+    if (!proposal_) return;
+    if (proposal_->asks_again == Instant::max())
+        proposal_->asks_again = runtime_.now.instant + pause();
+    for (auto& [member, ask] : asks) {
+        if (ask.id != proposal_->id) continue;
+        members_.tell(member);
+        runtime_.send(member, std::move(ask));
+    }
 }
 
 Duration Vote::pause() {
@@ -177,9 +199,7 @@ void Vote::choose(BytesView epoch) {
     DYN_CHECK(proposal_->survivors.empty()
                   ? proposal_->accepting && proposal_->granted.size() >= majority()
                   : std::ranges::includes(proposal_->survivors, proposal_->granted));
-    if (const auto chosen = members_.chosen(epoch); !chosen)
-        return close(std::unexpected(chosen.error()));
-    on_ring();
+    if (const auto chosen = members_.chosen(epoch); !chosen) close(std::unexpected(chosen.error()));
 }
 
 void Vote::ask_survivors() {
@@ -244,7 +264,7 @@ wire::VoteReply Vote::judge(const NodeId& proposer, const wire::VoteAsk& ask) {
                     static_cast<std::uint64_t>(longest_ballot) *
                     static_cast<std::uint64_t>(runtime_.options.replica_timeout.count()))));
         }
-        runtime_.outbox.vote = voter_;
+        save_ballots();
     }
     return {ask.id,
             granted,
@@ -268,12 +288,17 @@ void Vote::on(const wire::PeerEnvelope& from, const wire::VoteAsk& ask) {
         runtime_.counters.add("peers.malformed");
         return;
     }
-    if (ask.round != 0) return runtime_.send(proposer, judge(proposer, ask));
+    if (ask.round != 0) {
+        unsent_replies_[proposer] = judge(proposer, ask);
+        return send_unsent();
+    }
     if (const auto reply = judge_forced(proposer, ask)) runtime_.send(proposer, *reply);
 }
 
 void Vote::on_replaced() {
-    runtime_.outbox.vote = voter_ = {};
+    voter_ = {};
+    unsent_replies_.clear();
+    save_ballots();
     takes_over_ = Instant::max();
     if (proposal_)
         close(fail(Code::stale_plan,
@@ -323,6 +348,7 @@ Error Vote::too_late() const {
 }
 
 void Vote::tick() {
+    if (members_.is_saving_change()) return;
     const Instant now = runtime_.now.instant;
     if (proposal_ && now >= proposal_->deadline && !proposal_->awaited.empty()) {
         proposal_->awaited_until = now;
@@ -330,7 +356,7 @@ void Vote::tick() {
     }
     if (proposal_ && now >= proposal_->deadline) close(std::unexpected(too_late()));
     if (proposal_ && now >= proposal_->asks_again) greet();
-    if (now < takes_over_) return;
+    if (now < takes_over_ || members_.is_saving_change()) return;
     takes_over_ = Instant::max();
     if (!proposal_ && open() && runtime_.routes.is_member(runtime_.self())) {
         propose(voter_.value, std::nullopt,
@@ -342,6 +368,7 @@ void Vote::tick() {
 }
 
 Instant Vote::wake_at() const {
+    if (members_.is_saving_change()) return Instant::max();
     Instant wake = takes_over_;
     if (proposal_) wake = std::min({wake, proposal_->deadline, proposal_->asks_again});
     return wake;

@@ -15,6 +15,9 @@
 // ring and hears no outcome completes the vote itself. Otherwise a chosen ring could stay undecided
 // after its proposer died.
 //
+// Questions and answers leave only when this node's own promise is saved. While a change of the
+// ring is being saved, a vote rests: it may be decided.
+//
 // New members do not vote on their own joining; members that leave vote on their leaving. A joining
 // node has to answer at its peer address before the vote begins. Once it is a member it counts for
 // majorities.
@@ -66,10 +69,11 @@ class Vote final : public BackgroundPart {
     void on(const wire::PeerEnvelope& from, const wire::VoteAsk& ask);
     void on(const NodeId& from, const wire::VoteReply& reply);
     void on(const NodeId& from, const wire::Pong& pong);
-    /// The ring is of another line now, so no vote so far counts.
+    /// The ring that is being saved is of another line, so no vote so far counts.
     void on_replaced();
     /// The ring has changed, which may decide a vote.
     void on_ring() override;
+    void on_saved() override;
     void tick() override;
     [[nodiscard]] Instant wake_at() const override;
     /// Returns whether a vote is open here, for a proposer or for a voter that waits for the
@@ -104,6 +108,9 @@ class Vote final : public BackgroundPart {
     /// Starts over with the next ballot.
     void begin();
     void ask_all();
+    void save_ballots();
+    /// Sends the questions and answers that have waited, unless they still have to.
+    void send_unsent();
     void count(const NodeId& voter, const wire::VoteReply& reply);
     [[nodiscard]] wire::VoteReply judge(const NodeId& proposer, const wire::VoteAsk& ask);
     void ask_survivors();
@@ -120,6 +127,10 @@ class Vote final : public BackgroundPart {
     Membership& members_;
     AbsenceProbe probe_;
     wire::Ballots voter_;
+    Saves::Number voter_save_ = 0;  ///< covers `voter_`
+    // The latest for each member.
+    std::map<NodeId, wire::VoteAsk> unsent_asks_;
+    std::map<NodeId, wire::VoteReply> unsent_replies_;
     std::uint64_t highest_round_ = 0;  ///< heard of so far
     std::optional<Proposal> proposal_;
     std::vector<Outcome> outcomes_;

@@ -143,8 +143,7 @@ bool RegisterCopies::settle(std::uint16_t partition, Job& job) {
     }
     job.is_settled = true;
     runtime_.losses.merge({partition, job.lost_ms});
-    return !runtime_.losses.is_lost(partition) ||
-           runtime_.losses.is_durable(runtime_.node_commits());
+    return !runtime_.losses.is_lost(partition) || runtime_.has_durable_losses();
 }
 
 void RegisterCopies::work_on(std::uint16_t partition, Job& job) {

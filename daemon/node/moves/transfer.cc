@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "libdynamo/base/check.h"
-#include "libdynamo/base/numbers.h"
 
 namespace dynamo {
 namespace {
@@ -13,12 +12,11 @@ using CommitState = AwaitedCommit::State;
 
 /// Failed comparisons are tried again after this time.
 constexpr Duration between_tries = std::chrono::milliseconds(250);
-/// Partitions that become complete within this time are noted in one step: each note costs a sync
-/// and a new ring state.
+/// Partitions that become complete within this time are noted in one step: each note costs a new
+/// ring state.
 constexpr Duration gathers_for = std::chrono::milliseconds(50);
 /// How often to check whether the joining owners are complete.
 constexpr Duration looks_every = std::chrono::milliseconds(250);
-constexpr std::string_view sealed_row = "gained";
 
 /// A joining owner that is not heard for this long is down; one that only answers late is still
 /// copying.
@@ -356,15 +354,24 @@ void Transfer::drop_confirmed() {
     }
 }
 
-/// Makes the commit of this step wait for the disk, even if it contains nothing else.
+/// The save of the ring that reports it syncs all shards first. Their seal shows later if one of
+/// them is replaced by an older copy.
 bool Transfer::put_down() {
     // A copy that counts as complete answers "absent" unless its loss is stored.
     if (!runtime_.store_losses()) return false;
-    Bytes number;
-    append_number(number, runtime_.routes.number());
-    if (!runtime_.node_notes().put(Table::notes(), sealed_row, number)) return false;
-    runtime_.outbox.sync = true;
+    runtime_.outbox.sync = runtime_.outbox.seals = true;
     return true;
+}
+
+bool Transfer::lacks(std::uint16_t partition) const {
+    const auto gain = gains_.find(partition);
+    return gain == gains_.end() ? !served_.contains(partition)
+                                : gain->second.comes && gain->second.stage == Stage::copying;
+}
+
+bool Transfer::is_copying() const {
+    return std::ranges::any_of(
+        gains_, [](const auto& gain) { return gain.second.stage == Stage::copying; });
 }
 
 bool Transfer::has_left() const {
@@ -399,7 +406,7 @@ bool Transfer::is_awaited(std::uint16_t partition) const {
 }
 
 /// A partition that is reported as complete must survive a crash, like an acknowledged write. So
-/// the commit waits for the disk, and nothing relies on it before it is done.
+/// it is reported only after its commit has succeeded.
 void Transfer::seal() {
     DYN_CHECK(runtime_.may(CopyUse::store));
     seal_at_ = Instant::max();
@@ -426,7 +433,7 @@ void Transfer::on_seal_done() {
     seal_.forget();
     for (auto& [partition, gain] : gains_) {
         if (gain.stage != Stage::sealed) continue;
-        advance(gain, Stage::on_disk);
+        advance(gain, Stage::committed);
         unreported_.push_back(partition);
     }
 }
@@ -467,7 +474,7 @@ std::set<std::uint16_t> Transfer::take_complete() {
     std::set<std::uint16_t> complete;
     for (const std::uint16_t partition : std::exchange(unreported_, {})) {
         const auto gain = gains_.find(partition);
-        if (gain == gains_.end() || gain->second.stage != Stage::on_disk) continue;
+        if (gain == gains_.end() || gain->second.stage != Stage::committed) continue;
         advance(gain->second, Stage::reported);
         complete.insert(partition);
     }

@@ -1,7 +1,7 @@
 // Transfers move partitions between nodes after a ring change (paper section 4.9).
 //
 //     gain    an owner of the newest list ◄── compares with a transfer quorum of the owners of each
-//             older list in force; all copied ──► on disk ──► noted in the ring: complete here
+//             older list in force; all copied ──► noted in the ring: complete here
 //     keep    an owner of an older list and of the newest: as a gain, and noted when the joining
 //             owners are complete, or down: until then the older lists, which have it all, stay
 //     leave   a node in no list in force ──► compares with every owner of the newest list, each of
@@ -12,7 +12,7 @@
 //
 //                enough owners        registers have moved,         the commit
 //                were compared        joining owners are complete   is done       take_complete()
-//     copying ───────────────► copied ─────────────────────► sealed ──────► on_disk ──► reported
+//     copying ───────────────► copied ─────────────────────► sealed ────► committed ──► reported
 //                                ▲                                                         │
 //                                └──────────── the next ring lacks the report ─────────────┘
 //
@@ -91,30 +91,33 @@ class Transfer final : public BackgroundPart {
 
     void tick() override;
     [[nodiscard]] Instant wake_at() const override;
-    /// Returns the partitions that became complete here and are on disk since the last call.
+    /// Returns the partitions that became complete here since the last call. They are committed,
+    /// and a ring that says so is saved only when they are synced (daemon/node/round.h).
     [[nodiscard]] std::set<std::uint16_t> take_complete();
     /// Returns the partitions, since the last call, whose older lists have ended before this node
     /// had a copy: it owns a partition that it does not have.
     [[nodiscard]] std::set<std::uint16_t> take_lacking() { return std::exchange(lacking_, {}); }
+    /// Returns whether this node has no copy of the partition, or is still making its first.
+    [[nodiscard]] bool lacks(std::uint16_t partition) const;
     /// Returns whether this node holds no data that it does not serve. What the present commit
     /// drops still counts, because it comes back if the commit fails.
     [[nodiscard]] bool has_left() const;
-    /// Takes in each step whether this node has left the ring and holds nothing, hints included,
-    /// and syncs that state to disk. With buffered writes a power failure could bring back what was
-    /// delivered last, and no node would accept it any more. Returns true once the state is on
-    /// disk.
+    /// Takes in each step whether this node has left the ring and holds nothing, hints included.
+    /// Returns true once that state is committed: a failed commit would bring back what was
+    /// delivered last, and no node would accept it any more.
     [[nodiscard]] bool is_emptied(bool holds_nothing);
 
+    [[nodiscard]] bool is_copying() const;
     [[nodiscard]] std::size_t gaining() const { return gains_.size(); }
     [[nodiscard]] std::size_t leaving() const { return leaves_.size(); }
 
   private:
-    /// How far a gained partition is. Nothing relies on it before it is on disk.
+    /// How far a gained partition is. Nothing relies on it before it is committed.
     enum class Stage : std::uint8_t {
         copying,
         copied,  ///< everything necessary is merged
-        sealed,  ///< on disk once `seal_` is done
-        on_disk,
+        sealed,  ///< in the commit of `seal_`
+        committed,
         reported,
     };
     struct Gain {
@@ -191,15 +194,15 @@ class Transfer final : public BackgroundPart {
     std::set<std::uint16_t> served_;  ///< when on_ring() was last called
     std::uint16_t gain_at_ = 0;       ///< the partition that is tried first
     std::set<std::uint16_t> lacking_;
-    std::vector<std::uint16_t> unreported_;  ///< have reached `on_disk` since take_complete()
+    std::vector<std::uint16_t> unreported_;  ///< have reached `committed` since take_complete()
     Instant seal_at_ = Instant::max();
 
     Inventory inventory_ = Inventory::starting;
     Reporting reporting_ = Reporting::active;
     Handover handover_ = Handover::stalled;
-    AwaitedCommit seal_;     ///< syncs the gains that are `sealed`
+    AwaitedCommit seal_;     ///< has the gains that are `sealed`
     AwaitedCommit drop_;     ///< drops the partitions that were handed over last
-    AwaitedCommit release_;  ///< syncs the state of holding nothing
+    AwaitedCommit release_;  ///< has the state of holding nothing
 };
 
 }  // namespace dynamo

@@ -5,6 +5,7 @@
 
 #include "daemon/node/local/notes.h"
 #include "libdynamo/base/check.h"
+#include "libdynamo/base/numbers.h"
 #include "libdynamo/ring/partition_set.h"
 
 namespace dynamo {
@@ -12,6 +13,8 @@ namespace {
 
 /// The rebuilding partitions with OwnCopy::kept, whose end reports no loss.
 constexpr std::string_view kept_row = "rebuilding-kept";
+constexpr std::string_view copies_row = "copies";
+constexpr std::size_t copies_head_bytes = sizeof(std::uint64_t) + 1;
 /// Notes that could not be read or written are tried again after this time.
 constexpr Duration notes_again = std::chrono::seconds(1);
 
@@ -31,16 +34,20 @@ Result<void> Rebuilds::on_ring(RingAdoption came) {
         runtime_.rebuilding.clear();
         notes_unread_ = notes_due_ = false;
         is_new_ = runtime_.routes.number() == 0;
+        was_out_ = true;
         return {};
     }
     // Before any read, which may fail: without this note the next start takes the storage for lost.
     if (std::exchange(is_new_, false))
         (void)runtime_.node_notes().put(Table::notes(), formed_row, "1");
     Result<void> read;
+    const bool comes_in = std::exchange(was_out_, false);
     if (std::exchange(notes_unread_, false) || came == RingAdoption::at_start)
         read = read_notes();
-    else
+    else if (comes_in || !rebuilds_.empty() || !stores_.knows_lost_registers())
         notes_due_ = true;
+    else
+        runtime_.outbox.seals = true;  // with several shards the loop would wait for the notes
     if (read && !stores_.knows_lost_registers()) read = stores_.read_lost_registers();
     if (!read) {
         wait_for_notes();
@@ -59,7 +66,51 @@ void Rebuilds::on_lists() {
     if (!notes_unread_ && end_rebuilds()) close_to_reads();
 }
 
+void Rebuilds::on_ring_ahead(RingAhead ahead) {
+    ahead_ = ahead;
+    // The note goes when the rebuilds that it stands for are noted.
+    if (notes_unread_ || (ahead == RingAhead::nothing && notes_due_)) return;
+    if (!write_copies()) notes_due_ = runtime_.is_in_ring;
+}
+
 // --------------------------------------------------------------------------- the notes in storage
+
+/// It vouches for no data, so it needs no order among the shards.
+Result<void> Rebuilds::write_copies() {
+    if (ahead_ == RingAhead::nothing && !may_have_copies_note_) return {};
+    copies_noted_in_ = runtime_.outbox.commits;
+    may_have_copies_note_ = true;
+    if (ahead_ == RingAhead::nothing) {
+        auto erased = runtime_.storage.erase(Table::notes(), copies_row);
+        may_have_copies_note_ = !erased;
+        return erased;
+    }
+    Bytes copies(set_bytes(runtime_.routes.partitions()), '\0');
+    for (const std::uint16_t partition : runtime_.routes.served_by(runtime_.self()))
+        if (!transfer_.lacks(partition) && !rebuilds_.contains(partition))
+            put_in(copies, partition);
+    Bytes note;
+    append_number(note, runtime_.routes.fingerprint());
+    note += static_cast<char>(ahead_ == RingAhead::replaces_line);
+    return runtime_.storage.put(Table::notes(), copies_row, note + copies);
+}
+
+Result<bool> Rebuilds::read_copies() {
+    const auto noted = runtime_.storage.get(Table::notes(), copies_row);
+    if (!noted) return std::unexpected(noted.error());
+    if (!noted->has_value()) return false;
+    may_have_copies_note_ = notes_due_ = true;
+    const BytesView note = **noted;
+    if (note.size() < copies_head_bytes) return false;
+    const Routes& routes = runtime_.routes;
+    // The set is empty ahead of a node's first ring.
+    const BytesView copies = note.substr(copies_head_bytes);
+    const bool is_whole = copies.size() == set_bytes(routes.partitions());
+    for (const std::uint16_t partition : routes.owned_by(runtime_.self()))
+        if (routes.stable(partition) && !(is_whole && is_in(copies, partition)))
+            add(partition, OwnCopy::kept);
+    return note[copies_head_bytes - 1] != 0 && number_at(note, 0) != routes.fingerprint();
+}
 
 /// It is unknown whether the stored copies are complete, so none of them answers a read.
 void Rebuilds::wait_for_notes() {
@@ -77,6 +128,9 @@ Result<void> Rebuilds::read_notes() {
     if (!formed) return std::unexpected(formed.error());
     const auto noted = runtime_.storage.get(Table::notes(), rebuilding_row);
     if (!noted) return std::unexpected(noted.error());
+    const auto is_replaced = read_copies();
+    if (!is_replaced) return std::unexpected(is_replaced.error());
+    if (*is_replaced) lose_all();
     const std::size_t size = set_bytes(runtime_.routes.partitions());
     const bool lost = !formed->has_value() || (noted->has_value() && (*noted)->size() != size);
     for (const std::uint16_t partition : runtime_.routes.served_by(runtime_.self()))
@@ -118,6 +172,7 @@ Result<void> Rebuilds::write_notes() {
                     : runtime_.node_notes().put(Table::notes(), kept_row,
                                                 set_of_keys(kept, runtime_.routes.partitions()));
     if (noted) noted = stores_.note_lost_registers();
+    if (noted) noted = write_copies();
     // Last, because the next start takes it to mean that all losses are noted.
     if (noted) noted = runtime_.node_notes().put(Table::notes(), formed_row, "1");
     notes_due_ = !noted;
@@ -186,6 +241,10 @@ bool Rebuilds::is_rebuilt(std::uint16_t partition, const Rebuild& rebuild) const
 }
 
 void Rebuilds::rolled_back() {
+    if (copies_noted_in_ == runtime_.outbox.commits) {
+        may_have_copies_note_ = true;
+        notes_due_ = runtime_.is_in_ring;
+    }
     if (!runtime_.is_in_ring || notes_unread_) return;
     // What was merged in this step is gone. Storage notes what had to be rebuilt before the step.
     for (auto& [partition, rebuild] : rebuilds_) start_over(rebuild);
@@ -211,11 +270,15 @@ void Rebuilds::rolled_back() {
     close_to_reads();
 }
 
-Result<void> Rebuilds::given_up() {
+void Rebuilds::lose_all() {
     lose_registers_and_hints();
     rebuilds_.clear();
     for (const std::uint16_t partition : runtime_.routes.served_by(runtime_.self()))
         add(partition, OwnCopy::lost);
+}
+
+Result<void> Rebuilds::given_up() {
+    lose_all();
     close_to_reads();
     return write_notes();
 }
@@ -233,7 +296,7 @@ Result<void> Rebuilds::begin(const std::set<std::uint16_t>& partitions, OwnCopy 
     (void)end_rebuilds();
     close_to_reads();
     tell();
-    runtime_.outbox.sync = true;  // like the ring, which says that this node has all of it
+    runtime_.outbox.sync = true;  // the ring says that this node has all of it
     return write_notes();
 }
 

@@ -7,6 +7,12 @@
 // is no node left to copy from; the partition then counts as lost (daemon/node/runtime/losses.h).
 // Storage notes which partitions are rebuilding, so that this continues after a restart.
 //
+// A ring is saved before the node follows it. After a crash in between, the next start could not
+// tell which of its partitions had arrived. So they are noted ahead of such a ring:
+//
+//     notes "copies"   u64 fingerprint of the ring in force, u8 whether another line replaces it,
+//                      the set of partitions that have a copy here
+//
 // Threads: event loop only
 // Errors:  storage; notes that cannot be read or written are tried again
 #pragma once
@@ -27,6 +33,9 @@ namespace dynamo {
 /// Whether the ring was known when the process started, or was adopted in the present step.
 enum class RingAdoption : std::uint8_t { at_start, just_now };
 
+/// What the ring that is being saved may do to the copies here.
+enum class RingAhead : std::uint8_t { nothing, ends_lists, replaces_line };
+
 class Rebuilds {
   public:
     Rebuilds(NodeRuntime& runtime, LocalStores& stores, FailureDetector& failure_detector,
@@ -43,6 +52,8 @@ class Rebuilds {
     [[nodiscard]] Result<void> on_ring(RingAdoption came);
     /// The ring is the same, but other preference lists are in force.
     void on_lists();
+    /// Call it in the step that asks for the save of a ring, and in the one that has followed it.
+    void on_ring_ahead(RingAhead ahead);
     /// This node owns these partitions but lacks data of them.
     [[nodiscard]] Result<void> begin(const std::set<std::uint16_t>& partitions, OwnCopy own);
     /// The commit of the present step failed: returns to what storage notes.
@@ -80,8 +91,12 @@ class Rebuilds {
     };
     [[nodiscard]] Result<void> read_notes();
     [[nodiscard]] Result<void> write_notes();
+    /// Returns whether another line of rings has replaced the one that the copies belong to.
+    [[nodiscard]] Result<bool> read_copies();
+    [[nodiscard]] Result<void> write_copies();
     void wait_for_notes();
     void lose_registers_and_hints();
+    void lose_all();
     void add(std::uint16_t partition, OwnCopy own);
     void start_over(Rebuild& rebuild) const;
     /// Ends rebuilds that are done or not needed any more; returns whether there were any.
@@ -99,6 +114,10 @@ class Rebuilds {
     std::map<std::uint16_t, Rebuild> rebuilds_;
     std::uint16_t next_ = 0;  ///< the partition that is tried first
     bool is_new_ = false;     ///< the node has no ring yet, so it cannot have lost anything
+    bool was_out_ = false;    ///< of the ring, when it was last followed
+    RingAhead ahead_ = RingAhead::nothing;
+    bool may_have_copies_note_ = false;
+    std::optional<std::uint64_t> copies_noted_in_;  ///< the commit that changed that note last
     bool notes_unread_ = false;
     bool notes_due_ = false;  ///< the notes in storage are outdated
     Instant notes_at_;        ///< when the notes are read or written again

@@ -68,8 +68,7 @@ bool RecordRepair::report(Job& job) {
                                    return job.whole.contains(owner);
                                }));
     }
-    return !runtime_.losses.is_lost(partition) ||
-           runtime_.losses.is_durable(runtime_.node_commits());
+    return !runtime_.losses.is_lost(partition) || runtime_.has_durable_losses();
 }
 
 void RecordRepair::begin(RecordLocation slot) {
@@ -113,7 +112,7 @@ bool RecordRepair::on(const NodeId& from, const wire::ReadReply& reply) {
     if (!runtime_.routes.serves(from, job.slot.partition)) return true;
     // The owner was restored from a backup: it may lack data, and may have data that was deleted
     // since.
-    if (reply.fence + 1 < runtime_.fence.number()) return true;
+    if (runtime_.fence.is_too_old(reply.fence)) return true;
     const bool whole = reply.status == wire::PeerStatusCode::ok;
     if (!whole && reply.status != wire::PeerStatusCode::not_ready) return true;
     if (!reply.object.empty()) {

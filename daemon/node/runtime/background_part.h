@@ -30,6 +30,9 @@ class BackgroundPart {
     /// Follows any of these three, once all parts know which copies count.
     virtual void on_ring() {}
 
+    /// A save has ended (saves.h). Its ring is in force, and all parts know it.
+    virtual void on_saved() {}
+
     /// The commit of the present step failed. The list is walked backwards for this.
     virtual void rolled_back() {}
 };

@@ -12,6 +12,10 @@ constexpr std::uint64_t least_requests = 50;
 /// paper gives as an example. Their p99 would be the slowest one, which may have met a checkpoint.
 constexpr std::uint64_t max_trickle_requests = 1000;
 constexpr Duration max_trickle_latency = std::chrono::milliseconds(50);
+/// A put waits for a sync that is running and then for its own, whatever else the node does. But a
+/// disk that is slower than this may be so because of the background work.
+constexpr int syncs_per_put = 2;
+constexpr Duration max_trickle_sync = std::chrono::milliseconds(25);
 constexpr double trickle_quantile = 0.95;
 /// Lower targets would only measure noise.
 constexpr Duration least_target = std::chrono::milliseconds(1);
@@ -165,8 +169,9 @@ void BackgroundThrottle::decide() {
     }
     const Duration usual(static_cast<Duration::rep>(all.at(trickle_quantile)));
     has_few_requests_ =
-        idle_ || (fixed_target_ == Duration{0} && all.count() < max_trickle_requests &&
-                  usual <= max_trickle_latency);
+        idle_ ||
+        (fixed_target_ == Duration{0} && all.count() < max_trickle_requests &&
+         usual <= max_trickle_latency + syncs_per_put * std::min(sync_time_, max_trickle_sync));
     if (has_few_requests_) return;
     const Duration limit = target();
     if (limit == Duration{0} || p99_ > limit)

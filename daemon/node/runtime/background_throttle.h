@@ -65,12 +65,16 @@ class BackgroundThrottle {
     [[nodiscard]] Instant ready(Kind kind, Instant now);
     [[nodiscard]] bool may_go_on(Kind kind, Instant now) { return ready(kind, now) <= now; }
 
+    /// Says how long a sync takes here.
+    void note_sync_time(Duration time) { sync_time_ = time; }
     /// Says whether a ring change moves data here.
     void moving(bool is);
     /// Sets the rate by hand; 0: lets latency decide again.
     void fix(std::uint64_t rate, Instant now);
     /// Returns the rate of all kinds together, in bytes per second.
     [[nodiscard]] std::uint64_t rate() const;
+    /// Returns whether this node has coordinated hardly any requests in the last seconds.
+    [[nodiscard]] bool is_idle() const { return idle_; }
     /// Returns whether background work may take steps that would delay requests.
     [[nodiscard]] bool is_unlimited() const { return idle_ && rate() >= most_rate; }
     /// Returns whether no rate holds this kind back.
@@ -138,6 +142,7 @@ class BackgroundThrottle {
     bool idle_ = true;
     bool has_few_requests_ = true;  ///< it is idle, or they are a trickle and quick
     bool moving_ = false;
+    Duration sync_time_{0};
     Duration p99_{0};
     Duration undisturbed_{0};  ///< p99 while almost no background work is done; 0: unknown
 };

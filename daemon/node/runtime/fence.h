@@ -10,6 +10,9 @@
 //
 //     notes "fence"   u64 number
 //
+// A new number is named only when the disk has it. While it *rises*, the node already refuses what
+// it will refuse afterwards, because a crash may leave it with either number.
+//
 // A node that finds its number two or more behind was restored from a backup. It is *out of date*:
 // it stores and answers nothing until the other members have confirmed this, and then drops its
 // data. Writes that it acknowledged until then would be lost. So a node that starts is *unsure*,
@@ -31,27 +34,32 @@ inline constexpr std::string_view fence_row = "fence";
 class Fence {
   public:
     [[nodiscard]] std::uint64_t number() const { return number_; }
+    /// Returns the highest number that the disk may have.
+    [[nodiscard]] std::uint64_t highest() const { return is_rising_ ? number_ + 1 : number_; }
+    /// Returns whether a state that was read at fence number `stamp` is refused. The number before
+    /// the present one is allowed, because a member that keeps hints for an unreachable node stays
+    /// there.
+    [[nodiscard]] bool is_too_old(std::uint64_t stamp) const { return stamp + 1 < highest(); }
 
     /// Returns the best state that a copy on this node can have.
     [[nodiscard]] CopyState best_copy() const {
         if (out_of_date()) return CopyState::out_of_date;
         return unsure_ ? CopyState::unsure : CopyState::settled;
     }
-    /// Returns whether a state that was read at fence number `stamp` may be stored. The number
-    /// before the present one is allowed, because a member that keeps hints for an unreachable node
-    /// stays there.
+    /// Returns whether a state that was read at fence number `stamp` may be stored.
     [[nodiscard]] bool takes(std::uint64_t stamp) const {
-        return allows(best_copy(), CopyUse::store) && stamp + 1 >= number_;
+        return allows(best_copy(), CopyUse::store) && !is_too_old(stamp);
     }
 
-    /// Reads the number from storage. Until this succeeds the node counts as out of date.
+    /// Reads the number from storage. Until this succeeds the node counts as out of date. A rise
+    /// goes on.
     [[nodiscard]] Result<void> read(Storage& storage);
     [[nodiscard]] bool is_known() const { return is_known_; }
     /// Returns whether storage had a number at all.
     [[nodiscard]] bool is_noted() const { return is_noted_; }
 
     /// A run has begun, or the ring has changed.
-    void disturb() { disturbed_at_ = number_; }
+    void disturb() { disturbed_at_ = highest(); }
     /// Returns whether every write from before that is with an owner, or is refused for good.
     [[nodiscard]] bool is_quiet() const { return number_ >= disturbed_at_ + quiet_numbers; }
 
@@ -59,8 +67,15 @@ class Fence {
     void sure() { unsure_ = false; }
     /// The number may have risen without this node.
     void doubt() { unsure_ = true; }
-    /// Writes the number in the present transaction.
+    /// Writes the number in the present transaction, and takes it at once.
     [[nodiscard]] Result<void> set(Storage& storage, std::uint64_t number);
+
+    // The three steps of a rise.
+    void begin_rise() { is_rising_ = true; }
+    [[nodiscard]] Result<void> write_rise(Storage& storage) const;
+    void end_rise();
+    /// Only if the higher number is not in storage.
+    void abandon_rise() { is_rising_ = false; }
 
     [[nodiscard]] bool out_of_date() const { return out_of_date_ || !is_known_; }
     void out_of_date(bool is) { out_of_date_ = is; }
@@ -70,6 +85,7 @@ class Fence {
 
     std::uint64_t number_ = 0;
     std::uint64_t disturbed_at_ = 0;
+    bool is_rising_ = false;
     bool out_of_date_ = false;
     bool is_known_ = false;
     bool is_noted_ = false;

@@ -181,7 +181,7 @@ Result<void> Losses::store(Storage& storage, std::uint64_t commit) {
     if (size_ > 0) fingerprint_ = checksum(encoded);
     auto put = storage.put(Table::notes(), losses_row, encoded);
     is_changed_ = !put;
-    durable_from_ = commit + 1;
+    committed_from_ = commit + 1;
     return put;
 }
 

@@ -65,11 +65,11 @@ class Losses {
     [[nodiscard]] Result<void> store(Storage& storage, std::uint64_t commit);
     [[nodiscard]] bool is_changed() const { return is_changed_; }
     /// Returns whether all of it was committed before the transaction of that number.
-    [[nodiscard]] bool is_durable(std::uint64_t commit) const {
-        return !is_changed_ && commit >= durable_from_;
+    [[nodiscard]] bool is_committed(std::uint64_t commit) const {
+        return !is_changed_ && commit >= committed_from_;
     }
     /// The transaction of that number has failed.
-    void rolled_back(std::uint64_t commit) { is_changed_ = !is_durable(commit); }
+    void rolled_back(std::uint64_t commit) { is_changed_ = !is_committed(commit); }
     [[nodiscard]] bool has_news() const { return !news_.empty(); }
     /// Returns the partitions that were lost or accepted since the last call.
     [[nodiscard]] std::vector<std::uint16_t> take_news();
@@ -85,7 +85,7 @@ class Losses {
     bool is_read_ = false;
     std::vector<std::uint16_t> news_;
     bool is_changed_ = false;
-    std::uint64_t durable_from_ = 0;
+    std::uint64_t committed_from_ = 0;
 };
 
 /// Returns the error for a key that was not found in a lost partition.

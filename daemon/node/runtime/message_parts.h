@@ -1,4 +1,4 @@
-// What the loop has to know of any message: about how long it is, and the key that it is about.
+// What the loop has to know of any message: its kind, about how long it is, and its key.
 //
 // Threads: thread-safe
 #pragma once
@@ -36,6 +36,11 @@ std::size_t weight_of(const T& message) {
 template <typename... Alternatives>
 std::size_t weight_of(const wire::OneOf<Alternatives...>& message) {
     return std::visit([](const auto& alternative) { return weight_of(alternative); }, message);
+}
+
+template <typename... Kinds, typename Message>
+bool is_any_of(const Message& message) {
+    return (std::holds_alternative<Kinds>(message) || ...);
 }
 
 /// Returns the key that a message is about; empty if there is none.

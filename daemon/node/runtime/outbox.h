@@ -44,11 +44,17 @@ struct Outbox {
     };
     std::vector<ToClient> clients;
     std::vector<ToPeer> peers;
-    std::optional<RingState> ring;      ///< to be persisted and synced before anything is sent
-    std::optional<wire::Ballots> vote;  ///< to be persisted and synced before anything is sent
-    /// Before anything is sent, what was written must be synced to disk, whatever the durability
-    /// setting: a power failure must not undo it.
+    // Each of the next three asks for a save (saves.h).
+    std::optional<RingState> ring;
+    std::optional<wire::Ballots> vote;
+    /// What was written is synced, whatever the durability setting.
     bool sync = false;
+    /// With `sync`: the vital notes shall survive the loss of the log.
+    bool secures_notes = false;
+    /// With `sync`: every envelope names what was written, so no message leaves before the save.
+    bool holds_all = false;
+    /// The shards are soon sealed, beside the loop (daemon/node/local/shard_set.h).
+    bool seals = false;
     /// A register was changed. That is synced whatever the setting is, but the round goes on.
     bool has_ballot = false;
     bool has_own_write = false;   ///< a write was stored that this node coordinates

@@ -129,8 +129,12 @@ void NodeRuntime::send_losses(const NodeId& node) {
 
 Result<void> NodeRuntime::store_losses() {
     if (!losses.is_changed()) return {};
-    outbox.sync = true;
+    common_->losses_save = ask_for_sync();
     return losses.store(node_notes(), outbox.commits);
+}
+
+bool NodeRuntime::has_durable_losses() const {
+    return losses.is_committed(node_commits()) && saves.is_done(common_->losses_save);
 }
 
 WallMs NodeRuntime::passed_by_most() const {
@@ -207,7 +211,8 @@ void Outbox::clear() {
     peers.clear();
     ring.reset();
     vote.reset();
-    sync = has_ballot = has_own_write = has_node_notes = false;
+    sync = secures_notes = holds_all = seals = false;
+    has_ballot = has_own_write = has_node_notes = false;
     log.clear();
     answered.clear();
     ++commits;

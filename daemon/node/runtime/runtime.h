@@ -29,6 +29,7 @@
 #include "daemon/node/runtime/losses.h"
 #include "daemon/node/runtime/options.h"
 #include "daemon/node/runtime/outbox.h"
+#include "daemon/node/runtime/saves.h"
 #include "daemon/node/runtime/unsynced.h"
 #include "daemon/storage/storage.h"
 #include "libdynamo/base/random.h"
@@ -64,6 +65,8 @@ class NodeRuntime {
         Fence fence;
         std::set<std::uint16_t> rebuilding;
         Losses losses;
+        Saves saves;
+        Saves::Number losses_save = 0;  ///< covers the last store_losses()
         const Outbox* first_outbox = nullptr;
         unsigned shards = 1;
         LoadSample load;
@@ -117,6 +120,7 @@ class NodeRuntime {
     /// Partitions whose copy here is incomplete; Rebuilds decides which these are.
     std::set<std::uint16_t>& rebuilding = common_->rebuilding;
     Losses& losses = common_->losses;
+    Saves& saves = common_->saves;
     const LoadSample& load = common_->load;
     const std::uint64_t& run = common_->run;              ///< 64 random bits of this process run
     const ClusterId& cluster = common_->cluster;          ///< none if the node has not joined
@@ -173,6 +177,11 @@ class NodeRuntime {
     /// Watches: the feed of changes has begun or ended.
     void watch(bool is) { common_->is_watched = is; }
 
+    /// In a step of the whole node: returns the save that syncs all that was written so far.
+    Saves::Number ask_for_sync() {
+        outbox.sync = true;
+        return saves.next();
+    }
     /// Returns the storage for a change of the notes that are about the whole node. They rely on
     /// what all shards hold (daemon/node/local/shard_set.h).
     [[nodiscard]] Storage& node_notes() {
@@ -189,6 +198,8 @@ class NodeRuntime {
     void send_losses(const NodeId& node);
     /// Writes `losses` in the present transaction, if they have changed.
     [[nodiscard]] Result<void> store_losses();
+    /// Returns whether the disk has `losses` as they are now.
+    [[nodiscard]] bool has_durable_losses() const;
     [[nodiscard]] unsigned shard_of(std::uint32_t partition) const {
         return dynamo::shard_of(partition, routes.partitions(), common_->shards);
     }

@@ -7,6 +7,7 @@
 // Threads: event loop only
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
@@ -23,6 +24,8 @@ class Unsynced {
     void note_copy(std::uint64_t operation) { copies_.push_back({operation}); }
     /// Returns whether power loss could change what a read of this position finds.
     [[nodiscard]] bool has(std::uint64_t position) const { return changes_.contains(position); }
+    /// The same for any position of a partition. Of very small ones it may count a neighbour.
+    [[nodiscard]] bool has_in(std::uint16_t partition, std::uint16_t partitions) const;
     [[nodiscard]] std::size_t records() const { return records_.size(); }
 
     // For round.cc alone.
@@ -40,6 +43,8 @@ class Unsynced {
 
   private:
     static constexpr std::uint64_t not_committed = UINT64_MAX;
+    static constexpr unsigned range_bits = 12;
+    static std::size_t range_of(std::uint64_t position) { return position >> (64 - range_bits); }
     struct Note {
         std::uint64_t subject = 0;
         std::uint64_t commit = not_committed;
@@ -48,6 +53,7 @@ class Unsynced {
     std::deque<Note> records_;
     std::deque<Note> copies_;
     std::unordered_map<std::uint64_t, std::size_t> changes_;  ///< in `records_`, by position
+    std::array<std::uint32_t, 1U << range_bits> by_range_{};  ///< the same, by its first bits
     std::uint64_t awaited_ = 0;
     std::uint64_t synced_ = 0;
 };

@@ -53,7 +53,10 @@ std::uint64_t io_bytes(const Descriptor& io_file) {
 }  // namespace
 
 Heartbeat::Heartbeat(std::optional<unsigned> shard)
-    : shard_(shard), io_file_(open_file("/proc/thread-self/io", O_RDONLY)) {
+    : Heartbeat(shard, shard ? fmt::format("the loop of shard {}", *shard) : "the main loop") {}
+
+Heartbeat::Heartbeat(std::optional<unsigned> shard, std::string name)
+    : shard_(shard), name_(std::move(name)), io_file_(open_file("/proc/thread-self/io", O_RDONLY)) {
     limit_repeated_reads_of_this_thread(max_repeated_read_time);
     const std::lock_guard hold(heartbeats().lock);
     heartbeats().all.push_back(this);
@@ -111,9 +114,7 @@ void Watchdog::exit_stalled(const Heartbeat& loop) const {
         log_.write(Severity::error,
                    fmt::format("{} has made no progress for {:g} s (--stall-timeout), so the "
                                "process ends; the disk may hang, or a page may be damaged",
-                               loop.shard_ ? fmt::format("the loop of shard {}", *loop.shard_)
-                                           : "the main loop",
-                               std::chrono::duration<double>(timeout_).count()));
+                               loop.name_, std::chrono::duration<double>(timeout_).count()));
         log_.write(Severity::error, before_exit_());
     });
     (void)written.wait_for(exit_timeout);

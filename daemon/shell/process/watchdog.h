@@ -1,4 +1,4 @@
-// Ends the process when a loop stalls, and feeds systemd's watchdog while none does.
+// Ends the process when a loop or a save stalls, and feeds systemd's watchdog while none does.
 //
 // A loop makes progress when it begins an iteration, waits for work, reads from the disk or writes.
 // So one long step that rewrites a table goes on, and one that spins or waits for a hung disk does
@@ -26,6 +26,10 @@ class Heartbeat {
   public:
     /// `shard`: whose loop this is; nothing for the main loop.
     explicit Heartbeat(std::optional<unsigned> shard = std::nullopt);
+    /// For the thread that saves the ring and votes.
+    struct OfFiles {};
+    explicit Heartbeat(OfFiles /*tag*/)
+        : Heartbeat(std::nullopt, "the thread that saves the ring") {}
     Heartbeat(const Heartbeat&) = delete;
     Heartbeat& operator=(const Heartbeat&) = delete;
     ~Heartbeat();
@@ -38,7 +42,10 @@ class Heartbeat {
   private:
     friend class Watchdog;
 
+    Heartbeat(std::optional<unsigned> shard, std::string name);
+
     std::optional<unsigned> shard_;
+    std::string name_;
     Descriptor io_file_;  // the kernel's I/O counters of the thread
     std::uint64_t iterations_ = 0;
     std::atomic<std::uint64_t> iteration_ = 0;  // 0 while idle

@@ -17,19 +17,6 @@
 #include "libdynamo/base/check.h"
 
 namespace dynamo {
-namespace {
-
-Result<void> sync_log(BdbEnvironment& environment) {
-    // Does nothing if all is synced, and lets the owner write meanwhile (__log_flush_int in
-    // log_put.c).
-    if (const int code = environment.handle().log_flush(nullptr))
-        return std::unexpected(environment.error(code, "sync the log"));
-    // After it: the library takes a full log file for synced when its sync was only postponed.
-    sync_late_logs();
-    return {};
-}
-
-}  // namespace
 
 Result<void> BdbStorage::start() {
     if (auto opened = tables_.open(); !opened) return opened;
@@ -53,8 +40,10 @@ Result<void> BdbStorage::start() {
     helper_.emplace(*environment_, *high_water_, journal_, notes_, tables_);
     helper_->note(commits_);
     log_syncer_.emplace(
-        LogSyncer::EngineLog{[this] { return environment_->log_bytes(); },
-                             [this] { return sync_log(*environment_); }, has_late_logs},
+        LogSyncer::EngineLog{
+            [this] { return environment_->log_bytes(); },
+            [this] { return environment_->sync_log(); },
+            [this] { return environment_->page_guard().late_logs().has_waiting(); }},
         *high_water_, commits_);
     if (auto repaired = repair_at_start(); !repaired) return repaired;
     is_started_ = true;
@@ -62,11 +51,13 @@ Result<void> BdbStorage::start() {
     // Its note has to be there before the first crash. If that fails, the helper tries again.
     (void)helper_->checkpoint();
     helper_->start();
+    tables_.prepare_dropped();
     return {};
 }
 
 BdbStorage::~BdbStorage() {
     rollback();
+    tables_.finish_file_work();
     log_syncer_.reset();
     if (!is_started_) return;
     helper_->stop();
@@ -295,6 +286,7 @@ Result<void> BdbStorage::scan_reverse(Table table, BytesView first, BytesView en
 }
 
 Result<void> BdbStorage::drop(Table table) {
+    const PutOffLogSync writing;
     if (auto begun = begin(); !begun) return begun;
     forget_position();
     if (table.kind == Table::Kind::journal)
@@ -317,29 +309,31 @@ Result<void> BdbStorage::commit(Durability durability) {
     }
     forget_position();
     const std::uint64_t number = commits_ + 1;
+    std::optional<PutOffLogSync> writing(std::in_place);
     const auto log_end = journal_.before_commit(number);
     const Result<void> complete = log_end ? tables_.set_commits(transaction_, number, *log_end)
                                           : std::unexpected(log_end.error());
     if (!complete) {
+        writing.reset();
         rollback();
         return complete;
     }
     // After a loss of power the catalog must not name a file that was deleted.
-    if (tables_.deletes_files() || secures_notes_) durability = Durability::sync;
+    if (tables_.deletes_at_once()) durability = Durability::sync;
     const u_int32_t flags =
         durability == Durability::sync ? u_int32_t{DB_TXN_SYNC} : u_int32_t{DB_TXN_WRITE_NOSYNC};
-    std::optional<PutOffLogSync> writing;
-    if (durability != Durability::sync) writing.emplace();
+    if (durability == Durability::sync) writing.reset();
     // The transaction object is invalid after this call; if the call fails, the transaction is
     // undone.
     if (const int code = std::exchange(transaction_, nullptr)->commit(flags)) {
+        writing.reset();
         undone();
         return std::unexpected(environment_->error(code, "commit"));
     }
     // The library reports success if the commit is the first in a log file that it cannot open
     // (__log_flush_commit in log_put.c). After a real success this finds nothing to do.
     if (durability == Durability::sync)
-        if (const auto synced = sync_log(*environment_); !synced)
+        if (const auto synced = environment_->sync_log(); !synced)
             end_process(synced.error().message +
                         "; whether the last commit is stored is uncertain");
     commits_ = number;
@@ -351,7 +345,14 @@ Result<void> BdbStorage::commit(Durability durability) {
     notes_.commit(number);
     // Last, because the note of a checkpoint says that the journals have this commit.
     helper_->note(number);
-    if (std::exchange(secures_notes_, false)) helper_->save_vital_notes();
+    return {};
+}
+
+Result<void> BdbStorage::make_durable(bool secures_notes) {
+    // Before the sync, which has to cover their commit.
+    VitalNotes vital = secures_notes ? notes_.committed() : VitalNotes{};
+    if (auto synced = log_syncer_->sync_all(); !synced) return synced;
+    if (secures_notes) helper_->save_vital_notes(std::move(vital));
     return {};
 }
 
@@ -366,7 +367,6 @@ void BdbStorage::rollback() {
 }
 
 void BdbStorage::undone() {
-    secures_notes_ = false;
     tables_.rolled_back();
     repack_.rolled_back();
     journal_.rolled_back();

@@ -45,7 +45,7 @@ Result<void> BdbStorage::repair(Table table) {
     if (!salvage) {
         next_repair_ = std::chrono::steady_clock::now() + retry_interval;
         repair_failure_ = salvage.error().message;
-        return salvage.error().code == Code::storage_full && !tables_.deletes_files()
+        return salvage.error().code == Code::storage_full && !tables_.deletes_at_once()
                    ? std::unexpected(salvage.error())
                    : poison(salvage.error());
     }

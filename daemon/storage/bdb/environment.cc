@@ -142,28 +142,49 @@ Result<void> BdbEnvironment::open_once() {
     return {};
 }
 
+Result<void> BdbEnvironment::sync_log() {
+    DB_LOG_STAT* status = nullptr;
+    int code = handle_->log_stat(&status, 0);
+    const Lsn end = code == 0 ? make_lsn(status->st_cur_file, status->st_cur_offset) : 0;
+    free_from_bdb(status);
+    if (code == 0) {
+        const PutOffLogSync outside_the_library;
+        code = handle_->log_flush(nullptr);
+    }
+    if (code != 0) return std::unexpected(error(code, "sync the log"));
+    LateLogs& late = page_guard_->late_logs();
+    late.sync();
+    late.note_durable(end);
+    return {};
+}
+
 Result<bool> BdbEnvironment::has_own_first_page(const std::string& name) {
     const auto meta = read_meta_page(options_.directory / name);
     if (!meta) {
         failed_reads().add(options_.directory / name, 0, min_page_bytes, meta.error());
         return std::unexpected(meta.error());
     }
+    const std::lock_guard hold(first_pages_lock_);
     const auto known = first_pages_.find(name);
     return *meta && (known == first_pages_.end() || known->second.id == (*meta)->id);
 }
 
 void BdbEnvironment::note_first_page(const std::string& name) {
-    if (auto meta = read_meta_page(options_.directory / name).value_or(std::nullopt))
-        first_pages_[name] = std::move(*meta);
+    auto meta = read_meta_page(options_.directory / name).value_or(std::nullopt);
+    const std::lock_guard hold(first_pages_lock_);
+    if (meta) first_pages_[name] = std::move(*meta);
 }
 
-void BdbEnvironment::remove_file(const std::string& name) {
+void BdbEnvironment::remove_file(const std::string& name, Removal removal) {
+    const u_int32_t flags = removal == Removal::logged ? u_int32_t{DB_AUTO_COMMIT} : 0;
     const auto path = options_.directory / name;
     // The library would give up on a damaged first page, or on the placeholder that a kill during
     // a removal can leave. With that of another file, it would drop that file's changes.
     const bool is_removed = has_own_first_page(name).value_or(false) &&
-                            handle_->dbremove(nullptr, name.c_str(), nullptr, DB_AUTO_COMMIT) == 0;
+                            handle_->dbremove(nullptr, name.c_str(), nullptr, flags) == 0;
+    std::unique_lock hold(first_pages_lock_);
     auto known = first_pages_.extract(name);
+    hold.unlock();
     if (is_removed) return;
     // Otherwise each checkpoint would fail to write the pages that are still in the cache.
     if (DbMpoolFile* cached = nullptr; known && handle_->memp_fcreate(&cached, 0) == 0) {

@@ -48,12 +48,22 @@ class BdbEnvironment {
     [[nodiscard]] FailedReads& failed_reads() { return page_guard_->failed_reads(); }
     /// Returns where the recovery of this open began.
     [[nodiscard]] Lsn recovered_from() const { return recovered_from_; }
+    /// Returns when the disk has the whole log. Thread-safe, and so are the next three.
+    [[nodiscard]] Result<void> sync_log();
     /// Returns whether a table's first page is intact, and has the id that it had before.
     [[nodiscard]] Result<bool> has_own_first_page(const std::string& name);
     /// The library has opened or created the file.
     void note_first_page(const std::string& name);
+    enum class Removal : std::uint8_t { logged, unlogged };
     /// Deletes a table's file that is closed, and its pages in the cache.
-    void remove_file(const std::string& name);
+    void remove_file(const std::string& name, Removal removal = Removal::logged);
+    /// A checkpoint holds it too. Thread-safe.
+    [[nodiscard]] std::unique_lock<std::mutex> hold_checkpoints() {
+        return std::unique_lock(checkpoint_lock_);
+    }
+    [[nodiscard]] std::unique_lock<std::mutex> try_to_hold_checkpoints() {
+        return std::unique_lock(checkpoint_lock_, std::try_to_lock);
+    }
     [[nodiscard]] BdbPageGuard& page_guard() { return *page_guard_; }
     /// Returns the content of a log file with which a new environment can begin, at any number.
     [[nodiscard]] static Bytes first_log_file(const std::filesystem::path& directory);
@@ -84,7 +94,9 @@ class BdbEnvironment {
     std::string place_;
     std::uint64_t bytes_per_log_file_;
     Lsn recovered_from_ = 0;
+    std::mutex first_pages_lock_;
     std::map<std::string, MetaPage> first_pages_;
+    std::mutex checkpoint_lock_;
     std::mutex notice_lock_;
     std::atomic<int> panic_cause_ = 0;
     std::atomic<bool> is_log_short_ = false;

@@ -52,7 +52,7 @@ constexpr std::uint64_t versions_share = 16;
 }  // namespace
 
 BdbHelper::BdbHelper(BdbEnvironment& environment, HighWater& high_water, const BdbJournal& journal,
-                     const KeptNotes& notes, const BdbTables& tables)
+                     const KeptNotes& notes, BdbTables& tables)
     : environment_(environment),
       high_water_(high_water),
       journal_(journal),
@@ -202,6 +202,8 @@ void BdbHelper::measure() {
 }
 
 Result<void> BdbHelper::checkpoint(std::chrono::microseconds pause) {
+    const auto no_removal = environment_.hold_checkpoints();
+    tables_.remove_due();
     last_checkpoint_ = std::chrono::steady_clock::now();
     ++checkpoints_;
     // Read before the checkpoint: it makes durable what was committed when it began.
@@ -218,8 +220,9 @@ Result<void> BdbHelper::checkpoint(std::chrono::microseconds pause) {
     stored_before_checkpoint_ = UINT64_MAX;
     set_pause({});
     if (code != 0) return std::unexpected(environment_.error(code, "take a checkpoint"));
+    tables_.remove_due();
     // The library lets threads share a sync of the log, and the owner may have postponed it.
-    sync_late_logs();
+    environment_.page_guard().late_logs().sync();
     // Before read_horizon() syncs the log, so that the disk has the commits of the vital notes.
     CheckpointNote note{.commits = commits, .journals = journals};
     note.vital = notes_.committed();
@@ -259,7 +262,7 @@ Result<std::optional<Lsn>> BdbHelper::read_horizon() {
     if (code == 0) code = cursor.get(place, record, DB_SET);
     if (code == EIO) return std::unexpected(environment_.error(code, "read the last checkpoint"));
     if (code != 0) return std::nullopt;
-    sync_late_logs();
+    environment_.page_guard().late_logs().sync();
     return horizon_in(view_of(record));
 }
 
@@ -279,11 +282,13 @@ Result<void> BdbHelper::save_note(CheckpointNote note) {
     return note.save(directory);
 }
 
-void BdbHelper::save_vital_notes() {
+void BdbHelper::save_vital_notes(VitalNotes vital) {
     const std::filesystem::path& directory = environment_.options().directory;
     const std::lock_guard guard(note_lock_);
     auto note = CheckpointNote::load(directory).value_or(std::nullopt);
-    saved_vital_ = notes_.committed();
+    saved_vital_ = std::move(vital);
+    // A checkpoint may have saved later ones meanwhile.
+    if (note && note->vital.commits > saved_vital_.commits) return;
     if (note) note->vital = saved_vital_;
     if (!note || !note->save(directory)) hurry();
 }

@@ -26,7 +26,7 @@ namespace dynamo {
 class BdbHelper {
   public:
     BdbHelper(BdbEnvironment& environment, HighWater& high_water, const BdbJournal& journal,
-              const KeptNotes& notes, const BdbTables& tables);
+              const KeptNotes& notes, BdbTables& tables);
     BdbHelper(const BdbHelper&) = delete;
     BdbHelper& operator=(const BdbHelper&) = delete;
     ~BdbHelper();
@@ -47,7 +47,8 @@ class BdbHelper {
     void hurry();
     [[nodiscard]] bool is_hurried() const { return hurries_ != hurries_done_; }
     /// Puts the vital notes into the note of the last checkpoint. Their commit must be on the disk.
-    void save_vital_notes();
+    /// Thread-safe.
+    void save_vital_notes(VitalNotes vital);
     /// Returns where a recovery would begin.
     [[nodiscard]] Lsn horizon() const { return horizon_; }
     /// Size of the files when last measured, at most a second ago while there are writes.
@@ -79,7 +80,7 @@ class BdbHelper {
     HighWater& high_water_;
     const BdbJournal& journal_;
     const KeptNotes& notes_;
-    const BdbTables& tables_;
+    BdbTables& tables_;
     std::atomic<std::uint64_t> commits_ = 0;
     std::atomic<std::uint64_t> stored_bytes_ = 0;
     std::atomic<std::uint64_t> max_partition_bytes_ = 0;

@@ -40,6 +40,12 @@ Result<void> BdbJournal::lock_out_older_releases(unsigned format) {
         return marked;
     }
     if (kept_format_ >= format) return {};
+    if (format == format_with_journals) {
+        if (has_marked_) return {};
+        auto marked = write_format(environment_.options().directory, {format, has_named_calls_});
+        has_marked_ = marked.has_value();
+        return marked;
+    }
     auto marked = write_format(environment_.options().directory, {format, has_named_calls_});
     if (marked) kept_format_ = format;
     return marked;
@@ -70,13 +76,7 @@ Result<DbLsn> BdbJournal::write(std::uint64_t commit, std::uint16_t journal, Byt
 
 Result<void> BdbJournal::put(DbTxn* transaction, std::uint64_t commit, std::uint16_t journal,
                              BytesView key, BytesView value) {
-    if (!has_marked_ && kept_format_ == 0) {
-        if (auto marked = write_format(environment_.options().directory,
-                                       {format_with_journals, has_named_calls_});
-            !marked)
-            return marked;
-        has_marked_ = true;
-    }
+    if (auto marked = lock_out_older_releases(format_with_journals); !marked) return marked;
     const auto place = write(commit, journal, key, value);
     if (!place) return std::unexpected(place.error());
     if (extent_.starts.at(journal)) return {};

@@ -9,6 +9,8 @@
 
 #include "daemon/fs/files.h"
 #include "daemon/storage/bdb/dbt.h"
+#include "daemon/storage/bdb/hooks/system.h"
+#include "daemon/storage/format/table_files.h"
 
 namespace dynamo {
 namespace {
@@ -111,7 +113,16 @@ std::optional<Table> BdbRepack::next_table() {
     return std::nullopt;
 }
 
+Result<bool> BdbRepack::await_file() {
+    Copy& copy = *copy_;
+    if (tables_.is_being_made(file_name(copy.table, copy.file.generation))) return true;
+    const auto opened = tables_.open_ordered(copy.table, copy.file);
+    copy.is_void = !opened;
+    return opened ? Result<bool>(true) : std::unexpected(opened.error());
+}
+
 Result<bool> BdbRepack::look(std::uint64_t room, bool is_short) {
+    if (copy_ && !copy_->is_void && !copy_->file.handle) return await_file();
     if (copy_) {  // it is void, or there is no room
         tables_.remove(copy_->table, std::move(copy_->file));
         copy_.reset();
@@ -133,13 +144,12 @@ Result<bool> BdbRepack::look(std::uint64_t room, bool is_short) {
     // Then checkpoints keep up with the copy (BdbHelper::reclaim_log()).
     if (is_short) needed = std::min(needed, space->used + environment_.bytes_per_log_file());
     if (room < needed) return false;
-    auto file = tables_.make_file(table);
-    if (!file) return std::unexpected(file.error());
-    copy_.emplace(Copy{.table = table, .file = std::move(*file)});
+    copy_.emplace(Copy{.table = table, .file = tables_.order_file(table)});
     return true;
 }
 
 Result<void> BdbRepack::copy_some(DbTxn* transaction) {
+    const PutOffLogSync writing;
     Copy& copy = *copy_;
     const auto db = tables_.to_read(copy.table);
     if (!db) return std::unexpected(db.error());
@@ -167,7 +177,7 @@ Result<void> BdbRepack::copy_some(DbTxn* transaction) {
         copy.is_void = true;
         return std::unexpected(error(code, copy.table));
     }
-    auto replaced = tables_.replace(transaction, copy.table, copy.file);
+    auto replaced = tables_.replace(transaction, copy.table, copy.file, BdbTables::Deletion::later);
     copy.is_table = replaced.has_value();
     copy.is_void = !copy.is_table;
     return replaced;

@@ -61,12 +61,14 @@ class BdbRepack {
         bool is_table = false;  ///< the present transaction has made it the table
     };
 
-    [[nodiscard]] bool is_valid() const { return copy_ && !copy_->is_void; }
+    [[nodiscard]] bool is_valid() const { return copy_ && copy_->file.handle && !copy_->is_void; }
     /// Bytes of a table, also of pages that are not in its file yet.
     struct Space {
         std::uint64_t all = 0;
         std::uint64_t used = 0;
     };
+    /// Returns whether the copy has a file, or soon will.
+    [[nodiscard]] Result<bool> await_file();
     [[nodiscard]] bool may_have_gaps(Table table) const;
     [[nodiscard]] std::optional<Table> next_table();
     [[nodiscard]] Result<Space> estimate(Table table, Db& db);

@@ -132,7 +132,9 @@ Result<void> BdbRepair::write(Table table, const SalvagedTable& salvaged, DbTxn*
     if (!file) return std::unexpected(file.error());
     // First, so that a rollback deletes the file.
     Db& db = *file->handle;
-    if (auto replaced = tables_.replace(transaction, table, *file); !replaced) return replaced;
+    if (auto replaced = tables_.replace(transaction, table, *file, BdbTables::Deletion::at_once);
+        !replaced)
+        return replaced;
     for (const auto& [key, value] : salvaged.rows) {
         Dbt key_dbt = dbt_of(key);
         Dbt value_dbt = dbt_of(value);

@@ -17,10 +17,39 @@ namespace {
 /// Requests wait meanwhile.
 constexpr std::size_t step_bytes = 256u << 10;
 constexpr std::size_t files_per_step = 8;
+/// As the offset of a log file: all is fetched, and the worker verifies it.
+constexpr std::uint64_t past_the_end = std::uint64_t{1} << 40;
 
 void drop_from_cache(const std::filesystem::path& path) {
     const Descriptor file(open_file(path, O_RDONLY));
     if (file.is_open()) (void)::posix_fadvise(file.get(), 0, 0, POSIX_FADV_DONTNEED);
+}
+
+/// `last`: where the journals have their last row. Returns none if the file is missing.
+std::optional<bool> is_log_damaged(const std::filesystem::path& directory, std::uint32_t number,
+                                   Lsn last) {
+    const auto file = InputFile::open(directory / log_file_name(number));
+    if (!file) return true;
+    if (file->is_missing()) return std::nullopt;
+    const auto content = file->read(0, file->size());
+    if (!content) return true;
+    // The records of the present transaction may be in the file only in part.
+    const bool is_open = log_file_of(last) <= number;
+    bool is_damaged = false;
+    Lsn end = 0;
+    const auto final_offset = read_log_file(*content, number, is_open, [&](const LogPiece& piece) {
+        if (piece.is_record()) end = piece.end;
+        if (piece.kind != LogPiece::Kind::record &&
+            (piece.lsn <= last || piece.kind != LogPiece::Kind::torn))
+            is_damaged = true;
+    });
+    if (is_damaged || (log_file_of(last) == number && end <= last)) return true;
+    if (is_open || !final_offset) return false;
+    // If the next file cannot be read, its own turn finds that.
+    const auto next = InputFile::open(directory / log_file_name(number + 1));
+    if (!next || next->is_missing()) return false;
+    const auto head = next->read(0, 4);
+    return head && native_at(*head, 0) != *final_offset;
 }
 
 }  // namespace
@@ -67,7 +96,8 @@ Result<BdbScrub::Step> BdbScrub::step(BytesView cursor) {
         if (!part) return std::unexpected(part.error());
         step.bytes += part->bytes;
         if (part->is_damaged) step.damaged = file;
-        offset = part->is_last || part->is_damaged ? 0 : offset + step_bytes;
+        offset = part->is_damaged ? 0 : part->next;
+        if (offset == past_the_end) break;
         if (offset == 0) ++name;
     }
     if (name != names_.end()) append_big_endian(step.next = *name + '\0', offset);
@@ -92,7 +122,8 @@ Result<BdbScrub::Part> BdbScrub::read_table(const std::string& name, std::uint64
         environment_.failed_reads().add(path, at, step_bytes, error);
         return std::unexpected(error);
     };
-    if (table && !tables_.is_filled(table->table) && !file_exists(path).value_or(true))
+    if (table && !tables_.is_filled(table->table) &&
+        (tables_.is_being_made(name) || !file_exists(path).value_or(true)))
         return Part{};
     const auto first_page = read_meta_page(path);
     if (!first_page) return unreadable(0, first_page.error());
@@ -115,7 +146,7 @@ Result<BdbScrub::Part> BdbScrub::read_table(const std::string& name, std::uint64
             bytes = std::move(repeated->bytes);
         }
         const BytesView read = *bytes ? BytesView(**bytes) : BytesView();
-        part = {.bytes = read.size(), .is_last = read.size() < step_bytes};
+        part = {.bytes = read.size(), .next = read.size() < step_bytes ? 0 : offset + step_bytes};
         fault = !*bytes ? "it is missing" : !meta ? "its first page is damaged" : "";
         for (std::size_t at = 0; fault.empty() && at < step_bytes && at <= read.size();
              at += page_bytes)
@@ -130,10 +161,11 @@ Result<BdbScrub::Part> BdbScrub::read_table(const std::string& name, std::uint64
     return Part{.bytes = part.bytes, .is_damaged = true};
 }
 
-/// Records span any part of a file. So the steps only fetch it from the disk, and the last one
+/// Records span any part of a file. So the steps only fetch it from the disk, and then the worker
 /// verifies all of it from the kernel's cache.
 Result<BdbScrub::Part> BdbScrub::read_log(std::uint32_t number, std::uint64_t offset) {
     const auto path = environment_.options().directory / log_file_name(number);
+    if (offset == past_the_end) return follow_verification(number);
     if (offset == 0) drop_from_cache(path);
     const auto file = InputFile::open(path);
     if (!file) return std::unexpected(file.error());
@@ -148,30 +180,28 @@ Result<BdbScrub::Part> BdbScrub::read_log(std::uint32_t number, std::uint64_t of
     const std::size_t fetched = part->size();
     const bool is_past_records =
         last != 0 && make_lsn(number, static_cast<std::uint32_t>(offset)) > last;
-    if (fetched == step_bytes && !is_past_records) return Part{.bytes = fetched, .is_last = false};
+    if (fetched == step_bytes && !is_past_records)
+        return Part{.bytes = fetched, .next = offset + step_bytes};
+    begin_verification(number);
+    return Part{.bytes = fetched, .next = past_the_end};
+}
 
-    const auto content = file->read(0, file->size());
-    if (!content) return Part{.bytes = fetched, .is_damaged = true};
-    // The records of the present transaction may be in the file only in part.
-    const bool is_open = log_file_of(last) <= number;
-    bool is_damaged = false;
-    Lsn end = 0;
-    const auto final_offset = read_log_file(*content, number, is_open, [&](const LogPiece& piece) {
-        if (piece.is_record()) end = piece.end;
-        if (piece.kind != LogPiece::Kind::record &&
-            (piece.lsn <= last || piece.kind != LogPiece::Kind::torn))
-            is_damaged = true;
-    });
-    if (log_file_of(last) == number && end <= last) is_damaged = true;
-    if (!is_open && final_offset) {
-        // If the next file cannot be read, its own turn finds that.
-        const auto next =
-            InputFile::open(environment_.options().directory / log_file_name(number + 1));
-        if (next && !next->is_missing())
-            if (const auto head = next->read(0, 4); head && native_at(*head, 0) != *final_offset)
-                is_damaged = true;
-    }
-    return Part{.bytes = fetched, .is_damaged = is_damaged};
+void BdbScrub::begin_verification(std::uint32_t number) {
+    looks_damaged_[number] =
+        worker_.run([directory = environment_.options().directory, number, last = journal_.last()] {
+            return is_log_damaged(directory, number, last).value_or(true);
+        });
+}
+
+BdbScrub::Part BdbScrub::follow_verification(std::uint32_t number) {
+    // The scrub goes on after a restart, or another one has taken the result.
+    if (!looks_damaged_.contains(number)) begin_verification(number);
+    if (!has_ended(looks_damaged_[number])) return {.next = past_the_end};
+    if (!looks_damaged_.extract(number).mapped().get()) return {};
+    // A file that is written while it is read can seem to have a gap. Now nothing is written.
+    const auto is_damaged =
+        is_log_damaged(environment_.options().directory, number, journal_.last());
+    return {.is_damaged = is_damaged.value_or(number >= first_needed_log())};
 }
 
 bool BdbScrub::is_small_file_intact(const std::string& name) {

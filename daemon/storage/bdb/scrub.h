@@ -6,10 +6,14 @@
 //
 //     cursor:  name of a file | 0 | u64 offset
 //
-// Threads: one owner at a time
+// Threads: one owner at a time; the worker that verifies log files is inside
 // Errors:  storage
 #pragma once
 
+#include <future>
+#include <map>
+
+#include "daemon/fs/disk_worker.h"
 #include "daemon/storage/bdb/journal.h"
 
 namespace dynamo {
@@ -30,7 +34,7 @@ class BdbScrub {
     /// What was read of one file.
     struct Part {
         std::uint64_t bytes = 0;
-        bool is_last = true;
+        std::uint64_t next = 0;  ///< offset; 0: the file is done
         bool is_damaged = false;
     };
     /// No checkpoint deletes this log file, or a later one.
@@ -39,12 +43,16 @@ class BdbScrub {
     [[nodiscard]] Result<Part> read(const std::string& name, std::uint64_t offset);
     [[nodiscard]] Result<Part> read_table(const std::string& name, std::uint64_t offset);
     [[nodiscard]] Result<Part> read_log(std::uint32_t number, std::uint64_t offset);
+    void begin_verification(std::uint32_t number);
+    [[nodiscard]] Part follow_verification(std::uint32_t number);
     [[nodiscard]] bool is_small_file_intact(const std::string& name);
 
     BdbEnvironment& environment_;
     BdbTables& tables_;
     const BdbJournal& journal_;
     std::set<std::string> names_;
+    std::map<std::uint32_t, std::future<bool>> looks_damaged_;  ///< by the number of a log file
+    DiskWorker worker_;
 };
 
 }  // namespace dynamo

@@ -62,7 +62,7 @@ class BdbStorage final : public Storage {
     [[nodiscard]] bool is_flushing() const override {
         return is_flush_due_ || helper_->is_hurried();
     }
-    void secure_notes() override { secures_notes_ = true; }
+    [[nodiscard]] Result<void> make_durable(bool secures_notes) override;
     [[nodiscard]] Result<void> lock_out_older_releases(unsigned format) override {
         return journal_.lock_out_older_releases(format);
     }
@@ -126,7 +126,6 @@ class BdbStorage final : public Storage {
     std::uint64_t commits_ = 0;
     bool is_started_ = false;
     bool is_flush_due_ = false;
-    bool secures_notes_ = false;     // with the next commit
     unsigned scans_ = 0;             // that are running: no file may be replaced under them
     std::uint32_t damaged_log_ = 0;  // number of a file that has to go; 0: none
     std::chrono::steady_clock::time_point scrub_waits_until_;

@@ -75,7 +75,8 @@ void BdbTables::CloseDb::operator()(Db* db) const {
     delete db;
 }
 
-BdbTables::BdbTables(BdbEnvironment& environment) : environment_(environment) {
+BdbTables::BdbTables(BdbEnvironment& environment)
+    : environment_(environment), file_work_(environment) {
     files_.resize(first_objects_index + environment.options().partitions);
 }
 
@@ -157,6 +158,16 @@ void BdbTables::remove_leftovers() {
     }
 }
 
+void BdbTables::prepare_dropped() {
+    for (std::size_t index = 0; index < files_.size(); ++index)
+        if (!files_[index].filled && files_[index].generation > 0)
+            file_work_.make(file_of(table_at(index)));
+}
+
+void BdbTables::remove_later(DbHandle handle, std::string name) {
+    file_work_.remove(std::move(name), [handle = std::move(handle)]() mutable { handle.reset(); });
+}
+
 Result<void> BdbTables::write_row(DbTxn* transaction, BytesView name, BytesView value) {
     Dbt name_dbt = dbt_of(name);
     Dbt value_dbt = dbt_of(value);
@@ -208,6 +219,7 @@ int BdbTables::try_to_open(const std::string& name, bool create, DbHandle& db) {
 }
 
 Result<BdbTables::DbHandle> BdbTables::open_file(const std::string& name, bool create) {
+    file_work_.claim(name);
     if (open_ >= most_open) (void)close_idle();
     const auto path = environment_.options().directory / name;
     if (std::error_code unknown; std::filesystem::file_size(path, unknown) > 0 && !unknown) {
@@ -310,6 +322,19 @@ Result<void> BdbTables::adopt(Table table, std::uint32_t generation) {
     return write_row(nullptr, name_of(table), std::to_string(generation));
 }
 
+BdbTables::NewFile BdbTables::order_file(Table table) {
+    const std::uint32_t generation = ++file(table).newest;
+    file_work_.make(file_name(table, generation));
+    return {.generation = generation, .handle = {}};
+}
+
+Result<void> BdbTables::open_ordered(Table table, NewFile& file) {
+    auto handle = open_file(file_name(table, file.generation), true);
+    if (!handle) return std::unexpected(handle.error());
+    file.handle = std::move(*handle);
+    return {};
+}
+
 Result<BdbTables::NewFile> BdbTables::make_file(Table table) {
     File& present = file(table);
     auto handle = open_file(file_name(table, present.newest + 1), true);
@@ -317,7 +342,7 @@ Result<BdbTables::NewFile> BdbTables::make_file(Table table) {
     return NewFile{++present.newest, std::move(*handle)};
 }
 
-Result<void> BdbTables::replace(DbTxn* transaction, Table table, NewFile& file) {
+Result<void> BdbTables::replace(DbTxn* transaction, Table table, NewFile& file, Deletion deletion) {
     const std::string generation = std::to_string(file.generation);
     if (auto written = write_row(transaction, name_of(table), generation); !written) return written;
     File& present = this->file(table);
@@ -327,14 +352,14 @@ Result<void> BdbTables::replace(DbTxn* transaction, Table table, NewFile& file) 
               .handle = std::move(file.handle),
               .used = turn_,
               .is_dense = file.is_dense};
-    changes_.push_back({.table = table, .dropped = true, .before = std::move(present)});
+    changes_.push_back(
+        {.table = table, .dropped = true, .before = std::move(present), .deletion = deletion});
     present = std::move(next);
     return {};
 }
 
 void BdbTables::remove(Table table, NewFile file) {
-    file.handle.reset();
-    environment_.remove_file(file_name(table, file.generation));
+    remove_later(std::move(file.handle), file_name(table, file.generation));
 }
 
 std::chrono::steady_clock::duration BdbTables::quiet_for(Table table) {
@@ -350,7 +375,9 @@ std::optional<std::pair<Table, std::size_t>> BdbTables::filled_from(std::size_t 
     return std::nullopt;
 }
 
-bool BdbTables::deletes_files() const { return std::ranges::any_of(changes_, &Change::dropped); }
+bool BdbTables::deletes_at_once() const {
+    return std::ranges::find(changes_, Deletion::at_once, &Change::deletion) != changes_.end();
+}
 
 std::set<Table> BdbTables::committed_tables() const {
     const std::lock_guard hold(filled_lock_);
@@ -368,8 +395,14 @@ void BdbTables::committed() {
                 filled_.erase(change.table);
         }
         if (!change.dropped) continue;
-        change.before.handle.reset();
-        environment_.remove_file(file_name(change.table, change.before.generation));
+        std::string name = file_name(change.table, change.before.generation);
+        if (change.deletion == Deletion::later) {
+            remove_later(std::move(change.before.handle), std::move(name));
+        } else {
+            change.before.handle.reset();
+            environment_.remove_file(name);
+        }
+        if (!file(change.table).handle) file_work_.make(file_of(change.table));
     }
     changes_.clear();
 }

@@ -3,10 +3,12 @@
 // A file is created in a transaction of its own, at the latest before the first write to its table,
 // so its handle stays valid when the owner's transaction is rolled back. The catalog's row, written
 // in the owner's transaction, makes the table's rows valid. Dropping a table only changes that row,
-// so it is quick however large the table is; the old file is deleted after the commit. The next
-// open deletes files that a crash left behind. The 512 tables that were used last stay open. With
-// more, the library is slow: it searches a list of the open ones whenever it opens one or writes a
-// page, so starting and stopping with 16,384 partitions took minutes.
+// so it is quick however large the table is. After the commit, workers delete the old file and
+// create the next one (file_work.h). Only a write that comes sooner waits for that.
+//
+// The next open deletes files that a crash left behind. The 512 tables that were used last stay
+// open. With more, the library is slow: it searches a list of the open ones whenever it opens one
+// or writes a page, so starting and stopping with 16,384 partitions took minutes.
 //
 //     catalog.db:  "commits"      → "17": number of commits
 //                                   "17 3/9216": the last row of a journal is there in the log
@@ -23,6 +25,7 @@
 #include <db_cxx.h>
 
 #include <array>
+#include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <memory>
@@ -34,6 +37,7 @@
 #include <vector>
 
 #include "daemon/storage/bdb/environment.h"
+#include "daemon/storage/bdb/file_work.h"
 #include "daemon/storage/storage.h"
 
 namespace dynamo {
@@ -41,7 +45,7 @@ namespace dynamo {
 class BdbTables {
   private:
     struct CloseDb {
-        std::size_t* open;  ///< number of open handles
+        std::atomic<std::size_t>* open;  ///< number of open handles
         void operator()(Db* db) const;
     };
 
@@ -54,6 +58,15 @@ class BdbTables {
     [[nodiscard]] Result<void> open();
     /// Creates the files of all tables, including those of the expected partitions.
     [[nodiscard]] Result<void> make_all();
+
+    /// Has the files made that dropped tables lack.
+    void prepare_dropped();
+    /// These three are as in BdbFileWork.
+    void finish_file_work() { file_work_.finish(); }
+    void remove_due() { file_work_.remove_due(); }
+    [[nodiscard]] bool is_being_made(const std::string& name) const {
+        return file_work_.is_being_made(name);
+    }
 
     /// Number of commits that recovery found.
     [[nodiscard]] std::uint64_t commits() const { return commits_; }
@@ -86,9 +99,17 @@ class BdbTables {
         DbHandle handle;
         bool is_dense = true;  ///< its rows came in the order of their keys, and none was erased
     };
+    /// Has a worker create one; it has no handle yet.
+    [[nodiscard]] NewFile order_file(Table table);
+    /// Gives it its handle. That waits for the disk while is_being_made().
+    [[nodiscard]] Result<void> open_ordered(Table table, NewFile& file);
+    /// Both at once.
     [[nodiscard]] Result<NewFile> make_file(Table table);
+    /// When a file is deleted that was replaced. A damaged one must not be read or written again.
+    enum class Deletion : std::uint8_t { later, at_once };
     /// The table has its rows in this file from now on; the old one is deleted after the commit.
-    [[nodiscard]] Result<void> replace(DbTxn* transaction, Table table, NewFile& file);
+    [[nodiscard]] Result<void> replace(DbTxn* transaction, Table table, NewFile& file,
+                                       Deletion deletion);
     /// Deletes a file that did not become the table's.
     void remove(Table table, NewFile file);
 
@@ -101,8 +122,8 @@ class BdbTables {
     /// Returns the first table with rows from number `index` on, and its number.
     [[nodiscard]] std::optional<std::pair<Table, std::size_t>> filled_from(std::size_t index) const;
 
-    /// Whether the present transaction dropped a table whose file is deleted after the commit.
-    [[nodiscard]] bool deletes_files() const;
+    /// Whether the present transaction has replaced a file with Deletion::at_once.
+    [[nodiscard]] bool deletes_at_once() const;
 
     /// Returns the tables that have rows as of the last commit. Thread-safe.
     [[nodiscard]] std::set<Table> committed_tables() const;
@@ -135,6 +156,7 @@ class BdbTables {
         Table table;
         bool dropped = false;  ///< otherwise it was filled
         File before = {};      ///< the dropped file
+        Deletion deletion = Deletion::later;
     };
 
     [[nodiscard]] File& file(Table table);
@@ -148,9 +170,10 @@ class BdbTables {
     [[nodiscard]] Result<void> read_row(BytesView name, BytesView value);
     [[nodiscard]] Result<void> write_row(DbTxn* transaction, BytesView name, BytesView value);
     void remove_leftovers();
+    void remove_later(DbHandle handle, std::string name);
 
     BdbEnvironment& environment_;
-    std::size_t open_ = 0;  ///< handles
+    std::atomic<std::size_t> open_ = 0;  ///< handles
     DbHandle catalog_;
     std::uint64_t commits_ = 0;
     LogStarts log_starts_;  ///< as the catalog had them at the start
@@ -161,6 +184,7 @@ class BdbTables {
     std::set<Table> filled_;  ///< as of the last commit
     std::uint64_t turn_ = 1;
     std::size_t closed_last_ = 0;  ///< where the search for an idle table continues
+    BdbFileWork file_work_;        ///< last, so that its jobs end before all else
 };
 
 }  // namespace dynamo

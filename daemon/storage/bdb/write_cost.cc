@@ -20,6 +20,9 @@ constexpr std::uint64_t costly_amplification = 10;
 
 void BdbWriteCost::look(BdbEnvironment& environment) {
     if (rows_ < rows_per_look || costly_looks_ == costly_looks_told) return;
+    // The statistics need a lock that a checkpoint holds while it syncs the files.
+    const auto no_checkpoint = environment.try_to_hold_checkpoints();
+    if (!no_checkpoint) return;
     DB_MPOOL_STAT* cache = nullptr;
     if (environment.handle().memp_stat(&cache, nullptr, 0) != 0) return;
     const std::uint64_t evicted = cache->st_rw_evict;

@@ -45,6 +45,8 @@ Result<std::unique_ptr<Storage>> Buffer::open(std::unique_ptr<Storage> engine,
                                               const BufferOptions& options) {
     std::unique_ptr<Buffer> buffer(new Buffer(std::move(engine), options));
     if (auto recovered = buffer->recover(); !recovered) return std::unexpected(recovered.error());
+    // The first write would wait for that sync. If it fails now, that write tries again.
+    (void)buffer->engine_->lock_out_older_releases(format_with_journals);
     return buffer;
 }
 

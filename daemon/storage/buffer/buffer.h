@@ -78,7 +78,9 @@ class Buffer final : public Storage {
     [[nodiscard]] bool is_flushing() const override {
         return is_flush_due_ || engine_->is_flushing();
     }
-    void secure_notes() override { engine_->secure_notes(); }
+    [[nodiscard]] Result<void> make_durable(bool secures_notes) override {
+        return engine_->make_durable(secures_notes);
+    }
     [[nodiscard]] Result<Scrubbed> scrub(BytesView first) override;
     [[nodiscard]] const std::map<Table, Salvage>& salvaged() const override {
         return engine_->salvaged();

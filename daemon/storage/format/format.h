@@ -24,7 +24,6 @@ enum class BdbFormat { ready, to_be_made };
 
 /// Version of a directory whose log has no journal: what releases before journals in the log read.
 inline constexpr unsigned format_without_journals = 1;
-inline constexpr unsigned format_with_journals = 2;
 /// The directory has the files of RocksDB. Its line says "bdb" all the same: older releases would
 /// take any other for damage.
 inline constexpr unsigned format_with_rocksdb = 9;

@@ -52,6 +52,8 @@ class LogSyncer {
 
     /// Returns when the disk has all that begin() was called for.
     [[nodiscard]] Result<void> finish();
+    /// Returns when the disk has all commits. Any thread may call it.
+    [[nodiscard]] Result<void> sync_all() { return sync(commits_); }
     /// Returns the median of the last few syncs, or the time of the present one if it hangs.
     [[nodiscard]] std::chrono::microseconds sync_time();
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "daemon/fs/disk_worker.h"
 #include "libdynamo/base/check.h"
 
 namespace dynamo::rocks {

@@ -5,7 +5,6 @@
 
 #include <rocksdb/db.h>
 
-#include <future>
 #include <memory>
 #include <optional>
 
@@ -20,11 +19,6 @@ inline constexpr std::string_view damage_file = "damaged";
 inline constexpr std::uint64_t closed_horizon = 1;
 
 [[nodiscard]] inline BytesView view_of(const rocksdb::Slice& slice) { return slice.ToStringView(); }
-
-template <typename Value>
-[[nodiscard]] bool has_ended(const std::future<Value>& work) {
-    return work.valid() && work.wait_for(std::chrono::seconds(0)) == std::future_status::ready;
-}
 
 /// Returns how many commits the store must have; none if the files that tell it are damaged.
 [[nodiscard]] Result<std::optional<std::uint64_t>> acknowledged_commits(

@@ -153,8 +153,6 @@ Result<void> RocksStorage::write(Durability durability) {
 
 Result<void> RocksStorage::commit(Durability durability) {
     if (!has_changes()) return durability == Durability::sync ? syncer_->finish() : Result<void>{};
-    const bool secures_notes = secures_notes_;
-    if (secures_notes) durability = Durability::sync;
     auto done = write(durability);
     if (done) notes_.commit(++commits_);
     rollback();
@@ -162,7 +160,6 @@ Result<void> RocksStorage::commit(Durability durability) {
     if (!done) return done;
     (void)high_water_->note(commits_, durability);
     syncer_->committed(commits_, durability);
-    if (secures_notes && !save_notes(notes_.committed(), false)) flush();
     if (logged_bytes_ - looked_at_bytes_ >= bytes_between_looks) {
         looked_at_bytes_ = logged_bytes_;
         events_->measure_backlog(*database_);
@@ -170,11 +167,18 @@ Result<void> RocksStorage::commit(Durability durability) {
     return {};
 }
 
+Result<void> RocksStorage::make_durable(bool secures_notes) {
+    // Before the sync, which has to cover their commit.
+    VitalNotes vital = secures_notes ? notes_.committed() : VitalNotes{};
+    if (auto synced = syncer_->sync_all(); !synced) return synced;
+    if (secures_notes && !save_notes(std::move(vital), false)) flush();
+    return {};
+}
+
 void RocksStorage::rollback() {
     changes_.clear();
     dropped_.clear();
     absent_.clear();
-    secures_notes_ = false;
     notes_.rollback();
 }
 

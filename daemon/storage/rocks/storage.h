@@ -62,7 +62,7 @@ class RocksStorage final : public Storage {
     [[nodiscard]] Result<bool> tidy(const Upkeep& upkeep) override;
     void flush() override { is_flush_due_ = true; }
     [[nodiscard]] bool is_flushing() const override { return is_flush_due_ || flush_.valid(); }
-    void secure_notes() override { secures_notes_ = true; }
+    [[nodiscard]] Result<void> make_durable(bool secures_notes) override;
     [[nodiscard]] Result<Scrubbed> scrub(BytesView first) override;
     [[nodiscard]] const std::map<Table, Salvage>& salvaged() const override {
         return notes_.salvaged();
@@ -101,14 +101,13 @@ class RocksStorage final : public Storage {
     std::map<Bytes, std::optional<Bytes>, std::less<>> changes_;  ///< none: erased
     std::set<Table> dropped_;
     Bytes absent_;  ///< the last key that was not found: a put of a new key asks twice
-    bool secures_notes_ = false;
 
     std::atomic<std::uint64_t> logged_bytes_ = 0;
     std::atomic<std::uint64_t> synced_bytes_ = 0;
     std::uint64_t looked_at_bytes_ = 0;  ///< logged when the backlog was measured
     std::mutex note_lock_;               // guards the file of the note, and what follows
     std::uint64_t noted_commits_ = 0;
-    bool is_flush_due_ = false;
+    std::atomic<bool> is_flush_due_ = false;
     bool has_named_calls_ = false;
     std::future<Result<void>> flush_;
     std::future<void> renewal_;  ///< of key lists

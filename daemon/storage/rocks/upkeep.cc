@@ -1,6 +1,7 @@
 // How RocksStorage opens and closes, and what it does between transactions.
 #include <unistd.h>
 
+#include "daemon/fs/disk_worker.h"
 #include "daemon/fs/durable.h"
 #include "daemon/storage/format/format.h"
 #include "daemon/storage/rocks/compatibility.h"
@@ -191,7 +192,7 @@ Result<bool> RocksStorage::tidy(const Upkeep& upkeep) {
             is_flush_due_ = true;
             return std::unexpected(flushed.error());
         }
-    if (!flush_.valid() && std::exchange(is_flush_due_, false))
+    if (!flush_.valid() && is_flush_due_.exchange(false))
         flush_ = std::async(std::launch::async, [this] { return write_tables(false); });
     using enum Compactor::Room;
     if (!upkeep.is_short)

@@ -5,24 +5,27 @@
 #include <utility>
 
 #include "daemon/node/round.h"
-#include "libdynamo/base/check.h"
+#include "daemon/node/shards/shard_parts.h"
 
 namespace dynamo::test {
 
 /// Returns all that leaves, with the ring and the vote that were saved. It leaves at `sent`. With
-/// `failure` the commit fails.
+/// `failure` the commit fails. Saves take no time, and the rounds after them are part of it.
 inline Outbox take_round(Node& node, Storage& storage, const std::optional<Error>& failure = {},
                          Instant sent = {}) {
     struct Round final : NodeRoundIo {
-        Result<void> commit(Durability durability, bool /*has_node_notes*/) override {
+        Result<void> commit(Durability durability, Seal /*seal*/) override {
             if (!failure) return storage->commit(durability);
             storage->rollback();
             return std::unexpected(*failure);
         }
-        Result<void> save_ring(const RingState& /*ring*/) override { return {}; }
-        Result<void> save_vote(const wire::Ballots& /*vote*/) override { return {}; }
+        void begin_save(const Save& save) override {
+            if (save.ring) taken.ring = save.ring;
+            if (save.vote) taken.vote = save.vote;
+        }
         Instant send(Outbox& outbox) override {
-            taken = outbox;
+            Outbox copy = outbox;
+            taken.take(copy);
             return sent;
         }
         Storage* storage = nullptr;
@@ -34,7 +37,12 @@ inline Outbox take_round(Node& node, Storage& storage, const std::optional<Error
     round.storage = &storage;
     round.failure = failure;
     round.sent = sent;
-    DYN_CHECK(finish_round(node, round, Durability::sync).has_value());
+    finish_round(node, round, Durability::sync);
+    round.failure.reset();
+    while (node.is_saving()) {
+        node.on_saved(node.shard(0).runtime.now);
+        finish_round(node, round, Durability::sync);
+    }
     return std::move(round.taken);
 }
 

@@ -148,16 +148,12 @@ class TestCluster::Round final : public NodeRoundIo {
     Round(TestCluster& cluster, std::size_t index)
         : cluster_(cluster), index_(index), machine_(*cluster.machines_[index]) {}
 
-    Result<void> commit(Durability durability, bool /*has_node_notes*/) override {
+    Result<void> commit(Durability durability, Seal /*seal*/) override {
         return machine_.storage->commit(durability);
     }
-    Result<void> save_ring(const RingState& ring) override {
-        machine_.ring = ring;
-        return {};
-    }
-    Result<void> save_vote(const wire::Ballots& vote) override {
-        machine_.vote = vote;
-        return {};
+    void begin_save(const Save& save) override {
+        if (save.ring) machine_.ring = save.ring;
+        if (save.vote) machine_.vote = *save.vote;
     }
     Instant send(Outbox& outbox) override {
         for (auto& to : outbox.peers) {
@@ -184,7 +180,12 @@ class TestCluster::Round final : public NodeRoundIo {
 
 void TestCluster::flush(std::size_t index) {
     Round round(*this, index);
-    DYN_CHECK(finish_round(*machines_[index]->node, round, Durability::sync).has_value());
+    Node& node = *machines_[index]->node;
+    finish_round(node, round, Durability::sync);
+    while (node.is_saving()) {
+        node.on_saved(now_of(index));
+        finish_round(node, round, Durability::sync);
+    }
 }
 
 std::size_t TestCluster::ask(std::size_t node, wire::ClientRequest request, ClientHandle client,

@@ -56,6 +56,44 @@ class Syncs(DaemonTest):
         slow_disk.delay(node.directory, 0)
         self.assertEqual([client.codes(1) for client in waiting], [[0], [0]])
 
+    def test_a_node_serves_reads_while_it_saves_the_ring(self):
+        node, = self.cluster(1)
+        operator, reader = self.client(node), self.client(node)
+        ring = reader.ask("status")["ring"]
+        slow_disk.delay(node.directory, FOREVER_MS)
+        operator.send_batch([("commit_rule", {"ring": ring, "prefix": b"a:", "ttl_ms": 1000}),
+                             ("stats", {})])
+        self.assertEqual(operator.codes(1), [0], "only the second is answered")
+        self.assertEqual(reader.value(b"old"), [b"v"])
+        self.assertEqual(operator.socket.poll(0), 0)
+        slow_disk.delay(node.directory, 0)
+        self.assertEqual(operator.codes(1), [0])
+        self.assertEqual(reader.ask("status")["ring"], ring + 1)
+
+    def test_a_node_that_saves_its_first_ring_is_not_taken_for_one_without_its_data(self):
+        first, = self.cluster(1)
+        environment = slow_disk.environment(os.path.dirname(dynamod_test.DYNAMOD))
+        new = self.daemon("n2", "--seeds", f"127.0.0.1:{first.peer_port}", "--gossip-interval", "50ms",
+                          *self.options, environment=environment).start()
+        slow_disk.delay(new.directory, 100)
+        self.join([first, new])
+        slow_disk.delay(new.directory, 0)
+        wait_until(lambda: self.check(first).returncode == 0, "the ring is at rest")
+        self.assertNotIn("refuses clients", new.log())
+
+    def test_a_long_iteration_is_logged_with_what_it_did(self):
+        environment = slow_disk.environment(os.path.dirname(dynamod_test.DYNAMOD), reads=True)
+        node = self.daemon("n1", "--copies", "1", *self.options, environment=environment).start()
+        client = self.client(node)
+        wait_until(lambda: once_quorum(lambda: client.ask("put", key=b"k", value=b"v")), "it stores")
+        node.stop()
+        node.start()
+        slow_disk.delay(node.directory, 400, "read")
+        self.client(node).ask("scrub", partition=0, files=True)
+        slow_disk.delay(node.directory, 0, "read")
+        wait_until(lambda: "ms went to " in node.log(), "the warning")
+        self.assertRegex(node.log(), r"an iteration of the loop took \d+ ms, .*; \d+ ms went to \w")
+
     def test_a_stop_answers_what_waits(self):
         node, = self.cluster(1)
         slow_disk.delay(node.directory, FOREVER_MS)

@@ -40,6 +40,7 @@
 #include "daemon/fs/bad_blocks.h"
 #include "daemon/fs/failed_reads.h"
 #include "daemon/fs/files.h"
+#include "daemon/storage/bdb/hooks/late_logs.h"
 #include "daemon/storage/salvage/page_versions.h"
 
 namespace dynamo {
@@ -69,6 +70,7 @@ class BdbPageGuard {
     [[nodiscard]] ssize_t write_log(int descriptor, BytesView bytes, off_t offset);
     /// Returns the bytes that write_log() was given so far.
     [[nodiscard]] std::uint64_t log_bytes() const { return log_bytes_; }
+    [[nodiscard]] LateLogs& late_logs() { return late_logs_; }
     /// Recovery is done: from here on, commits are acknowledged.
     void set_serving() { serving_ = true; }
     /// The disk has failed a read of the library with the errno `number`.
@@ -122,6 +124,7 @@ class BdbPageGuard {
     std::unique_ptr<Slot[]> slots_;  // as in the file
     PageVersions versions_;
     FailedReads failed_reads_;
+    LateLogs late_logs_;
     std::atomic<bool> is_recovery_void_ = false;
     std::atomic<int> last_failure_ = 0;
     std::atomic<std::uint64_t> log_bytes_ = 0;

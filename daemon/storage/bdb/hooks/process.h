@@ -15,8 +15,8 @@ namespace dynamo {
 /// message that names the file.
 int sync_or_end(int descriptor, int (*sync)(int));
 
-/// While one exists, the library's syncs on this thread do nothing. Used while an environment is
-/// created: it does not count before all of it is synced at once.
+/// While one exists, the library's syncs on this thread do nothing. Used while an environment or an
+/// empty table is created: it does not count before all of it is synced at once.
 class WithoutSync {
   public:
     WithoutSync();

@@ -13,6 +13,7 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -53,6 +54,10 @@ struct File {
     std::atomic<std::uint64_t> flushed = 0;
     std::atomic<std::uint64_t> synced = 0;  ///< writes that the disk has
     std::atomic<bool> is_put_off = false;   ///< a sync was requested and postponed
+    std::mutex cut_lock{};                  // guards late_length
+    /// The library has cut the file here, but the log that says so may not be on the disk. The cut
+    /// is made before the file is written there, synced, or opened again.
+    std::optional<off_t> late_length{};
 };
 using FilePointer = std::shared_ptr<File>;
 
@@ -114,7 +119,8 @@ class Registry {
         const std::lock_guard hold(lock_);
         // A new table has a temporary name first, which is not in `files_`.
         const auto directory = directories_.find(after.parent_path().string());
-        if (directory != directories_.end()) ++directory->second.entries->changed;
+        if (directory != directories_.end() && !WithoutSync::is_in_force())
+            ++directory->second.entries->changed;
         const auto found = files_.find(before.string());
         if (found == files_.end()) return;
         const FilePointer old = found->second;
@@ -202,47 +208,6 @@ Registry& registry() {
     return instance;
 }
 
-/// Log files whose syncs were postponed.
-class LateLogs {
-  public:
-    [[nodiscard]] bool has_any() const { return count_ > 0; }
-    /// Returns false when no descriptor is left for it.
-    bool add(int descriptor, const FilePointer& known) {
-        Descriptor file(::fcntl(descriptor, F_DUPFD_CLOEXEC, 0));
-        if (!file.is_open()) return false;
-        const std::lock_guard hold(lock_);
-        files_.emplace_back(std::move(file), known);
-        ++count_;
-        return true;
-    }
-    void sync() {
-        if (!has_any()) return;
-        // Whoever comes meanwhile waits until the disk has them.
-        const std::lock_guard wait(syncing_);
-        decltype(files_) files;
-        {
-            const std::lock_guard hold(lock_);
-            files.swap(files_);
-        }
-        for (const auto& [file, known] : files) {
-            (void)sync_or_end(file.get(), &::fdatasync);
-            if (known) sync_entries(*known->entries);
-        }
-        count_ -= files.size();
-    }
-
-  private:
-    std::atomic<std::size_t> count_ = 0;
-    std::mutex syncing_;
-    std::mutex lock_;  // guards files_
-    std::vector<std::pair<Descriptor, FilePointer>> files_;
-};
-
-LateLogs& late_logs() {
-    static LateLogs instance;
-    return instance;
-}
-
 /// Errno of this thread's last read or write; 0 when it succeeded.
 // NOLINTNEXTLINE(cppcoreguidelines-avoid-non-const-global-variables)
 thread_local int transfer_failure = 0;
@@ -275,6 +240,33 @@ ssize_t fail_transfer(int number) {
     return -1;
 }
 
+/// The caller holds `cut_lock`.
+int cut_to_late_length(int descriptor, File& file) {
+    const int number =
+        error_of([&] { return file.guard->truncate(descriptor, file.name, *file.late_length); });
+    if (number != 0) {
+        file.guard->note_failed_call("truncate", file.name, number);
+        return number;
+    }
+    file.late_length.reset();
+    ++file.written;
+    return 0;
+}
+
+/// Returns 0 or the errno. Without the log, recovery could not bring back what is cut off.
+int make_late_cut(int descriptor, File& file) {
+    const std::lock_guard hold(file.cut_lock);
+    if (!file.late_length) return 0;
+    file.guard->late_logs().sync();
+    return cut_to_late_length(descriptor, file);
+}
+
+/// A page behind the cut is newer than the cut, so the log that it needs has both.
+int make_late_cut_before(int descriptor, File& file, off_t page) {
+    const std::lock_guard hold(file.cut_lock);
+    return file.late_length && page >= *file.late_length ? cut_to_late_length(descriptor, file) : 0;
+}
+
 // The library's type for open() is variadic, like the system's.
 int guarded_open(const char* path, int flags, ...) {
     va_list arguments;
@@ -287,8 +279,16 @@ int guarded_open(const char* path, int flags, ...) {
     const int descriptor =
         is_log ? open_needed_file(file, flags, mode) : open_file(file, flags, mode);
     if (descriptor < 0) registry().failed("open", file, errno);
-    if (descriptor >= 0) registry().opened(descriptor, file, (flags & (O_CREAT | O_TRUNC)) != 0);
-    return descriptor;
+    if (descriptor < 0) return descriptor;
+    registry().opened(descriptor, file, (flags & (O_CREAT | O_TRUNC)) != 0);
+    const FilePointer known =
+        (flags & O_ACCMODE) == O_RDONLY ? nullptr : registry().find(descriptor);
+    const int number = known ? make_late_cut(descriptor, *known) : 0;
+    if (number == 0) return descriptor;
+    registry().closed(descriptor);
+    (void)::close(descriptor);
+    errno = number;
+    return -1;
 }
 
 int guarded_close(int descriptor) {
@@ -320,11 +320,16 @@ int guarded_rename(const char* before, const char* after) {
 int guarded_truncate(int descriptor, off_t length) {
     const FilePointer file = registry().find(descriptor);
     if (is_barred(file)) return EIO;
-    const int number = error_of([&] {
-        return file ? file->guard->truncate(descriptor, file->name, length)
-                    : ::ftruncate(descriptor, length);
-    });
-    if (file && number != 0) file->guard->note_failed_call("truncate", file->name, number);
+    if (file == nullptr) return error_of([&] { return ::ftruncate(descriptor, length); });
+    {
+        const std::lock_guard hold(file->cut_lock);
+        file->late_length = std::min(length, file->late_length.value_or(length));
+    }
+    if (puts_off_logs && !file->is_log) return 0;
+    const int number = make_late_cut(descriptor, *file);
+    // The library knows of this failure, and goes on with the longer file.
+    const std::lock_guard hold(file->cut_lock);
+    if (file->late_length == length) file->late_length.reset();
     return number;
 }
 
@@ -341,8 +346,10 @@ ssize_t guarded_write(int descriptor, const void* bytes, size_t size, off_t offs
     const FilePointer file = registry().find(descriptor);
     if (file == nullptr) return ::pwrite(descriptor, bytes, size, offset);
     if (is_barred(file)) return fail_transfer(EIO);
-    if (!file->is_log) late_logs().sync();
     const BytesView view(static_cast<const char*>(bytes), size);
+    if (!file->is_log) file->guard->late_logs().sync_before(view);
+    if (const int number = make_late_cut_before(descriptor, *file, offset))
+        return fail_transfer(number);
     const ssize_t written = file->is_log ? file->guard->write_log(descriptor, view, offset)
                                          : file->guard->write(descriptor, file->name, view, offset);
     ++file->written;
@@ -409,13 +416,17 @@ void write_out_tables(const std::filesystem::path& directory, const BdbPageGuard
 int guarded_sync(int descriptor) {
     if (WithoutSync::is_in_force()) return 0;
     const FilePointer file = registry().find(descriptor);
-    if (file == nullptr || file->is_log) {
-        if (puts_off_logs && late_logs().add(descriptor, file)) return 0;
-        late_logs().sync();
+    if (file == nullptr) return sync_or_end(descriptor, &::fdatasync);
+    if (file->is_log) {
+        LateLogs& late = file->guard->late_logs();
+        const auto sync_name = [entries = file->entries] { sync_entries(*entries); };
+        if (puts_off_logs && late.add(file->name, descriptor, sync_name)) return 0;
+        late.sync();
         (void)sync_or_end(descriptor, &::fdatasync);
-        if (file) sync_entries(*file->entries);
+        sync_name();
         return 0;
     }
+    if (const int number = make_late_cut(descriptor, *file)) return number;
     // A checkpoint syncs its tables before it writes its record, after which recovery no longer
     // creates or renames them again.
     if (!puts_off) sync_entries(*file->entries);
@@ -461,10 +472,6 @@ PutOffSync::~PutOffSync() { puts_off = false; }
 PutOffLogSync::PutOffLogSync() { puts_off_logs = true; }
 
 PutOffLogSync::~PutOffLogSync() { puts_off_logs = false; }
-
-bool has_late_logs() { return late_logs().has_any(); }
-
-void sync_late_logs() { late_logs().sync(); }
 
 CheckpointScope::CheckpointScope(std::filesystem::path directory, bool hurries)
     : directory_(std::move(directory)) {

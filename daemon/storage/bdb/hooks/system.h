@@ -58,10 +58,8 @@ class PutOffSync {
     ~PutOffSync();
 };
 
-/// While one exists, syncs of the log on this thread are postponed. The library syncs a log file
-/// when it is full, in the middle of a write, which then waits for some 10 ms. With Durability::os
-/// nobody has to wait: it is enough that the log is on the disk before a page of a table, or a
-/// later part of the log, is synced. So these do what was postponed first.
+/// While one exists, syncs of the log on this thread are postponed (late_logs.h). The library syncs
+/// a log file when it is full, in the middle of a write, which would then wait for the disk.
 class PutOffLogSync {
   public:
     PutOffLogSync();
@@ -69,11 +67,6 @@ class PutOffLogSync {
     PutOffLogSync& operator=(const PutOffLogSync&) = delete;
     ~PutOffLogSync();
 };
-
-/// Whether syncs of any log were postponed.
-[[nodiscard]] bool has_late_logs();
-/// Runs them; returns when the disk has all of it.
-void sync_late_logs();
 
 /// Exists during a checkpoint of that directory: runs the postponed syncs first, and postpones none
 /// meanwhile. Unless it hurries, the disk gets the pages of the tables a few at a time.

@@ -42,12 +42,12 @@ TEST(FenceKeeper, ReadsOnePartitionWhileAnotherOwnersRecordsHoldItBack) {
         scans.count = 0;
         keeper.raise(1);
         EXPECT_EQ(scans.count, 1);
-        EXPECT_EQ(runtime.fence.number(), 0U);
+        EXPECT_EQ(runtime.fence.highest(), 0U);
         EXPECT_EQ(keeper.strays(), 1U);
         ASSERT_TRUE(rows.drop(stray));
     }
     keeper.raise(1);
-    EXPECT_EQ(runtime.fence.number(), 1U);
+    EXPECT_EQ(runtime.fence.highest(), 1U);
 }
 
 }  // namespace

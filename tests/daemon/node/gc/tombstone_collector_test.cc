@@ -89,12 +89,16 @@ TEST(purge, reduces_large_records_in_small_batches) {
         EXPECT_EQ(rig.stored(2, std::to_string(i)).siblings.size(), 1u) << i;
 }
 
-TEST(purge, raises_the_number_once_in_a_commit) {
+TEST(purge, refuses_at_the_next_number_at_once_and_names_it_when_it_is_saved) {
     TestCluster rig;
     rig.pass(3s);
     wire::PeerEnvelope from = rig.node(1).envelope();
-    for (from.fence = 1; from.fence <= 2; ++from.fence)
-        rig.node(0).on_peer(from, wire::Ping{}, rig.node(0).shard(0).runtime.now);
+    from.fence = 1;
+    const NodeRuntime& runtime = rig.node(0).shard(0).runtime;
+    for (int times = 0; times < 2; ++times) rig.node(0).on_peer(from, wire::Ping{}, runtime.now);
+    EXPECT_EQ(runtime.fence.highest(), 1u);
+    EXPECT_EQ(rig.node(0).envelope().fence, 0u);
+    rig.deliver(1, 0, wire::Ping{});
     EXPECT_EQ(rig.node(0).envelope().fence, 1u);
 }
 

@@ -37,6 +37,9 @@ class Disk final : public Storage {
         if (commits_left_-- <= 0) return fail(Code::storage, "no power");
         return memory_.commit(durability);
     }
+    std::uint64_t begin_sync() override { return ++syncs_begun_; }
+    void end_sync() { syncs_ended_ = syncs_begun_; }
+    [[nodiscard]] std::uint64_t synced() const override { return syncs_ended_; }
     [[nodiscard]] bool has_changes() const override { return memory_.has_changes(); }
     void rollback() override { memory_.rollback(); }
     Result<Usage> usage() override {
@@ -58,6 +61,8 @@ class Disk final : public Storage {
 
   private:
     MemoryStorage memory_;
+    std::uint64_t syncs_begun_ = 0;
+    std::uint64_t syncs_ended_ = 0;
     int& commits_left_;
 };
 
@@ -188,9 +193,37 @@ TEST(shard_set, refuses_a_shard_from_an_earlier_backup) {
     const Bytes earlier = **machine.disk(1).get(Table::notes(), key);
     ShardSet set = machine.set_of({0, 1});
     ASSERT_TRUE(set.open(partitions));
-    ASSERT_TRUE(set.commit(Durability::os, true));
+    ASSERT_TRUE(set.commit(Durability::os, Seal::now));
     ASSERT_TRUE(machine.disk(1).put(Table::notes(), key, earlier));
     EXPECT_EQ(machine.start(2).error().message, "shard 1 and shard 0 are from different times");
+}
+
+TEST(shard_set, seals_beside_the_loop_with_the_first_shard_last) {
+    Machine machine;
+    ASSERT_TRUE(machine.start(2));
+    ShardSet set = machine.set_of({0, 1});
+    ASSERT_TRUE(set.open(partitions));
+    const auto seal_of = [&](unsigned shard) {
+        return (*ShardSet::read_note(machine.disk(shard), shard))->seal;
+    };
+    const std::uint64_t before = seal_of(0);
+    const int syncs_left = machine.commits_left;
+    const auto commit_and_expect = [&](Seal seal, unsigned first, unsigned second) {
+        ASSERT_TRUE(set.commit(Durability::os, seal));
+        EXPECT_EQ(seal_of(0) - before, first);
+        EXPECT_EQ(seal_of(1) - before, second);
+    };
+    commit_and_expect(Seal::soon, 0, 1);
+    commit_and_expect(Seal::soon, 0, 1);
+    machine.disk(0).end_sync();
+    commit_and_expect(Seal::none, 0, 1);
+    machine.disk(1).end_sync();
+    commit_and_expect(Seal::none, 1, 1);
+    // The second request waits too, or a crash could leave the shards two apart.
+    commit_and_expect(Seal::none, 1, 1);
+    for (const unsigned shard : {0u, 1u}) machine.disk(shard).end_sync();
+    commit_and_expect(Seal::none, 1, 2);
+    EXPECT_EQ(machine.commits_left, syncs_left) << "no commit has waited for the disk";
 }
 
 TEST(shard_set, lets_one_shard_finish_its_upkeep_before_the_next_begins) {

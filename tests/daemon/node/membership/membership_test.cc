@@ -16,8 +16,27 @@ class GossipNetwork {
     struct GossipNode {
         NodeFixture work;
         Membership members;
+        std::optional<RingState> saved;
         GossipNode(NodeOptions options, std::optional<RingState> ring)
-            : work(std::move(options)), members(work.runtime, std::move(ring)) {}
+            : work(std::move(options)), members(work.runtime, std::move(ring)) {
+            save();
+        }
+
+        void save() {
+            const auto done = work.save();
+            if (!done || !done->ring) return;
+            saved = done->ring;
+            members.on_ring_saved(*done->ring);
+        }
+        Result<wire::StageReply> stage(const wire::StageRequest& request) {
+            auto reply = members.stage(request);
+            save();
+            return reply;
+        }
+        void on(const wire::PeerEnvelope& from, const auto& message) {
+            members.on(from, message);
+            save();
+        }
     };
 
     GossipNode& add(NodeOptions options, std::optional<RingState> ring = {}) {
@@ -40,6 +59,7 @@ class GossipNetwork {
         for (auto& node : nodes_) {
             node->work.pass(time);
             node->members.tick();
+            node->save();
         }
         settle();
     }
@@ -63,9 +83,9 @@ class GossipNetwork {
                                       : self.id != letter.node)
                 continue;
             if (const auto* digest = std::get_if<wire::GossipDigest>(&letter.message))
-                to->members.on(envelope(from), *digest);
+                to->on(envelope(from), *digest);
             if (const auto* state = std::get_if<wire::GossipState>(&letter.message))
-                to->members.on(envelope(from), *state);
+                to->on(envelope(from), *state);
             return true;
         }
         return false;
@@ -73,6 +93,10 @@ class GossipNetwork {
 
     std::vector<std::unique_ptr<GossipNode>> nodes_;
 };
+
+wire::PeerEnvelope envelope_of(unsigned index) {
+    return {.from = Bytes(node_id(index).bytes()), .peer_address = member(index).peer_address};
+}
 
 NodeOptions waiting_options(unsigned index) {
     NodeOptions options = options_of(index);
@@ -93,12 +117,15 @@ std::string outcome(const Result<T>& result) {
 }
 
 /// As if all had voted for the present plan.
-Result<void> commit_planned(Membership& members) {
+Result<void> commit_planned(GossipNetwork::GossipNode& node) {
+    Membership& members = node.members;
     const auto planned = members.plan();
     if (!planned) return std::unexpected(planned.error());
     const auto epoch = members.proposed({planned->plan});
     if (!epoch) return std::unexpected(epoch.error());
-    return members.chosen(wire::encode(*epoch));
+    auto chosen = members.chosen(wire::encode(*epoch));
+    node.save();
+    return chosen;
 }
 
 // ----------------------------------------------------------------------------- beginnings
@@ -107,8 +134,8 @@ TEST(members, found_a_cluster_without_seeds_and_have_it_persisted) {
     GossipNetwork network;
     auto& founder = network.add(options_of(0));
     EXPECT_TRUE(founder.members.joined());
-    ASSERT_TRUE(founder.work.runtime.outbox.ring.has_value());
-    EXPECT_EQ(*founder.work.runtime.outbox.ring, *founder.members.ring());
+    ASSERT_TRUE(founder.saved.has_value());
+    EXPECT_EQ(*founder.saved, *founder.members.ring());
     EXPECT_EQ(founder.work.runtime.routes.number(), 1u);
     EXPECT_EQ(founder.work.runtime.cluster, founder.members.ring()->cluster);
 }
@@ -117,7 +144,7 @@ TEST(members, take_up_a_persisted_ring_without_persisting_it_again) {
     GossipNetwork network;
     auto& node = network.add(options_of(1), ring_of(3));
     EXPECT_TRUE(node.members.joined());
-    EXPECT_FALSE(node.work.runtime.outbox.ring.has_value());
+    EXPECT_FALSE(node.saved.has_value());
     EXPECT_EQ(node.work.runtime.routes.number(), 2u);
 }
 
@@ -166,32 +193,77 @@ TEST(members, form_a_ring_that_all_new_members_learn_at_once) {
     auto& founder = network.add(options_of(0));
     auto& second = network.add(waiting_options(1));
     auto& third = network.add(waiting_options(2));
-    ASSERT_EQ(outcome(founder.members.stage(join_request(1))), "ok");
-    const auto staged_two = founder.members.stage(join_request(2));
+    ASSERT_EQ(outcome(founder.stage(join_request(1))), "ok");
+    const auto staged_two = founder.stage(join_request(2));
     ASSERT_EQ(outcome(staged_two), "ok");
     EXPECT_EQ(staged_two->staged, 2u);
     founder.work.runtime.outbox.clear();
-    const auto committed = commit_planned(founder.members);
+    founder.saved.reset();
+    const auto committed = commit_planned(founder);
     ASSERT_EQ(outcome(committed), "ok");
     EXPECT_EQ(founder.members.ring()->head().number, 2u);
-    EXPECT_TRUE(founder.work.runtime.outbox.ring.has_value());
+    EXPECT_TRUE(founder.saved.has_value());
     network.settle();
     for (auto* node : {&second, &third}) {
         EXPECT_TRUE(node->members.joined());
-        ASSERT_TRUE(node->work.runtime.outbox.ring.has_value());
-        EXPECT_EQ(*node->work.runtime.outbox.ring, *founder.members.ring());
+        ASSERT_TRUE(node->saved.has_value());
+        EXPECT_EQ(*node->saved, *founder.members.ring());
         EXPECT_EQ(node->work.runtime.routes.members().size(), 3u);
     }
     EXPECT_EQ(founder.members.ring()->head().proposer, node_id(0));
     EXPECT_TRUE(validate(*founder.members.ring()).has_value());
 }
 
+TEST(members, use_and_tell_a_change_only_when_it_is_saved) {
+    GossipNetwork network;
+    auto& node = network.add(options_of(0), ring_of(3));
+    ASSERT_EQ(outcome(node.members.stage(join_request(5))), "ok");
+    EXPECT_TRUE(node.members.is_saving_change());
+    EXPECT_EQ(*node.members.ring(), ring_of(3));
+    EXPECT_TRUE(node.work.said().empty());
+    node.save();
+    EXPECT_FALSE(node.members.is_saving_change());
+    EXPECT_EQ(staged(*node.members.ring()).size(), 1u);
+    EXPECT_EQ(node.work.said_of<wire::GossipState>().size(), 2u);
+}
+
+TEST(members, gather_notes_of_progress_while_a_save_runs) {
+    GossipNetwork network;
+    auto& node = network.add(options_of(0), ring_of(3));
+    ASSERT_EQ(outcome(node.stage(join_request(5))), "ok");
+    ASSERT_EQ(outcome(commit_planned(node)), "ok");
+    NodeRuntime& runtime = node.work.runtime;
+    std::vector<std::uint16_t> noted;
+    const auto hear_note = [&](std::uint16_t partition) {
+        RingState theirs = *node.members.ring();
+        ASSERT_TRUE(note_synced(theirs, node_id(5), partition));
+        node.members.on(envelope_of(5), wire::GossipState{wire::encode(theirs), false});
+        runtime.saves.gather(runtime.outbox);
+        (void)runtime.saves.begin();
+        noted.push_back(partition);
+    };
+    const auto in_force = [&] {
+        return std::ranges::count_if(noted, [&](std::uint16_t partition) {
+            return runtime.routes.is_synced(node_id(5), partition);
+        });
+    };
+    for (const std::uint16_t partition : runtime.routes.owned_by(node_id(5))) hear_note(partition);
+    ASSERT_GE(noted.size(), 3u);
+    EXPECT_FALSE(node.members.is_saving_change());
+    EXPECT_EQ(in_force(), 0);
+    node.members.on_ring_saved(*runtime.saves.end().ring);
+    EXPECT_EQ(in_force(), 1);
+    node.save();
+    EXPECT_EQ(in_force(), std::ssize(noted)) << "one save for all that came meanwhile";
+    EXPECT_EQ(node.members.unsaved(), nullptr);
+}
+
 TEST(members, reach_a_new_member_by_gossip_when_the_first_message_is_lost) {
     GossipNetwork network;
     auto& founder = network.add(options_of(0));
     auto& second = network.add(waiting_options(1));
-    ASSERT_EQ(outcome(founder.members.stage(join_request(1))), "ok");
-    ASSERT_EQ(outcome(commit_planned(founder.members)), "ok");
+    ASSERT_EQ(outcome(founder.stage(join_request(1))), "ok");
+    ASSERT_EQ(outcome(commit_planned(founder)), "ok");
     founder.work.said();  // lost
     network.pass(1s);
     EXPECT_TRUE(second.members.joined());
@@ -200,12 +272,12 @@ TEST(members, reach_a_new_member_by_gossip_when_the_first_message_is_lost) {
 TEST(members, plan_the_same_until_something_else_is_staged) {
     GossipNetwork network;
     auto& founder = network.add(options_of(0));
-    ASSERT_EQ(outcome(founder.members.stage(join_request(1))), "ok");
+    ASSERT_EQ(outcome(founder.stage(join_request(1))), "ok");
     const auto first = founder.members.plan();
     ASSERT_EQ(outcome(first), "ok");
     EXPECT_EQ(founder.members.plan()->plan, first->plan);
     EXPECT_EQ(wire::plan_id(*wire::decode_epoch(first->epoch)), first->plan);
-    ASSERT_EQ(outcome(founder.members.stage(join_request(2))), "ok");
+    ASSERT_EQ(outcome(founder.stage(join_request(2))), "ok");
     EXPECT_NE(founder.members.plan()->plan, first->plan);
     EXPECT_EQ(outcome(founder.members.proposed({first->plan})), "stale_plan");
     EXPECT_EQ(founder.members.ring()->head().number, 1u);
@@ -215,14 +287,13 @@ TEST(members, refuse_to_take_back_what_takes_a_change_back) {
     GossipNetwork network;
     auto& node = network.add(options_of(0), ring_of(3));
     const wire::StageRequest cancel{.kind = wire::stage_cancel};
-    ASSERT_EQ(outcome(node.members.stage(join_request(5))), "ok");
-    ASSERT_EQ(outcome(commit_planned(node.members)), "ok");
-    ASSERT_EQ(outcome(node.members.stage(cancel)), "ok");
-    EXPECT_EQ(outcome(node.members.stage(cancel)), "ok") << "it is not committed yet";
-    ASSERT_EQ(outcome(commit_planned(node.members)), "ok");
+    ASSERT_EQ(outcome(node.stage(join_request(5))), "ok");
+    ASSERT_EQ(outcome(commit_planned(node)), "ok");
+    ASSERT_EQ(outcome(node.stage(cancel)), "ok");
+    EXPECT_EQ(outcome(node.stage(cancel)), "ok") << "it is not committed yet";
+    ASSERT_EQ(outcome(commit_planned(node)), "ok");
     ASSERT_TRUE(is_moving(*node.members.ring()));
-    EXPECT_EQ(outcome(node.members.stage(cancel)), "refused")
-        << "who has heard no answer says it again";
+    EXPECT_EQ(outcome(node.stage(cancel)), "refused") << "who has heard no answer says it again";
     EXPECT_EQ(node.members.ring()->head().members.size(), 3u);
 }
 
@@ -237,7 +308,7 @@ TEST(members, refuse_to_plan_or_commit_when_nothing_is_staged) {
 TEST(members, follow_a_ring_with_none_that_was_planned_on_another) {
     GossipNetwork network;
     auto& node = network.add(options_of(0), ring_of(3));
-    ASSERT_EQ(outcome(node.members.stage(join_request(5))), "ok");
+    ASSERT_EQ(outcome(node.stage(join_request(5))), "ok");
     const auto epoch = node.members.proposed({node.members.plan()->plan});
     ASSERT_EQ(outcome(epoch), "ok");
     EXPECT_TRUE(node.members.may_follow(wire::encode(*epoch)));
@@ -252,7 +323,7 @@ TEST(members, follow_a_ring_with_none_that_was_planned_on_another) {
 TEST(members, take_no_change_while_waiting) {
     GossipNetwork network;
     auto& waiting = network.add(waiting_options(1));
-    EXPECT_EQ(outcome(waiting.members.stage(join_request(2))), "not_joined");
+    EXPECT_EQ(outcome(waiting.stage(join_request(2))), "not_joined");
     EXPECT_EQ(outcome(waiting.members.plan()), "not_joined");
     EXPECT_EQ(outcome(waiting.members.proposed({"p-00000000"})), "not_joined");
 }
@@ -264,19 +335,19 @@ TEST(members, take_what_is_staged_already_for_done) {
     leave.kind = 2;
     leave.node_id = Bytes(node_id(2).bytes());
     for (const wire::StageRequest& request : {join_request(5), leave}) {
-        const auto first = node.members.stage(request);
+        const auto first = node.stage(request);
         ASSERT_TRUE(first.has_value());
-        const auto again = node.members.stage(request);
+        const auto again = node.stage(request);
         ASSERT_TRUE(again.has_value()) << "the answer was lost, and it is asked once more";
         EXPECT_EQ(again->staged, first->staged);
     }
-    EXPECT_EQ(outcome(node.members.stage(join_request(5))), "ok");
+    EXPECT_EQ(outcome(node.stage(join_request(5))), "ok");
 }
 
 TEST(members, stage_only_what_makes_sense) {
     GossipNetwork network;
     auto& founder = network.add(options_of(0));
-    ASSERT_EQ(outcome(founder.members.stage(join_request(1))), "ok");
+    ASSERT_EQ(outcome(founder.stage(join_request(1))), "ok");
     const auto with = [](unsigned index, auto change) {
         wire::StageRequest request = join_request(index);
         change(request);
@@ -310,9 +381,9 @@ TEST(members, stage_only_what_makes_sense) {
         {with(2, [](Request& r) { r.client_address = "10.0.0.3"; }), "ok"},
     };
     for (std::size_t i = 0; i < cases.size(); ++i)
-        EXPECT_EQ(outcome(founder.members.stage(cases[i].first)), cases[i].second) << "case " << i;
+        EXPECT_EQ(outcome(founder.stage(cases[i].first)), cases[i].second) << "case " << i;
     EXPECT_TRUE(validate(*founder.members.ring()).has_value());
-    EXPECT_EQ(outcome(commit_planned(founder.members)), "ok");
+    EXPECT_EQ(outcome(commit_planned(founder)), "ok");
     EXPECT_EQ(founder.work.runtime.routes.members().size(), 3u);
 }
 
@@ -325,11 +396,11 @@ TEST(members, converge_whoever_gossips_first) {
     for (unsigned i = 0; i < 5; ++i) houses.push_back(&network.add(options_of(i), ring));
     // Three of them are told something that the others do not know.
     for (unsigned i = 0; i < 3; ++i)
-        ASSERT_EQ(outcome(houses[i]->members.stage(join_request(10 + i))), "ok");
+        ASSERT_EQ(outcome(houses[i]->stage(join_request(10 + i))), "ok");
     for (int second = 0; second < 30; ++second) network.pass(1s);
     for (auto* node : houses) {
         EXPECT_EQ(*node->members.ring(), *houses[0]->members.ring());
-        EXPECT_EQ(*node->work.runtime.outbox.ring, *node->members.ring());
+        EXPECT_EQ(*node->saved, *node->members.ring());
     }
     EXPECT_EQ(staged(*houses[4]->members.ring()).size(), 3u);
     // Equal states have nothing more to say than their digests.
@@ -351,10 +422,9 @@ TEST(members, do_not_join_a_ring_that_does_not_name_them) {
     GossipNetwork network;
     auto& stray = network.add(waiting_options(7));
     auto& other = network.add(options_of(0), ring_of(3));
-    stray.members.on(GossipNetwork::envelope(other),
-                     wire::GossipState{wire::encode(ring_of(3)), true});
+    stray.on(GossipNetwork::envelope(other), wire::GossipState{wire::encode(ring_of(3)), true});
     EXPECT_EQ(stray.members.ring(), nullptr);
-    EXPECT_FALSE(stray.work.runtime.outbox.ring.has_value());
+    EXPECT_FALSE(stray.saved.has_value());
 }
 
 TEST(members, join_only_the_cluster_that_they_were_started_for) {
@@ -365,13 +435,13 @@ TEST(members, join_only_the_cluster_that_they_were_started_for) {
     auto& choosy = network.add(options);
     auto& other = network.add(options_of(0), ring_of(3));
     for (int i = 0; i < 3; ++i)
-        choosy.members.on(GossipNetwork::envelope(other),
-                          wire::GossipState{wire::encode(ring_of(3)), false});
+        choosy.on(GossipNetwork::envelope(other),
+                  wire::GossipState{wire::encode(ring_of(3)), false});
     EXPECT_EQ(choosy.members.ring(), nullptr);
     EXPECT_EQ(choosy.work.logged("was started for cluster orders"), 1u);
     ClusterSettings orders{.name = "orders", .partitions = 8};
-    choosy.members.on(GossipNetwork::envelope(other),
-                      wire::GossipState{wire::encode(ring_of(3, orders)), false});
+    choosy.on(GossipNetwork::envelope(other),
+              wire::GossipState{wire::encode(ring_of(3, orders)), false});
     EXPECT_TRUE(choosy.members.joined());
 }
 
@@ -392,7 +462,7 @@ TEST(members, refuse_another_cluster_and_say_so_once) {
     // Even when the envelope does not admit it.
     wire::PeerEnvelope disguised = GossipNetwork::envelope(theirs);
     disguised.cluster.clear();
-    ours.members.on(disguised, wire::GossipState{wire::encode(foreign), true});
+    ours.on(disguised, wire::GossipState{wire::encode(foreign), true});
     EXPECT_EQ(*ours.members.ring(), before);
 }
 
@@ -401,8 +471,7 @@ TEST(members, refuse_a_ring_that_forks_from_theirs) {
     auto& ours = network.add(options_of(0), ring_of(2));
     auto& theirs = network.add(options_of(1), ring_of(3));
     const RingState before = *ours.members.ring();
-    ours.members.on(GossipNetwork::envelope(theirs),
-                    wire::GossipState{wire::encode(ring_of(3)), true});
+    ours.on(GossipNetwork::envelope(theirs), wire::GossipState{wire::encode(ring_of(3)), true});
     EXPECT_EQ(*ours.members.ring(), before);
     EXPECT_EQ(ours.work.logged("SPLIT"), 1u);
     EXPECT_TRUE(ours.work.said().empty());
@@ -413,7 +482,7 @@ TEST(members, drop_gossip_that_is_no_ring) {
     auto& ours = network.add(options_of(0), ring_of(2));
     auto& theirs = network.add(options_of(1), ring_of(2));
     for (const Bytes& state : {Bytes{}, Bytes("nonsense"), wire::encode(ring_of(2)).substr(0, 50)})
-        ours.members.on(GossipNetwork::envelope(theirs), wire::GossipState{state, true});
+        ours.on(GossipNetwork::envelope(theirs), wire::GossipState{state, true});
     EXPECT_EQ(ours.work.runtime.counters.of("gossip.bad"), 3u);
     EXPECT_TRUE(ours.work.said().empty());
 }

@@ -79,6 +79,14 @@ class NodeFixture {
         runtime.step({runtime.now.instant + time, runtime.now.wall_ms + milliseconds.count()});
     }
 
+    /// Does the save that the steps have asked for, if there is one.
+    std::optional<Save> save() {
+        runtime.saves.gather(runtime.outbox);
+        runtime.outbox.sync = false;
+        if (runtime.saves.begin() == nullptr) return std::nullopt;
+        return runtime.saves.end();
+    }
+
     /// What was said since it was last asked.
     std::vector<Outbox::ToPeer> said() { return std::exchange(runtime.outbox.peers, {}); }
     template <typename Message>

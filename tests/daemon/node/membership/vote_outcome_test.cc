@@ -9,6 +9,7 @@
 
 #include "daemon/node/node.h"
 #include "tests/daemon/node/membership/vote_seat.h"
+#include "tests/daemon/node/take_round.h"
 
 namespace dynamo::test {
 namespace {
@@ -302,17 +303,20 @@ TEST(node, ends_a_vote_of_its_last_run) {
     const Now later{start.instant + until_taken_over, start.wall_ms + 10'000};
     EXPECT_LE(node.wake_at(), later.instant);
     node.tick(later);
+    const auto is_ask = [](const auto& to) { return std::holds_alternative<VoteAsk>(to.message); };
+    EXPECT_TRUE(std::ranges::none_of(node.outbox().peers, is_ask)) << "its promise is not saved";
+    const Outbox sent = take_round(node, storage);
     std::size_t asked = 0;
-    for (const auto& to : node.outbox().peers)
+    for (const auto& to : sent.peers)
         if (const auto* ask = std::get_if<VoteAsk>(&to.message)) {
             ++asked;
             EXPECT_EQ(ask->number, 3u);
             EXPECT_EQ(ask->round, 5u);
         }
     EXPECT_EQ(asked, 2u);
-    ASSERT_TRUE(node.outbox().vote) << "to be kept before the questions leave";
-    EXPECT_EQ(node.outbox().vote->promised, (Ballot{5, node_id(1)}));
-    EXPECT_EQ(node.outbox().vote->value, accepted);
+    ASSERT_TRUE(sent.vote);
+    EXPECT_EQ(sent.vote->promised, (Ballot{5, node_id(1)}));
+    EXPECT_EQ(sent.vote->value, accepted);
 }
 
 }  // namespace

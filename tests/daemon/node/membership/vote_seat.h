@@ -54,8 +54,12 @@ struct Seat {
         const std::uint64_t revision = members.revision();
         action();
         if (newcomers_answer) greet_back();
-        if (members.revision() != revision) vote.on_ring();
-        if (work.runtime.outbox.vote) kept = std::exchange(work.runtime.outbox.vote, {});
+        for (auto save = work.save(); save; save = work.save()) {
+            if (save->vote) kept = save->vote;
+            if (save->ring) members.on_ring_saved(*save->ring);
+            if (members.revision() != revision) vote.on_ring();
+            vote.on_saved();
+        }
         return work.said();
     }
     void greet_back() {

@@ -163,12 +163,17 @@ TEST_F(RegisterMoves, no_vote_confirms_a_record_with_an_ordinary_sibling) {
 TEST_F(RegisterMoves, no_request_waits_for_gossip) {
     put_all();
     std::size_t behind = 0;
+    std::size_t unasked = 0;
+    bool is_committed = false;
     rig.filter = [&](std::size_t, std::size_t, const wire::PeerMessage& message) {
         const auto* reply = std::get_if<wire::RegisterReply>(&message);
         if (reply != nullptr && reply->status == wire::PeerStatusCode::behind) ++behind;
-        return true;
+        // Some news are lost, so that the nodes learn of progress at different times.
+        const auto* state = std::get_if<wire::GossipState>(&message);
+        return !(is_committed && state != nullptr && !state->answer && ++unasked % 2 == 0);
     };
     rig.leave(leaves);
+    is_committed = true;
     for (int step = 0; step < 100; ++step) {
         std::vector<std::size_t> requests;
         for (const std::size_t node : rig.owners(key(0)))

@@ -219,7 +219,7 @@ TEST(lacking, is_nothing_that_was_learnt_or_had_before) {
 
 // ----------------------------------------------------------------------------- sealing
 
-TEST(gain, counts_only_when_it_is_on_the_disk_for_certain) {
+TEST(gain, is_reported_only_when_it_is_committed) {
     Mover mover(3, with_one_moved());
     mover.learn_from(0);
     mover.learn_from(1);
@@ -228,8 +228,8 @@ TEST(gain, counts_only_when_it_is_on_the_disk_for_certain) {
     EXPECT_LE(mover.transfer.wake_at(), mover.runtime.now.instant + 50ms);
     mover.pass(50ms);
     mover.transfer.tick();
-    EXPECT_TRUE(mover.runtime.outbox.sync) << "the commit of this step waits for the disk";
-    EXPECT_TRUE(mover.storage.has_changes()) << "so there must be one";
+    EXPECT_TRUE(mover.runtime.outbox.sync) << "the commit of this step is synced";
+    EXPECT_TRUE(mover.runtime.outbox.seals);
     EXPECT_TRUE(mover.transfer.take_complete().empty()) << "which it has not done yet";
     mover.pass(1ms);
     mover.transfer.tick();

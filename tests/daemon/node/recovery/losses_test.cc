@@ -109,9 +109,9 @@ TEST(losses, are_stored_again_only_if_their_own_commit_fails) {
     Losses losses;
     losses.lose(1, today);
     ASSERT_TRUE(losses.store(storage, 7));
-    EXPECT_FALSE(losses.is_durable(7));
+    EXPECT_FALSE(losses.is_committed(7));
     losses.rolled_back(8);
-    EXPECT_TRUE(losses.is_durable(8));
+    EXPECT_TRUE(losses.is_committed(8));
     losses.rolled_back(7);
     EXPECT_TRUE(losses.is_changed());
 }

@@ -29,6 +29,7 @@ RingState ring_without_the_first() {
 
 void commit_losses(NodeFixture& node) {
     ASSERT_TRUE(node.runtime.store_losses());
+    ASSERT_TRUE(node.save());
     node.runtime.outbox.clear();
 }
 

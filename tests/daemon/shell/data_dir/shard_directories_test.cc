@@ -55,7 +55,7 @@ class shard : public testing::Test {
         for (std::uint16_t at = 0; at < 2; ++at)
             ASSERT_TRUE(shards->storages[at]->put(Table::objects(at), key_in(at),
                                                   CheckedRows::value(key_in(at), "v")));
-        ASSERT_TRUE(shards->set.commit(Durability::os, false));
+        ASSERT_TRUE(shards->set.commit(Durability::os, Seal::none));
     }
     void fill() {
         const auto storage = open();
@@ -371,7 +371,7 @@ TEST_F(shard, one_that_is_left_over_does_not_cost_the_data_of_a_whole_first_one)
     {
         auto shards = open_several(1);
         ASSERT_TRUE(shards->storages[0]->put(Table::objects(0), key, value));
-        ASSERT_TRUE(shards->set.commit(Durability::os, false));
+        ASSERT_TRUE(shards->set.commit(Durability::os, Seal::none));
     }
     std::filesystem::rename(directory_ / "away", shard_->path(1));
     const auto refused = open_several(1);

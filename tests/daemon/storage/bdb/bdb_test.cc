@@ -52,7 +52,7 @@ TEST_F(bdb_storage, keeps_one_file_per_partition_and_removes_a_dropped_one) {
     ASSERT_TRUE(storage_->drop(Table::objects(17)));
     EXPECT_TRUE(std::filesystem::exists(file("objects-0017.db")));
     commit();
-    EXPECT_FALSE(std::filesystem::exists(file("objects-0017.db")));
+    EXPECT_TRUE(is_soon_gone("objects-0017.db"));
     put(Table::objects(17), "b", "2");
     commit();
     reopen();
@@ -60,6 +60,30 @@ TEST_F(bdb_storage, keeps_one_file_per_partition_and_removes_a_dropped_one) {
     EXPECT_TRUE(std::filesystem::exists(file("objects-0017.1.db")));
     EXPECT_EQ(get(Table::objects(17), "a"), std::nullopt);
     EXPECT_EQ(get(Table::objects(17), "b"), "2");
+}
+
+TEST_F(bdb_storage, cuts_a_file_only_when_the_log_can_undo_that) {
+    open();
+    put(Table::objects(1), "a", Bytes(100000, '1'));
+    commit();
+    reopen();
+    const auto before = std::filesystem::file_size(file("objects-0001.db"));
+    ASSERT_TRUE(storage_->erase(Table::objects(1), "a"));
+    EXPECT_EQ(std::filesystem::file_size(file("objects-0001.db")), before);
+    storage_->rollback();
+    reopen();
+    EXPECT_EQ(get(Table::objects(1), "a"), Bytes(100000, '1'));
+
+    put(Table::objects(1), "a", Bytes(200000, '2'));
+    commit();
+    reopen();
+    EXPECT_EQ(get(Table::objects(1), "a"), Bytes(200000, '2'));
+
+    const auto longer = std::filesystem::file_size(file("objects-0001.db"));
+    ASSERT_TRUE(storage_->erase(Table::objects(1), "a"));
+    commit();
+    close();
+    EXPECT_LT(std::filesystem::file_size(file("objects-0001.db")), longer);
 }
 
 TEST_F(bdb_storage, a_rolled_back_drop_keeps_the_file_over_a_close) {

@@ -12,12 +12,14 @@
 #include <unistd.h>
 
 #include <cerrno>
+#include <chrono>
 #include <cstring>
 #include <filesystem>
 #include <fstream>
 #include <memory>
 #include <mutex>
 #include <string>
+#include <thread>
 #include <vector>
 
 #include "daemon/fs/files.h"
@@ -102,6 +104,16 @@ class BdbTest : public testing::Test {
         });
         EXPECT_TRUE(scanned) << scanned.error().message;
         return rows;
+    }
+
+    /// A worker deletes the file of a table.
+    [[nodiscard]] bool is_soon_gone(const std::string& name) const {
+        const auto deadline = std::chrono::steady_clock::now() + std::chrono::minutes(1);
+        while (std::filesystem::exists(file(name))) {
+            if (std::chrono::steady_clock::now() >= deadline) return false;
+            std::this_thread::sleep_for(std::chrono::milliseconds(1));
+        }
+        return true;
     }
 
     /// Runs `work` on an open environment in a child that then ends as kill -9 would end it.

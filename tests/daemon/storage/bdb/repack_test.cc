@@ -112,7 +112,7 @@ TEST_F(bdb_repack, leaves_a_file_alone_that_is_half_full) {
     EXPECT_TRUE(std::filesystem::exists(file("objects-0001.db")));
     // But not when every byte counts.
     tidy(true);
-    EXPECT_FALSE(std::filesystem::exists(file("objects-0001.db")));
+    EXPECT_TRUE(is_soon_gone("objects-0001.db"));
     EXPECT_EQ(stored(), model_);
 }
 

@@ -405,6 +405,24 @@ TEST_F(SalvageAfterCrash, one_wrong_byte_in_the_log_costs_nothing) {
     expect_all_but({});
 }
 
+TEST_F(SalvageTest, the_file_of_a_dropped_table_that_outlived_a_crash_brings_no_row_back) {
+    options_.buffer_bytes = 1u << 20;
+    const auto dropped = table_file();
+    const Bytes content = content_of(dropped);
+    model_ = version_of(table, '2', 7);
+    run_and_crash([&](Storage& storage) {
+        return storage.drop(table) && storage.commit(Durability::os) &&
+               write(storage, table, model_);
+    });
+    std::ofstream(dropped, std::ios::binary) << content;
+    const auto log = files_with("log.").front();
+    flip_bit(log, content_of(log).find(model_[CheckedRows::key(1, 7)]));
+    EXPECT_EQ(open_error().code, Code::corrupt);
+    EXPECT_EQ(rebuild().incomplete_tables, 0u);
+    close();
+    expect_all_but({});
+}
+
 // The library would take the damage for the end of the log, and cut it there.
 TEST_F(SalvageTest, a_wrong_byte_in_the_first_commit_after_a_start_is_noticed) {
     options_.buffer_bytes = 1u << 20;
@@ -671,7 +689,10 @@ TEST_F(SalvageTest, a_file_that_the_library_has_made_shorter_is_not_damaged) {
     run_and_crash([&](Storage& storage) {
         return storage.erase(table, key) && storage.commit(Durability::os);
     });
-    ASSERT_LT(std::filesystem::file_size(table_file()), before);
+    ASSERT_EQ(std::filesystem::file_size(table_file()), before)
+        << "it is cut before its log is synced";
+    // As the next checkpoint does it.
+    std::filesystem::resize_file(table_file(), before - page_bytes);
     expect_all_but({});
     EXPECT_THAT(notices_, testing::Not(HasSubstr("damaged")));
 }

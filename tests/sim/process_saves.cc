@@ -1,0 +1,99 @@
+// The saves of a process, as daemon/shell/node_files.cc does them: beside the turns, part by part.
+#include <utility>
+
+#include "daemon/node/round.h"
+#include "libdynamo/wire/state_codec.h"
+#include "tests/sim/process.h"
+
+namespace dynamo::sim {
+
+/// Lists what carry_out() does, in its order, to be done later.
+class Process::SaveParts final : public SaveIo {
+  public:
+    explicit SaveParts(Process& process) : process_(process) {}
+
+    Result<void> sync_shards(bool /*secures_notes*/) override {
+        for (unsigned shard = 0; shard < process_.loops_; ++shard) {
+            const std::uint64_t commit = process_.disk_.last_commit(shard);
+            if (process_.shards_->shards()[shard]->synced() >= commit) continue;
+            parts.emplace_back([&process = process_, shard, commit] {
+                if (process.disk_.sync(shard, commit) || has_bug(Bug::failed_sync_forgotten))
+                    return;
+                process.world_.marks.hit(Mark::sync_failed);
+                process.die_of("a sync failed");
+            });
+        }
+        return {};
+    }
+
+    Result<void> save_ring(const RingState& ring) override {
+        std::vector<std::uint64_t> commits;
+        commits.reserve(process_.loops_);
+        for (unsigned shard = 0; shard < process_.loops_; ++shard)
+            commits.push_back(process_.disk_.last_commit(shard));
+        parts.emplace_back([&process = process_, ring, commits] {
+            for (unsigned shard = 0; shard < commits.size(); ++shard)
+                if (process.shards_->shards()[shard]->synced() < commits[shard])
+                    process.world_.verdict.fail(
+                        rule::durable, {},
+                        process.options_.self.name + " saves a ring before the data that it names");
+            if (process.world_.trace.wordy())
+                process.world_.say(process.options_.self.name + " saves ring " +
+                                   std::to_string(ring.head().number));
+            process.ring_ = wire::encode(ring);
+            process.around_.saved_ring(process.index_, ring);
+        });
+        return {};
+    }
+
+    Result<void> save_vote(const wire::Ballots& vote) override {
+        parts.emplace_back([&process = process_, vote] { process.vote_ = vote; });
+        return {};
+    }
+
+    std::deque<std::function<void()>> parts;
+
+  private:
+    Process& process_;
+};
+
+void Process::begin_save(const Save& save) {
+    SaveParts list(*this);
+    (void)carry_out(save, list);
+    // A daemon that creates a cluster at its start waits for this save before it serves.
+    if (ring_.empty() && node_->ring()) {
+        for (const auto& part : list.parts) part();
+        has_saved_ = true;
+        return;
+    }
+    std::optional<std::size_t> crashes_with;
+    if (armed_ == Boundary::in_save && (save.ring || save.vote || save.secures_notes))
+        crashes_with = world_.chance.at(Stream::save, index_, turns_).below(list.parts.size() + 1);
+    // The round that has begun it is not over yet.
+    world_.timeline.after(Duration(0),
+                          [this, parts = std::move(list.parts), crashes_with, run = runs_] {
+                              if (run == runs_ && node_) go_on_saving(parts, crashes_with);
+                          });
+}
+
+void Process::go_on_saving(std::deque<std::function<void()>> parts,
+                           std::optional<std::size_t> crashes_with) {
+    if (crashes_with == parts.size() && armed_ == Boundary::in_save) {
+        world_.marks.hit(Mark::crash_in_save);
+        return crash(Boundary::in_save);
+    }
+    if (parts.empty()) {
+        has_saved_ = true;
+        return wake(world_.timeline.now());
+    }
+    const Duration drawn = disk_time(world_.chance.at(Stream::sync, index_, ++syncs_));
+    world_.timeline.after(sync_time_ > Duration{0} ? sync_time_ : drawn,
+                          [this, parts = std::move(parts), crashes_with, run = runs_]() mutable {
+                              if (run != runs_ || !node_) return;
+                              parts.front()();
+                              parts.pop_front();
+                              if (node_) go_on_saving(std::move(parts), crashes_with);
+                          });
+}
+
+}  // namespace dynamo::sim
