@@ -425,7 +425,7 @@ void Membership::adopt(RingState ring, Source source) {
         has_new_head || source != Source::gossip_or_note || ring.history != before->history;
     forget_rings(ring, runtime_.options.kept_rings);
     creates_at_.reset();
-    if (!unsaved_) unsaved_.emplace();
+    if (!unsaved_) unsaved_ = Unsaved{};
     Unsaved& unsaved = *unsaved_;
     unsaved.ring = std::move(ring);
     unsaved.save = runtime_.saves.next();

@@ -27,7 +27,7 @@ namespace dynamo::sim {
 class Callers {
   public:
     Callers(World& world, Cluster& cluster)
-        : world_(world), cluster_(cluster), expiries_(world), backups_(world, cluster) {}
+        : world_(world), cluster_(cluster), expiries_(world, cluster), backups_(world, cluster) {}
 
     /// Starts the programs of the setup. They begin no call after the faults have ended.
     void begin();

@@ -4,6 +4,7 @@
 #include <cstdlib>
 #include <string>
 
+#include "libdynamo/wire/state_codec.h"
 #include "tests/sim/client/host.h"
 #include "tests/sim/cluster.h"
 
@@ -16,6 +17,14 @@ constexpr std::chrono::milliseconds story_long_ttl = std::chrono::minutes(45);
 /// The atlas and the ledger protect the copies of a version, and know nothing of a touch.
 bool keeps_expiries(const Setup& setup) {
     return setup.keeps_all_copies() && !setup.has(Fault::clock) && !setup.has(Fault::skew);
+}
+
+bool was_resent(const Cluster& cluster, const Bytes& key, const Stored& stored) {
+    const auto context =
+        wire::decode_context(stored.context.octets, cluster.id(), position_of(key));
+    return context && std::ranges::any_of(context->seen.entries(), [](const Clock::Entry& entry) {
+               return entry.actor.node == resend_node;
+           });
 }
 
 }  // namespace
@@ -33,8 +42,12 @@ void Expiries::play(Client& client, Random& random) {
 }
 
 void Expiries::extend(Client& client, const Bytes& key) {
-    if (!client.put(key, "v", {.ttl = story_short_ttl})) return;
-    if (client.touch(key, story_long_ttl).value_or(false)) endings_.push_back({key, true});
+    const auto stored = client.put(key, "v", {.ttl = story_short_ttl});
+    if (!stored || !client.touch(key, story_long_ttl).value_or(false)) return;
+    // The touch may have read only the first attempt's version, which the resend has replaced.
+    const Setup& setup = world_.setup;
+    if (setup.r + setup.w <= setup.copies && was_resent(cluster_, key, *stored)) return;
+    endings_.push_back({key, true});
 }
 
 void Expiries::shorten(Client& client, const Bytes& key) {

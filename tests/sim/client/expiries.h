@@ -18,9 +18,11 @@
 
 namespace dynamo::sim {
 
+class Cluster;
+
 class Expiries {
   public:
-    explicit Expiries(World& world) : world_(world) {}
+    Expiries(World& world, const Cluster& cluster) : world_(world), cluster_(cluster) {}
 
     /// Called by a caller's program. Does nothing in a run whose faults allow any outcome.
     void play(Client& client, Random& random);
@@ -38,6 +40,7 @@ class Expiries {
         bool has_value = false;
     };
     World& world_;
+    const Cluster& cluster_;
     unsigned stories_ = 0;
     WallMs last_expiry_ms_ = 0;  ///< each call of the shared story has its own
     std::vector<Ending> endings_;
