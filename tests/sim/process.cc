@@ -125,6 +125,7 @@ void Process::stop() {
     shard_failure_.reset();
     routed_.clear();
     syncing_.clear();
+    before_rise_.clear();
     sending_ = 0;
     has_saved_ = false;
     paused_ = false;
@@ -423,6 +424,7 @@ class Process::Round final : public NodeRoundIo {
                            " cannot commit: " + committed.error().message);
             if (is_dead_ || (synced && part_)) return committed;
         }
+        if (committed && !part_) process_.check_notes(seal);
         if (process_.sync_time_ == Duration{0} && chance(Stream::disk).chance(0.05))
             process_.disk_.flush();
         (void)reaches(Boundary::before_ring);

@@ -161,6 +161,11 @@ class Process {
     void go_on_saving(std::deque<std::function<void()>> parts,
                       std::optional<std::size_t> crashes_with);
     void check_fence_is_durable(std::uint64_t fence);
+    /// After a commit of the whole node: its notes vouch only for what the disk has.
+    void check_notes(Seal seal);
+    [[nodiscard]] std::vector<std::uint64_t> last_commits() const;
+    [[nodiscard]] bool has_synced(const std::vector<std::uint64_t>& commits,
+                                  unsigned first_shard) const;
     void turn();
     void take(const Input& input);
     void take_client(const Packet& packet);
@@ -230,6 +235,7 @@ class Process {
     std::set<unsigned> syncing_;  ///< shards
     std::uint64_t syncs_ = 0;
     std::uint64_t fence_told_ = 0;
+    std::vector<std::uint64_t> before_rise_;  ///< last_commits() when the present rise began
     bool is_doubtful_ = false;
     bool was_put_back_ = false;
     std::map<std::uint64_t, std::set<NodeId>> asked_;  ///< for keep_exactly_w(), by request

@@ -2,6 +2,8 @@
 #include <utility>
 
 #include "daemon/node/round.h"
+#include "daemon/node/shards/shard_parts.h"
+#include "libdynamo/base/numbers.h"
 #include "libdynamo/wire/state_codec.h"
 #include "tests/sim/process.h"
 
@@ -27,16 +29,11 @@ class Process::SaveParts final : public SaveIo {
     }
 
     Result<void> save_ring(const RingState& ring) override {
-        std::vector<std::uint64_t> commits;
-        commits.reserve(process_.loops_);
-        for (unsigned shard = 0; shard < process_.loops_; ++shard)
-            commits.push_back(process_.disk_.last_commit(shard));
-        parts.emplace_back([&process = process_, ring, commits] {
-            for (unsigned shard = 0; shard < commits.size(); ++shard)
-                if (process.shards_->shards()[shard]->synced() < commits[shard])
-                    process.world_.verdict.fail(
-                        rule::durable, {},
-                        process.options_.self.name + " saves a ring before the data that it names");
+        parts.emplace_back([&process = process_, ring, commits = process_.last_commits()] {
+            if (!process.has_synced(commits, 0))
+                process.world_.verdict.fail(
+                    rule::durable, {},
+                    process.options_.self.name + " saves a ring before the data that it names");
             if (process.world_.trace.wordy())
                 process.world_.say(process.options_.self.name + " saves ring " +
                                    std::to_string(ring.head().number));
@@ -56,6 +53,33 @@ class Process::SaveParts final : public SaveIo {
   private:
     Process& process_;
 };
+
+std::vector<std::uint64_t> Process::last_commits() const {
+    std::vector<std::uint64_t> commits(loops_);
+    for (unsigned shard = 0; shard < loops_; ++shard) commits[shard] = disk_.last_commit(shard);
+    return commits;
+}
+
+bool Process::has_synced(const std::vector<std::uint64_t>& commits, unsigned first_shard) const {
+    for (unsigned shard = first_shard; shard < commits.size(); ++shard)
+        if (shards_->shards()[shard]->synced() < commits[shard]) return false;
+    return true;
+}
+
+void Process::check_notes(Seal seal) {
+    const Fence& fence = node_->shards().front()->runtime.fence;
+    if (fence.highest() == fence.number())
+        before_rise_.clear();
+    else if (before_rise_.empty())
+        before_rise_ = last_commits();
+    const Bytes* const noted = disk_.peek(Table::notes(), fence_row);
+    const bool has_risen = noted != nullptr && number_at(*noted, 0) == fence.highest();
+    // The first shard has the notes in its own log.
+    if ((seal == Seal::now && !has_synced(last_commits(), 1)) ||
+        (has_risen && !has_synced(before_rise_, 1)))
+        world_.verdict.fail(rule::durable, {},
+                            options_.self.name + " commits its notes before a shard is synced");
+}
 
 void Process::begin_save(const Save& save) {
     SaveParts list(*this);
