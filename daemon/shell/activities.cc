@@ -5,23 +5,26 @@
 namespace dynamo {
 
 std::string_view background_work_in(const wire::PeerMessage& message) {
-    using namespace wire;
-    if (is_any_of<TreeOffer, TreeReply, ExchangeOffer, ExchangeReply>(message))
+    if (is_any_of<wire::TreeOffer, wire::TreeReply, wire::ExchangeOffer, wire::ExchangeReply>(
+            message))
         return "comparisons of partitions";
-    if (is_any_of<GossipDigest, GossipState, GossipSummary, GossipDelta>(message)) return "gossip";
-    if (is_any_of<FenceAsk, FenceReply, PurgeOffer, PurgeReply, PurgeOrder>(message))
+    if (is_any_of<wire::GossipDigest, wire::GossipState, wire::GossipSummary, wire::GossipDelta>(
+            message))
+        return "gossip";
+    if (is_any_of<wire::FenceAsk, wire::FenceReply, wire::PurgeOffer, wire::PurgeReply,
+                  wire::PurgeOrder>(message))
         return "tombstone GC";
-    if (is_any_of<RegisterRowsAsk, RegisterRowsReply>(message)) return "upkeep of consistent keys";
-    return is_any_of<VoteAsk, VoteReply>(message) ? "a ring change" : "";
+    if (is_any_of<wire::RegisterRowsAsk, wire::RegisterRowsReply>(message))
+        return "upkeep of consistent keys";
+    return is_any_of<wire::VoteAsk, wire::VoteReply>(message) ? "a ring change" : "";
 }
 
 std::string_view work_in(const wire::Request& request) {
-    using namespace wire;
     if (!key_in(request).empty()) return {};
-    if (is_any_of<ScrubRequest>(request.body)) return "the scrub";
-    if (is_any_of<MergeRunRequest>(request.body)) return "a load";
-    if (is_any_of<RangeRequest, ReverseRangeRequest, KeysRequest, KeyRunRequest, StoredKeysRequest>(
-            request.body))
+    if (is_any_of<wire::ScrubRequest>(request.body)) return "the scrub";
+    if (is_any_of<wire::MergeRunRequest>(request.body)) return "a load";
+    if (is_any_of<wire::RangeRequest, wire::ReverseRangeRequest, wire::KeysRequest,
+                  wire::KeyRunRequest, wire::StoredKeysRequest>(request.body))
         return "a dump or a list of keys";
     return "requests of operators";
 }
