@@ -52,7 +52,7 @@ TEST_F(bdb_storage, keeps_one_file_per_partition_and_removes_a_dropped_one) {
     ASSERT_TRUE(storage_->drop(Table::objects(17)));
     EXPECT_TRUE(std::filesystem::exists(file("objects-0017.db")));
     commit();
-    EXPECT_TRUE(is_soon_gone("objects-0017.db"));
+    EXPECT_TRUE(is_soon_true([this] { return !std::filesystem::exists(file("objects-0017.db")); }));
     put(Table::objects(17), "b", "2");
     commit();
     reopen();

@@ -106,10 +106,11 @@ class BdbTest : public testing::Test {
         return rows;
     }
 
-    /// A worker deletes the file of a table.
-    [[nodiscard]] bool is_soon_gone(const std::string& name) const {
+    /// For what the engine's workers do.
+    template <typename Condition>
+    [[nodiscard]] static bool is_soon_true(const Condition& holds) {
         const auto deadline = std::chrono::steady_clock::now() + std::chrono::minutes(1);
-        while (std::filesystem::exists(file(name))) {
+        while (!holds()) {
             if (std::chrono::steady_clock::now() >= deadline) return false;
             std::this_thread::sleep_for(std::chrono::milliseconds(1));
         }

@@ -53,13 +53,15 @@ class bdb_repack : public BdbTest {
         }
         commit();
     }
-    /// Returns after a look at each table that found nothing more to do.
+    /// Returns after a look at each table that found nothing more to do, and when the worker has
+    /// deleted what a copy has replaced.
     void tidy(bool is_short = false) {
         for (int idle = 0; idle < 20;) {
             const auto more = storage_->tidy({is_short});
             ASSERT_TRUE(more) << more.error().message;
             idle = *more ? 0 : idle + 1;
         }
+        ASSERT_TRUE(is_soon_true([this] { return files_with("objects-0001").size() <= 1; }));
     }
     Model stored() {
         Model rows;
@@ -112,7 +114,7 @@ TEST_F(bdb_repack, leaves_a_file_alone_that_is_half_full) {
     EXPECT_TRUE(std::filesystem::exists(file("objects-0001.db")));
     // But not when every byte counts.
     tidy(true);
-    EXPECT_TRUE(is_soon_gone("objects-0001.db"));
+    EXPECT_FALSE(std::filesystem::exists(file("objects-0001.db")));
     EXPECT_EQ(stored(), model_);
 }
 
