@@ -164,11 +164,13 @@ TEST_F(bdb_repack, goes_on_while_other_rows_are_erased_all_the_time) {
     options_.buffer_bytes = 32u << 20;
     open();
     const std::uint64_t full = fill_and_erase(20000, 100);
-    for (std::uint64_t number = 0; number < 1000; ++number) {
-        ASSERT_TRUE(storage_->erase(Table::objects(2), key_of(number)));
+    std::uint64_t number = 0;
+    ASSERT_TRUE(is_soon_true([&] {
+        EXPECT_TRUE(storage_->erase(Table::objects(2), key_of(number++)));
         commit();
-        ASSERT_TRUE(storage_->tidy({true}));
-    }
+        EXPECT_TRUE(storage_->tidy({true}));
+        return !std::filesystem::exists(file("objects-0001.db"));
+    }));
     close();
     EXPECT_LT(file_bytes(), full / 5);
 }
