@@ -22,7 +22,7 @@ std::string_view background_work_in(const wire::PeerMessage& message) {
 std::string_view work_in(const wire::Request& request) {
     if (!key_in(request).empty()) return {};
     if (is_any_of<wire::ScrubRequest>(request.body)) return "the scrub";
-    if (is_any_of<wire::MergeRunRequest>(request.body)) return "a load";
+    if (is_any_of<wire::MergeRunRequest>(request.body)) return load_of_a_dump;
     if (is_any_of<wire::RangeRequest, wire::ReverseRangeRequest, wire::KeysRequest,
                   wire::KeyRunRequest, wire::StoredKeysRequest>(request.body))
         return "a dump or a list of keys";

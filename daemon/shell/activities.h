@@ -16,6 +16,7 @@ namespace dynamo {
 
 inline constexpr std::string_view requests_of_clients = "requests of clients";
 inline constexpr std::string_view requests_of_peers = "requests of peers";
+inline constexpr std::string_view load_of_a_dump = "a load";
 
 /// Both return the name of the work that a message asks for; empty if it is part of a get or a
 /// put. Those are too many and too quick to be timed one by one.

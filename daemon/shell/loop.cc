@@ -30,6 +30,8 @@ constexpr std::size_t drain_bytes = 1u << 20;
 /// much waits, and not the others.
 constexpr auto longest_drain = std::chrono::milliseconds(4);
 constexpr std::size_t few_messages = 8;
+/// What an iteration spends on the runs of a load.
+constexpr auto longest_load_step = std::chrono::milliseconds(1);
 /// If two commits fail within this time, the loop ends.
 constexpr auto failure_memory = std::chrono::minutes(1);
 
@@ -160,7 +162,7 @@ Duration Loop::patience(Instant now) const {
 
 Instant Loop::next_due() const {
     Instant due = std::min(next_load_, next_tidy_);
-    if (shard_loops_.empty()) return std::min(due, node_.wake_at());
+    if (shard_loops_.empty()) return std::min({due, node_.wake_at(), runs_.due_at()});
     for (const auto& loop : shard_loops_) due = std::min(due, loop->wake_at());
     return std::min(due, node_wakes_at_);
 }
@@ -178,6 +180,7 @@ Result<void> Loop::answer_held() {
     if (auto halted = halt_shards(); !halted) return halted;
     files_.wait_for_scrub();
     if (auto followed = follow_files(); !followed) return followed;
+    store_runs(Duration::max());
     if (auto settled = settle_saves(); !settled) return settled;
     node_.on_stop();
     node_.outbox().sync = true;
@@ -245,6 +248,7 @@ void Loop::step(Now now) {
     forget(noticed.gone);
     now_ = now;
     receive();
+    if (runs_.due_at() <= now_.instant) store_runs(longest_load_step);
     do_what_is_due(now_);
 }
 
@@ -402,6 +406,18 @@ void Loop::serve_arrived(Now now) {
     arrived_.clear();
 }
 
+void Loop::store_runs(Duration at_most) {
+    if (runs_.empty()) return;
+    const Instant began = read_clock().instant;
+    do {
+        WaitingRuns::Run run = runs_.take_oldest();
+        taken_bytes_ += run.bytes;
+        node_.on_client(run.client, std::move(run.request), now_);
+    } while (!runs_.empty() && (read_clock().instant - began < at_most || runs_.is_overfull()));
+    runs_.note_step(began, read_clock().instant);
+    spent_on(load_of_a_dump);
+}
+
 bool Loop::admits(const Received& from, const wire::Request& request) {
     // A client may send a write and go, but a read is only good for its reply.
     if (from.sender == gone_client && only_reads(request)) return false;
@@ -428,6 +444,8 @@ void Loop::serve(const Received& from, std::variant<wire::Request, wire::Rejecte
         if (scrubs_.size() < max_waiting_scrubs)
             return scrubs_.push_back({from.sender, std::move(asked)});
     }
+    if (shard_loops_.empty() && std::holds_alternative<wire::MergeRunRequest>(asked.body))
+        return runs_.add(from.sender, std::move(asked));
     const std::size_t before = node_.outbox().clients.size();
     const auto* const stats = std::get_if<wire::StatsRequest>(&asked.body);
     // Samples name keys.
@@ -435,7 +453,10 @@ void Loop::serve(const Received& from, std::variant<wire::Request, wire::Rejecte
         stats != nullptr && from.limit == nullptr ? stats->sample_ms : 0;
     if (from.limit != nullptr) from.limit->confine(asked.body);
     const std::string_view work = work_in(asked);
-    if (!work.empty()) spent_on(requests_of_clients);
+    if (work.empty())
+        runs_.note_request(from.sender, now.instant);
+    else
+        spent_on(requests_of_clients);
     node_.on_client(from.sender, std::move(asked), now);
     if (!work.empty()) spent_on(work);
     auto& replies = node_.outbox().clients;

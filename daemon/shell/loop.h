@@ -8,7 +8,8 @@
 // answered with one frame to each peer and one batch to each client that sends batches. So a busy
 // node forms batches by itself. A drain is bounded in messages and bytes, for peers and clients
 // alike, so that neither waits for the other. The loop does not wait for syncs: what depends on one
-// is sent in a later round (daemon/node/round.h). Other file work goes to node_files.h.
+// is sent in a later round (daemon/node/round.h). Other file work goes to node_files.h, and the
+// runs of a load wait for their turn in waiting_runs.h.
 //
 // With several shards, each has a loop of its own (shard_loop.h). This one still owns all sockets.
 // It decodes what arrives, and routes the messages about keys to the shards. For all others, and
@@ -42,6 +43,7 @@
 #include "daemon/shell/shard_loop.h"
 #include "daemon/shell/stats.h"
 #include "daemon/shell/transport/transport.h"
+#include "daemon/shell/waiting_runs.h"
 #include "libdynamo/wire/peer_frames.h"
 
 namespace dynamo {
@@ -98,6 +100,8 @@ class Loop final : private NodeRoundIo {
     void take_client_frame(Received received);
     /// Handles what take_client_frame() has decoded.
     void serve_arrived(Now now);
+    /// Stores at least one of the waiting runs, and more until this time has passed.
+    void store_runs(Duration at_most);
     /// Returns false if the request is refused or dropped.
     [[nodiscard]] bool admits(const Received& from, const wire::Request& request);
     void serve(wire::PeerFrame& frame, Now now);
@@ -160,6 +164,7 @@ class Loop final : private NodeRoundIo {
     std::vector<Arrived> arrived_;  // frames of clients that are not handled yet
     // They wait for the scrub of the data directory, which is the first part of theirs.
     std::vector<std::pair<ClientHandle, wire::Request>> scrubs_;
+    WaitingRuns runs_;
     std::vector<BytesView> keys_;  // of messages that are handled one after the other
     bool more_ = false;            // a drain stopped at its bounds
     bool took_much_ = false;       // the last step took many bytes, or read as many

@@ -13,9 +13,11 @@
 #include <thread>
 #include <zmq.hpp>
 
+#include "daemon/node/shards/shard_parts.h"
 #include "daemon/shell/process/process.h"
 #include "daemon/storage/memory.h"
 #include "libdynamo/base/check.h"
+#include "libdynamo/wire/state_codec.h"
 #include "tests/daemon/shell/raw_client.h"
 #include "tests/daemon/shell/temporary_directory.h"
 
@@ -252,6 +254,11 @@ class TestCluster {
     FailingStorage& storage() {
         return storages_[shard_of(partition_of(position_of("k"), 8), 8, loop::GetParam())];
     }
+    /// Requires that the loop has ended.
+    [[nodiscard]] bool has_stored_k() {
+        const auto location = RecordLocation::of(node_.shards().front()->runtime.routes, "k");
+        return storage().get(location.table(), location.storage_key()).value().has_value();
+    }
     void set_free_bytes(std::uint64_t bytes) {
         for (FailingStorage& storage : storages_) storage.set_free_bytes(bytes);
     }
@@ -320,6 +327,36 @@ TEST_P(loop, handles_the_requests_of_a_client_in_their_order) {
         EXPECT_EQ(
             std::get<wire::PeekReply>(replies[2 * round + 1]).copies.at(0).versions.at(0).value,
             std::to_string(round + 1));
+}
+
+wire::MergeRunRequest run_of(const std::string& key) {
+    const Actor actor{NodeId::from(Bytes(16, '\x77')), 7};
+    Object object;
+    object.clock.add(actor, {1, 1});
+    object.siblings.push_back({{actor, 1}, false, 1, "v"});
+    return {1, partition_of(position_of(key), 8), {key}, {wire::encode(object)}};
+}
+
+TEST_P(loop, serves_other_requests_before_the_runs_of_a_load) {
+    TestCluster rig;
+    rig.start();
+    const auto replies = rig.ask_all({run_of("k"), wire::PeekRequest{"k"}});
+    EXPECT_TRUE(std::get<wire::MergeRunReply>(replies[0]).skipped.empty());
+    // Several shards store their runs in their own loops.
+    EXPECT_EQ(std::get<wire::PeekReply>(replies[1]).copies.empty(), GetParam() == 1);
+    EXPECT_EQ(rig.get("k"), std::vector<std::string>{"v"});
+}
+
+TEST_P(loop, stores_the_waiting_runs_before_it_stops) {
+    TestCluster rig;
+    std::vector<wire::Request> runs;
+    for (std::uint64_t id = 1; id < 1000; ++id) runs.push_back({.id = id, .body = run_of("other")});
+    runs.push_back({.id = 1000, .body = run_of("k")});
+    rig.send_and_go(runs);
+    ASSERT_TRUE(rig.begin().has_value());
+    rig.send_sigterm();
+    ASSERT_TRUE(rig.run().has_value());
+    EXPECT_TRUE(rig.has_stored_k());
 }
 
 TEST_P(loop, counts_the_requests_of_all_shards) {
