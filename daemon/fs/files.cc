@@ -80,6 +80,11 @@ Result<std::optional<Bytes>> read_small_file(const std::filesystem::path& path) 
 }
 
 Result<void> replace_file(const std::filesystem::path& path, BytesView content) {
+    if (auto placed = put_in_place(path, content); !placed) return placed;
+    return sync_directory(path.parent_path());
+}
+
+Result<void> put_in_place(const std::filesystem::path& path, BytesView content) {
     std::filesystem::path beside = path;
     beside += ".new";
     {
@@ -96,7 +101,7 @@ Result<void> replace_file(const std::filesystem::path& path, BytesView content) 
         (void)::unlink(beside.c_str());
         return std::unexpected(system_error("replace", path, number));
     }
-    return sync_directory(path.parent_path());
+    return {};
 }
 
 Result<void> sync_directory(const std::filesystem::path& directory) {

@@ -36,6 +36,8 @@ namespace dynamo {
 /// Replaces a file so that a crash leaves either the old or the new content. Returns when the new
 /// content is on the disk.
 [[nodiscard]] Result<void> replace_file(const std::filesystem::path& path, BytesView content);
+/// The same without the sync of the directory. Until that, power loss can bring the old file back.
+[[nodiscard]] Result<void> put_in_place(const std::filesystem::path& path, BytesView content);
 
 /// Makes the names in a directory durable.
 [[nodiscard]] Result<void> sync_directory(const std::filesystem::path& directory);

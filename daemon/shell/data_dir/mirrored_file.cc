@@ -143,7 +143,7 @@ Result<void> MirroredFile::save(BytesView content, unsigned format) {
     format_ = format;
     content_ = content;
     auto saved = write(first_);
-    if (saved && !write(second_)) saved = remove_second_copy();
+    if (saved) saved = write(second_) ? sync_directory(first_.parent_path()) : remove_second_copy();
     if (saved) ballast_.lay();
     return saved;
 }
@@ -155,7 +155,8 @@ Result<void> MirroredFile::scrub(std::vector<Damage>& found) {
         if (copy.file == file_at(*path)) continue;
         const auto what =
             fmt::format("{} {}", copy.name, copy.is_intact() ? "is out of date" : copy.fault);
-        const auto written = write(*path);
+        auto written = write(*path);
+        if (written) written = sync_directory(path->parent_path());
         if (written) {
             found.push_back({what + "; it was restored, and nothing is lost", true});
             continue;
@@ -169,10 +170,10 @@ Result<void> MirroredFile::scrub(std::vector<Damage>& found) {
 }
 
 Result<void> MirroredFile::write(const std::filesystem::path& path) {
-    auto written = replace_file(path, file_at(path));
+    auto written = put_in_place(path, file_at(path));
     // These files cannot wait until there is free space, and they change rarely.
     if (!written && written.error().code == Code::storage_full && ballast_.release())
-        written = replace_file(path, file_at(path));
+        written = put_in_place(path, file_at(path));
     return written;
 }
 

@@ -3,9 +3,10 @@
 //     dynamo-NAME FORMAT CHECKSUM\n
 //     content
 //
-// NAME is always written first, and releases without copies write only NAME. So NAME.copy is never
-// newer unless NAME has lost a write. The owner acts on new content only when no older content is
-// left in either file.
+// NAME is always written first, and releases without copies write only NAME. So NAME.copy is newer
+// only if NAME has lost a write, or power was lost during a save: requests wait for it, so both
+// files share one sync of the directory. The owner acts on new content only when no older content
+// is left in either file.
 //
 // Only NAME gets a higher format. Releases without copies then refuse it as newer. Later ones fall
 // back on NAME.copy, and start if they can read the content.
@@ -58,6 +59,7 @@ class MirroredFile {
 
   private:
     [[nodiscard]] Bytes file_at(const std::filesystem::path& path) const;
+    /// The directory is not synced yet.
     [[nodiscard]] Result<void> write(const std::filesystem::path& path);
     [[nodiscard]] Result<void> remove_second_copy() const;
 
