@@ -17,6 +17,13 @@
 #include "libdynamo/base/check.h"
 
 namespace dynamo {
+namespace {
+
+int move_cursor(Dbc& cursor, Dbt& key, Dbt& value, u_int32_t where) {
+    return sparing_unsynced_pages([&] { return cursor.get(&key, &value, where); });
+}
+
+}  // namespace
 
 Result<void> BdbStorage::start() {
     if (auto opened = tables_.open(); !opened) return opened;
@@ -112,6 +119,7 @@ Result<std::optional<Bytes>> BdbStorage::get_once(Table table, BytesView key) {
 }
 
 int BdbStorage::seek(Db& db, Table table, BytesView key, Dbt& value) {
+    const SpareUnsyncedPages reading;
     Dbt key_dbt = dbt_of(key);
     if (transaction_ == nullptr) return db.get(nullptr, &key_dbt, &value, 0);
     if (position_.cursor == nullptr || position_.table != table) {
@@ -176,14 +184,13 @@ Result<void> BdbStorage::put_once(Table table, BytesView key, BytesView value) {
     if (!db) return poison(db.error());
     Dbt key_dbt = dbt_of(key);
     Dbt value_dbt = dbt_of(value);
-    if (position_.stands && position_.table == table && position_.key == key) {
-        if (const int code = position_.cursor->put(&key_dbt, &value_dbt, DB_CURRENT))
-            return poison(error(code, "write to", table));
-    } else {
-        forget_position();
-        if (const int code = (*db)->put(transaction_, &key_dbt, &value_dbt, 0))
-            return poison(error(code, "write to", table));
-    }
+    const bool stands = position_.stands && position_.table == table && position_.key == key;
+    if (!stands) forget_position();
+    const int code = sparing_unsynced_pages([&] {
+        return stands ? position_.cursor->put(&key_dbt, &value_dbt, DB_CURRENT)
+                      : (*db)->put(transaction_, &key_dbt, &value_dbt, 0);
+    });
+    if (code != 0) return poison(error(code, "write to", table));
     auto copied = repack_.also_put(transaction_, table, key, value);
     return copied ? copied : poison(copied.error());
 }
@@ -201,7 +208,7 @@ Result<void> BdbStorage::erase_once(Table table, BytesView key) {
     if (!db) return poison(db.error());
     if (*db == nullptr) return {};
     Dbt key_dbt = dbt_of(key);
-    const int code = (*db)->del(transaction_, &key_dbt, 0);
+    const int code = sparing_unsynced_pages([&] { return (*db)->del(transaction_, &key_dbt, 0); });
     if (code != 0 && code != DB_NOTFOUND) return poison(error(code, "erase from", table));
     auto copied = repack_.also_erase(transaction_, table, key);
     return copied ? copied : poison(copied.error());
@@ -246,11 +253,11 @@ Result<void> BdbStorage::scan_file(Table table, BytesView first, const Visit& vi
         return std::unexpected(error(code, "scan", table));
     Dbt key = dbt_of(first);
     Dbt value;
-    int code = cursor->get(&key, &value, first.empty() ? DB_FIRST : DB_SET_RANGE);
+    int code = move_cursor(*cursor, key, value, first.empty() ? DB_FIRST : DB_SET_RANGE);
     for (std::size_t rows = 1; code == 0 && visit(view_of(key), view_of(value)); ++rows) {
         if (rows % ScanPrefetch::rows_per_step == 0 && table.kind == Table::Kind::objects)
             prefetch_.step(table.partition, **db);
-        code = cursor->get(&key, &value, DB_NEXT);
+        code = move_cursor(*cursor, key, value, DB_NEXT);
     }
     (void)cursor->close();
     if (code != 0 && code != DB_NOTFOUND) return std::unexpected(error(code, "scan", table));
@@ -271,13 +278,13 @@ Result<void> BdbStorage::scan_reverse(Table table, BytesView first, BytesView en
             return std::unexpected(error(code, "scan", table));
         Dbt key = dbt_of(before);
         Dbt value;
-        int code = cursor->get(&key, &value, DB_SET_RANGE);
+        int code = move_cursor(*cursor, key, value, DB_SET_RANGE);
         if (code == 0 || code == DB_NOTFOUND)
-            code = cursor->get(&key, &value, code == 0 ? DB_PREV : DB_LAST);
+            code = move_cursor(*cursor, key, value, code == 0 ? DB_PREV : DB_LAST);
         ++scans_;
         while (code == 0 && view_of(key) >= first &&
                visit(before.assign(view_of(key)), view_of(value)))
-            code = cursor->get(&key, &value, DB_PREV);
+            code = move_cursor(*cursor, key, value, DB_PREV);
         --scans_;
         (void)cursor->close();
         if (code != 0 && code != DB_NOTFOUND) return std::unexpected(error(code, "scan", table));

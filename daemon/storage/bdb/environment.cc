@@ -28,6 +28,7 @@ constexpr std::uint64_t log_buffers_in_file = 8;
 constexpr std::uint64_t gigabyte = 1u << 30;
 
 void take_error(const DbEnv* env, const char* /*prefix*/, const char* text) {
+    if (SpareUnsyncedPages::has_just_declined()) return;
     auto* const environment = static_cast<BdbEnvironment*>(env->get_app_private());
     // Its error code for a page that is newer than the end of the log is only EINVAL.
     if (std::string_view(text).starts_with("BDB2506")) environment->note_short_log();

@@ -215,14 +215,12 @@ Result<void> BdbHelper::checkpoint(std::chrono::microseconds pause) {
     set_pause(pause);
     measure();
     stored_before_checkpoint_ = stored_bytes_.load();
-    const int code = environment_.handle().txn_checkpoint(0, 0, DB_FORCE);
+    const int code = write_changed_pages();
     if (code == 0) covered_bytes_ = logged;
     stored_before_checkpoint_ = UINT64_MAX;
     set_pause({});
     if (code != 0) return std::unexpected(environment_.error(code, "take a checkpoint"));
     tables_.remove_due();
-    // The library lets threads share a sync of the log, and the owner may have postponed it.
-    environment_.page_guard().late_logs().sync();
     // Before read_horizon() syncs the log, so that the disk has the commits of the vital notes.
     CheckpointNote note{.commits = commits, .journals = journals};
     note.vital = notes_.committed();
@@ -247,6 +245,19 @@ Result<void> BdbHelper::checkpoint(std::chrono::microseconds pause) {
         log_file_of(journals) < log_file_of(horizon_) ? log_file_of(journals) : UINT32_MAX;
     hurries_done_ = hurries;
     return high_water_.save(commits);
+}
+
+/// Returns the library's code.
+int BdbHelper::write_changed_pages() {
+    std::optional<SpareUnsyncedPages> sparing;
+    // To spare a page costs a second. After an error of the log the checkpoint fails too.
+    if (!is_hurried() && !is_short_ && environment_.sync_log())
+        sparing.emplace(SpareUnsyncedPages::Call::checkpoint);
+    const int code = environment_.handle().txn_checkpoint(0, 0, DB_FORCE);
+    sparing.reset();
+    // This thread may have postponed the sync of the record, or shared one that the owner has.
+    environment_.page_guard().late_logs().sync();
+    return code;
 }
 
 Result<std::optional<Lsn>> BdbHelper::read_horizon() {

@@ -70,6 +70,7 @@ class BdbHelper {
     void set_pause(std::chrono::microseconds pause);
     void measure();
     /// Returns where a recovery from the last checkpoint begins; none if the log is damaged there.
+    [[nodiscard]] int write_changed_pages();
     [[nodiscard]] Result<std::optional<Lsn>> read_horizon();
     /// Saves what a salvage needs to know of the checkpoint that has just been taken.
     [[nodiscard]] Result<void> save_note(CheckpointNote note);

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "daemon/storage/bdb/dbt.h"
+#include "daemon/storage/bdb/hooks/system.h"
 #include "libdynamo/base/numbers.h"
 
 namespace dynamo {
@@ -22,6 +23,7 @@ void read_row(Db& table, std::uint64_t position) {
     value.set_flags(DB_DBT_USERMEM | DB_DBT_PARTIAL);
     value.set_ulen(static_cast<u_int32_t>(room.size()));
     value.set_dlen(static_cast<u_int32_t>(room.size()));
+    const SpareUnsyncedPages reading;
     (void)cursor->get(&key, &value, DB_SET_RANGE);
     (void)cursor->close();
 }

@@ -76,7 +76,8 @@ Result<BdbRepack::Space> BdbRepack::estimate(Table table, Db& db) {
         const std::uint64_t end = (look + 1) * pages / looks;
         auto number = static_cast<db_pgno_t>(first + random_.below(end - first));
         void* page = nullptr;
-        const int code = file.get(&number, nullptr, 0, static_cast<void*>(&page));
+        const int code = sparing_unsynced_pages(
+            [&] { return file.get(&number, nullptr, 0, static_cast<void*>(&page)); });
         if (code == DB_PAGE_NOTFOUND) {  // it was never written
             used += page_bytes;
             continue;
@@ -164,6 +165,7 @@ Result<void> BdbRepack::copy_some(DbTxn* transaction) {
     std::size_t rows = 0;
     std::size_t bytes = 0;
     while (code == 0 && rows < rows_at_once && bytes < bytes_at_once) {
+        const SpareUnsyncedPages copying;
         code = copy.file.handle->put(transaction, &key, &value, 0);
         if (code != 0) break;
         ++rows;

@@ -171,6 +171,7 @@ void BdbTables::remove_later(DbHandle handle, std::string name) {
 Result<void> BdbTables::write_row(DbTxn* transaction, BytesView name, BytesView value) {
     Dbt name_dbt = dbt_of(name);
     Dbt value_dbt = dbt_of(value);
+    const SpareUnsyncedPages writing;
     if (const int code = catalog_->put(transaction, &name_dbt, &value_dbt, 0))
         return std::unexpected(
             environment_.error(code, "write " + std::string(name) + " to the catalog"));
@@ -222,7 +223,9 @@ Result<BdbTables::DbHandle> BdbTables::open_file(const std::string& name, bool c
     file_work_.claim(name);
     if (open_ >= most_open) (void)close_idle();
     const auto path = environment_.options().directory / name;
-    if (std::error_code unknown; std::filesystem::file_size(path, unknown) > 0 && !unknown) {
+    std::error_code unknown;
+    const bool exists = std::filesystem::file_size(path, unknown) > 0 && !unknown;
+    if (exists) {
         const auto is_own = environment_.has_own_first_page(name);
         if (!is_own) return std::unexpected(is_own.error());
         if (!*is_own)
@@ -231,7 +234,9 @@ Result<BdbTables::DbHandle> BdbTables::open_file(const std::string& name, bool c
     }
     for (;;) {
         DbHandle db;
-        const int code = try_to_open(name, create, db);
+        const auto open = [&] { return try_to_open(name, create, db); };
+        // To create a file the library needs its syncs of the log.
+        const int code = exists ? sparing_unsynced_pages(open) : open();
         if (code == 0) {
             environment_.note_first_page(name);
             return db;

@@ -56,6 +56,24 @@ class Syncs(DaemonTest):
         slow_disk.delay(node.directory, 0)
         self.assertEqual([client.codes(1) for client in waiting], [[0], [0]])
 
+    def test_reads_that_evict_pages_do_not_wait_for_the_sync_of_one(self):
+        node, = self.cluster(1, "--cache-size", "16MiB")
+        reader = self.client(node)
+        keys = [b"key%d" % number for number in range(300)]
+        value = b"v" * 70_000
+        for key in keys:
+            reader.ask("put", key=key, value=value)
+        slow_disk.delay(node.directory, FOREVER_MS)
+        # So large a value goes to its table at once.
+        writer = self.begin(node, "put", key=b"new", value=value)
+        for key in keys:
+            self.assertEqual(reader.value(key), [value])
+        self.assertEqual(writer.socket.poll(0), 0)
+        slow_disk.delay(node.directory, 0)
+        self.assertEqual(writer.codes(1), [0])
+        self.assertEqual(reader.value(b"new"), [value])
+        self.assertNotIn("BDB", node.log())
+
     def test_a_node_serves_reads_while_it_saves_the_ring(self):
         node, = self.cluster(1)
         operator, reader = self.client(node), self.client(node)

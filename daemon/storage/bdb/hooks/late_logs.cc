@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include <future>
 #include <utility>
 
 #include "daemon/fs/raise.h"
@@ -32,9 +33,15 @@ void LateLogs::sync() {
     std::unique_lock hold(lock_);
     const auto due = std::exchange(waiting_, {});
     hold.unlock();
+    // After a full file comes a new one, whose name is synced beside its content.
+    std::future<void> beside;
     for (const auto& [name, late] : due) {
         (void)sync_or_end(late.file.get(), &::fdatasync);
-        late.after();
+        if (beside.valid()) beside.get();
+        if (name == due.rbegin()->first)
+            late.after();
+        else
+            beside = std::async(late.after);
     }
     count_ -= due.size();
 }
@@ -42,8 +49,8 @@ void LateLogs::sync() {
 void LateLogs::note_durable(Lsn end) { raise(durable_end_, end); }
 
 /// Most pages that leave the cache were changed many syncs ago.
-void LateLogs::sync_before(BytesView page) {
-    if (page.size() < min_page_bytes || Page(page).lsn() >= durable_end_) sync();
+bool LateLogs::must_precede(BytesView page) const {
+    return count_ > 0 && (page.size() < min_page_bytes || Page(page).lsn() >= durable_end_);
 }
 
 }  // namespace dynamo

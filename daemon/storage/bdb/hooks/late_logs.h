@@ -32,8 +32,8 @@ class LateLogs {
 
     /// The disk has all records before this one.
     void note_durable(Lsn end);
-    /// Returns when the page may be written.
-    void sync_before(BytesView page);
+    /// Returns whether the page may be written only after sync().
+    [[nodiscard]] bool must_precede(BytesView page) const;
 
   private:
     struct Late {

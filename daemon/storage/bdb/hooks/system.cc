@@ -35,6 +35,8 @@ constexpr std::size_t many_files = 32;
 /// What a checkpoint without hurry gives the disk at a time, and what is not worth a step.
 constexpr std::uint64_t pages_at_once = 128;
 constexpr std::uint64_t few_pages = 4;
+/// The library sleeps for a second when it has searched its whole cache three times in vain.
+constexpr unsigned most_declined_in_a_row = 8;
 
 /// The entries of a guarded directory. The numbers count files that were created or renamed.
 struct Entries {
@@ -218,6 +220,13 @@ thread_local bool puts_off = false;
 // NOLINTNEXTLINE(cppcoreguidelines-avoid-non-const-global-variables)
 thread_local bool puts_off_logs = false;
 
+// NOLINTNEXTLINE(cppcoreguidelines-avoid-non-const-global-variables)
+thread_local SpareUnsyncedPages* sparing = nullptr;
+
+/// Writes that this thread has declined since its last other read or write.
+// NOLINTNEXTLINE(cppcoreguidelines-avoid-non-const-global-variables)
+thread_local unsigned declined_in_a_row = 0;
+
 /// The directory of this thread's checkpoint, until its tables were written out in steps.
 // NOLINTNEXTLINE(cppcoreguidelines-avoid-non-const-global-variables)
 thread_local const std::filesystem::path* to_write_out = nullptr;
@@ -276,11 +285,15 @@ int guarded_open(const char* path, int flags, ...) {
     const std::filesystem::path file(path);
     // Tables are closed when too many are open (bdb/tables.h).
     const bool is_log = file.filename().string().starts_with("log.");
+    // The library passes O_CREAT for every table without rows. If each of those counted as new, a
+    // sync of the directory would follow each sync of the log while partitions arrive.
+    const bool is_new =
+        (flags & O_TRUNC) != 0 || ((flags & O_CREAT) != 0 && ::access(path, F_OK) != 0);
     const int descriptor =
         is_log ? open_needed_file(file, flags, mode) : open_file(file, flags, mode);
     if (descriptor < 0) registry().failed("open", file, errno);
     if (descriptor < 0) return descriptor;
-    registry().opened(descriptor, file, (flags & (O_CREAT | O_TRUNC)) != 0);
+    registry().opened(descriptor, file, is_new);
     const FilePointer known =
         (flags & O_ACCMODE) == O_RDONLY ? nullptr : registry().find(descriptor);
     const int number = known ? make_late_cut(descriptor, *known) : 0;
@@ -343,11 +356,18 @@ int guarded_seek(int descriptor, off_t offset, int whence) {
 }
 
 ssize_t guarded_write(int descriptor, const void* bytes, size_t size, off_t offset) {
+    const unsigned declined = std::exchange(declined_in_a_row, 0);
     const FilePointer file = registry().find(descriptor);
     if (file == nullptr) return ::pwrite(descriptor, bytes, size, offset);
     if (is_barred(file)) return fail_transfer(EIO);
     const BytesView view(static_cast<const char*>(bytes), size);
-    if (!file->is_log) file->guard->late_logs().sync_before(view);
+    if (LateLogs& late = file->guard->late_logs(); !file->is_log && late.must_precede(view)) {
+        if (sparing != nullptr && sparing->spare(file->name, offset, declined)) {
+            declined_in_a_row = declined + 1;
+            return fail_transfer(EAGAIN);
+        }
+        late.sync();
+    }
     if (const int number = make_late_cut_before(descriptor, *file, offset))
         return fail_transfer(number);
     const ssize_t written = file->is_log ? file->guard->write_log(descriptor, view, offset)
@@ -361,6 +381,7 @@ ssize_t guarded_write(int descriptor, const void* bytes, size_t size, off_t offs
 
 /// The library would end the environment at a wrong checksum, and take other wrong pages for right.
 ssize_t guarded_read(int descriptor, void* bytes, size_t size, off_t offset) {
+    declined_in_a_row = 0;
     const FilePointer file = registry().find(descriptor);
     if (is_barred(file)) return fail_transfer(EIO);
     ssize_t count = 0;
@@ -472,6 +493,24 @@ PutOffSync::~PutOffSync() { puts_off = false; }
 PutOffLogSync::PutOffLogSync() { puts_off_logs = true; }
 
 PutOffLogSync::~PutOffLogSync() { puts_off_logs = false; }
+
+SpareUnsyncedPages::SpareUnsyncedPages(Call call)
+    : call_(call), put_off_logs_before_(std::exchange(puts_off_logs, true)) {
+    sparing = this;
+}
+
+SpareUnsyncedPages::~SpareUnsyncedPages() {
+    puts_off_logs = put_off_logs_before_;
+    sparing = nullptr;
+    declined_in_a_row = 0;
+}
+
+bool SpareUnsyncedPages::spare(const std::string& file, std::int64_t offset, unsigned declined) {
+    if (call_ == Call::row) return declined < most_declined_in_a_row;
+    return spared_.emplace(file, offset).second;
+}
+
+bool SpareUnsyncedPages::has_just_declined() { return declined_in_a_row > 0; }
 
 CheckpointScope::CheckpointScope(std::filesystem::path directory, bool hurries)
     : directory_(std::move(directory)) {

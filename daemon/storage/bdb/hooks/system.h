@@ -5,7 +5,7 @@
 // os_rw.c, src/dbinc/os.h), and it takes what most hooks return as the error number. So:
 //
 //     open     is not interrupted, is closed on exec, and opens the log when no descriptor is left
-//     pwrite   goes through the directory's page guard
+//     pwrite   goes through the directory's page guard, and may decline a page (SpareUnsyncedPages)
 //     pread    checks each page of a table (salvage/page_versions.h), tells bad blocks from other
 //              read errors (fs/bad_blocks.h), and notes the latter
 //     lseek    reports why a pwrite or pread failed: otherwise the library would try again with
@@ -26,7 +26,11 @@
 #pragma once
 
 #include <cerrno>
+#include <cstdint>
 #include <filesystem>
+#include <set>
+#include <string>
+#include <utility>
 
 namespace dynamo {
 
@@ -67,6 +71,42 @@ class PutOffLogSync {
     PutOffLogSync& operator=(const PutOffLogSync&) = delete;
     ~PutOffLogSync();
 };
+
+/// While one exists, this thread declines to write a page whose change is not synced yet. Otherwise
+/// the library would wait for the log, and hold the page meanwhile.
+class SpareUnsyncedPages {
+  public:
+    enum class Call : std::uint8_t {
+        /// It reads or changes one row, and evicts another page instead (mp_alloc.c). After a few
+        /// in a row it does wait, because a small cache may have no others.
+        row,
+        /// It comes back to the page after a second (mp_sync.c), and then waits if it has to.
+        checkpoint,
+    };
+
+    explicit SpareUnsyncedPages(Call call = Call::row);
+    SpareUnsyncedPages(const SpareUnsyncedPages&) = delete;
+    SpareUnsyncedPages& operator=(const SpareUnsyncedPages&) = delete;
+    ~SpareUnsyncedPages();
+
+    /// Returns whether the write of this page is declined. `declined`: so many just were.
+    [[nodiscard]] bool spare(const std::string& file, std::int64_t offset, unsigned declined);
+    /// Returns whether the last transfer of this thread was declined. The library reports that as
+    /// an error.
+    [[nodiscard]] static bool has_just_declined();
+
+  private:
+    Call call_;
+    bool put_off_logs_before_;
+    std::set<std::pair<std::string, std::int64_t>> spared_;  ///< by the checkpoint
+};
+
+/// Returns the code of that call of the library.
+template <typename Call>
+[[nodiscard]] int sparing_unsynced_pages(const Call& call) {
+    const SpareUnsyncedPages scope;
+    return call();
+}
 
 /// Exists during a checkpoint of that directory: runs the postponed syncs first, and postpones none
 /// meanwhile. Unless it hurries, the disk gets the pages of the tables a few at a time.
