@@ -101,7 +101,8 @@ constexpr std::string_view indexed_end = "\n\n";
 
 /// Returns whether an interrupted first start may have left the file.
 bool may_precede_identity(const std::string& name) {
-    return name == "lock" || name == "identity.new" || name == "lost+found";
+    return name == "lock" || name == "identity.new" || name == "identity.copy.new" ||
+           name == "lost+found";
 }
 
 /// Without an identity the directory must be empty: otherwise it is not a data directory, or it is

@@ -108,6 +108,7 @@ TEST(data_directory, may_hold_what_a_first_start_cut_short_left) {
     std::filesystem::create_directory(parent / "lost+found");
     parent.write("lock", "1\n");
     parent.write("identity.new", "dyn");
+    parent.write("identity.copy.new", "dyn");
     EXPECT_TRUE(DataDirectory::open(parent.path()).has_value());
 }
 
