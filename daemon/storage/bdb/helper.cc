@@ -155,8 +155,12 @@ bool BdbHelper::is_checkpoint_due() {
         std::chrono::steady_clock::now() - last_checkpoint_ >= longest_large_log;
     if (written >= sizable_log_bytes && (is_long_large || calm_looks_ >= calm_looks_for_checkpoint))
         return true;
+    return needs_room_for_log();
+}
+
+bool BdbHelper::needs_room_for_log() {
     const auto free = free_bytes_at(environment_.options().directory);
-    return is_short_ || (free && written >= *free / 2 / environment_.options().stores);
+    return is_short_ || (free && pending_bytes() >= *free / 2 / environment_.options().stores);
 }
 
 /// Even with a cache full of changed pages, the pauses take a small part of the time until the next
@@ -251,7 +255,7 @@ Result<void> BdbHelper::checkpoint(std::chrono::microseconds pause) {
 int BdbHelper::write_changed_pages() {
     std::optional<SpareUnsyncedPages> sparing;
     // To spare a page costs a second. After an error of the log the checkpoint fails too.
-    if (!is_hurried() && !is_short_ && environment_.sync_log())
+    if (!is_hurried() && !needs_room_for_log() && environment_.sync_log())
         sparing.emplace(SpareUnsyncedPages::Call::checkpoint);
     const int code = environment_.handle().txn_checkpoint(0, 0, DB_FORCE);
     sparing.reset();

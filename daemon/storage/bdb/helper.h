@@ -66,6 +66,7 @@ class BdbHelper {
   private:
     void run();
     [[nodiscard]] bool is_checkpoint_due();
+    [[nodiscard]] bool needs_room_for_log();
     [[nodiscard]] std::chrono::microseconds affordable_pause();
     void set_pause(std::chrono::microseconds pause);
     void measure();

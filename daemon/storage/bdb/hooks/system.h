@@ -77,8 +77,8 @@ class PutOffLogSync {
 class SpareUnsyncedPages {
   public:
     enum class Call : std::uint8_t {
-        /// It reads or changes one row, and evicts another page instead (mp_alloc.c). After a few
-        /// in a row it does wait, because a small cache may have no others.
+        /// It reads or changes one row. The page stays dirty, so it evicts another (mp_alloc.c).
+        /// After a few in a row it does wait, because a small cache may have no others.
         row,
         /// It comes back to the page after a second (mp_sync.c), and then waits if it has to.
         checkpoint,
