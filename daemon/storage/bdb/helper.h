@@ -70,8 +70,8 @@ class BdbHelper {
     [[nodiscard]] std::chrono::microseconds affordable_pause();
     void set_pause(std::chrono::microseconds pause);
     void measure();
-    /// Returns where a recovery from the last checkpoint begins; none if the log is damaged there.
     [[nodiscard]] int write_changed_pages();
+    /// Returns where a recovery from the last checkpoint begins; none if the log is damaged there.
     [[nodiscard]] Result<std::optional<Lsn>> read_horizon();
     /// Saves what a salvage needs to know of the checkpoint that has just been taken.
     [[nodiscard]] Result<void> save_note(CheckpointNote note);
