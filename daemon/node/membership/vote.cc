@@ -10,7 +10,7 @@ namespace dynamo {
 namespace {
 
 /// How long a voter waits for an outcome, and the longest time until a proposer tries again, in
-/// multiples of the replica timeout.
+/// multiples of patience().
 constexpr int longest_ballot = 12;
 constexpr Duration shortest_vote = std::chrono::seconds(1);
 constexpr Duration longest_vote = std::chrono::minutes(5);
@@ -19,6 +19,8 @@ constexpr int greeting = 4;
 /// After this many failed ballots the time for the next one is no longer doubled. Disks may need
 /// longer than a message.
 constexpr int max_doublings = 3;
+/// One stall of a disk must not put off a vote for long.
+constexpr Duration max_patience = std::chrono::seconds(5);
 
 std::unexpected<Error> is_committing() {
     return fail(Code::busy, "this node is committing a change already; see dyn-ring status");
@@ -33,8 +35,7 @@ bool Vote::open() const {
 
 void Vote::recall(wire::Ballots ballots) {
     voter_ = std::move(ballots);
-    if (open())
-        takes_over_ = runtime_.now.instant + longest_ballot * runtime_.options.replica_timeout;
+    if (open()) takes_over_ = runtime_.now.instant + longest_ballot * patience();
 }
 
 void Vote::commit(const Operator& who, const wire::CommitRequest& request, Duration timeout) {
@@ -139,10 +140,15 @@ void Vote::ask_all() {
 
 void Vote::save_ballots() {
     runtime_.outbox.vote = voter_;
+    if (!saving_since_) saving_since_ = runtime_.now.instant;
     voter_save_ = runtime_.saves.next();
 }
 
-void Vote::on_saved() { send_unsent(); }
+void Vote::on_saved() {
+    if (saving_since_ && runtime_.saves.is_done(voter_save_))
+        save_time_ = runtime_.now.instant - *std::exchange(saving_since_, std::nullopt);
+    send_unsent();
+}
 
 void Vote::send_unsent() {
     if (!runtime_.saves.is_done(voter_save_)) return;
@@ -150,8 +156,10 @@ void Vote::send_unsent() {
         runtime_.send(member, std::move(reply));
     auto asks = std::exchange(unsent_asks_, {});
     if (!proposal_) return;
-    if (proposal_->asks_again == Instant::max())
+    if (proposal_->asks_again == Instant::max()) {
+        proposal_->asked_at = runtime_.now.instant;
         proposal_->asks_again = runtime_.now.instant + pause();
+    }
     for (auto& [member, ask] : asks) {
         if (ask.id != proposal_->id) continue;
         members_.tell(member);
@@ -159,9 +167,15 @@ void Vote::send_unsent() {
     }
 }
 
+Duration Vote::patience() const {
+    const Duration measured = std::min(2 * std::max(save_time_, answer_time_), max_patience);
+    return std::max(measured, runtime_.options.replica_timeout);
+}
+
 Duration Vote::pause() {
     const Duration least =
-        runtime_.options.replica_timeout * (1 << std::min(proposal_->ballots - 1, max_doublings));
+        std::max(patience(), runtime_.options.replica_timeout *
+                                 (1 << std::min(proposal_->ballots - 1, max_doublings)));
     return least + Duration(static_cast<Duration::rep>(
                        runtime_.random.below(static_cast<std::uint64_t>(least.count()))));
 }
@@ -170,7 +184,9 @@ std::size_t Vote::majority() const { return runtime_.routes.members().size() / 2
 
 void Vote::on(const NodeId& from, const wire::VoteReply& reply) {
     if (!proposal_ || proposal_->id != reply.id) return;
-    proposal_->survivors.empty() ? count(from, reply) : count_survivor(from, reply);
+    if (!proposal_->survivors.empty()) return count_survivor(from, reply);
+    if (reply.granted) answer_time_ = runtime_.now.instant - proposal_->asked_at;
+    count(from, reply);
 }
 
 void Vote::count(const NodeId& voter, const wire::VoteReply& reply) {
@@ -258,11 +274,10 @@ wire::VoteReply Vote::judge(const NodeId& proposer, const wire::VoteAsk& ask) {
         if (accepts) {
             voter_.accepted = ballot;
             voter_.value = ask.value;
-            takes_over_ =
-                runtime_.now.instant + longest_ballot * runtime_.options.replica_timeout +
-                Duration(static_cast<Duration::rep>(runtime_.random.below(
-                    static_cast<std::uint64_t>(longest_ballot) *
-                    static_cast<std::uint64_t>(runtime_.options.replica_timeout.count()))));
+            const Duration wait = longest_ballot * patience();
+            takes_over_ = runtime_.now.instant + wait +
+                          Duration(static_cast<Duration::rep>(
+                              runtime_.random.below(static_cast<std::uint64_t>(wait.count()))));
         }
         save_ballots();
     }
@@ -359,12 +374,11 @@ void Vote::tick() {
     if (now < takes_over_ || members_.is_saving_change()) return;
     takes_over_ = Instant::max();
     if (!proposal_ && open() && runtime_.routes.is_member(runtime_.self())) {
-        propose(voter_.value, std::nullopt,
-                now + longest_ballot * runtime_.options.replica_timeout);
+        propose(voter_.value, std::nullopt, now + longest_ballot * patience());
         begin();
     }
     // While the vote is open, this member keeps trying to complete it.
-    if (open()) takes_over_ = now + 2 * longest_ballot * runtime_.options.replica_timeout;
+    if (open()) takes_over_ = now + 2 * longest_ballot * patience();
 }
 
 Instant Vote::wake_at() const {

@@ -95,6 +95,7 @@ class Vote final : public BackgroundPart {
         Bytes choice;       ///< what was accepted under it, or the plan
         std::optional<Operator> who;
         Instant deadline;
+        Instant asked_at;
         Instant asks_again;
         int ballots = 0;             ///< begun so far
         std::set<NodeId> survivors;  ///< of a forced removal; otherwise none
@@ -102,6 +103,9 @@ class Vote final : public BackgroundPart {
     void propose(Bytes plan, std::optional<Operator> who, Instant deadline);
     /// Asks joining nodes whether they answer; begins when all have.
     void greet();
+    /// Returns how long an answer may take. Each waits for a save, so on slow disks that is longer
+    /// than the replica timeout, and ballots that came sooner would end each other for ever.
+    [[nodiscard]] Duration patience() const;
     /// Returns the time between two questions. It is random, so that two proposers do not block
     /// each other forever.
     [[nodiscard]] Duration pause();
@@ -128,6 +132,9 @@ class Vote final : public BackgroundPart {
     AbsenceProbe probe_;
     wire::Ballots voter_;
     Saves::Number voter_save_ = 0;  ///< covers `voter_`
+    std::optional<Instant> saving_since_;
+    Duration save_time_{0};    ///< of the last save of `voter_`
+    Duration answer_time_{0};  ///< of the last member that has granted something
     // The latest for each member.
     std::map<NodeId, wire::VoteAsk> unsent_asks_;
     std::map<NodeId, wire::VoteReply> unsent_replies_;

@@ -88,6 +88,18 @@ class Syncs(DaemonTest):
         self.assertEqual(operator.codes(1), [0])
         self.assertEqual(reader.ask("status")["ring"], ring + 1)
 
+    def test_a_vote_ends_although_each_save_takes_many_replica_timeouts(self):
+        nodes = self.cluster(3, "--replica-timeout", "50ms", "--request-timeout", "60s")
+        operator = self.client(nodes[0])
+        ring = operator.ask("status")["ring"]
+        for node in nodes:
+            slow_disk.delay(node.directory, 300)
+        operator.send_batch([("commit_rule", {"ring": ring, "prefix": b"a:", "ttl_ms": 1000})])
+        wait_until(lambda: operator.socket.poll(0), "the vote ends")
+        for node in nodes:
+            slow_disk.delay(node.directory, 0)
+        self.assertEqual(operator.codes(1), [0])
+
     def test_a_node_that_saves_its_first_ring_is_not_taken_for_one_without_its_data(self):
         first, = self.cluster(1)
         environment = slow_disk.environment(os.path.dirname(dynamod_test.DYNAMOD))
