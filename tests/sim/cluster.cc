@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "daemon/node/local/local_store.h"
+#include "daemon/node/runtime/fence.h"
 #include "libdynamo/base/numbers.h"
 #include "libdynamo/wire/state_codec.h"
 #include "tests/sim/describe.h"
@@ -527,6 +528,11 @@ WriteSet Cluster::intact(unsigned node, const Bytes& key) {
 }
 
 void Cluster::note_destroyed() {
+    const bool has_fence = std::ranges::any_of(processes_, [](const auto& process) {
+        const auto& image = process->disk().image();
+        const auto notes = image.find(Table::notes());
+        return notes != image.end() && notes->second.contains(Bytes(fence_row));
+    });
     for (const Bytes& key : world_.ledger.keys()) {
         auto& writes = world_.ledger.writes(key);
         std::vector<unsigned> copies(writes.size());
@@ -537,6 +543,7 @@ void Cluster::note_destroyed() {
             writes[i].was_last_copy |= copies[i] == 1 && std::popcount(writes[i].held) > 1;
         }
         if (world_.setup.copies == 1) world_.ledger.only_owner_went_back(key);
+        if (!has_fence) world_.ledger.all_went_back(key);
     }
 }
 

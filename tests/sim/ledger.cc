@@ -296,6 +296,12 @@ void Ledger::only_owner_went_back(const Bytes& key) {
         if (write.is_destroyed) write.past.remove(back);
 }
 
+void Ledger::all_went_back(const Bytes& key) {
+    Key& entry = keys_[key];
+    for (Write& write : entry.writes)
+        if (write.is_destroyed) write.past.remove(entry.purged);
+}
+
 WriteSet Ledger::read_siblings(const Bytes& key, const Object& object) const {
     WriteSet set;
     for (const Sibling& sibling : object.siblings)

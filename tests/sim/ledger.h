@@ -125,6 +125,9 @@ class Ledger {
     /// With N=1 an owner that is behind tombstone GC keeps its data. No context tells any more that
     /// the destroyed writes have superseded the purged ones that it holds again.
     void only_owner_went_back(const Bytes& key);
+    /// Every disk has lost its fence number, so nothing refuses a message from before tombstone GC.
+    /// The same then holds for all purged writes, because a message may still hold any of them.
+    void all_went_back(const Bytes& key);
 
     [[nodiscard]] const std::vector<Write>& writes(const Bytes& key) const;
     [[nodiscard]] std::vector<Write>& writes(const Bytes& key) { return keys_[key].writes; }
