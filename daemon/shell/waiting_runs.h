@@ -37,8 +37,8 @@ class WaitingRuns {
     void add(ClientHandle client, wire::Request request) {
         const auto& run = std::get<wire::MergeRunRequest>(request.body);
         std::size_t bytes = run.news.size() * sizeof(std::uint32_t);
-        for (const Bytes& key : run.keys) bytes += sizeof key + key.size();
-        for (const Bytes& state : run.states) bytes += sizeof state + state.size();
+        for (const Bytes& key : run.keys) bytes += sizeof(Bytes) + key.size();
+        for (const Bytes& state : run.states) bytes += sizeof(Bytes) + state.size();
         bytes_ += bytes;
         loader_ = client;
         runs_.push_back({client, std::move(request), bytes});
