@@ -15,6 +15,8 @@ namespace {
 constexpr std::size_t inputs_per_turn = 64;
 constexpr Duration wake_delay{50};
 constexpr unsigned old_member = 1;
+/// Without an input in between, so many can only be tries without a pause.
+constexpr unsigned max_failed_commits = 1000;
 
 /// A release that knows no calls neither sends nor reads the newer fields. The node in its place
 /// takes the others for old ones, and so stores no calls and refuses resends.
@@ -300,6 +302,7 @@ void Process::turn() {
 }
 
 void Process::take(const Input& input) {
+    failed_commits_ = 0;
     switch (input.kind) {
         case Input::Kind::packet:
             return input.packet.from >= first_client ? take_client(input.packet)
@@ -422,6 +425,9 @@ class Process::Round final : public NodeRoundIo {
             if (world_.trace.wordy())
                 world_.say(process_.options_.self.name +
                            " cannot commit: " + committed.error().message);
+            if (++process_.failed_commits_ > max_failed_commits)
+                world_.verdict.fail(rule::rests, {},
+                                    process_.options_.self.name + " tries again without a pause");
             if (is_dead_ || (synced && part_)) return committed;
         }
         if (committed && !part_) process_.check_notes(seal);

@@ -217,6 +217,7 @@ class Process {
     Stalls stalls_{options_.request_timeout};
     std::uint64_t runs_ = 0;
     std::uint64_t turns_ = 0;
+    unsigned failed_commits_ = 0;  ///< since the last input
     Instant turn_due_ = Instant::max();
     unsigned sending_ = 0;     ///< steps whose messages have not left
     bool has_synced_ = false;  ///< since the last turn

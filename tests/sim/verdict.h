@@ -68,6 +68,7 @@ inline constexpr const char* own_clock = "27 a caller's clock decides nothing";
 inline constexpr const char* collected = "28 no register without a value stays";
 inline constexpr const char* loads = "29 loads commute, and undo no later write";
 inline constexpr const char* answered = "every request to a living node is answered";
+inline constexpr const char* rests = "a node rests between commits that fail";
 inline constexpr const char* forms = "the ring forms";
 }  // namespace rule
 

@@ -163,6 +163,8 @@ void Transfer::rolled_back() {
     seal_.forget();
     drop_.forget();
     release_.forget();
+    // The next commit would fail too, and with it the requests that share it.
+    release_rests_until_ = runtime_.now.instant + between_tries;
     seal_at_ = Instant::max();
     invalidate_inventory();
     on_ring();
@@ -382,7 +384,8 @@ bool Transfer::has_left() const {
 bool Transfer::is_emptied(bool holds_nothing) {
     if (!holds_nothing)
         release_.forget();
-    else if (release_.state() == CommitState::none && put_down())
+    else if (release_.state() == CommitState::none &&
+             runtime_.now.instant >= release_rests_until_ && put_down())
         release_.await();
     return release_.state() == CommitState::done;
 }
