@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "daemon/node/runtime/cluster_time.h"
 #include "libdynamo/wire/state_codec.h"
 #include "tests/sim/describe.h"
 #include "tests/sim/ring_changes.h"
@@ -283,11 +284,22 @@ bool loses_writes(const Scene& scene) {
            });
 }
 
+/// If most clocks are wrong, what has expired depends on which clock of a dead member a node has
+/// heard last. The members agree again when that one counts no more.
+Duration time_to_forget_clocks(Scene& scene) {
+    unsigned wrong = 0;
+    for (unsigned node = 0; node < scene.cluster.size(); ++node)
+        wrong += scene.cluster.process(node).clock_error_ms() != 0 ? 1 : 0;
+    const bool is_one_dead = scene.alive.size() < scene.cluster.size();
+    return is_one_dead && 2 * wrong > scene.cluster.size() ? ClusterTime::max_age : Duration(0);
+}
+
 }  // namespace
 
 void settle(Scene& scene, const Workload& workload) {
     World& world = scene.world;
-    const Instant until = world.timeline.now() + convergence_bound(world.setup);
+    const Instant until =
+        world.timeline.now() + convergence_bound(world.setup) + time_to_forget_clocks(scene);
     std::string apart;
     std::string held;
     std::string moving;

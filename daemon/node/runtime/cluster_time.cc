@@ -7,8 +7,6 @@
 namespace dynamo {
 namespace {
 
-constexpr Duration max_age = std::chrono::minutes(10);
-
 std::int64_t offset(WallMs wall_ms, Instant instant) {
     return wall_ms -
            std::chrono::duration_cast<std::chrono::milliseconds>(instant.time_since_epoch())

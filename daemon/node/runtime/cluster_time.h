@@ -40,6 +40,8 @@ class ClusterTime {
     static constexpr std::int64_t precision_ms = 100;
     /// The times of members differ by less, also with older releases and on a slow network.
     static constexpr std::int64_t tolerance_ms = 5000;
+    /// A member's clock counts so long after it was heard.
+    static constexpr Duration max_age = std::chrono::minutes(10);
 
     /// What a member says of its time, as in wire::GossipDigest.
     struct Reading {
