@@ -60,11 +60,13 @@ void Backups::load(Client& client, RunMerger& merger) {
         std::uint64_t& sent = keys_[key].sent;
         const bool is_old = sent > 0 && random.chance(0.3);
         const std::uint64_t number = is_old ? 1 + random.below(sent) : ++sent;
-        merger.merge(key, numbered_state(number), [&, key, number](const Result<Merged>& merged) {
-            --open;
-            // Only a coordinator is named.
-            if (merged) note_done(key, number, merged->node.empty());
-        });
+        merger.merge(
+            key, numbered_state(number),
+            [&, key, number, wiped_before = wiped_owners(key)](const Result<Merged>& merged) {
+                --open;
+                // Only a coordinator is named.
+                if (merged) note_done(key, number, merged->node.empty(), wiped_before);
+            });
     }
     while (open > 0) {
         merger.flush();
@@ -77,7 +79,15 @@ bool Backups::holds(unsigned node, const Bytes& key, std::uint64_t number) {
     return object && object->clock.top(dumped_actor()) >= number;
 }
 
-void Backups::note_done(const Bytes& key, std::uint64_t number, bool is_of_run) {
+std::size_t Backups::wiped_owners(const Bytes& key) {
+    return static_cast<std::size_t>(std::ranges::count_if(cluster_.owners(key), [&](unsigned node) {
+        const Process& process = cluster_.process(node);
+        return process.options().self.id != process.id();
+    }));
+}
+
+void Backups::note_done(const Bytes& key, std::uint64_t number, bool is_of_run,
+                        std::size_t wiped_before) {
     Numbers& numbers = keys_[key];
     numbers.done = std::max(numbers.done, number);
     const Setup& setup = world_.setup;
@@ -92,7 +102,8 @@ void Backups::note_done(const Bytes& key, std::uint64_t number, bool is_of_run) 
         numbers.on_owners = std::max(numbers.on_owners, number);
     if (!is_of_run) return;
     world_.marks.hit(Mark::run_merged);
-    if (setup.ring_changes == 0 && holding < owners.size())
+    // An owner may lose its disk between its own reply and the last one.
+    if (setup.ring_changes == 0 && holding + wiped_owners(key) - wiped_before < owners.size())
         world_.verdict.fail(rule::durable, key,
                             "a run is done, and " + std::to_string(holding) + " owners hold it");
 }

@@ -39,7 +39,10 @@ class Backups {
         std::uint64_t on_owners = 0;  ///< W of them
     };
     void load(Client& client, RunMerger& merger);
-    void note_done(const Bytes& key, std::uint64_t number, bool is_of_run);
+    /// Returns how many owners of the key have given way to a daemon without their data.
+    [[nodiscard]] std::size_t wiped_owners(const Bytes& key);
+    void note_done(const Bytes& key, std::uint64_t number, bool is_of_run,
+                   std::size_t wiped_before);
     [[nodiscard]] bool holds(unsigned node, const Bytes& key, std::uint64_t number);
     void dump(Client& client);
     void check_run(const std::vector<KeyInfo>& run, unsigned bits, std::uint64_t range);
