@@ -118,7 +118,7 @@ long_fuzz() {
 }
 
 long_hostile() {
-    build_preset asan dynamod dyn
+    build_preset asan dynamod dyn dyn-bench
     /usr/bin/python3 -B tests/fuzz/hostile.py build-asan/bin --seconds 600 --memory 3000
 }
 
