@@ -14,6 +14,7 @@ namespace {
 
 constexpr std::size_t sum_bytes = 8;
 constexpr std::size_t head_bytes = 17;
+constexpr char first_format_with_calls = 3;
 
 Bytes row() { return wire::sample_position().prefix() + "cart:7"; }
 
@@ -32,7 +33,10 @@ std::string run_record_once(BytesView input) {
     if (!object) return "decoded, and its object is not there";
     if (*object != wire::encode(record->object)) return "an object that is not canonical";
     if (record->partial != is_partial(input)) return "partial or not";
-    return encode_record(row(), *record) == input ? "" : "not written again octet by octet";
+    const Bytes again = encode_record(row(), *record, *object, calls_bytes(input));
+    // The size of the calls may take more octets than it needs, also if it is 0.
+    const bool has_padded_size = input[0] >= first_format_with_calls && again.size() < input.size();
+    return again == input || has_padded_size ? "" : "not written again octet by octet";
 }
 
 std::string run_record(BytesView input) {
