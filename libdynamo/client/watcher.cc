@@ -215,10 +215,11 @@ void Watcher::on_listed(const Result<KeyPage>& answer) {
     const auto page = pager_->advance(answer);
     list_at_ = steady_now();
     if (!page) {
-        // The ring may have changed. The next attempt begins again, and asks any owner.
+        // The ring may have changed. The next attempt begins again, and asks any owner. Then most
+        // partitions have former owners that refuse, and a pause for each would add up.
+        if (pager_->query().node.empty()) list_at_ += list_pause;
         any_lists_ = true;
         pager_.reset();
-        list_at_ += list_pause;
         return;
     }
     if (page->lost && !std::exchange(has_listed_loss_, true))
