@@ -129,7 +129,8 @@ void Jobs::note_or_log(Job& job) {
 void Jobs::rolled_back() {
     // Comparisons that ended in this step do not count, and the others are not all noted.
     unread_ = true;
-    next_try_ = runtime_.now.instant;
+    // To read and note them may make the next commit fail too.
+    next_try_ = runtime_.now.instant + after_failure;
 }
 
 void Jobs::on_new_ring() {

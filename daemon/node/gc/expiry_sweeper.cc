@@ -41,6 +41,8 @@ void ExpirySweeper::rolled_back() {
     due_.clear();
     scan_.reset();
     store_.timers().forget_all();
+    // The next commit would fail too, and with it the requests that share it.
+    next_step_ = runtime_.now.instant + sweep_interval;
 }
 
 void ExpirySweeper::sweep_some(WallMs by) {

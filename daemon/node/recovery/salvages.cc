@@ -28,6 +28,13 @@ void Salvages::tick() {
                             "a salvage cannot be noted: " + handled.error().message);
 }
 
+void Salvages::rolled_back() {
+    handled_.clear();
+    listed_.clear();
+    // The next commit would fail too, and with it the requests that share it.
+    retry_at_ = runtime_.now.instant + retry_interval;
+}
+
 Result<void> Salvages::handle_all() {
     if (rebuilds_.notes_unread()) return fail(Code::storage, "the notes cannot be read");
     if (auto noted = note_losses(); !noted) return noted;

@@ -42,10 +42,7 @@ class Salvages final : public BackgroundPart {
 
     void tick() override;
     [[nodiscard]] Instant wake_at() const override;
-    void rolled_back() override {
-        handled_.clear();
-        listed_.clear();
-    }
+    void rolled_back() override;
 
   private:
     [[nodiscard]] Result<void> handle_all();
