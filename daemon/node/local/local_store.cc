@@ -1,6 +1,7 @@
 #include "daemon/node/local/local_store.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "daemon/node/expiry/expired.h"
@@ -759,9 +760,13 @@ Result<void> LocalStore::review(std::uint16_t partition) {
     for (const RecordLocation& slot : damaged) note_damage(slot);
     runtime_.counters.add("storage.damaged_records", damaged.size());
     if (auto dropped = trees_.drop(partition); !dropped) return dropped;
-    if (auto dropped = reducible_.drop(partition); !dropped) return dropped;
-    for (const auto& [slot, changing] : reducibles)
+    // Nothing is dropped first: a full disk commits that, and then refuses the new entries.
+    std::set<BytesView> noted_rows;
+    for (const auto& [slot, changing] : reducibles) {
         if (auto noted = note_reducible(slot, changing); !noted) return noted;
+        noted_rows.insert(slot.row);
+    }
+    if (auto dropped = reducible_.drop(partition, noted_rows); !dropped) return dropped;
     // Records may be back that were erased.
     for (const Bytes& key : keys)
         if (auto listed = index_.insert(key); !listed) return listed;

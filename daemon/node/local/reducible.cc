@@ -46,12 +46,13 @@ Result<void> Reducible::scan(std::uint16_t partition, BytesView first, BytesView
                          });
 }
 
-Result<void> Reducible::drop(std::uint16_t partition) {
+Result<void> Reducible::drop(std::uint16_t partition, const std::set<BytesView>& kept) {
     std::vector<Bytes> keys;
     const Bytes prefix = partition_key(partition);
     const auto scanned = storage_.scan(Table::reducible(), prefix, prefix_end(prefix),
                                        [&](BytesView key, BytesView) {
-                                           keys.emplace_back(key);
+                                           if (!kept.contains(key.substr(prefix.size())))
+                                               keys.emplace_back(key);
                                            return true;
                                        });
     if (!scanned) return scanned;

@@ -16,6 +16,7 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <set>
 
 #include "daemon/storage/storage.h"
 #include "libdynamo/base/time.h"
@@ -34,8 +35,8 @@ class Reducible {
     [[nodiscard]] Result<void> note(std::uint16_t partition, BytesView row, const Entry& entry);
     [[nodiscard]] Result<void> forget(std::uint16_t partition, BytesView row);
     [[nodiscard]] Result<std::optional<Entry>> find(std::uint16_t partition, BytesView row) const;
-    /// Removes all entries of one partition.
-    [[nodiscard]] Result<void> drop(std::uint16_t partition);
+    /// Removes all entries of one partition, except those of the rows in `kept`.
+    [[nodiscard]] Result<void> drop(std::uint16_t partition, const std::set<BytesView>& kept = {});
     /// Visits the rows of one partition from `first` on, in order, until `visit` returns false; it
     /// must not write.
     using Visit = std::function<bool(BytesView row, const Entry& entry)>;
