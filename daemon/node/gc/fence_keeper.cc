@@ -27,10 +27,15 @@ FenceKeeper::FenceKeeper(NodeRuntime& runtime, LocalStores& stores)
     : runtime_(runtime), stores_(stores), next_step_(runtime.now.instant) {}
 
 Result<void> FenceKeeper::start() {
+    if (auto read = read_number(); !read) return read;
+    if (is_alone()) be_sure(runtime_.fence.number());
+    return {};
+}
+
+Result<void> FenceKeeper::read_number() {
     if (auto read = runtime_.fence.read(runtime_.storage); !read) return read;
     ring_came_at_ = std::max(ring_came_at_, runtime_.fence.number());
     note_if_left();
-    if (is_alone()) be_sure(runtime_.fence.number());
     return {};
 }
 
@@ -81,7 +86,8 @@ void FenceKeeper::rolled_back() {
     if (rise_ &&
         (rise_->stage == Rise::Stage::syncing_data || rise_->written_in == runtime_.outbox.commits))
         abandon_rise();
-    if (const auto read = start(); !read)
+    // A node that is alone writes its first number in its next step: now that would fail again.
+    if (const auto read = read_number(); !read)
         runtime_.log(Severity::error, "the fence number cannot be read: " + read.error().message);
     // What was dropped in this step is there again, and is still out of date.
     if (given_up_in_ == runtime_.outbox.commits) runtime_.fence.out_of_date(true);

@@ -146,6 +146,7 @@ class FenceKeeper final : public BackgroundPart {
     void probe(const NodeId& member);
     [[nodiscard]] bool is_outvoted_by(const NodeId& member, const wire::FenceReply& reply) const;
     [[nodiscard]] News go_back(const NodeId& member, std::uint64_t number);
+    [[nodiscard]] Result<void> read_number();
     void note_if_left();
     [[nodiscard]] Result<bool> may_raise();
     [[nodiscard]] Result<bool> is_stray(std::uint16_t partition) const;
