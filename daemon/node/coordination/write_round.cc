@@ -172,12 +172,30 @@ void WriteRound::stored_by(const NodeId& node) {
 void WriteRound::refused_by(Place& place, wire::PeerStatusCode status) {
     // The node's ring is outdated; it has been sent ours in the meantime.
     if (status == wire::PeerStatusCode::behind && place.asks < most_asks) return ask(place);
+    if (status == wire::PeerStatusCode::too_old && place.asks < most_asks && renew_state())
+        return ask(place);
     // The node has just started, and is asking for the fence number. It counts as silent.
     place.is_starting = status == wire::PeerStatusCode::not_ready;
     if (place.is_starting && place.asks < most_asks) return;
     // This node's ring is outdated: the next ring asks the place again or removes it.
     if (status == wire::PeerStatusCode::not_owner && !place.by_stand_in()) return;
     replace(place, ActivePreferenceList::Because::refused);
+}
+
+/// The fence number has risen twice while the state was on its way. What this node holds now is as
+/// good as any state that is read now, and still has the write or a successor of it.
+bool WriteRound::renew_state() {
+    const NodeRuntime& runtime = services_.runtime;
+    const Place* const own = preference_list_.place_of(runtime.self());
+    if (own == nullptr || !services_.objects.may(CopyUse::answer, partition_)) return false;
+    const auto held = services_.objects.read(own_slot(*own));
+    if (!held || (*held)->partial || !(*held)->object.clock.covers(state_.object.clock))
+        return false;
+    state_.object = (*held)->object;
+    state_.encoded = wire::encode(state_.object);
+    state_.stamp = runtime.fence.number();
+    calls_ = wire::encode_calls(state_.object);
+    return true;
 }
 
 /// What is stored stays stored, and counts for the lists in force now. All other places are asked

@@ -98,6 +98,8 @@ class WriteRound {
     /// Returns where this node stores the object for the place that it fills.
     [[nodiscard]] RecordLocation own_slot(const Place& place) const;
     void refused_by(Place& place, wire::PeerStatusCode status);
+    /// Takes the state from this node's own copy again. Returns false if that lacks the write.
+    [[nodiscard]] bool renew_state();
     void replace(Place& place, ActivePreferenceList::Because because);
     void keep_hint(const NodeId& owner);
     void stored_here();
