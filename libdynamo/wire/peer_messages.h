@@ -427,6 +427,9 @@ using PeerMessage =
           IdentityNotice, Places, RegisterAsk, RegisterReply, RegisterRowsAsk, RegisterRowsReply,
           LossTable, ConditionalWrite, ConditionalReply, GossipSummary, GossipDelta, LossGroups>;
 
+/// What makes a node answer late. A number that a later release adds counts as `none`.
+enum class Bottleneck : std::uint8_t { none = 0, disk = 1, link = 2, processor = 3 };
+
 /// The sender, the receiver and the sender's ring, once per peer frame. A frame for another cluster
 /// or another node is dropped unread.
 struct PeerEnvelope {
@@ -440,12 +443,16 @@ struct PeerEnvelope {
     std::uint64_t fence = 0;  ///< every member has reached the number before this one
     /// Others should coordinate writes and act as fallbacks, as far as they can.
     bool drained = false;
+    std::uint32_t sync_ms = 0;    ///< what a sync takes there when little waits for it
+    std::uint8_t bottleneck = 0;  ///< a Bottleneck
     static constexpr auto fields(auto&& use) {
         return use(bin("cluster", &PeerEnvelope::cluster), bin("from", &PeerEnvelope::from),
                    bin("to", &PeerEnvelope::to), str("peer_address", &PeerEnvelope::peer_address),
                    field("run", &PeerEnvelope::run), field("ring", &PeerEnvelope::ring),
                    field("fingerprint", &PeerEnvelope::fingerprint),
-                   field("fence", &PeerEnvelope::fence), field("drained", &PeerEnvelope::drained));
+                   field("fence", &PeerEnvelope::fence), field("drained", &PeerEnvelope::drained),
+                   field("sync_ms", &PeerEnvelope::sync_ms),
+                   field("bottleneck", &PeerEnvelope::bottleneck));
     }
 };
 
