@@ -7,8 +7,20 @@ namespace dynamo {
 
 void Backlog::add(Request request) {
     bytes_ += request.bytes;
-    due_ = std::min(due_at(), request.deadline);
+    due_ = requests_.empty() ? request.deadline : std::min(due_, request.deadline);
     requests_.push_back(std::move(request));
+}
+
+void Backlog::put_back(Request request, Instant now) {
+    constexpr Duration longest_pause = std::chrono::milliseconds(500);
+    bytes_ += request.bytes;
+    requests_.push_front(std::move(request));
+    if (!is_paused(now)) paused_until_ = now + back_off_.next(random_, longest_pause);
+}
+
+bool Backlog::is_paused(Instant now) {
+    if (now >= paused_until_) paused_until_ = Instant::max();
+    return paused_until_ != Instant::max();
 }
 
 void Backlog::move_to_front(RequestId id) {
@@ -38,7 +50,7 @@ std::vector<Backlog::Request> Backlog::take_if(
 }
 
 std::vector<Backlog::Request> Backlog::take_overdue(Instant now) {
-    if (now < due_at()) return {};
+    if (requests_.empty() || now < due_) return {};
     auto overdue = take_if([now](const Request& request) { return request.deadline <= now; });
     due_ = Instant::max();
     for (const Request& request : requests_) due_ = std::min(due_, request.deadline);

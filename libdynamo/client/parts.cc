@@ -5,6 +5,7 @@
 #include <memory>
 #include <utility>
 
+#include "libdynamo/base/overload.h"
 #include "libdynamo/client/channel/clock.h"
 #include "libdynamo/client/session/request_size.h"
 #include "libdynamo/os/cluster_clock.h"
@@ -87,13 +88,29 @@ void Client::Parts::enqueue(Result<wire::ClientRequest> request, std::chrono::mi
     last_request = id;
 }
 
-void Client::Parts::admit() {
-    const auto has_room = [this] {
+bool Client::Parts::may_admit(bool is_paused, Instant now) {
+    const Backlog::Request& first = backlog.first();
+    if (window.is_full()) {
+        if (!burst_since) burst_since = now;
         // Requests to a paused node may fill the window.
-        return !window.is_full() ||
-               (backlog.is_first_urgent() && window.count() / 2 < options.window);
-    };
-    if (backlog.size() == 0) return;
+        return first.is_urgent && window.count() / 2 < options.window;
+    }
+    if (first.is_urgent || first.deadline != Instant::max()) return true;
+    // Here its timeout does not run, as it would in a queue of the session.
+    return !is_paused && !(burst_since && session.is_holding_back());
+}
+
+bool Client::Parts::sheds(const Backlog::Request& request, Instant newest, Instant now) {
+    if (request.deadline == Instant::max() || !burst_since || answered_at < request.since)
+        return false;
+    // Before the window was full, the request has only waited for the program to poll.
+    const Instant queued_at = std::max(request.since, *burst_since);
+    return shedder.drops({queued_at, request.deadline, request.deadline - request.since}, newest,
+                         now);
+}
+
+void Client::Parts::admit() {
+    if (backlog.size() == 0) return burst_since.reset();
     const Instant now = steady_now();
     const auto late = [] {
         return Error{Code::timed_out,
@@ -102,17 +119,28 @@ void Client::Parts::admit() {
     };
     if (auto overdue = backlog.take_overdue(now); !overdue.empty())
         give_up(std::move(overdue), late());
-    while (backlog.size() > 0 && has_room()) {
+    const bool is_paused = backlog.is_paused(now);
+    while (backlog.size() > 0 && may_admit(is_paused, now)) {
+        const Instant newest = backlog.last().since;
         Backlog::Request next = backlog.take_first();
         if (next.deadline <= now) {
             refuse(late(), std::move(next.done));
             continue;
         }
+        if (sheds(next, newest, now)) {
+            refuse(
+                overloaded(
+                    "requests come faster than the cluster answers those in the client's window"),
+                std::move(next.done));
+            continue;
+        }
         const Duration left = next.deadline == Instant::max() ? Duration{0} : next.deadline - now;
         callers.emplace(session.submit(std::move(next.body), now, left),
-                        Caller{std::move(next.done), next.id, next.bytes, left == Duration{0}});
+                        Caller{std::move(next.done), next.id, next.bytes, left == Duration{0},
+                               burst_since.has_value()});
         window.add(next.bytes);
     }
+    if (backlog.size() == 0) burst_since.reset();
 }
 
 void Client::Parts::give_up(std::vector<Backlog::Request> requests, const Error& error) {
@@ -124,6 +152,22 @@ void Client::Parts::finish(Completion&& completion) {
     if (!entry) return;
     Caller& caller = entry.mapped();
     if (caller.id != 0) window.remove(caller.bytes);
+    if (caller.id != 0 && completion.result) {
+        succeeded_at = answered_at;
+        backlog.on_success();
+    }
+    if (caller.id != 0 && completion.refused) {
+        const Instant now = steady_now();
+        shedder.on_refusal(options.timeout, now);
+        // A cluster that serves nothing ends a burst, like one that does not answer.
+        if (caller.has_usual_timeout && (caller.is_of_burst || burst_since) &&
+            now < succeeded_at + options.timeout) {
+            if (!burst_since) burst_since = now;
+            return backlog.put_back({caller.id, std::move(*completion.refused),
+                                     std::move(caller.done), caller.bytes, now},
+                                    now);
+        }
+    }
     if (caller.has_usual_timeout && !completion.result && completion.address.empty())
         on_unanswered(completion.result.error());
     ready.emplace_back(std::move(caller.done), std::move(completion));
@@ -148,12 +192,13 @@ void Client::Parts::on_unanswered(const Error& why) {
 void Client::Parts::cancel(RequestId first, RequestId last) {
     const SoleUser sole(user);
     const auto is_meant = [&](RequestId id) { return id != 0 && first <= id && id <= last; };
-    give_up(backlog.take_if([&](const Backlog::Request& request) { return is_meant(request.id); }),
-            {Code::cancelled, "the request was cancelled before it was sent"});
     for (const auto& [ticket, caller] : callers)
         if (is_meant(caller.id)) session.cancel(ticket, steady_now());
     for (auto& completion : std::exchange(session.outbox().completions, {}))
         finish(std::move(completion));
+    // Last, because a refused request may just have returned to the backlog.
+    give_up(backlog.take_if([&](const Backlog::Request& request) { return is_meant(request.id); }),
+            {Code::cancelled, "the request was cancelled before it was sent"});
     if (loop) loop->wake_in({});
 }
 
@@ -200,7 +245,7 @@ void Client::Parts::end() {
     ended = true;
     // The callbacks may own objects that own this client.
     const auto dropped_callers = std::exchange(callers, {});
-    const auto dropped_backlog = std::exchange(backlog, {});
+    const auto dropped_backlog = std::exchange(backlog, Backlog());
     const auto dropped = std::exchange(ready, {});
 }
 

@@ -37,8 +37,8 @@ struct Client::Parts : std::enable_shared_from_this<Parts> {
     using Done = std::function<void(Completion&&)>;
 
     /// `options` have been checked, and their seeds are canonical.
-    explicit Parts(const ClientOptions& given)
-        : options(given), session(given, entropy_bits()), channel(given.keys) {}
+    explicit Parts(const ClientOptions& given, std::uint64_t seed = entropy_bits())
+        : options(given), session(given, seed), channel(given.keys), backlog(~seed) {}
 
     /// Takes a request of the program, which waits for room in the window; or its error.
     void enqueue(Result<wire::ClientRequest> request, std::chrono::milliseconds timeout, Done done);
@@ -109,6 +109,10 @@ struct Client::Parts : std::enable_shared_from_this<Parts> {
                                       bool& lost);
 
     void admit();
+    /// Returns whether the window, and the cluster, have capacity for the first of the backlog.
+    [[nodiscard]] bool may_admit(bool is_paused, Instant now);
+    /// Returns whether a request with a timeout of its own has waited too long to be sent.
+    [[nodiscard]] bool sheds(const Backlog::Request& request, Instant newest, Instant now);
     void give_up(std::vector<Backlog::Request> requests, const Error& error);
     void finish(Completion&& completion);
     void on_unanswered(const Error& why);
@@ -138,15 +142,19 @@ struct Client::Parts : std::enable_shared_from_this<Parts> {
         RequestId id = 0;  ///< 0: it is outside the window
         std::size_t bytes = 0;
         bool has_usual_timeout = false;
+        bool is_of_burst = false;  ///< it has waited for the window
     };
     std::unordered_map<Session::Ticket, Caller> callers;
     Backlog backlog;
-    RequestId last_request = 0;  ///< that the program was told
+    std::optional<Instant> burst_since;  ///< the window was full, and the backlog not empty since
+    LoadShedder shedder;                 ///< of the backlog
+    RequestId last_request = 0;          ///< that the program was told
     RequestId requests_taken = 0;
     /// With large values a full window would take longer than its timeout.
     static constexpr std::size_t max_window_bytes = 16U << 20;
     Inflights window{options.window, max_window_bytes};
-    Instant answered_at;  ///< the last message of a daemon
+    Instant answered_at;   ///< the last message of a daemon
+    Instant succeeded_at;  ///< the last success of a request in the window
     unsigned generation = fork_generation();
     std::atomic<std::thread::id> user;
     std::optional<PollSet> loop;  ///< once fd() was called

@@ -38,6 +38,11 @@ void CallState::wait_for(EndpointIndex endpoint) {
     phase_.emplace<Waiting>(endpoint);
 }
 
+void CallState::queue_for(EndpointIndex endpoint, Instant now) {
+    DYN_CHECK((is_in<Choosing, Waiting>()) && !may_be_applied());
+    phase_.emplace<Queued>(endpoint, now);
+}
+
 void CallState::send(std::uint64_t id) {
     // A get goes to several owners at once, so it may be in Sent already.
     DYN_CHECK((is_in<Choosing, Waiting, Sent>()));

@@ -9,6 +9,8 @@
 //                                                  ▼    │                          │
 //                                                   Sent ◄─────────────────────────┘
 //
+//     Choosing, Waiting ── the endpoint's window is full ──► Queued ── it opens ──► Choosing
+//
 //     any phase ── the result is known ──► Ending ── the last window is over ──► completed
 //
 // A call begins in Choosing, or in Held if the client has to check the cluster's name. Only a write
@@ -16,7 +18,8 @@
 // leaves Choosing.
 //
 // An attempt is *open* from when it is sent until it is answered or its connection closes. Earlier
-// attempts may stay open in every phase but Held. The effect is about those that are not open:
+// attempts may stay open in every phase but Held and Queued. The effect is about those that are not
+// open:
 //
 //                an answer is lost, or says "may be applied"
 //     NoEffect ───────────────────────────────────────────────► UnknownEffect
@@ -54,6 +57,11 @@ class CallState {
     struct Waiting {
         EndpointIndex endpoint = 0;
     };
+    /// The chosen endpoint has no capacity (send_window.h).
+    struct Queued {
+        EndpointIndex endpoint = 0;
+        Instant since;
+    };
     /// It waits for the answers to its open attempts.
     struct Sent {};
     /// It waits for a timer before the next attempt.
@@ -71,6 +79,8 @@ class CallState {
     }
     /// Returns the endpoint whose connection the call waits for, if there is one.
     [[nodiscard]] std::optional<EndpointIndex> waiting_on() const;
+    /// Returns null in any other phase.
+    [[nodiscard]] const Queued* queued() const { return std::get_if<Queued>(&phase_); }
     /// Returns the request ids of the open attempts, the oldest first.
     [[nodiscard]] const std::vector<std::uint64_t>& open_attempts() const { return open_; }
     [[nodiscard]] bool has_open_attempts() const { return !open_.empty(); }
@@ -89,6 +99,7 @@ class CallState {
     void hold();
     void choose();
     void wait_for(EndpointIndex endpoint);
+    void queue_for(EndpointIndex endpoint, Instant now);
     /// Opens an attempt.
     void send(std::uint64_t id);
     /// Returns to Sent without a new attempt.
@@ -126,7 +137,7 @@ class CallState {
         std::optional<Error> error;
     };
 
-    std::variant<Choosing, Held, Waiting, Sent, Paused, Ending> phase_;
+    std::variant<Choosing, Held, Waiting, Queued, Sent, Paused, Ending> phase_;
     std::variant<NoEffect, UnknownEffect> effect_;
     std::vector<std::uint64_t> open_;
     std::optional<Outcome> first_success_;

@@ -14,13 +14,18 @@
 
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
+#include "dynamo/error.h"
 #include "libdynamo/base/address.h"
 #include "libdynamo/base/remote_clock.h"
 #include "libdynamo/base/time.h"
 #include "libdynamo/client/session/distance.h"
+#include "libdynamo/client/session/load_shedder.h"
+#include "libdynamo/client/session/send_window.h"
 
 namespace dynamo {
 
@@ -62,6 +67,16 @@ struct Endpoint {
     /// Requests are held until it is connected, writes until it is greeted.
     std::vector<std::uint64_t> waiting;
 
+    SendWindow window;
+    /// The calls that wait for the window: since when, and their tickets. `shedder` bounds it.
+    std::set<std::pair<Instant, std::uint64_t>> queue;
+    Duration queue_timeout{0};  ///< of the call that last had to wait
+    LoadShedder shedder;
+    Error refusal;  ///< its last one as overloaded
+
+    [[nodiscard]] bool has_capacity(Instant now) const {
+        return queue.empty() && window.has_capacity(now);
+    }
     [[nodiscard]] bool is_healthy(Instant now) const {
         return !silent && avoid_until <= now && shunned_until <= now;
     }

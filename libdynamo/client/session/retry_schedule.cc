@@ -1,6 +1,7 @@
 #include "libdynamo/client/session/retry_schedule.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace dynamo {
 namespace {
@@ -8,12 +9,22 @@ namespace {
 constexpr Duration min_back_off = std::chrono::milliseconds(20);
 constexpr Duration max_back_off = std::chrono::milliseconds(500);
 
-RetrySchedule::Step without_retry(const RetrySchedule::Situation& call) {
-    if (call.has_open_attempts) return {RetrySchedule::Step::Kind::await_answers, call.deadline};
-    return {RetrySchedule::Step::Kind::give_up};
+}  // namespace
+
+RetrySchedule::Step RetrySchedule::without_retry(const Situation& call) {
+    if (call.has_open_attempts) return {Step::Kind::await_answers, call.deadline};
+    return {Step::Kind::give_up};
 }
 
-}  // namespace
+RetrySchedule::Step RetrySchedule::back_off(const Situation& call, Duration timeout,
+                                            Random& random) {
+    const Instant until = call.now + overload_back_off_.next(random, timeout / 8);
+    // A write that is sent with little time left may turn a refusal into an unknown outcome.
+    if (until > call.deadline - timeout / 4) return without_retry(call);
+    last_resort_ = std::exchange(overloaded_at_, std::nullopt);
+    tried_ = {*last_resort_};
+    return {Step::Kind::pause, until};
+}
 
 std::optional<RetrySchedule::Step> RetrySchedule::hold_back(const Situation& call) {
     const bool may_be_applied = call.has_open_attempts || call.has_unknown_effect;
@@ -24,8 +35,9 @@ std::optional<RetrySchedule::Step> RetrySchedule::hold_back(const Situation& cal
 
 std::optional<EndpointIndex> RetrySchedule::next(Router& router, const wire::ClientRequest& request,
                                                  Instant now) const {
-    if (!pinned_) return router.choose(request, tried_, now);
-    return tried_.empty() ? pinned_ : std::nullopt;
+    if (pinned_) return tried_.empty() ? pinned_ : last_resort_;
+    const auto chosen = router.choose(request, tried_, now);
+    return chosen ? chosen : last_resort_;
 }
 
 RetrySchedule::Step RetrySchedule::end_cycle(const Situation& call) {
@@ -34,6 +46,7 @@ RetrySchedule::Step RetrySchedule::end_cycle(const Situation& call) {
     const Duration back_off = std::clamp(back_off_ * 2, min_back_off, max_back_off);
     if (!has_transient_failure_ || call.now + back_off >= call.deadline) return without_retry(call);
     tried_.clear();
+    last_resort_.reset();
     has_transient_failure_ = false;
     back_off_ = back_off;
     return {Step::Kind::pause, call.now + back_off};

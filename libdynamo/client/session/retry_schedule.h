@@ -5,6 +5,7 @@
 //
 //     hold_back()   an attempt may be applied, and a repeat is not safe ──► await answers, give up
 //                   the window of the last attempt is open ──────────────► pause until its end
+//     back_off()    the last attempt was refused as overloaded ──────────► pause, next cycle
 //     next()        an endpoint was not tried in this cycle ─────────────► send there
 //     end_cycle()   a failure may be transient, and time is left ────────► back off, next cycle
 //                   otherwise ───────────────────────────────────────────► await answers, give up
@@ -21,6 +22,7 @@
 #include <vector>
 
 #include "libdynamo/base/time.h"
+#include "libdynamo/client/session/back_off.h"
 #include "libdynamo/client/session/router.h"
 
 namespace dynamo {
@@ -52,6 +54,10 @@ class RetrySchedule {
 
     /// Returns none if an attempt may be sent now.
     [[nodiscard]] static std::optional<Step> hold_back(const Situation& call);
+    /// Returns what a call does that may make no further attempt.
+    [[nodiscard]] static Step without_retry(const Situation& call);
+    /// Requires overloaded_at(). After the pause any other endpoint comes before that one.
+    [[nodiscard]] Step back_off(const Situation& call, Duration timeout, Random& random);
     /// Returns the endpoint for the next attempt; none if this cycle has tried them all.
     [[nodiscard]] std::optional<EndpointIndex> next(Router& router,
                                                     const wire::ClientRequest& request,
@@ -59,7 +65,10 @@ class RetrySchedule {
     /// Call it when next() has returned none. After a pause the next cycle begins.
     [[nodiscard]] Step end_cycle(const Situation& call);
 
-    void on_tried(EndpointIndex endpoint) { tried_.push_back(endpoint); }
+    void on_tried(EndpointIndex endpoint) {
+        tried_.push_back(endpoint);
+        if (endpoint == last_resort_) last_resort_.reset();
+    }
     void on_tried(std::span<const EndpointIndex> endpoints) {
         tried_.insert(tried_.end(), endpoints.begin(), endpoints.end());
     }
@@ -67,7 +76,10 @@ class RetrySchedule {
     void forget_try(EndpointIndex endpoint) { std::erase(tried_, endpoint); }
     /// An endpoint was busy, slow or restarting, so another cycle may succeed.
     void on_transient_failure() { has_transient_failure_ = true; }
+    void on_overloaded(EndpointIndex endpoint) { overloaded_at_ = endpoint; }
 
+    /// Returns the endpoint that has refused the call as overloaded, until the call has backed off.
+    [[nodiscard]] std::optional<EndpointIndex> overloaded_at() const { return overloaded_at_; }
     [[nodiscard]] std::optional<EndpointIndex> pinned() const { return pinned_; }
     /// Requires that this cycle has tried an endpoint.
     [[nodiscard]] EndpointIndex last_tried() const { return tried_.back(); }
@@ -85,6 +97,9 @@ class RetrySchedule {
     std::vector<EndpointIndex> tried_;    ///< in this cycle
     bool has_transient_failure_ = false;  ///< in this cycle
     Duration back_off_{0};                ///< before this cycle
+    std::optional<EndpointIndex> overloaded_at_;
+    std::optional<EndpointIndex> last_resort_;  ///< in `tried_` only so that it comes last
+    BackOff overload_back_off_;
 };
 
 }  // namespace dynamo

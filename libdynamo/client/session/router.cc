@@ -1,6 +1,7 @@
 #include "libdynamo/client/session/router.h"
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
 #include "libdynamo/base/address.h"
@@ -114,7 +115,8 @@ void Router::rank(std::uint16_t partition, Instant now) {
     const Duration near = nearest + nearest / 4 + Distance::noise;
     const auto rank_of = [&](EndpointIndex index) {
         const auto group = std::ranges::find(groups_, index, &Group::endpoint);
-        return std::pair(std::max(distance_of(index), near), group - groups_.begin());
+        return std::tuple(std::max(distance_of(index), near), !endpoints_[index].has_capacity(now),
+                          group - groups_.begin());
     };
     // Stable, and without the memory that std::stable_sort takes.
     for (auto next = ranked_.begin(); next != ranked_.end(); ++next)

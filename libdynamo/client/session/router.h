@@ -4,7 +4,8 @@
 // - a write with a context first tries the node that answered its read first (section 5);
 // - then come the owners that are about as near as the nearest (distance.h). Until it is measured,
 //   an owner in another zone counts as far;
-// - of those, one for which other requests are waiting to be sent comes first: a message costs
+// - of those, the ones whose window is full come last (send_window.h);
+// - one for which other requests are waiting to be sent comes first: a message costs
 //   the nodes as much as a dozen requests in it (section 4.5 lets any of the top N coordinate);
 // - otherwise they come in rotation, so that one popular key does not overload one node;
 // - then the other owners, their fallbacks, and the seeds.

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "libdynamo/base/check.h"
+#include "libdynamo/base/overload.h"
 #include "libdynamo/client/session/request_size.h"
 #include "libdynamo/wire/call_lanes.h"
 #include "libdynamo/wire/state_codec.h"
@@ -39,10 +40,6 @@ bool is_cut_off(const Error& error) {
     return error.code == Code::too_few_nodes || error.code == Code::quorum_not_met ||
            error.code == Code::timed_out;
 }
-
-// A connection in the same region takes less. After a longer one the next endpoint is tried as
-// well, which costs little: so a tool waits no longer for a seed that hangs.
-constexpr Duration usual_connect = std::chrono::milliseconds(20);
 
 // For a process that makes only a few requests, asking a seed is faster than fetching the ring
 // first.
@@ -108,9 +105,10 @@ Session::Ticket Session::start(Purpose purpose, wire::ClientRequest&& body,
     if (const wire::Traits traits = wire::traits_of(request.body);
         traits.changes == Changes::records && !traits.repeatable)
         request.write = call_for(request.body);
+    request.uses_window = !pinned && key_of(request.body) != nullptr;
     const bool is_hello = std::holds_alternative<wire::HelloRequest>(request.body);
     if (options_.cluster.empty() || !cluster_.empty() || is_hello) {
-        if (!ask_owners(ticket, request, now)) dispatch(ticket, now);
+        begin(ticket, request, now);
         return ticket;
     }
     // The header has the cluster's id, and only a hello returns the id for the name.
@@ -142,6 +140,7 @@ RetrySchedule::Situation Session::situation_of(const Request& request, Instant n
 
 void Session::dispatch(Ticket ticket, Instant now) {
     Request& request = requests_.at(ticket);
+    if (request.state.is_in<CallState::Queued>()) dequeue(ticket, request);
     if (request.write && !request.write->has_resend_in_doubt())
         request.state.end_with_first_success();
     if (request.state.is_in<CallState::Ending>()) {
@@ -151,11 +150,12 @@ void Session::dispatch(Ticket ticket, Instant now) {
     request.state.choose();
     if (const auto step = RetrySchedule::hold_back(situation_of(request, now)))
         return follow(ticket, request, *step, now);
+    if (const auto step = limit_retry(request, now)) return follow(ticket, request, *step, now);
     const auto index = next_for(request, now);
     if (!index) return on_exhausted(ticket, request, now);
     request.retries.on_tried(*index);
     if (is_ready(*index, request, now))
-        send(ticket, *index, now);
+        send_or_queue(ticket, request, *index, now);
     else
         wait_for(ticket, *index, now);
 }
@@ -173,17 +173,31 @@ void Session::follow(Ticket ticket, Request& request, RetrySchedule::Step step, 
     }
 }
 
-bool Session::ask_owners(Ticket ticket, Request& request, Instant now) {
+void Session::begin(Ticket ticket, Request& request, Instant now) {
     const auto* const get = std::get_if<wire::GetRequest>(&request.body);
-    if (get == nullptr || get->trace || request.retries.pinned() ||
-        ++gets_ % gets_per_coordinated == 0)
-        return false;
+    request.may_ask_owners = get != nullptr && !get->trace && !request.retries.pinned() &&
+                             ++gets_ % gets_per_coordinated != 0;
+    const auto readers = readers_for(request, now);
+    if (readers.empty()) return dispatch(ticket, now);
+    const auto full = std::ranges::find_if(
+        readers, [&](EndpointIndex index) { return must_queue(request, index, now); });
+    if (full == readers.end()) return ask_owners(ticket, request, readers, now);
+    request.retries.on_tried(*full);
+    enqueue(ticket, request, *full, now);
+}
+
+std::span<const EndpointIndex> Session::readers_for(const Request& request, Instant now) {
+    if (!request.may_ask_owners) return {};
     if (outbox_.sends.empty()) router_.on_sent();
-    const auto readers = router_.readers(*get, now);
-    if (readers.empty()) return false;
+    const auto readers = router_.readers(std::get<wire::GetRequest>(request.body), now);
     for (std::size_t at = 1; at < readers.size(); ++at)
         for (const EndpointIndex earlier : readers.first(at))
-            if (are_aliases(earlier, readers[at])) return false;
+            if (are_aliases(earlier, readers[at])) return {};
+    return readers;
+}
+
+void Session::ask_owners(Ticket ticket, Request& request, std::span<const EndpointIndex> readers,
+                         Instant now) {
     request.reads.emplace(readers.size());
     request.reader = readers.front();
     request.retries.on_tried(readers);
@@ -194,7 +208,6 @@ bool Session::ask_owners(Ticket ticket, Request& request, Instant now) {
         sent.brief = index != request.reader;
     }
     set_wake(ticket, request, silent_from(request));
-    return true;
 }
 
 void Session::send(Ticket ticket, EndpointIndex index, Instant now) {
@@ -206,11 +219,18 @@ void Session::send(Ticket ticket, EndpointIndex index, Instant now) {
 
 void Session::attempt(Ticket ticket, Request& request, EndpointIndex index, Instant now) {
     const std::uint64_t id = ++last_id_;
-    attempts_[id] = {ticket, index, now, wire::op_of(request.body)};
+    const bool is_hello = std::holds_alternative<wire::HelloRequest>(request.body);
+    const std::size_t bytes = bytes_of(request.body);
+    SendWindow& window = endpoints_[index].window;
+    Attempt& opened = attempts_[id] = {ticket, index, now, wire::op_of(request.body)};
+    if (request.uses_window) opened.bytes = bytes;
+    opened.position = window.on_sent(opened.bytes);
+    if (is_hello && window.is_socket_full() && !endpoints_[index].queue.empty())
+        opened.behind = window.unread();
     endpoints_[index].used = now;
     request.state.send(id);
-    const bool is_hello = std::holds_alternative<wire::HelloRequest>(request.body);
-    if (!request.retries.pinned()) router_.on_queued(index, bytes_of(request.body));
+    request.may_ask_owners = false;
+    if (!request.retries.pinned()) router_.on_queued(index, bytes);
     Send& send = outbox_.sends.emplace_back();
     send.endpoint = index;
     send.request.id = id;
@@ -218,6 +238,12 @@ void Session::attempt(Ticket ticket, Request& request, EndpointIndex index, Inst
     if (!is_hello) send.request.cluster = cluster_;
     send.request.body = request.body;
     request.patient_until = patience(now, request.deadline);
+}
+
+Session::Attempt Session::end_attempt(std::uint64_t id) {
+    const Attempt attempt = attempts_.extract(id).mapped();
+    endpoints_[attempt.endpoint].window.on_ended(attempt.bytes);
+    return attempt;
 }
 
 /// Returns when all endpoints that were asked have been silent for too long. From the third on,
@@ -247,8 +273,7 @@ void Session::on_closed(EndpointIndex index, const std::string& reason,
     for (const auto id : unsent) {
         const auto found = attempts_.find(id);
         if (found == attempts_.end() || found->second.endpoint != index) continue;
-        const Ticket ticket = found->second.ticket;
-        attempts_.erase(found);
+        const Ticket ticket = end_attempt(id).ticket;
         Request& request = requests_.at(ticket);
         request.state.on_unsent(id, index);
         if (request.write) {
@@ -269,14 +294,12 @@ void Session::on_closed(EndpointIndex index, const std::string& reason,
 }
 
 void Session::on_lost(std::uint64_t id, const std::string& reason, Instant now) {
-    const auto found = attempts_.find(id);
-    if (found == attempts_.end()) return;
-    const Ticket ticket = found->second.ticket;
-    const EndpointIndex index = found->second.endpoint;
-    attempts_.erase(found);
+    if (!attempts_.contains(id)) return;
+    const Attempt attempt = end_attempt(id);
+    const Ticket ticket = attempt.ticket;
     Request& request = requests_.at(ticket);
     request.state.on_lost(id);
-    note(request, index, reason + " before it answered");
+    note(request, attempt.endpoint, reason + " before it answered");
     if (request.write) return go_on(ticket, request, now);
     if (request.state.has_open_attempts() || request.state.waiting_on()) return;
     if (request.purpose == Purpose::probe)
@@ -288,6 +311,7 @@ void Session::on_lost(std::uint64_t id, const std::string& reason, Instant now) 
 void Session::on_reply(EndpointIndex index, wire::Reply reply, Instant now) {
     take_reply(index, std::move(reply), now);
     if (!endpoints_[index].waiting.empty()) send_waiting(index, now);
+    send_queued(index, now);
 }
 
 // NOLINTNEXTLINE(*-rvalue-reference-param-not-moved): its body is moved
@@ -301,21 +325,20 @@ void Session::take_reply(EndpointIndex index, wire::Reply&& reply, Instant now) 
     }
     const auto found = attempts_.find(reply.id);
     if (found == attempts_.end() || found->second.endpoint != index) return;
-    const Attempt attempt = found->second;
+    const Attempt attempt = end_attempt(reply.id);
     const Ticket ticket = attempt.ticket;
-    attempts_.erase(found);
     Request& request = requests_.at(ticket);
     request.state.on_answered(reply.id);
-    // A long poll would make a node seem distant to the other requests of its client.
-    if (attempt.op != wire::WatchRequest::op)
-        endpoints_[index].distance.add(now - attempt.sent_at, now);
+    const bool is_refused = account_for(request, attempt, reply.body, now);
     if (attempt.op == wire::HelloRequest::op) on_greeting(attempt, reply.body, now);
     if (auto* got = std::get_if<wire::GetReply>(&reply.body);
         got && request.reads && OwnerReads::is_copy(*got)) {
         on_copy(ticket, request, attempt, std::move(*got), now);
         return keep_ring_fresh(now);
     }
-    if (is_quick(request.body)) time_reply(request, attempt.sent_at, reply.body, now);
+    // Quick refusals would make every success seem late.
+    if (is_quick(request.body) && !is_refused)
+        time_reply(request, attempt.sent_at, reply.body, now);
 
     const auto* failure = std::get_if<wire::ErrorReply>(&reply.body);
     const auto* hello = std::get_if<wire::HelloReply>(&reply.body);
@@ -378,6 +401,7 @@ bool Session::did_nothing(const Error& error) {
 void Session::note_refusal(Request& request, EndpointIndex index, const Error& error, Instant now) {
     if (error.code == Code::busy) request.retries.on_transient_failure();
     if (error.code == Code::not_joined || is_elsewhere(error)) endpoints_.avoid(index, now);
+    if (error.code == Code::busy || is_cut_off(error)) request.is_late = true;
     if (is_cut_off(error)) request.unable.push_back(index);
 }
 
@@ -388,7 +412,7 @@ void Session::on_error(Ticket ticket, Request& request, EndpointIndex index, Err
     if (!goes_on || request.purpose == Purpose::probe)
         return complete(ticket, std::unexpected(std::move(error)), endpoints_[index].address, now);
     note_refusal(request, index, error, now);
-    request.answer = std::move(error);
+    note_answer(request, std::move(error));
     // Another attempt of a read may still be answered.
     if (!request.state.has_open_attempts() && !request.state.waiting_on()) dispatch(ticket, now);
 }
@@ -415,6 +439,7 @@ void Session::on_woken(Ticket ticket, Request& request, Instant now) {
     if (now >= request.deadline) return on_deadline(ticket, request, now);
     if (request.state.is_in<CallState::Paused>()) return dispatch(ticket, now);
     if (request.state.is_in<CallState::Waiting>()) return on_slow_connect(ticket, request, now);
+    if (request.state.is_in<CallState::Queued>()) return on_queue_check(ticket, request, now);
     on_silence(ticket, request, now);
 }
 
@@ -435,6 +460,7 @@ void Session::on_silence(Ticket ticket, Request& request, Instant now) {
         (!request.retries.has_transient_failure() && !next_for(request, now)))
         return set_wake(ticket, request, request.deadline);
     response_time_.repeated();
+    request.is_late = true;
     dispatch(ticket, now);
 }
 
@@ -450,6 +476,11 @@ void Session::on_exhausted(Ticket ticket, Request& request, Instant now) {
 }
 
 void Session::on_deadline(Ticket ticket, Request& request, Instant now) {
+    if (const auto* const place = request.state.queued()) {
+        if (endpoints_[place->endpoint].heard >= place->since)
+            return shed(ticket, request, place->endpoint, now);
+        note(request, place->endpoint, "did not answer");
+    }
     std::vector<EndpointIndex> to_reset;
     for (const auto id : request.state.open_attempts()) {
         const Attempt attempt = attempts_.at(id);
@@ -491,12 +522,13 @@ void Session::on_deadline(Ticket ticket, Request& request, Instant now) {
 void Session::complete(Ticket ticket, Result<wire::ClientReply>&& result, std::string address,
                        Instant now) {
     const auto found = requests_.find(ticket);
+    if (found->second.state.is_in<CallState::Queued>()) dequeue(ticket, found->second);
     if (Request& open = found->second; open.write && now < open.write->open_until()) {
         open.state.end_with({std::move(result), std::move(address)});
         return set_wake(ticket, open, open.write->open_until());
     }
     const auto taken = requests_.extract(found);
-    const Request& request = taken.mapped();
+    Request& request = taken.mapped();
     // An earlier attempt may have been applied although the last one was not.
     const bool maybe = request.state.may_be_applied();
     if (!result && !changes_something(request.body))
@@ -504,15 +536,15 @@ void Session::complete(Ticket ticket, Result<wire::ClientReply>&& result, std::s
     else if (!result && maybe)
         result.error().applied = Applied::maybe;
     // Late answers to these are ignored.
-    for (const auto id : request.state.open_attempts()) attempts_.erase(id);
+    for (const auto id : request.state.open_attempts()) end_attempt(id);
     if (request.write && request.write->has_lane())
         if (const auto next = wire::next_in_lane(request.write->id())) free_lanes_.push_back(*next);
 
     switch (request.purpose) {
         case Purpose::caller:
             --in_flight_;
-            outbox_.completions.emplace_back(ticket, std::move(result), std::move(address));
-            return;
+            if (result) budget_.on_success();
+            return report(ticket, request, std::move(result), std::move(address));
         case Purpose::hello:
             return on_hello(std::move(result), address, now);
         case Purpose::ring:
@@ -522,6 +554,15 @@ void Session::complete(Ticket ticket, Result<wire::ClientReply>&& result, std::s
             if (!result) send_waiting(*request.retries.pinned(), now);
             return;
     }
+}
+
+void Session::report(Ticket ticket, Request& request, Result<wire::ClientReply>&& result,
+                     std::string address) {
+    Completion& done =
+        outbox_.completions.emplace_back(ticket, std::move(result), std::move(address));
+    if (!done.result && is_overloaded(done.result.error()) &&
+        done.result.error().applied == Applied::no)
+        done.refused = std::make_shared<wire::ClientRequest>(std::move(request.body));
 }
 
 void Session::on_hello(Result<wire::ClientReply> result, const std::string& address, Instant now) {
@@ -569,98 +610,6 @@ bool Session::is_drained(const std::string& address) {
 
 const std::string& Session::address_of(EndpointIndex index) const {
     return endpoints_[index].address;
-}
-
-// ------------------------------------------------------------------------------------- connections
-
-// How requests wait for a connection, and go elsewhere when it does not come.
-
-void Session::prepare(EndpointIndex index, Instant now) {
-    Endpoint& endpoint = endpoints_[index];
-    if (endpoint.state == Endpoint::State::connected) return greet(index, now);
-    if (endpoint.state == Endpoint::State::connecting) return;
-    endpoint.state = Endpoint::State::connecting;
-    endpoint.connecting_since = now;
-    endpoint.greeting.reset();
-    outbox_.connects.push_back(index);
-}
-
-void Session::wait_for(Ticket ticket, EndpointIndex index, Instant now) {
-    Request& request = requests_.at(ticket);
-    Endpoint& endpoint = endpoints_[index];
-    request.state.wait_for(index);
-    endpoint.waiting.push_back(ticket);
-    prepare(index, now);
-    request.patient_until = now + (request.deadline - now) / 4;
-    set_wake(ticket, request, std::min(request.patient_until, now + usual_connect));
-}
-
-void Session::on_connected(EndpointIndex index, Instant now, std::string numeric_address) {
-    Endpoint& endpoint = endpoints_[index];
-    endpoint.numeric_address = std::move(numeric_address);
-    endpoint.state = Endpoint::State::connected;
-    endpoint.locked = false;
-    send_waiting(index, now);
-}
-
-void Session::send_waiting(EndpointIndex index, Instant now) {
-    if (endpoints_[index].state != Endpoint::State::connected) return;
-    for (const Ticket ticket : std::exchange(endpoints_[index].waiting, {})) {
-        const auto found = requests_.find(ticket);
-        if (found == requests_.end() || found->second.state.waiting_on() != index) continue;
-        // Its timer is about to end it.
-        if (found->second.write && now >= found->second.deadline) continue;
-        if (is_ready(index, found->second, now))
-            send(ticket, index, now);
-        else
-            endpoints_[index].waiting.push_back(ticket);
-    }
-    if (!endpoints_[index].waiting.empty()) greet(index, now);
-}
-
-void Session::on_refused(EndpointIndex index, const std::string& reason, Instant now, Code code) {
-    endpoints_.avoid(index, now);
-    endpoints_[index].locked = code == Code::not_permitted;
-    release_waiting(index, reason, now);
-}
-
-void Session::release_waiting(EndpointIndex index, const std::string& reason, Instant now) {
-    Endpoint& endpoint = endpoints_[index];
-    endpoint.state = Endpoint::State::idle;
-    for (const Ticket ticket : std::exchange(endpoint.waiting, {})) {
-        const auto found = requests_.find(ticket);
-        if (found == requests_.end() || found->second.state.waiting_on() != index) continue;
-        note(found->second, index, reason);
-        dispatch(ticket, now);
-    }
-}
-
-/// Nothing was sent yet, so it is always safe to try another endpoint, if there is one.
-void Session::on_slow_connect(Ticket ticket, Request& request, Instant now) {
-    const EndpointIndex index = *request.state.waiting_on();
-    const auto other = next_for(request, now);
-    if (!other && !request.retries.skips_slow_endpoint(situation_of(request, now)))
-        return set_wake(ticket, request, request.deadline);
-    const bool is_connected = endpoints_[index].state == Endpoint::State::connected;
-    if (now < request.patient_until || is_connected || !other) {
-        // The connection may still come. Another endpoint is connected too, and the request goes to
-        // the first that is ready.
-        if (!other || now >= request.patient_until || is_ready(*other, request, now)) {
-            note(request, index, is_connected ? "did not answer" : "did not accept the connection");
-            endpoints_.suspect(index, now);
-            request.retries.on_transient_failure();
-            return dispatch(ticket, now);
-        }
-        prepare(*other, now);
-        // In an outage every request in flight waits here, so the pause grows with its age.
-        const Duration age = request.timeout - (request.deadline - now);
-        const Duration pause = std::clamp(age / 25, usual_connect / 10, usual_connect);
-        return set_wake(ticket, request, std::min(request.patient_until, now + pause));
-    }
-    const Duration spent = now - endpoints_[index].connecting_since;
-    endpoints_.suspect(index, now);
-    outbox_.closes.push_back(index);
-    release_waiting(index, "did not accept the connection within " + text_of(spent), now);
 }
 
 // ------------------------------------------------------------------------------------ own requests

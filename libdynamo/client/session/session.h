@@ -11,13 +11,20 @@
 //   (`resend`), and after the window of its last attempt (write_call.h);
 // - for a read, soon after its answer is late, if the endpoint has been silent since.
 // A get first goes to R owners at once, if they are connected (owner_reads.h).
+//
+// Under overload a call about a key waits for the window of its endpoint (send_window.h), or is
+// refused here (load_shedder.h). Retries, resends and hedged reads then come from a budget
+// (retry_budget.h). Failing over from a closed connection never does.
+//
 // A write that fails while one of its attempts may be applied ends with Applied::maybe.
 //
 // Threads: one owner at a time
 // Errors:  every ticket completes exactly once, with a reply or an error that names the endpoint
 #pragma once
 
+#include <memory>
 #include <optional>
+#include <span>
 #include <unordered_map>
 
 #include "libdynamo/base/random.h"
@@ -25,6 +32,7 @@
 #include "libdynamo/client/session/call_state.h"
 #include "libdynamo/client/session/owner_reads.h"
 #include "libdynamo/client/session/response_time.h"
+#include "libdynamo/client/session/retry_budget.h"
 #include "libdynamo/client/session/retry_schedule.h"
 #include "libdynamo/client/session/router.h"
 #include "libdynamo/client/session/write_call.h"
@@ -44,6 +52,8 @@ class Session {
         Ticket ticket = 0;
         Result<wire::ClientReply> result;
         std::string address;  ///< address that answered; empty when none did
+        /// The request, if it was refused as overloaded and not applied.
+        std::shared_ptr<wire::ClientRequest> refused{};
     };
     /// What the session wants the owner to do, in this order. The owner takes all of it.
     struct Outbox {
@@ -110,6 +120,8 @@ class Session {
     [[nodiscard]] const std::string& address_of(EndpointIndex index) const;
     /// Returns the number of requests that are submitted and not completed.
     [[nodiscard]] std::size_t in_flight() const { return in_flight_; }
+    /// Returns whether a call waits for the window of an endpoint.
+    [[nodiscard]] bool is_holding_back() const { return queued_ > 0; }
     /// Returns whether no request is open, not even one of its own.
     [[nodiscard]] bool is_idle() const { return requests_.empty(); }
     /// Returns the cached ring; it has no members before the first one has arrived.
@@ -129,8 +141,11 @@ class Session {
         wire::ClientRequest body;
         Duration timeout{0};
         Instant deadline;
-        Instant wake;           ///< its next timer
-        Instant patient_until;  ///< the endpoint has failed if it has not answered by then
+        Instant wake;                 ///< its next timer
+        Instant patient_until;        ///< the endpoint has failed if it has not answered by then
+        bool uses_window = false;     ///< it is about a key, and any endpoint may take it
+        bool may_ask_owners = false;  ///< a get, until its first attempt
+        bool is_late = false;         ///< its next attempt follows one that took too long
 
         CallState state;
         RetrySchedule retries;
@@ -139,7 +154,7 @@ class Session {
         EndpointIndex reader = 0;         ///< the owner that was asked for the versions
 
         std::vector<Failure> failures;      ///< the latest one of each endpoint
-        std::optional<Error> answer;        ///< the latest error that a daemon returned
+        std::optional<Error> answer;        ///< see note_answer()
         std::vector<EndpointIndex> unable;  ///< they could not reach enough nodes
     };
     struct Attempt {
@@ -148,6 +163,9 @@ class Session {
         Instant sent_at;
         std::string_view op;
         bool is_resend = false;
+        std::size_t bytes = 0;       ///< in the endpoint's window
+        std::uint64_t position = 0;  ///< there
+        std::uint64_t behind = 0;    ///< of a hello into a full socket: the unread bytes
     };
 
     Ticket start(Purpose purpose, wire::ClientRequest&& body, std::optional<EndpointIndex> pinned,
@@ -158,9 +176,15 @@ class Session {
     void dispatch(Ticket ticket, Instant now);
     void follow(Ticket ticket, Request& request, RetrySchedule::Step step, Instant now);
     void send(Ticket ticket, EndpointIndex index, Instant now);
-    /// Returns false if the request needs a coordinator.
-    [[nodiscard]] bool ask_owners(Ticket ticket, Request& request, Instant now);
+    /// Makes the first attempt.
+    void begin(Ticket ticket, Request& request, Instant now);
+    /// Returns none if the request needs a coordinator.
+    [[nodiscard]] std::span<const EndpointIndex> readers_for(const Request& request, Instant now);
+    void ask_owners(Ticket ticket, Request& request, std::span<const EndpointIndex> readers,
+                    Instant now);
     void attempt(Ticket ticket, Request& request, EndpointIndex index, Instant now);
+    /// Forgets an open attempt, and returns it.
+    Attempt end_attempt(std::uint64_t id);
     void on_copy(Ticket ticket, Request& request, const Attempt& attempt, wire::GetReply copy,
                  Instant now);
     /// Connects or greets the endpoint.
@@ -184,6 +208,22 @@ class Session {
     /// An attempt has ended without success.
     void go_on(Ticket ticket, Request& request, Instant now);
 
+    // Overload (session_overload.cc).
+    [[nodiscard]] bool must_queue(const Request& request, EndpointIndex index, Instant now) const;
+    void send_or_queue(Ticket ticket, Request& request, EndpointIndex index, Instant now);
+    void enqueue(Ticket ticket, Request& request, EndpointIndex index, Instant now);
+    void dequeue(Ticket ticket, Request& request);
+    /// Sends the calls for which the window has capacity, and refuses those that waited too long.
+    void send_queued(EndpointIndex index, Instant now);
+    void shed(Ticket ticket, const Request& request, EndpointIndex index, Instant now);
+    void on_queue_check(Ticket ticket, Request& request, Instant now);
+    void on_overloaded(Request& request, const Attempt& attempt, const Error& error, Instant now);
+    /// Returns none if the next attempt may be sent now.
+    [[nodiscard]] std::optional<RetrySchedule::Step> limit_retry(Request& request, Instant now);
+
+    /// Tells the endpoint's window and distance. Returns whether the reply refuses as overloaded.
+    bool account_for(Request& request, const Attempt& attempt, const wire::ClientReply& reply,
+                     Instant now);
     void take_reply(EndpointIndex index, wire::Reply&& reply, Instant now);
     void on_woken(Ticket ticket, Request& request, Instant now);
     void on_slow_connect(Ticket ticket, Request& request, Instant now);
@@ -202,6 +242,8 @@ class Session {
 
     void complete(Ticket ticket, Result<wire::ClientReply>&& result, std::string address,
                   Instant now);
+    void report(Ticket ticket, Request& request, Result<wire::ClientReply>&& result,
+                std::string address);
     void on_hello(Result<wire::ClientReply> result, const std::string& address, Instant now);
     void on_ring(const Result<wire::ClientReply>& result, Instant now);
     void keep_ring_fresh(Instant now);
@@ -214,6 +256,8 @@ class Session {
 
     // Errors (session_errors.cc).
     static void note(Request& request, EndpointIndex index, std::string what);
+    /// Keeps the latest error of a daemon, unless an earlier one says more about the cause.
+    static void note_answer(Request& request, Error error);
     /// Returns the duration for people.
     [[nodiscard]] static std::string text_of(Duration duration);
     [[nodiscard]] Error unanswered(const Request& request, bool deadline) const;
@@ -223,6 +267,8 @@ class Session {
     Random random_;
     std::vector<std::uint64_t> free_lanes_;  ///< the next id of each (wire/call_lanes.h)
     ResponseTime response_time_;             ///< of requests about one key
+    RetryBudget budget_;
+    Instant overloaded_until_;  ///< a timeout after the last refusal, by a daemon or here
     Router router_;
     Endpoints& endpoints_;  ///< the router's
     Outbox outbox_;
@@ -232,6 +278,7 @@ class Session {
     std::uint64_t last_ticket_ = 0;
     std::uint64_t last_id_ = 0;
     std::size_t in_flight_ = 0;
+    std::size_t queued_ = 0;  ///< calls in the queues of all endpoints
     Timers timers_;
 
     Bytes cluster_;             ///< 16 bytes, sent with every request once it is known

@@ -25,6 +25,16 @@ void Session::note(Request& request, EndpointIndex index, std::string what) {
     request.failures.push_back({index, std::move(what)});
 }
 
+void Session::note_answer(Request& request, Error error) {
+    // A daemon outside the cluster knows nothing of why the members have failed.
+    const auto is_of_outsider = [](const Error& one) {
+        return one.code == Code::not_joined || one.code == Code::wrong_cluster ||
+               one.code == Code::unreachable;
+    };
+    if (!request.answer || is_of_outsider(*request.answer) || !is_of_outsider(error))
+        request.answer = std::move(error);
+}
+
 Error Session::unanswered(const Request& request, bool deadline) const {
     const bool maybe = wire::traits_of(request.body).changes != wire::Traits::Changes::nothing &&
                        request.state.may_be_applied();

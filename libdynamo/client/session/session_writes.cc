@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "libdynamo/base/overload.h"
 #include "libdynamo/base/sync_limits.h"
 #include "libdynamo/client/session/request_size.h"
 #include "libdynamo/client/session/session.h"
@@ -106,6 +107,7 @@ void Session::send_write(Ticket ticket, Request& request, EndpointIndex index, I
     // A register makes its value only after a sync. Without a ring, any key may be one.
     if (greeting.has_long_syncs && (request.write->is_consistent() || !router_.has_ring()))
         request.write->allow_more_time();
+    if (endpoints_[index].window.is_congested(now)) request.write->allow_more_time();
     attempt(ticket, request, index, now);
     attempts_.at(last_id_).is_resend = is_resend;
     outbox_.sends.back().request.attempt = request.write->open(
@@ -128,7 +130,7 @@ void Session::on_write_error(Request& request, std::uint64_t id, const Attempt& 
     // It says nothing about attempts that were sent after its own.
     const bool is_never = reply.applied == wire::applied_never && id == write.last();
     if (is_never) {
-        for (const auto earlier : request.state.on_never_applied()) attempts_.erase(earlier);
+        for (const auto earlier : request.state.on_never_applied()) end_attempt(earlier);
         write.rule_out_all();
     }
     if (error.applied == Applied::no) write.rule_out(id);
@@ -140,11 +142,13 @@ void Session::on_write_error(Request& request, std::uint64_t id, const Attempt& 
             request.state.on_unknown_effect(std::move(error));
         } else {
             request.state.on_unknown_effect();
-            request.answer = std::move(error);
+            note_answer(request, std::move(error));
         }
         return go_on(attempt.ticket, request, now);
     }
-    if (error.code == Code::busy) {
+    if (is_overloaded(error)) {
+        write.allow_more_time();
+    } else if (error.code == Code::busy) {
         write.allow_more_time();
         std::optional<Greeting>& greeting = endpoints_[attempt.endpoint].greeting;
         if (greeting && greeting->clock.is_known() && greeting->clock.error(now) > max_clock_error)
@@ -162,7 +166,7 @@ void Session::on_write_error(Request& request, std::uint64_t id, const Attempt& 
                         endpoints_[attempt.endpoint].address, now);
     if (is_final && request.state.may_be_applied()) write.stop_resending();
     if (attempt.is_resend) request.retries.on_transient_failure();
-    request.answer = std::move(error);
+    note_answer(request, std::move(error));
     go_on(attempt.ticket, request, now);
 }
 
