@@ -128,7 +128,8 @@ struct Transport::Parts {
     /// Returns false if the link has to stay awake.
     [[nodiscard]] bool rest(Peer& peer) const;
 
-    zmq::context_t context{io_threads};
+    // libzmq fixes the limit at its first socket, which is the gate's.
+    zmq::context_t context{io_threads, most_sockets};
     Log& log;
     Descriptors descriptors;
     std::size_t most_clients;
@@ -219,7 +220,6 @@ Result<std::unique_ptr<Transport>> Transport::open(const TransportOptions& optio
                         how_to_raise_descriptor_limit(shares.limit_for(options.max_clients))));
     try {
         auto parts = std::make_unique<Parts>(options, shares, log);
-        parts->context.set(zmq::ctxopt::max_sockets, most_sockets);
         if (const auto bound = parts->clients.bind(); !bound) return std::unexpected(bound.error());
         if (const auto bound = parts->peers.bind(); !bound) return std::unexpected(bound.error());
         if (const auto shut = parts->check_gate(); !shut) return std::unexpected(shut.error());

@@ -5,7 +5,9 @@ Usage: limits_test.py DYNAMOD [unittest options]
 """
 
 import os
+import pathlib
 import socket
+import subprocess
 
 import dynamod_test
 from dynamod_test import Client, Daemon, DaemonTest, wait_until
@@ -53,6 +55,20 @@ class Limits(DaemonTest):
             one.close()
         self.assertEqual(self.client(node).value(b"before"), [b"v"])
         self.assertEqual(node.stop(), 0, node.log())
+
+    def test_a_node_with_a_key_pair_has_sockets_for_hundreds_of_peers(self):
+        peers = 400  # each takes three sockets, and libzmq's default is 1,023
+        key, access = (pathlib.Path(self.parent, name) for name in ("node.key", "access"))
+        keygen = pathlib.Path(dynamod_test.DYNAMOD).with_name("dyn-keygen")
+        public = subprocess.run([keygen, key], check=True, capture_output=True, text=True).stdout.strip()
+        access.write_text(f"peer {public} cluster\n")
+        # Nothing listens at this port, on any address of the loopback network.
+        unused = self.cleanup.enter_context(socket.socket())
+        unused.bind(("0.0.0.0", 0))
+        seeds = ",".join(f"127.0.{1 + at // 200}.{1 + at % 200}:{unused.getsockname()[1]}" for at in range(peers))
+        node = self.daemon("n1", "--key", str(key), "--access", str(access), "--seeds", seeds).start()
+        wait_until(lambda: node.log().count("cannot reach") >= peers, "a line for each peer")
+        self.assertNotIn("no descriptors left", node.log())
 
     def test_large_values_are_read_only_as_fast_as_the_client_fetches_them(self):
         gets = [("get", {"key": b"large"})] * 400
