@@ -51,7 +51,9 @@ OptionGroup storage_group(Config& config) {
          "number of cores. All loops share the cache. It holds recently used records of up to "
          "16KiB, and at least 1MiB of pages. Most of it is allocated when data arrives; an empty "
          "node uses 70 MiB more with 4GiB than with 128MiB. With rocksdb it holds memtables, "
-         "filters and blocks. To build the index of keys takes a quarter as much again."},
+         "filters and blocks. While memtables that wait for the disk fill it, and 16MiB for each "
+         "loop, the node refuses writes as overloaded. To build the index of keys takes a quarter "
+         "as much again."},
         {"page-size", "SIZE", bind_size(config.storage.page_bytes, 4096, 65536),
          "Page size of new Berkeley DB tables, a power of two from {min} to {max}",
          "Most disks write only 4 KiB atomically. A power loss can damage a larger page; its rows "

@@ -291,8 +291,7 @@ bool Loop::receive_peers(bool passes_on) {
 }
 
 void Loop::do_what_is_due(Now now) {
-    if (now.instant >= next_load_ || taken_bytes_ >= bytes_between_looks())
-        sample_load(now.instant);
+    if (now.instant >= next_load_ || needs_early_sample()) sample_load(now.instant);
     spent_on("measuring the disk");
     if (now.instant >= node_.wake_at())
         node_.tick(now, [this](std::string_view work) { spent_on(work); });
@@ -581,8 +580,10 @@ Instant Loop::send(Outbox& outbox) {
 
 // What the loop does besides requests: it watches the disk, and lets the storage engine tidy up.
 
-std::uint64_t Loop::bytes_between_looks() const {
-    return std::max(options_.min_free_bytes / looks_per_min_free, least_bytes_between_looks);
+bool Loop::needs_early_sample() const {
+    const std::uint64_t bytes_between_looks =
+        std::max(options_.min_free_bytes / looks_per_min_free, least_bytes_between_looks);
+    return taken_bytes_ >= bytes_between_looks || storage_.is_saturated() != is_saturated_;
 }
 
 void Loop::sample_load(Instant now) {
@@ -613,7 +614,12 @@ void Loop::sample_load(Instant now) {
     } else {
         log_.write_rarely("usage", Severity::warning, usage.error().message);
     }
-    sample.refuse_writes = is_full_ || usage_.is_stopped;
+    const bool lacks_space = is_full_ || usage_.is_stopped;
+    is_saturated_ = storage_.is_saturated();
+    // The end of a flush does not wake the loop.
+    if (is_saturated_) next_load_ = now + load_interval_if_nearly_full;
+    sample.is_saturated = is_saturated_ && !lacks_space;
+    sample.refuse_writes = is_saturated_ || lacks_space;
     sample.refuse_deletes =
         usage_.is_stopped || (is_full_ && sample.free_bytes < options_.min_free_bytes / 2);
     sample.gauges = gauges();

@@ -116,7 +116,7 @@ class Loop final : private NodeRoundIo {
     [[nodiscard]] bool refer_client(const Received& received);
     void sample_load(Instant now);
     void scrub_directory(Instant now);
-    [[nodiscard]] std::uint64_t bytes_between_looks() const;
+    [[nodiscard]] bool needs_early_sample() const;
     [[nodiscard]] Result<void> settle();
     [[nodiscard]] Result<void> commit(Durability durability, Seal seal) override;
     void begin_save(const Save& save) override { files_.begin_save(save); }
@@ -169,6 +169,7 @@ class Loop final : private NodeRoundIo {
     bool more_ = false;            // a drain stopped at its bounds
     bool took_much_ = false;       // the last step took many bytes, or read as many
     bool is_full_ = false;
+    bool is_saturated_ = false;  // at the last look at the load
     bool was_signalled_ = false;
     Usage usage_;  // at the last look at the load
     Growth growth_;

@@ -32,7 +32,7 @@ Result<void> Loop::route(bool is_last) {
     for (const auto& loop : shard_loops_) loop->follow_disk();
     const bool is_quiet = !has_due_messages(node_) && !has_file_news() && noticed_.empty() &&
                           from_peers_.empty() && arrived_.empty() && rejections_.empty() &&
-                          taken_bytes_ < bytes_between_looks();
+                          !needs_early_sample();
     if (is_quiet && !is_last && now_of_system().instant < next_due()) return {};
 
     if (auto halted = halt_shards(); !halted) return halted;

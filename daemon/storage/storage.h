@@ -193,6 +193,9 @@ class Storage {
     /// to wait for syncs, whatever their durability, and the engine makes those slower.
     /// Thread-safe.
     [[nodiscard]] virtual bool is_behind() const { return false; }
+    /// Whether writes that wait for the engine's threads fill the memory that it has for them. The
+    /// caller should refuse new values until this ends, which it does by itself. Thread-safe.
+    [[nodiscard]] virtual bool is_saturated() const { return false; }
     /// Whether anything was written since the last commit.
     [[nodiscard]] virtual bool has_changes() const = 0;
     /// Undoes everything since the last commit.

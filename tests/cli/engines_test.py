@@ -3,12 +3,14 @@
 
     usage: engines_test.py BIN [TEST...]
 """
+import json
 import pathlib
 import subprocess
 import sys
 import unittest
 
 from harness import BIN, Tools, free_base_port
+from overload import full_memtables
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "cluster"))
 
@@ -141,7 +143,7 @@ class StuckTables(Filled):
         while (put := self.tool("dyn-put", "--overwrite", f"big:{len(stored)}", stdin=value)).returncode == 0:
             stored.append(f"big:{len(stored)}")
             self.assertLess(len(stored), 200, "the memtables have no bound")
-        self.assertIn(b"wait for the disk; try again", put.stderr)
+        self.assertIn(b"overloaded: the disk of n1 is the limit", put.stderr)
         self.assertEqual(self.told(b"is behind, so writes are slowed"), 1)
         self.assertEqual(self.rows(), ROWS)
         slow_disk.delay(self.directory, 0, "table")
@@ -149,6 +151,19 @@ class StuckTables(Filled):
         self.ok("dyn-cluster", "restart", "n1")
         for key in stored:
             self.assertEqual(self.ok("dyn-get", key), value)
+
+
+class FullMemtables(Filled):
+    daemon_options = ("--engine", "rocksdb", "--partitions", "8", "--durability", "os", "--cache-size", "24MiB",
+                      "--loops", "1")
+
+    def test_they_stay_within_the_cache_and_no_commit_fails(self):
+        with full_memtables(self) as stored_bytes:
+            self.assertIn(stored_bytes >> 20, range(16, 25))
+            [node] = json.loads(self.tool("dyn-ring", "status", "--format", "json").stdout)["nodes"]
+            self.assertFalse(node["writes_refused"], "that would say that the disk is full")
+        self.eventually(lambda: self.tool("dyn-put", "later", "v").returncode == 0, "it takes writes again")
+        self.assertEqual(self.told(b"commit failed"), 0)
 
 
 class KeptIndex(Filled):

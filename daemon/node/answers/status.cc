@@ -217,7 +217,7 @@ Result<wire::StatusReply> answer(const NodeView& node, const wire::StatusRequest
     reply.hints_held = node.stores.hints_held();
     reply.uptime_ms = (node.runtime.now.instant - node.started).count() / 1000;
     reply.durability = node.runtime.options.durability;
-    reply.writes_refused = node.runtime.load.refuse_writes;
+    reply.writes_refused = node.runtime.load.refuse_writes && !node.runtime.load.is_saturated;
     for (const Member& member : node.runtime.routes.peers()) {
         if (member.id == node.runtime.self()) continue;
         const std::int64_t silence = node.failure_detector.silence_us(member.id);

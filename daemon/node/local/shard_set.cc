@@ -209,6 +209,8 @@ bool ShardSet::has_changes() const { return std::ranges::any_of(shards_, &Storag
 
 bool ShardSet::is_flushing() const { return std::ranges::any_of(shards_, &Storage::is_flushing); }
 
+bool ShardSet::is_saturated() const { return std::ranges::any_of(shards_, &Storage::is_saturated); }
+
 /// All shards are on one disk.
 Result<Usage> ShardSet::usage() const {
     auto all = shards_.front()->usage();

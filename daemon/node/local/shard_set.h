@@ -74,6 +74,7 @@ class ShardSet {
     [[nodiscard]] Result<void> make_durable(bool secures_notes) const;
     [[nodiscard]] bool has_changes() const;
     [[nodiscard]] bool is_flushing() const;
+    [[nodiscard]] bool is_saturated() const;
     [[nodiscard]] Result<Usage> usage() const;
     [[nodiscard]] Result<bool> tidy(const Upkeep& upkeep);
     [[nodiscard]] std::optional<Error> broken() const;

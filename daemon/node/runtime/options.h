@@ -92,7 +92,7 @@ struct NodeOptions {
 struct LoadSample {
     std::uint64_t free_bytes = UINT64_MAX;
     std::uint64_t stored_bytes = 0;
-    bool refuse_writes = false;   ///< the disk is below its low-water mark
+    bool refuse_writes = false;   ///< the disk is below its low-water mark, or `is_saturated`
     bool refuse_deletes = false;  ///< far below it: deletes make room, but take some first
     Duration sync_time{0};        ///< of the last syncs, or of one that hangs
     /// What only the loop can count, by dotted name; added to `stats` unchanged.
@@ -100,6 +100,8 @@ struct LoadSample {
     // As in Usage (daemon/storage/storage.h).
     std::uint64_t reserved_bytes = 0;
     std::string storage_trouble = {};
+    /// `refuse_writes` is set although the disk has room: the engine waits for a flush.
+    bool is_saturated = false;
 };
 
 }  // namespace dynamo

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "libdynamo/base/overload.h"
 #include "libdynamo/wire/state_codec.h"
 
 namespace dynamo {
@@ -77,6 +78,9 @@ Result<void> NodeRuntime::check_room(bool for_delete) const {
         return fail(Code::storage_full,
                     "the disk is so full that even deletes are refused until the node has made "
                     "room; try again in a few seconds, free other space, or lower --min-free");
+    if (!for_delete && load.is_saturated)
+        return std::unexpected(overloaded("the disk of " + name_of(self()) +
+                                          " is the limit, and its memtables are full"));
     if (!for_delete && load.refuse_writes)
         return fail(Code::storage_full,
                     "the disk is nearly full, so writes are refused; delete keys, free other "

@@ -109,7 +109,7 @@ void set_compaction(rocksdb::Options& settings) {
     // The library would stall the writing thread, which is the loop. Backlog slows the writers.
     settings.level0_slowdown_writes_trigger = settings.level0_stop_writes_trigger = never;
     settings.soft_pending_compaction_bytes_limit = settings.hard_pending_compaction_bytes_limit = 0;
-    settings.max_write_buffer_number = 8;
+    settings.max_write_buffer_number = max_memtables;
     // One thread flushes, and one compacts. Before 8.7 a flush that fails can delete the file of
     // another one.
     settings.max_background_jobs = 2;

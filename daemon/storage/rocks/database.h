@@ -17,6 +17,8 @@ namespace dynamo::rocks {
 inline constexpr std::string_view damage_file = "damaged";
 /// CheckpointNote::horizon of a store that was closed with all rows in its tables.
 inline constexpr std::uint64_t closed_horizon = 1;
+/// The library fails or stalls writes when all but one of them wait for a flush.
+inline constexpr unsigned max_memtables = 8;
 
 [[nodiscard]] inline BytesView view_of(const rocksdb::Slice& slice) { return slice.ToStringView(); }
 

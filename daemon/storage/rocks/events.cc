@@ -29,6 +29,18 @@ double excess(std::uint64_t amount, std::uint64_t usual, std::uint64_t worst) {
            static_cast<double>(worst - usual);
 }
 
+/// The library charges memtables to the cache, but lets them grow beyond it. Its own remedy
+/// (allow_stall) would block the loop.
+bool fill_their_memory(std::uint64_t immutable_memtables, std::uint64_t bytes,
+                       std::uint64_t cache_bytes) {
+    // A tiny cache would refuse a few large values in a row, however fast the disk is.
+    constexpr std::uint64_t min_bytes = 16U << 20;
+    // One flush is no backlog. Without any, only the next write would begin one.
+    if (immutable_memtables < 2) return false;
+    // The writes that are under way need a memtable before the library's limit.
+    return bytes >= std::max(cache_bytes, min_bytes) || immutable_memtables + 2 >= max_memtables;
+}
+
 class WarningLog final : public rocksdb::Logger {
   public:
     explicit WarningLog(std::shared_ptr<Events> events)
@@ -133,6 +145,7 @@ void Events::OnErrorRecoveryEnd(const rocksdb::BackgroundErrorRecoveryInfo& reco
 
 void Events::OnFlushCompleted(rocksdb::DB* database, const rocksdb::FlushJobInfo& /*job*/) {
     ++flushes_;
+    measure_backlog(*database);
     measure_levels(*database);
 }
 
@@ -178,9 +191,13 @@ void Events::measure_backlog(rocksdb::DB& database) {
         property(database, Properties::kEstimatePendingCompactionBytes);
     std::string files;
     database.GetProperty(Properties::kNumFilesAtLevelPrefix + "0", &files);
-    const double backlog = std::max(
-        {excess(memtables, 1, 3), excess(number_from<std::uint64_t>(files).value_or(0), 20, 40),
-         excess(pending_bytes, usual_pending_bytes, 4 * usual_pending_bytes)});
+    const bool is_saturated = fill_their_memory(
+        memtables, property(database, Properties::kCurSizeAllMemTables), options_.cache_bytes);
+    is_saturated_ = is_saturated;
+    const double backlog =
+        std::max({is_saturated ? 1 : excess(memtables, 1, 3),
+                  excess(number_from<std::uint64_t>(files).value_or(0), 20, 40),
+                  excess(pending_bytes, usual_pending_bytes, 4 * usual_pending_bytes)});
     delay_ = std::chrono::duration_cast<std::chrono::microseconds>(max_delay * backlog);
     if (backlog > 0)
         warn_rarely("backlog", "compaction in " + options_.directory.string() +

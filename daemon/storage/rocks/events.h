@@ -43,6 +43,8 @@ class Events final : public rocksdb::EventListener {
     void measure_backlog(rocksdb::DB& database);
     /// Returns how long each sync has to wait, so that writers slow down; 0 if there is no backlog.
     [[nodiscard]] std::chrono::microseconds delay() const { return delay_; }
+    /// As in Storage.
+    [[nodiscard]] bool is_saturated() const { return is_saturated_; }
     [[nodiscard]] std::uint64_t flushes() const { return flushes_; }
 
     void measure_levels(rocksdb::DB& database);
@@ -71,6 +73,7 @@ class Events final : public rocksdb::EventListener {
     std::atomic<std::uint64_t> output_bytes_ = 0;  ///< of the running compaction
     std::atomic<bool> is_broken_ = false;
     std::atomic<bool> is_stopped_ = false;
+    std::atomic<bool> is_saturated_ = false;
     std::atomic<bool> has_drop_in_memtable_ = false;
     mutable std::mutex lock_;  // guards what follows, and the log
     std::optional<Error> broken_;

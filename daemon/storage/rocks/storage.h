@@ -53,6 +53,7 @@ class RocksStorage final : public Storage {
         syncer_->call_after_sync(call);
     }
     [[nodiscard]] bool is_behind() const override { return events_->delay().count() > 0; }
+    [[nodiscard]] bool is_saturated() const override { return events_->is_saturated(); }
     [[nodiscard]] bool has_changes() const override {
         return !changes_.empty() || !dropped_.empty();
     }
