@@ -4,13 +4,16 @@
 #include <algorithm>
 #include <array>
 #include <nlohmann/json.hpp>
+#include <optional>
 #include <set>
+#include <span>
 #include <utility>
 #include <vector>
 
 #include "cli/common/kv/key_io.h"
 #include "cli/common/kv/ttl.h"
 #include "cli/http/routes.h"
+#include "libdynamo/base/overload.h"
 
 namespace dynamo::cli::http {
 namespace {
@@ -20,6 +23,12 @@ struct BatchItem {
     std::string key;
     std::string value;
     std::chrono::milliseconds ttl{0};
+};
+
+/// Of one item, or of a group.
+struct ItemResult {
+    std::string lines;
+    std::optional<Error> overload;  ///< if that is why nothing was applied
 };
 
 Result<void> take_field(const std::string& name, const nlohmann::json& field, BatchItem& item) {
@@ -69,7 +78,7 @@ Result<BatchItem> batch_item(const nlohmann::json& object) {
 }
 
 template <typename T>
-auto line_sender(const async::Task<std::string>& line, const std::string& key) {
+auto line_sender(const async::Task<ItemResult>& line, const std::string& key) {
     return [line, key](const Result<T>& result) {
         nlohmann::ordered_json object;
         put_bytes(object, "key", key);
@@ -82,13 +91,15 @@ auto line_sender(const async::Task<std::string>& line, const std::string& key) {
         } else {
             object["existed"] = *result;
         }
-        line(dumped(object) + "\n");
+        const bool is_refused =
+            !result && is_overloaded(result.error()) && result.error().applied == Applied::no;
+        line({dumped(object) + "\n", is_refused ? std::optional(result.error()) : std::nullopt});
     };
 }
 
-async::Task<std::string> start_item(SharedClient client, const BatchItem& item,
-                                    const Parameters& given) {
-    const async::Task<std::string> line;
+async::Task<ItemResult> start_item(SharedClient client, const BatchItem& item,
+                                   const Parameters& given) {
+    const async::Task<ItemResult> line;
     const auto& [op, key, value, ttl] = item;
     if (op == "get") {
         client.get_async(key, {.r = given.r, .timeout = given.timeout},
@@ -108,24 +119,72 @@ async::Task<std::string> start_item(SharedClient client, const BatchItem& item,
     return line;
 }
 
+using BatchItems = std::span<const BatchItem>;
+
+/// Returns the first items, which run side by side. Items with one key keep their order.
+BatchItems first_group(BatchItems items) {
+    // So many values are in memory.
+    constexpr std::size_t max_at_once = 32;
+    std::set<std::string_view> keys;
+    for (const BatchItem& item : items) {
+        if (keys.size() == max_at_once || !keys.insert(item.key).second) {
+            break;
+        }
+    }
+    return items.first(keys.size());
+}
+
+/// A batch that has begun waits as long as it takes, because it can no longer be refused whole.
+async::Task<Result<std::chrono::milliseconds>> admit_group(const Call& call, BatchItems group,
+                                                           bool is_first) {
+    Demand demand{.timeout = call.timeout(), .may_be_refused = is_first};
+    for (const BatchItem& item : group) {
+        demand.bytes += item.key.size() + item.value.size();
+    }
+    const async::Task<Result<std::chrono::milliseconds>> admitted;
+    call.reply.post_admit(demand, [admitted, client = call.client](const auto& time_left) {
+        async::post(client, [admitted, time_left] { admitted(time_left); });
+    });
+    return admitted;
+}
+
+/// Returns the lines of the items, and an overload only if each item has met one.
+async::Task<ItemResult> run_group(const Call& call, BatchItems group,
+                                  std::chrono::milliseconds timeout) {
+    Parameters given = call.given;
+    given.timeout = timeout;
+    std::vector<async::Task<ItemResult>> started;
+    for (const BatchItem& item : group) {
+        started.push_back(start_item(call.client, item, given));
+    }
+    ItemResult all;
+    bool are_all_refused = true;
+    for (const auto& running : started) {
+        const ItemResult one = co_await running;
+        all.lines += one.lines;
+        are_all_refused = are_all_refused && one.overload;
+        all.overload = are_all_refused ? one.overload : std::nullopt;
+    }
+    co_return all;
+}
+
 async::Task<Response> run_items(const std::vector<BatchItem>& items, const Call& call,
                                 async::Io& /*io*/) {
-    // So many values are in memory. Items with one key keep their order.
-    constexpr std::size_t max_at_once = 32;
-    for (auto item = items.begin(); item != items.end();) {
-        std::vector<async::Task<std::string>> started;
-        for (std::set<std::string_view> keys;
-             item != items.end() && keys.size() < max_at_once && keys.insert(item->key).second;
-             ++item) {
-            started.push_back(start_item(call.client, *item, call.given));
+    for (BatchItems rest = items; !rest.empty();) {
+        const bool is_first = rest.size() == items.size();
+        const BatchItems group = first_group(rest);
+        rest = rest.subspan(group.size());
+        const auto time_left = co_await admit_group(call, group, is_first);
+        if (!time_left) {
+            co_return error_response(time_left.error());
         }
-        std::string lines;
-        for (const auto& line : started) {
-            lines += co_await line;
+        ItemResult result = co_await run_group(call, group, *time_left);
+        if (is_first && result.overload) {
+            co_return error_response(*result.overload);
         }
-        const auto sending = send_lines(call, std::move(lines));
+        const auto sending = send_lines(call, std::move(result.lines));
         const bool is_wanted = co_await sending;
-        if (!is_wanted && item != items.end()) {
+        if (!is_wanted && !rest.empty()) {
             co_return stopping_response();
         }
     }

@@ -12,13 +12,16 @@
 
 #include "cli/common/io/interrupt.h"
 #include "cli/common/io/output.h"
+#include "libdynamo/base/overload.h"
 
 namespace dynamo::cli::http {
 
-Connection::Connection(bufferevent* events, std::string peer, const Limits& limits, Owner owner)
+Connection::Connection(bufferevent* events, std::string peer, const Limits& limits,
+                       serve::Window& window, Owner owner)
     : events_(events, bufferevent_free),
       peer_(std::move(peer)),
       limits_(limits),
+      window_(window),
       owner_(std::move(owner)),
       deadline_(Clock::now() + limits.caller_time),
       parser_(limits.body_bytes) {
@@ -30,6 +33,42 @@ Connection::Connection(bufferevent* events, std::string peer, const Limits& limi
         },
         this);
     bufferevent_enable(events, EV_READ);
+}
+
+void Connection::refuse(const std::string& why) { send(error_response(overloaded(why))); }
+
+void Connection::admit(const Demand& demand, Admitted admitted) {
+    // The size of an answer is unknown until it has come. The last one is the best guess.
+    const std::size_t bytes = demand.bytes + last_answer_bytes_;
+    if (bytes <= serve::Window::exempt_bytes) {
+        return admitted(demand.timeout);
+    }
+    const auto began = Clock::now();
+    if (const auto share = window_.try_take(bytes, demand.timeout)) {
+        share_ = *share;
+        return admitted(demand.timeout);
+    }
+    // A longer queue would add no throughput, and would only delay the refusals.
+    if (demand.may_be_refused && window_.expected_wait(began) > demand.timeout / 4) {
+        return admitted(std::unexpected(window_.refusal()));
+    }
+    const auto deadline = demand.may_be_refused ? began + demand.timeout : Clock::time_point::max();
+    window_.wait(bytes, demand.timeout, deadline,
+                 [this, demand, deadline,
+                  admitted = std::move(admitted)](Result<serve::Window::Share> share) {
+                     if (!share) {
+                         return admitted(std::unexpected(share.error()));
+                     }
+                     share_ = *share;
+                     const auto left =
+                         std::chrono::floor<std::chrono::milliseconds>(deadline - Clock::now());
+                     admitted(std::clamp(left, std::chrono::milliseconds(1), demand.timeout));
+                 });
+}
+
+void Connection::give_back(std::size_t answer_bytes) {
+    last_answer_bytes_ = answer_bytes;
+    window_.give_back(std::exchange(share_, {}));
 }
 
 void Connection::read() {
@@ -121,11 +160,10 @@ void Connection::cancel_stream() {
 }
 
 void Connection::close() {
-    const State before = std::exchange(state_, State::closed);
-    if (before == State::closed) {
+    if (state_ == State::abandoned || state_ == State::closed) {
         return;
     }
-    if (before == State::answering || before == State::sending) {
+    if (state_ == State::answering || state_ == State::sending) {
         log(false);
     }
     bufferevent_disable(events_.get(), EV_READ | EV_WRITE);
@@ -133,7 +171,15 @@ void Connection::close() {
     if (sent_) {
         std::exchange(sent_, nullptr)(false);
     }
-    if (before != State::lingering) {
+    if (state_ == State::answering) {
+        state_ = State::abandoned;
+    } else {
+        end();
+    }
+}
+
+void Connection::end() {
+    if (std::exchange(state_, State::closed) != State::lingering) {
         owner_.on_last_answer();
     }
     owner_.on_closed();
@@ -166,8 +212,9 @@ void Connection::add_lines(const std::string& lines) {
 }
 
 void Connection::write(const std::string& lines, std::function<void(bool)> sent) {
-    if (state_ == State::closed || lines.empty()) {
-        return sent(state_ != State::closed && !interrupted());
+    give_back(lines.size());
+    if (state_ == State::abandoned || lines.empty()) {
+        return sent(state_ != State::abandoned && !interrupted());
     }
     if (status_ == 0) {
         // In HTTP/1.0 only the end of the connection ends a stream. nginx would buffer it.
@@ -180,8 +227,9 @@ void Connection::write(const std::string& lines, std::function<void(bool)> sent)
 }
 
 void Connection::send(const Response& response) {
-    if (state_ == State::closed) {
-        return;
+    give_back(response.body.size());
+    if (state_ == State::abandoned) {
+        return end();
     }
     state_ = State::sending;
     cancel_ = nullptr;

@@ -3,6 +3,8 @@
 //     reading ─► answering ─► sending ─► reading
 //                                └─► lingering: drops what still comes, so that no reset destroys
 //                                the answer
+//                    └─► abandoned: the caller has left, but its request keeps its place until it
+//                    ends. So --max-connections bounds the requests too.
 //
 // Threads: the server's
 #pragma once
@@ -26,22 +28,26 @@ class Connection final : public serve::Caller {
         std::function<void()> on_closed;       ///< it may be destroyed after this event
     };
 
-    Connection(bufferevent* events, std::string peer, const Limits& limits, Owner owner);
+    Connection(bufferevent* events, std::string peer, const Limits& limits, serve::Window& window,
+               Owner owner);
 
     // As in Reply.
     void send(const Response& response);
     void write(const std::string& lines, std::function<void(bool)> sent);
     void on_unwanted(std::function<void()> cancel) { cancel_ = std::move(cancel); }
+    void admit(const Demand& demand, Admitted admitted);
 
-    void refuse(const std::string& why) override { send(error_response({Code::busy, why})); }
+    void refuse(const std::string& why) override;
     void tick(Clock::time_point now, bool is_crowded) override;
 
   private:
-    enum class State : std::uint8_t { reading, answering, sending, lingering, closed };
+    enum class State : std::uint8_t { reading, answering, sending, lingering, abandoned, closed };
     void read();
     void on_sent();
     void on_event(short what);
     void close();
+    void end();
+    void give_back(std::size_t answer_bytes);
     void cancel_stream();
     void add(std::string_view bytes);
     void add_head(const Response& response, const std::string& framing);
@@ -51,11 +57,14 @@ class Connection final : public serve::Caller {
     std::unique_ptr<bufferevent, void (*)(bufferevent*)> events_;
     std::string peer_;
     const Limits& limits_;
+    serve::Window& window_;
     Owner owner_;
     State state_ = State::reading;
     Clock::time_point deadline_;  ///< max() while the caller waits for the server
     bool has_sent_all_ = false;   ///< the caller; it may still read
+    std::size_t last_answer_bytes_ = 0;
     // Of the present request.
+    serve::Window::Share share_;
     RequestParser parser_;
     Clock::time_point begun_ = Clock::now();
     std::string method_;

@@ -8,6 +8,7 @@
 
 #include "cli/common/args/app.h"
 #include "cli/common/io/output.h"
+#include "libdynamo/base/overload.h"
 
 namespace dynamo::cli::http {
 namespace {
@@ -90,7 +91,11 @@ Response error_response(const Error& error, int status) {
     if (error.applied != Applied::no && status != 500) {
         status = 504;
     }
-    return json_response(status, error_fields(error));
+    Response response = json_response(status, error_fields(error));
+    if (status == 503 && is_overloaded(error)) {
+        response.headers.emplace_back("Retry-After", "1");
+    }
+    return response;
 }
 
 }  // namespace dynamo::cli::http

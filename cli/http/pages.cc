@@ -6,6 +6,7 @@
 #include "cli/common/io/output.h"
 #include "cli/common/report/report.h"
 #include "cli/http/routes.h"
+#include "libdynamo/base/overload.h"
 #include "libdynamo/os/cluster_clock.h"
 #include "libdynamo/os/thread_pool.h"
 
@@ -14,9 +15,14 @@ namespace {
 
 void with_admin(const Call& call, std::function<Response(Admin&)> page) {
     ThreadPool& pool = per_process([] { return ThreadPool(16); });
-    const auto started =
-        pool.run([options = call.client.options(), page = std::move(page), reply = call.reply] {
+    const auto start_by = std::chrono::steady_clock::now() + call.timeout() / 2;
+    const auto started = pool.run(
+        [options = call.client.options(), page = std::move(page), reply = call.reply, start_by] {
             reply.send([&] {
+                if (std::chrono::steady_clock::now() > start_by) {
+                    return error_response(
+                        overloaded("too many callers ask dyn-http for the state of the cluster"));
+                }
                 auto admin = Admin::open(options);
                 return admin ? page(*admin) : error_response(admin.error());
             }());

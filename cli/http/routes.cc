@@ -18,8 +18,9 @@ struct Route {
     std::string_view parameters;
     void (*answer)(Call&);
 
+    [[nodiscard]] bool has_key() const { return path.size() > 1 && path.ends_with('/'); }
     [[nodiscard]] bool matches(std::string_view given) const {
-        return path.size() > 1 && path.ends_with('/') ? given.starts_with(path) : given == path;
+        return has_key() ? given.starts_with(path) : given == path;
     }
     [[nodiscard]] bool writes() const {
         return method != "GET" && method != "HEAD" && method != "OPTIONS";
@@ -151,6 +152,21 @@ async::Task<> send_result(const Call& call, const Steps& steps, async::Io& io) {
     co_return {};
 }
 
+void answer_when_admitted(const Route& found, Call call) {
+    const Demand demand{call.request.body.size(), call.timeout()};
+    const Reply reply = call.reply;
+    reply.admit(demand, [&found, call = std::move(call)](
+                            const Result<std::chrono::milliseconds>& time_left) mutable {
+        if (!time_left) {
+            return call.reply.send(error_response(time_left.error()));
+        }
+        if (*time_left < call.timeout()) {
+            call.given.timeout = *time_left;
+        }
+        found.answer(call);
+    });
+}
+
 }  // namespace
 
 async::Cancel answer_in_steps(const Call& call, Steps steps) {
@@ -185,7 +201,7 @@ void route(SharedClient& client, bool is_read_only, Request request, const Reply
     }
     std::string key = request.path.substr(found->path.size());
     Call call{client, std::move(request), std::move(key), std::move(*given), reply, is_read_only};
-    found->answer(call);
+    found->has_key() ? answer_when_admitted(*found, std::move(call)) : found->answer(call);
 }
 
 }  // namespace dynamo::cli::http

@@ -34,6 +34,10 @@ struct Call {
     Parameters given;
     Reply reply;
     bool is_read_only = false;
+
+    [[nodiscard]] std::chrono::milliseconds timeout() const {
+        return given.timeout.count() > 0 ? given.timeout : client.options().timeout;
+    }
 };
 
 void route(SharedClient& client, bool is_read_only, Request request, const Reply& reply);

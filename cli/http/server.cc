@@ -24,6 +24,18 @@ void Reply::on_unwanted(std::function<void()> cancel) const {
     handled_->on_unwanted(std::move(cancel));
 }
 
+void Reply::admit(const Demand& demand, Admitted admitted) const {
+    handled_->admit(demand, std::move(admitted));
+}
+
+void Reply::post_admit(const Demand& demand, Admitted admitted) const {
+    mailbox_->post(connection_, [demand, admitted = std::move(admitted)](serve::Caller* caller) {
+        if (auto* const connection = dynamic_cast<Connection*>(caller)) {
+            connection->admit(demand, admitted);
+        }
+    });
+}
+
 Result<void> serve_requests(serve::Server& server, const serve::Listener& listener,
                             const Limits& limits, const Handler& handler) {
     return server.run(listener, [&](serve::Accepted accepted) {
@@ -33,7 +45,7 @@ Result<void> serve_requests(serve::Server& server, const serve::Listener& listen
             },
             accepted.on_last_answer, accepted.on_closed};
         return std::make_unique<Connection>(accepted.events.release(), accepted.peer, limits,
-                                            owner);
+                                            server.window(), owner);
     });
 }
 

@@ -23,6 +23,16 @@ struct Limits {
 
 class Connection;
 
+/// Gets what is left of the timeout, or why the work must not be sent to the cluster.
+using Admitted = std::function<void(Result<std::chrono::milliseconds>)>;
+
+/// What a request, or a part of a batch, is about to send to the cluster.
+struct Demand {
+    std::size_t bytes = 0;
+    std::chrono::milliseconds timeout{0};
+    bool may_be_refused = true;
+};
+
 /// Answers one request: with one response, or with lines as they come.
 class Reply {
   public:
@@ -35,6 +45,11 @@ class Reply {
     void write(std::string lines, std::function<void(bool)> sent) const;
     /// Only in the handler, for a stream without an end: says when nobody wants it any more.
     void on_unwanted(std::function<void()> cancel) const;
+    /// Only in the handler. Takes a share of the gateway's window (window.h), which the next
+    /// send() or write() gives back. `admitted` may be called at once.
+    void admit(const Demand& demand, Admitted admitted) const;
+    /// The same from any thread.
+    void post_admit(const Demand& demand, Admitted admitted) const;
 
   private:
     std::shared_ptr<serve::Mailbox> mailbox_;

@@ -28,9 +28,7 @@ struct Listing : std::enable_shared_from_this<Listing> {
             return reply.send(stopping_response());
         }
         const auto started =
-            moment_now() < deadline
-                ? async::run_listing([self = shared_from_this()] { self->send_piece(); })
-                : fail(Code::timed_out, "the listing took longer than its timeout");
+            async::run_listing([self = shared_from_this()] { self->send_piece(); });
         if (!started) {
             reply.send(error_response(started.error()));
         }
@@ -38,6 +36,11 @@ struct Listing : std::enable_shared_from_this<Listing> {
 
     void send_piece() {
         constexpr std::size_t piece_bytes = 64U << 10;
+        // Here, so that the wait for a thread counts too.
+        if (moment_now() >= deadline) {
+            return reply.send(
+                error_response({Code::timed_out, "the listing took longer than its timeout"}));
+        }
         std::string lines;
         while (lines.empty() || (lines.size() < piece_bytes && scan.is_ready())) {
             const auto found = scan.next();

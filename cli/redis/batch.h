@@ -22,6 +22,9 @@ struct Execution {
     Plan plan;
     std::uint64_t connection = 0;
     std::function<void(Result<Reply>)> done;
+    /// A part of a pipeline, or a command on several keys. A refusal would leave a hole in it, so
+    /// it waits for an overload to pass.
+    bool is_bulk = false;
     std::vector<Reply> replies = std::vector<Reply>(plan.steps.size());
     std::size_t reply_bytes = 0;
     std::map<std::string_view, std::vector<std::size_t>> unqueued = {};  ///< steps by key

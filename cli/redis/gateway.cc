@@ -6,6 +6,7 @@
 
 #include "cli/redis/commands/failures.h"
 #include "dynamo/admin.h"
+#include "libdynamo/base/overload.h"
 #include "libdynamo/text/rule_commands.h"
 #include "libdynamo/text/utf8.h"
 
@@ -21,6 +22,10 @@ constexpr auto rules_interval = std::chrono::seconds(2);
 std::chrono::microseconds time_until(SteadyClock::time_point deadline) {
     const auto now = SteadyClock::now();
     return std::chrono::ceil<std::chrono::microseconds>(std::max(deadline, now) - now);
+}
+
+std::unexpected<Error> no_free_thread() {
+    return std::unexpected(overloaded("other listings take all threads of dyn-redis"));
 }
 
 }  // namespace
@@ -93,18 +98,22 @@ std::optional<Reply> Gateway::refusal(const std::string& command, const Plan& pl
 void Gateway::list(const Database& database, const Words& words, SteadyClock::time_point deadline,
                    const Done& done) {
     if (!keyspace_.has_time_until(deadline)) return done(std::unexpected(waited_too_long()));
+    if (listings_ >= settings_.connections + listing_threads) return done(no_free_thread());
     // Either a thread takes it or its deadline does, so a FLUSHDB that has failed never runs.
     const auto is_taken = std::make_shared<std::atomic<bool>>(false);
-    const auto begun = threads_.run([=, client = blocking_, mailbox = server_.mailbox()]() mutable {
-        if (is_taken->exchange(true)) return;
-        mailbox->post(0, [done, result = run_listing(client, database, words)](serve::Caller*) {
-            done(result);
+    const auto begun =
+        threads_.run([=, this, client = blocking_, mailbox = server_.mailbox()]() mutable {
+            std::optional<Result<Reply>> result;
+            if (!is_taken->exchange(true)) result = run_listing(client, database, words);
+            mailbox->post(0, [this, done, result = std::move(result)](serve::Caller*) {
+                --listings_;
+                if (result) done(*result);
+            });
         });
-    });
     if (!begun) return done(std::unexpected(begun.error()));
+    ++listings_;
     server_.after(time_until(deadline), [is_taken, done] {
-        if (!is_taken->exchange(true))
-            done(fail(Code::busy, "other listings have run until --timeout; try again"));
+        if (!is_taken->exchange(true)) done(no_free_thread());
     });
 }
 

@@ -42,6 +42,9 @@ class Gateway {
     [[nodiscard]] Monitor& monitor() { return monitor_; }
     [[nodiscard]] Keyspace& keyspace() { return keyspace_; }
     [[nodiscard]] Scripts& scripts() { return scripts_; }
+    [[nodiscard]] serve::Window& window() { return server_.window(); }
+    /// Of the commands in all pipelines.
+    [[nodiscard]] std::size_t& pipeline_bytes() { return pipeline_bytes_; }
     /// Returns the kind of its keys, for people.
     [[nodiscard]] std::string_view kind() const {
         return is_consistent_ ? "consistent" : "last-write-wins";
@@ -71,6 +74,8 @@ class Gateway {
     Keyspace keyspace_;
     Scripts scripts_;
     ThreadPool threads_;
+    std::size_t listings_ = 0;  ///< in `threads_`, also those whose deadline has passed
+    std::size_t pipeline_bytes_ = 0;
     std::optional<Error> wrong_rules_;
     std::optional<KeyCounts> key_counts_;
     SteadyClock::time_point next_count_at_;

@@ -5,6 +5,7 @@
 
 #include "cli/redis/commands/failures.h"
 #include "libdynamo/base/check.h"
+#include "libdynamo/base/overload.h"
 #include "libdynamo/ring/rules.h"
 
 namespace dynamo::cli::redis {
@@ -12,6 +13,7 @@ namespace {
 
 /// The wait before the next attempt is random, up to twice as long each time.
 constexpr std::chrono::microseconds first_wait{500};
+constexpr std::chrono::microseconds first_wait_if_overloaded{8000};
 constexpr unsigned max_doublings = 6;
 constexpr auto deadline_interval = std::chrono::milliseconds(20);
 
@@ -118,6 +120,8 @@ void Keyspace::finish(KeyQueue& queue, const Result<void>& result) {
     std::vector<KeySteps> commands = std::move(own.batch->commands());
     own.batch.reset();
     const bool was_shared = commands.size() > 1;
+    if (!result && result.error().applied == Applied::no && is_overloaded(result.error()))
+        end_all_but_bulk(commands, result.error());
     std::erase_if(commands, [](const KeySteps& command) { return command.has_ended; });
     if (!result && result.error().applied == Applied::no &&
         (may_pass(result.error()) || was_shared)) {
@@ -133,6 +137,12 @@ void Keyspace::finish(KeyQueue& queue, const Result<void>& result) {
     due_.push_back(&queue);
 }
 
+void Keyspace::end_all_but_bulk(std::vector<KeySteps>& commands, const Error& overload) {
+    for (KeySteps& command : commands)
+        if (!command.has_ended && !command.execution->is_bulk)
+            end(command, std::unexpected(overload));
+}
+
 void Keyspace::retry(KeyQueue& queue, const Error& error) {
     Queue& own = queue.second;
     if (error.code == Code::conflict) {
@@ -142,7 +152,8 @@ void Keyspace::retry(KeyQueue& queue, const Error& error) {
         own.last_error = error;
     }
     end_overdue(own);
-    const auto max_wait = first_wait * (1U << std::min(own.failed_attempts++, max_doublings));
+    const auto max_wait = (is_overloaded(error) ? first_wait_if_overloaded : first_wait) *
+                          (1U << std::min(own.failed_attempts++, max_doublings));
     const std::chrono::microseconds wait(
         std::uniform_int_distribution<std::int64_t>(0, max_wait.count())(random_));
     server_.after(wait, [this, &queue] {

@@ -8,7 +8,8 @@
 // one connection keep their order on each key.
 //
 // Threads: the server's
-// Errors:  what was not applied is tried again until its deadline
+// Errors:  what was not applied is tried again until its deadline. An overload ends a command at
+//          once, unless it is bulk
 #pragma once
 
 #include <list>
@@ -63,6 +64,7 @@ class Keyspace {
     void begin(KeyQueue& queue);
     void finish(KeyQueue& queue, const Result<void>& result);
     void retry(KeyQueue& queue, const Error& error);
+    void end_all_but_bulk(std::vector<KeySteps>& commands, const Error& overload);
     void end(KeySteps& command, Result<void> result);
     void end_overdue(Queue& queue);
     void watch_deadlines();

@@ -7,7 +7,11 @@
 // Its timeout counts from its arrival, so in an outage all commands end together. It counts anew
 // whenever the cluster serves one of the connection, so a bulk load does not fail for its length.
 //
-// Shape:   bounded in the bytes that wait, and in the keys that are read or written at a time
+// Large commands need a share of the gateway's window (window.h). If it is full, a connection waits
+// for its own running commands first, and then queues for one command. So connections take turns.
+//
+// Shape:   bounded in the bytes that wait, also those of all connections together, and in the keys
+//          that are read or written at a time
 // Threads: the server's
 #pragma once
 
@@ -44,6 +48,7 @@ class Pipeline {
     struct Slot {
         Call call;
         int protocol = 0;
+        bool is_pipelined = false;  ///< it has arrived before the last reply was sent
         // Of its plan, which moves on when it starts:
         std::size_t steps = call.plan.steps.size();
         std::size_t error_replies = call.plan.error_replies;
@@ -51,8 +56,16 @@ class Pipeline {
         SteadyClock::time_point started_at = {};
         SteadyClock::time_point arrived_at = SteadyClock::now();
         std::optional<Reply> reply = {};
+        // While it runs, it has one of these:
+        std::size_t exempt_bytes = 0;
+        serve::Window::Share share = {};
     };
     [[nodiscard]] bool may_start(const Slot& slot) const;
+    [[nodiscard]] std::size_t expected_bytes(const Slot& slot) const;
+    [[nodiscard]] SteadyClock::time_point deadline_of(const Slot& slot) const;
+    /// Returns false if the window has no room for it.
+    [[nodiscard]] bool admit(Slot& slot);
+    void wait_for_window(Slot& slot);
     void run(Slot& slot);
     void end(Slot& slot, Result<Reply> result);
 
@@ -64,6 +77,10 @@ class Pipeline {
     std::size_t started_ = 0;  ///< the first so many slots
     std::size_t started_steps_ = 0;
     std::size_t running_ = 0;
+    std::size_t exempt_bytes_ = 0;   ///< of the running commands
+    std::size_t value_bytes_ = 0;    ///< for each key, in the last reply
+    bool waits_for_window_ = false;  ///< the only running command
+    std::optional<Error> overload_;  ///< that has failed a command since the last success
     /// A script starts only while fewer commands run. Scripts take the one thread, so many slow
     /// ones at a time would all miss their deadline. It grows while they are quick.
     std::size_t script_window_ = min_script_window;

@@ -82,7 +82,7 @@ class Gateway(Tools):
         path = re.sub(r"^(/keys|/counters|/touch)/.*", r"\1/{key}", target.partition("?")[0])
         answers = API["paths"].get(path, {}).get(method.lower(), {}).get("responses", {})
         promised = resolved(answers.get(str(status), {"$ref": "#/components/responses/Error"}))
-        self.assertLessEqual({name for name in response.headers if name.startswith("Dynamo")},
+        self.assertLessEqual({name for name in response.headers if name.startswith(("Dynamo", "Retry"))},
                              set(promised.get("headers", ())))
         if response.body:
             kind = response.headers.get_content_type()

@@ -2,7 +2,8 @@
 # comes first on the PATH may not.
 foreach(one differential:Differential guards:RedisGuards guards:RedisFailures clients:RedisClients
             clients:RedisLargeClients pipelines:RedisPipelines pipelines:RedisOutages
-            pipelines:RedisLongPipelines scripts:RedisScripts frameworks:RedisFrameworks)
+            pipelines:RedisLongPipelines overload:RedisOverload overload:RedisOverloadedNode
+            scripts:RedisScripts frameworks:RedisFrameworks)
     string(REPLACE ":" ";" one ${one})
     list(POP_FRONT one script class)
     string(TOLOWER ${class} name)

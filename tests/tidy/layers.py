@@ -126,6 +126,9 @@ DOORS |= {f"cli/redis/{name}": ["libdynamo/base/check.h"]
           for name in ("batch.cc", "commands/reply.cc", "connection.cc", "database.h", "keyspace.cc",
                        "lua/library.cc", "lua/pattern.cc", "lua/replies.cc", "lua/sandbox.cc",
                        "lua/scripts.cc", "pipeline.cc")}
+for name in ("common/serve/window.cc", "http/batch.cc", "http/connection.cc", "http/message.cc", "http/pages.cc",
+             "redis/gateway.cc", "redis/keyspace.cc", "redis/pipeline.cc"):
+    DOORS.setdefault(f"cli/{name}", []).append("libdynamo/base/overload.h")
 DOORS["cli/redis/keyspace.cc"].append("libdynamo/ring/rules.h")
 DOORS["cli/redis/lua/run.cc"] = ["libdynamo/base/quote.h"]
 

@@ -39,6 +39,18 @@ std::string peer_text(const sockaddr* address, int size) {
                : "-";
 }
 
+/// A caller whose host has died sends no FIN, and would keep its place for ever.
+void probe_when_idle(int socket) {
+    constexpr int on = 1;
+    constexpr int idle_s = 60;
+    constexpr int interval_s = 10;
+    constexpr int probes = 6;
+    ::setsockopt(socket, IPPROTO_TCP, TCP_KEEPIDLE, &idle_s, sizeof idle_s);
+    ::setsockopt(socket, IPPROTO_TCP, TCP_KEEPINTVL, &interval_s, sizeof interval_s);
+    ::setsockopt(socket, IPPROTO_TCP, TCP_KEEPCNT, &probes, sizeof probes);
+    ::setsockopt(socket, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof on);
+}
+
 }  // namespace
 
 void Mailbox::post(std::uint64_t connection, Job job) {
@@ -117,6 +129,7 @@ void Server::on_accept(int socket, std::string peer) {
     }
     const int on = 1;
     ::setsockopt(socket, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
+    probe_when_idle(socket);
     const std::uint64_t id = ++last_id_;
     const std::size_t places = served_ < max_connections_ ? 1 : 0;
     served_ += places;
@@ -142,6 +155,7 @@ void Server::on_wakeup() {
 
 void Server::on_tick() {
     const auto now = Caller::Clock::now();
+    window_.refuse_overdue(now);
     const bool is_crowded = callers_.size() - served_ >= max_lingering;
     for (const auto& [id, caller] : callers_) caller->tick(now, is_crowded);
     if (!interrupted()) {

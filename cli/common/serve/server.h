@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "cli/common/serve/listener.h"
+#include "cli/common/serve/window.h"
 #include "libdynamo/os/wakeup.h"
 
 struct bufferevent;
@@ -72,6 +73,7 @@ class Server {
     ~Server() = default;
 
     [[nodiscard]] const std::shared_ptr<Mailbox>& mailbox() const { return mailbox_; }
+    [[nodiscard]] Window& window() { return window_; }
     /// Calls `ready` whenever the descriptor can be read.
     void watch(int descriptor, std::function<void()> ready);
     void after(std::chrono::microseconds time, std::function<void()> job);
@@ -96,6 +98,7 @@ class Server {
     unsigned max_connections_;
     Welcome welcome_;
     std::shared_ptr<Mailbox> mailbox_ = std::make_shared<Mailbox>();
+    Window window_{program_};
     Owned<event_base> base_;
     Owned<evconnlistener> listener_;
     std::unordered_map<std::uint64_t, Waiting> waiting_;
