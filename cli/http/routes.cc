@@ -160,9 +160,8 @@ void answer_when_admitted(const Route& found, Call call) {
         if (!time_left) {
             return call.reply.send(error_response(time_left.error()));
         }
-        if (*time_left < call.timeout()) {
-            call.given.timeout = *time_left;
-        }
+        // Only a request's own timeout runs while the client holds it back.
+        call.given.timeout = *time_left;
         found.answer(call);
     });
 }
