@@ -28,6 +28,17 @@ def delay(directory, milliseconds, call="sync"):
 
 
 @contextlib.contextmanager
+def limited_bandwidth(directory, bytes_per_second):
+    """Meanwhile a sync below the directory takes as long as the bytes that it covers need."""
+    control = pathlib.Path(directory, "sync-rate")
+    control.write_text(str(bytes_per_second), encoding="ascii")
+    try:
+        yield
+    finally:
+        control.unlink()
+
+
+@contextlib.contextmanager
 def failing_reads(directory, period=1):
     """Meanwhile one of `period` reads fails, in the shards below the directory."""
     control = pathlib.Path(directory, "read-errors")

@@ -3,6 +3,7 @@
 //
 //     sync-delay     a number: each sync takes so many milliseconds longer
 //     table-delay    the same for each sync of a table of RocksDB
+//     sync-rate      a number: a sync covers so many bytes of its file in a second
 //     loop-calls     gets a line for each sync, rename and removal by a thread that serves requests
 //     write-delay    like sync-delay, for each pwrite(), and each write() to a log of RocksDB
 //     undo-journal   gets a line for each write and sync; slow_disk.py undoes what no sync covers
@@ -34,6 +35,7 @@
 #include <cerrno>
 #include <chrono>
 #include <cstdarg>
+#include <cstdint>
 #include <cstdio>
 #include <filesystem>
 #include <fstream>
@@ -74,6 +76,29 @@ void delay(const fs::path& path, const char* name) {
     }
 }
 
+/// Returns the bytes that were written to the file since its last sync, through any descriptor.
+/// Returns null for what is no file.
+std::atomic<std::int64_t>* unsynced_bytes(int descriptor) {
+    static std::array<std::atomic<std::int64_t>, 1U << 16> bytes;
+    struct stat status{};
+    const bool is_file = ::fstat(descriptor, &status) == 0 && S_ISREG(status.st_mode);
+    return is_file ? &bytes[status.st_ino % bytes.size()] : nullptr;
+}
+
+/// Returns `written`, the result of a write.
+ssize_t note_written(int descriptor, ssize_t written) {
+    if (auto* const bytes = written > 0 ? unsynced_bytes(descriptor) : nullptr) *bytes += written;
+    return written;
+}
+
+void wait_for_bandwidth(int descriptor, const fs::path& path) {
+    auto* const unsynced = unsynced_bytes(descriptor);
+    const std::int64_t bytes = unsynced ? unsynced->exchange(0) : 0;
+    std::int64_t rate = 0;
+    if (const auto file = control_file(path, "sync-rate")) std::ifstream(*file) >> rate;
+    if (rate > 0) std::this_thread::sleep_for(std::chrono::microseconds(bytes * 1'000'000 / rate));
+}
+
 /// Keeps the journal in the order of the writes.
 std::mutex& journal_lock() {
     static std::mutex lock;
@@ -110,6 +135,7 @@ int slow_sync(const char* function, int descriptor, const std::string& covered) 
         const std::scoped_lock hold(journal_lock());
         before = fs::file_size(*journal);
     }
+    wait_for_bandwidth(descriptor, path);
     delay(path, "sync-delay");
     if (path.extension() == ".sst") delay(path, "table-delay");
     const int result = reinterpret_cast<int (*)(int)>(::dlsym(RTLD_NEXT, function))(descriptor);
@@ -220,7 +246,7 @@ extern "C" ssize_t write(int descriptor, const void* bytes, size_t size) {
     static const auto real = reinterpret_cast<decltype(&write)>(::dlsym(RTLD_NEXT, "write"));
     static const bool follows_writes = std::getenv("SLOW_DISK_WRITES") != nullptr;
     if (!follows_writes || descriptor <= STDERR_FILENO || path_of(descriptor).extension() != ".log")
-        return real(descriptor, bytes, size);
+        return note_written(descriptor, real(descriptor, bytes, size));
     const ssize_t written = pwrite(descriptor, bytes, size, ::lseek(descriptor, 0, SEEK_CUR));
     if (written > 0) ::lseek(descriptor, written, SEEK_CUR);
     return written;
@@ -230,17 +256,17 @@ extern "C" ssize_t pwrite(int descriptor, const void* bytes, size_t size, off_t 
     static const auto real = reinterpret_cast<decltype(&pwrite)>(::dlsym(RTLD_NEXT, "pwrite"));
     // To look for the files would distort benchmarks of syncs.
     static const bool follows_writes = std::getenv("SLOW_DISK_WRITES") != nullptr;
-    if (!follows_writes) return real(descriptor, bytes, size, offset);
+    if (!follows_writes) return note_written(descriptor, real(descriptor, bytes, size, offset));
     const fs::path path = path_of(descriptor);
     delay(path, "write-delay");
     const auto journal = control_file(path, "undo-journal");
-    if (!journal) return real(descriptor, bytes, size, offset);
+    if (!journal) return note_written(descriptor, real(descriptor, bytes, size, offset));
     const std::scoped_lock hold(journal_lock());
     struct stat status{};
     ::fstat(descriptor, &status);
     append(*journal, "write " + std::to_string(offset) + " " + std::to_string(status.st_size) +
                          " " + hex_at(path, offset, size) + " " + path.string() + "\n");
-    return real(descriptor, bytes, size, offset);
+    return note_written(descriptor, real(descriptor, bytes, size, offset));
 }
 
 extern "C" ssize_t read(int descriptor, void* bytes, size_t size) {
