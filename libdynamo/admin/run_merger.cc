@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "dynamo/admin.h"
+#include "libdynamo/admin/run_window.h"
 #include "libdynamo/client/channel/clock.h"
 #include "libdynamo/client/parts.h"
 
@@ -16,6 +17,7 @@ namespace {
 // An owner serves no request while it stores a run, so one takes a few milliseconds.
 constexpr std::size_t max_merged_records = 512;
 constexpr std::size_t max_merged_bytes = 256U << 10;
+constexpr std::size_t max_merging_bytes = 64U << 20;
 /// A run of so many records leaves when the next record is of another partition.
 constexpr std::size_t min_early_records = 16;
 /// A coordinator passes larger ones on, so the client sends them once instead of N times.
@@ -39,6 +41,8 @@ struct MergedRun {
     std::vector<MergedRecord> records = {};
     std::size_t bytes = 0;
     std::size_t awaited = 0;  ///< answers
+    Instant sent_at{};
+    bool has_failed = false;  ///< at an owner
 };
 
 bool fits(const wire::MergeRunReply& reply, std::size_t records) {
@@ -57,7 +61,11 @@ bool is_of_the_record(Code code) {
 class RunMerger::Impl : public std::enable_shared_from_this<Impl> {
   public:
     Impl(Client& client, unsigned w, std::size_t min_run)
-        : client_(client), parts_(ClientAccess::parts(client)), w_(w), min_run_(min_run) {}
+        : client_(client),
+          parts_(ClientAccess::parts(client)),
+          w_(w),
+          min_run_(min_run),
+          window_(max_merging_bytes, parts_.options.timeout) {}
 
     void merge(MergedRecord record);
     void flush();
@@ -73,6 +81,7 @@ class RunMerger::Impl : public std::enable_shared_from_this<Impl> {
     [[nodiscard]] std::vector<std::string> ready_owners(unsigned partition);
     void probe(const std::string& address, Owner& owner);
     void close_run(std::uint16_t partition);
+    void send_closed();
     void send(const std::shared_ptr<MergedRun>& run, std::size_t owner,
               wire::MergeRunRequest request);
     void on_reply(const std::shared_ptr<MergedRun>& run, std::size_t owner,
@@ -93,7 +102,8 @@ class RunMerger::Impl : public std::enable_shared_from_this<Impl> {
     std::map<std::string, Owner> owners_;      ///< by address
     std::map<std::uint16_t, MergedRun> open_;  ///< by partition
     std::uint16_t last_partition_ = 0;
-    std::size_t runs_in_flight_ = 0;
+    std::deque<std::shared_ptr<MergedRun>> closed_;
+    RunWindow window_;
     /// They wait here and not in the client, so that an outage can end them all at once.
     std::deque<MergedRecord> singles_;
 };
@@ -169,24 +179,35 @@ void RunMerger::Impl::merge(MergedRecord record) {
 }
 
 void RunMerger::Impl::flush() {
-    if (runs_in_flight_ == 0)
+    if (window_.empty())
         while (!open_.empty()) close_run(open_.begin()->first);
     send_singles();
 }
 
 void RunMerger::Impl::close_run(std::uint16_t partition) {
-    const auto run = std::make_shared<MergedRun>(std::move(open_.extract(partition).mapped()));
-    if (run->records.size() < min_run_) {
-        for (MergedRecord& record : run->records) merge_singly(std::move(record));
-        return;
+    closed_.push_back(std::make_shared<MergedRun>(std::move(open_.extract(partition).mapped())));
+    send_closed();
+}
+
+void RunMerger::Impl::send_closed() {
+    const auto is_ready = [this](const std::string& address) { return owners_[address].is_ready; };
+    while (!closed_.empty() && !window_.is_full()) {
+        const std::shared_ptr<MergedRun> run = std::move(closed_.front());
+        closed_.pop_front();
+        // An owner may have failed while the run waited.
+        if (run->records.size() < min_run_ || !std::ranges::all_of(run->owners, is_ready)) {
+            for (MergedRecord& record : run->records) merge_singly(std::move(record));
+            continue;
+        }
+        wire::MergeRunRequest request{run->ring, run->partition};
+        for (const MergedRecord& record : run->records) {
+            request.keys.push_back(record.key);
+            request.states.push_back(record.state.octets);
+        }
+        window_.add(run->bytes);
+        run->sent_at = steady_now();
+        send(run, 0, std::move(request));
     }
-    wire::MergeRunRequest request{run->ring, run->partition};
-    for (const MergedRecord& record : run->records) {
-        request.keys.push_back(record.key);
-        request.states.push_back(record.state.octets);
-    }
-    ++runs_in_flight_;
-    send(run, 0, std::move(request));
 }
 
 void RunMerger::Impl::send(const std::shared_ptr<MergedRun>& run, std::size_t owner,
@@ -206,6 +227,7 @@ void RunMerger::Impl::on_reply(const std::shared_ptr<MergedRun>& run, std::size_
     if (reply && !fits(*reply, records.size()))
         reply = std::unexpected(Error{Code::internal, {}, {}, Applied::maybe});
     if (!reply) {
+        run->has_failed = true;
         // A limited client may merge only single keys.
         const bool is_final = reply.error().code == Code::not_permitted;
         owners_[run->owners[owner]] = {false,
@@ -251,13 +273,16 @@ void RunMerger::Impl::send_copies(const std::shared_ptr<MergedRun>& run) {
 }
 
 void RunMerger::Impl::finish(MergedRun& run) {
-    --runs_in_flight_;
+    // A quick failure says nothing about the time that a run needs.
+    if (!run.has_failed) window_.adapt(run.bytes, steady_now() - run.sent_at);
+    window_.remove(run.bytes);
     for (MergedRecord& record : run.records) {
         if (record.is_skipped)
             singles_.push_back(std::move(record));
         else
             record.done(Merged{record.is_news, {}});
     }
+    send_closed();
     send_singles();
 }
 

@@ -11,7 +11,8 @@
 // partitions, and those of owners that are down, full or of an older release. Merging a state twice
 // changes nothing.
 //
-// Shape:   a run is bounded in records and bytes; the caller bounds the records that are not done
+// Shape:   a run is bounded in records and bytes; the caller bounds the records that are not done.
+//          A closed run waits for the window of run_window.h
 // Threads: that of the client
 // Errors:  those of Client::merge(), to the callback of each record
 #pragma once

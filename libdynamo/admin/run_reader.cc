@@ -2,10 +2,12 @@
 
 #include <algorithm>
 #include <deque>
+#include <map>
 #include <set>
 #include <string>
 #include <utility>
 
+#include "libdynamo/admin/run_window.h"
 #include "libdynamo/base/check.h"
 #include "libdynamo/base/hash.h"
 #include "libdynamo/base/numbers.h"
@@ -23,8 +25,10 @@ constexpr double max_run_records = 800;
 constexpr double max_run_bytes = 1U << 20;
 /// With fewer, the run would be below the leaves of the tree, or vary too much in size.
 constexpr double min_run_records = 16;
-constexpr std::size_t max_runs_in_flight = 6;
-/// An owner that takes longer is left out until it answers, as in a listing.
+/// The size of a run is unknown before it arrives, so the window takes each for a large one.
+constexpr std::size_t assumed_run_bytes = RunWindow::initial_bytes;
+constexpr std::size_t max_reading_bytes = 6 * assumed_run_bytes;
+/// An owner that answers nothing for longer is left out until it answers, as in a listing.
 constexpr Duration max_wait_for_run = std::chrono::seconds(1);
 /// After so many runs in a row that did not count, the next ones would only be read twice.
 constexpr unsigned max_misses = 32;
@@ -40,6 +44,8 @@ struct RunAnswers {
     std::optional<wire::KeyRunReply> counts;  ///< without
     std::vector<wire::TreeNodesReply> trees;
     bool is_refused = false;  ///< to a limited client, or by an older release
+    Instant asked_at{};
+    Instant read_at{};  ///< when the records arrived
 };
 
 Bytes bytes_of_sum(const TreeSum& sum) {
@@ -98,6 +104,10 @@ struct RunReader::Impl {
     unsigned r = 0;
     Content content = Content::states;
     ClusterId cluster = {};
+    RunWindow window{max_reading_bytes, parts.options.timeout};
+    /// When each owner has last answered. The callbacks share it.
+    std::shared_ptr<std::map<std::string, Instant>> heard =
+        std::make_shared<std::map<std::string, Instant>>();
     std::deque<std::shared_ptr<RunAnswers>> in_flight = {};
     // The run that is requested next.
     std::size_t next_index = 0;
@@ -115,7 +125,8 @@ struct RunReader::Impl {
              wire::ClientRequest request) {
         run->awaited.insert(address);
         auto& silent = parts.silent;
-        const auto take = [run, address, &silent](Session::Completion completion) {
+        const auto take = [run, address, &silent,
+                           heard_at = heard](Session::Completion completion) {
             run->awaited.erase(run->awaited.find(address));
             if (!completion.result) {
                 const Code code = completion.result.error().code;
@@ -123,19 +134,24 @@ struct RunReader::Impl {
                 return;
             }
             silent.erase(address);
+            (*heard_at)[address] = steady_now();
             if (auto* const page = std::get_if<wire::KeysReply>(&*completion.result))
                 run->page = std::move(*page);
             if (auto* const counts = std::get_if<wire::KeyRunReply>(&*completion.result))
                 run->counts = std::move(*counts);
             if (auto* const tree = std::get_if<wire::TreeNodesReply>(&*completion.result))
                 run->trees.push_back(std::move(*tree));
+            else
+                run->read_at = steady_now();
         };
         parts.submit(std::move(request), take, address);
     }
 
     void request_next() {
         const auto run = std::make_shared<RunAnswers>(next_index, next_node);
+        run->asked_at = steady_now();
         in_flight.push_back(run);
+        window.add(assumed_run_bytes);
         if (++next_node >> level != 0) {
             next_node = 0;
             ++next_index;
@@ -164,14 +180,18 @@ struct RunReader::Impl {
     }
 
     void wait_for(const RunAnswers& run) {
-        const auto is_silent = [this](const std::string& one) {
-            return parts.silent.contains(one);
+        const Instant began = steady_now();
+        // An owner that keeps answering is only busy. Its late answer is cheaper than a new read.
+        const auto time_left = [&] {
+            Instant until;
+            for (const std::string& owner : run.awaited)
+                if (!parts.silent.contains(owner))
+                    until = std::max(until, std::max(began, (*heard)[owner]) + max_wait_for_run);
+            return until - steady_now();
         };
-        const Instant until = steady_now() + max_wait_for_run;
         // The first poll also sends the next requests.
         parts.poll({});
-        while (!std::ranges::all_of(run.awaited, is_silent) && steady_now() < until)
-            parts.poll(until - steady_now());
+        for (Duration left = time_left(); left > Duration{0}; left = time_left()) parts.poll(left);
         parts.silent.insert(run.awaited.begin(), run.awaited.end());
     }
 
@@ -226,18 +246,22 @@ std::optional<std::vector<KeyInfo>> RunReader::take(unsigned partition, std::uin
     const auto index = static_cast<std::size_t>(found - impl.partitions.begin());
     auto& in_flight = impl.in_flight;
     while (!in_flight.empty() &&
-           (in_flight.front()->index != index || in_flight.front()->node != node))
+           (in_flight.front()->index != index || in_flight.front()->node != node)) {
         in_flight.pop_front();
+        impl.window.remove(assumed_run_bytes);
+    }
     if (in_flight.empty()) {
         impl.next_index = index;
         impl.next_node = node;
     }
-    while (in_flight.size() < max_runs_in_flight && impl.next_index < impl.partitions.size())
-        impl.request_next();
+    while (!impl.window.is_full() && impl.next_index < impl.partitions.size()) impl.request_next();
 
     const std::shared_ptr<RunAnswers> run = std::move(in_flight.front());
     in_flight.pop_front();
     impl.wait_for(*run);
+    if (run->page || run->counts)
+        impl.window.adapt(assumed_run_bytes, run->read_at - run->asked_at);
+    impl.window.remove(assumed_run_bytes);
     std::optional<ReadRun> read;
     if (run->page) read = run_of(std::move(*run->page), impl.cluster);
     if (run->counts) read = run_of(std::move(*run->counts));
