@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "cli/common/bulk/batch.h"
+#include "cli/common/bulk/bulk_client.h"
 #include "cli/common/bulk/each_key.h"
 #include "cli/common/bulk/key_pages.h"
 #include "cli/common/bulk/write_options.h"
@@ -280,7 +281,7 @@ int DelTool::delete_prefix() {
                   "this deletes every key with this prefix; nothing was deleted yet"},
             join_texts(prefixes_, " "), "check with --dry-run, then add --yes");
     }
-    auto client = common_.open_client(write_.in_flight());
+    auto client = open_bulk_client(common_, write_.in_flight());
     if (!client) {
         return reporter.error(client.error());
     }

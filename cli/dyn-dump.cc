@@ -9,6 +9,7 @@
 #include <optional>
 #include <string>
 
+#include "cli/common/bulk/bulk_client.h"
 #include "cli/common/bulk/key_pages.h"
 #include "cli/common/bulk/losses.h"
 #include "cli/common/dumps/chain_files.h"
@@ -33,8 +34,6 @@
 
 namespace dynamo::cli {
 namespace {
-
-constexpr unsigned reads_in_flight = 128;
 
 /// A key that was read.
 struct ReadKey {
@@ -72,7 +71,7 @@ class DumpTool {
                                     std::optional<KeyState> listed = {});
 
     [[nodiscard]] std::optional<KeyPage> next_page(Client& client, unsigned partition);
-    [[nodiscard]] Result<void> take_answers(Client& client, bool all);
+    [[nodiscard]] Result<void> take_answers();
     void count_live(const DumpedKey& before, const KeyState& now);
     [[nodiscard]] Result<void> finish(const DumpHead& head);
     [[nodiscard]] int fail_with(const Error& error);
@@ -365,13 +364,8 @@ std::optional<KeyPage> DumpTool::next_page(Client& client, unsigned partition) {
 
 Result<void> DumpTool::read(Client& client, DumpedKey key, bool may_be_old,
                             std::optional<KeyState> listed) {
-    while (!pipeline_->has_capacity()) {
-        if (auto taken = take_answers(client, false); !taken) {
-            return taken;
-        }
-        if (!pipeline_->has_capacity()) {
-            client.poll(std::chrono::milliseconds(50));
-        }
+    if (auto taken = pipeline_->await_capacity([this] { return take_answers(); }); !taken) {
+        return taken;
     }
     auto finish = pipeline_->begin(key.key.size());
     if (listed && !listed->empty()) {
@@ -471,37 +465,31 @@ void DumpTool::count_live(const DumpedKey& before, const KeyState& now) {
     }
 }
 
-/// Writes the answers that have arrived; with `all`, waits for the others.
-Result<void> DumpTool::take_answers(Client& client, bool all) {
-    for (;;) {
-        std::string records;
-        while (const auto answer = pipeline_->take()) {
-            const auto& [before, may_be_old, state] = *answer;
-            const Result<std::string> record = !state   ? std::unexpected(state.error())
-                                               : chain_ ? writer_.change(before, *state, may_be_old)
-                                               : state->empty()
-                                                   ? ""
-                                                   : writer_.record(before.key, *state);
-            if (!record) {
-                progress_.clear();
-                unread_.key(common_.key_text(before.key), record.error(), common_.reporter());
-            } else if (!record->empty()) {
-                records += *record;
-                if (content_) {
-                    content_->add(*record);
-                }
-                count_live(before, *state);
+/// Writes the answers that have arrived.
+Result<void> DumpTool::take_answers() {
+    std::string records;
+    while (const auto answer = pipeline_->take()) {
+        const auto& [before, may_be_old, state] = *answer;
+        const Result<std::string> record = !state   ? std::unexpected(state.error())
+                                           : chain_ ? writer_.change(before, *state, may_be_old)
+                                           : state->empty() ? ""
+                                                            : writer_.record(before.key, *state);
+        if (!record) {
+            progress_.clear();
+            unread_.key(common_.key_text(before.key), record.error(), common_.reporter());
+        } else if (!record->empty()) {
+            records += *record;
+            if (content_) {
+                content_->add(*record);
             }
+            count_live(before, *state);
         }
-        if (auto put = write(records); !put) {
-            return put;
-        }
-        progress_.show(writer_.records(), unread_.keys(), share_);
-        if (!all || pipeline_->empty()) {
-            return {};
-        }
-        client.poll(std::chrono::milliseconds(50));
     }
+    if (auto put = write(records); !put) {
+        return put;
+    }
+    progress_.show(writer_.records(), unread_.keys(), share_);
+    return {};
 }
 
 /// Merkle trees vouch only for all keys of a range.
@@ -575,7 +563,7 @@ Result<void> DumpTool::dump_all(Client& client, CommonOptions::Operator& with,
         }
         share_ = (at + 1 - first) / static_cast<double>(last + 1 - first);
     }
-    return take_answers(client, true);
+    return pipeline_->drain([this] { return take_answers(); });
 }
 
 Result<void> DumpTool::finish(const DumpHead& head) {
@@ -700,7 +688,7 @@ int DumpTool::dump() {
     if (!head) {
         return reporter.error(head.error());
     }
-    auto client = common_.open_client(reads_in_flight);
+    auto client = open_bulk_client(common_);
     if (!client) {
         return reporter.error(client.error());
     }

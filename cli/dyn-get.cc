@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "cli/common/bulk/batch.h"
+#include "cli/common/bulk/bulk_client.h"
 #include "cli/common/bulk/each_key.h"
 #include "cli/common/bulk/key_pages.h"
 #include "cli/common/io/files.h"
@@ -458,7 +459,7 @@ int GetTool::run_prefix() {
     if (!to_directory_.empty()) {
         return copy_to_directory(common_, {to_directory_, scope->common_prefix(), r_, in_flight_});
     }
-    auto client = common_.open_client(in_flight_);
+    auto client = open_bulk_client(common_, in_flight_);
     if (!client) {
         return reporter.error(client.error());
     }

@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "cli/common/bulk/bulk_client.h"
 #include "cli/common/bulk/rate_limit.h"
 #include "cli/common/cluster/print.h"
 #include "cli/common/dumps/chain_files.h"
@@ -35,10 +36,6 @@
 
 namespace dynamo::cli {
 namespace {
-
-constexpr unsigned requests_in_flight = 128;
-/// Only a poll sends, so the nodes would be idle while a whole window is read.
-constexpr unsigned records_between_polls = 256;
 
 struct LoadedRecord {
     std::uint64_t number = 0;
@@ -70,11 +67,10 @@ class LoadTool {
     [[nodiscard]] int run_directory() const;
     [[nodiscard]] Result<void> verify_first(const ChainInput& input);
     [[nodiscard]] Result<void> load(Client& client, ChainInput& input, ResumeNote& note);
-    [[nodiscard]] Result<void> pump(Client& client, ChainInput& input, ResumeNote& note);
+    [[nodiscard]] Result<Feed> feed(ChainInput& input, const ResumeNote& note);
     [[nodiscard]] Result<void> begin(DumpRecord record, std::string root, const ResumeNote& note);
     [[nodiscard]] Result<void> take_answers(ResumeNote& note);
     [[nodiscard]] Result<void> end(const LoadedRecord& record);
-    [[nodiscard]] Result<void> drain(Client& client, ResumeNote& note);
     [[nodiscard]] std::chrono::milliseconds time_to_next() const;
     [[nodiscard]] std::string how_far() const;
     [[nodiscard]] int summarise(const ChainInput& input) const;
@@ -213,44 +209,24 @@ Result<void> LoadTool::begin(DumpRecord record, std::string root, const ResumeNo
     return {};
 }
 
-/// Starts records as long as there is room, and waits briefly for answers.
-Result<void> LoadTool::pump(Client& client, ChainInput& input, ResumeNote& note) {
+Result<Feed> LoadTool::feed(ChainInput& input, const ResumeNote& note) {
     using std::chrono::milliseconds;
-    const auto full = [this] { return !pipeline_->has_capacity(); };
-    const auto idle = [this] { return pipeline_->empty(); };
-    auto pause = milliseconds(1);
-    for (unsigned records = 0; !full() && !interrupted(); ++records) {
-        if (records == records_between_polls) {
-            pause = milliseconds(0);
-            break;
-        }
-        const auto until_due = time_to_next();
-        if (until_due.count() > 0) {
-            pause = until_due;
-            break;
-        }
-        // Neither a slow writer of the dump nor slow answers may block the other.
-        auto record = input.next(milliseconds(idle() ? 100 : 0));
-        if (!record) {
-            return std::unexpected(record.error());
-        }
-        if (!*record) {
-            break;
-        }
-        if (const auto begun = begin(std::move(**record), input.root(), note); !begun) {
-            return begun;
-        }
+    if (stopped_ || interrupted() || input.at_end()) {
+        return Feed::end();
     }
-    if (full()) {
-        pause = milliseconds(50);
+    if (const auto until_due = time_to_next(); until_due.count() > 0) {
+        return Feed::later(until_due);
     }
-    if (pause.count() > 0) {
-        loader_->flush();
+    // Neither a slow writer of the dump nor slow answers may block the other.
+    auto record = input.next(milliseconds(pipeline_->empty() ? 100 : 0));
+    if (!record) {
+        return std::unexpected(record.error());
     }
-    if (!idle() || time_to_next().count() > 0) {
-        client.poll(std::min(pause, milliseconds(50)));
+    if (!*record) {
+        return Feed::later(milliseconds(1));
     }
-    return take_answers(note);
+    const auto begun = begin(std::move(**record), input.root(), note);
+    return begun ? Result<Feed>(Feed::more()) : std::unexpected(begun.error());
 }
 
 /// Handles the result of one record. Returns an error if no other record can succeed either.
@@ -293,27 +269,18 @@ Result<void> LoadTool::take_answers(ResumeNote& note) {
     return note.note(done_, done_root_, false);
 }
 
-Result<void> LoadTool::drain(Client& client, ResumeNote& note) {
-    Result<void> taken = take_answers(note);
-    while (taken && !pipeline_->empty()) {
-        loader_->flush();
-        client.poll(std::chrono::milliseconds(50));
-        taken = take_answers(note);
-    }
-    return taken ? note.note(done_, done_root_, true) : taken;
-}
-
 Result<void> LoadTool::load(Client& client, ChainInput& input, ResumeNote& note) {
-    pipeline_.emplace(client, RunMerger::records_in_flight);
-    Result<void> went;
-    while (went && !stopped_ && !interrupted() && !input.at_end()) {
-        went = pump(client, input, note);
-        progress_.show(done_, failed_, input.share_read());
-    }
-    // Wait for requests in flight, even if the rest of the dump is damaged.
-    const auto drained = drain(client, note);
+    pipeline_.emplace(client, RunMerger::records_in_flight, [this] { loader_->flush(); });
+    const auto went = pipeline_->run([&] { return feed(input, note); },
+                                     [&] {
+                                         auto taken = take_answers(note);
+                                         progress_.show(done_, failed_, input.share_read());
+                                         return taken;
+                                     });
     progress_.clear();
-    return went ? drained : went;
+    // What was loaded is noted even if the rest of the dump is damaged.
+    const auto noted = note.note(done_, done_root_, true);
+    return went ? noted : went;
 }
 
 std::string LoadTool::summary_text(const ChainInput& input) const {
@@ -567,7 +534,7 @@ int LoadTool::run_dump(ChainInput& input, ResumeNote& note) {
     if (!with) {
         return reporter.error(with.error());
     }
-    auto client = common_.open_client(requests_in_flight);
+    auto client = open_bulk_client(common_);
     if (!client) {
         return reporter.error(client.error());
     }

@@ -3,7 +3,10 @@
 #include <algorithm>
 #include <charconv>
 #include <cmath>
+#include <functional>
 #include <utility>
+
+#include "libdynamo/bulk/waiting.h"
 
 namespace dynamo::cli {
 namespace {
@@ -70,6 +73,12 @@ std::uint64_t Worker::due(std::int64_t now) const {
 
 void Worker::run(const Phase& phase) {
     phase_ = phase;
+    // A load has to store every key. The other phases measure what the cluster refuses.
+    std::function<bool()> gives_up;
+    if (phase.kind == Phase::Kind::load) {
+        gives_up = [this] { return board_.stop.load(std::memory_order_relaxed); };
+    }
+    wait_out_overload(*client_, std::move(gives_up));
     begun_ = 0;
     idle_.clear();
     for (unsigned slot = 0; slot < slots_.size(); ++slot) {

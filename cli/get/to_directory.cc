@@ -6,6 +6,7 @@
 #include <optional>
 #include <vector>
 
+#include "cli/common/bulk/bulk_client.h"
 #include "cli/common/bulk/each_key.h"
 #include "cli/common/bulk/key_pages.h"
 #include "cli/common/io/interrupt.h"
@@ -113,7 +114,7 @@ int Copy::summarise() const {
 
 int Copy::run() {
     const Reporter reporter = common_.reporter();
-    auto client = common_.open_client(wanted_.in_flight);
+    auto client = open_bulk_client(common_, wanted_.in_flight);
     if (!client) {
         return reporter.error(client.error());
     }

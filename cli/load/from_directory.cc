@@ -9,6 +9,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include "cli/common/bulk/bulk_client.h"
 #include "cli/common/bulk/each_key.h"
 #include "cli/common/bulk/rate_limit.h"
 #include "cli/common/io/files.h"
@@ -192,7 +193,7 @@ int Load::summarise() const {
 }
 
 int Load::run() {
-    auto client = common_.open_client(files_in_flight);
+    auto client = open_bulk_client(common_, files_in_flight);
     if (!client) {
         return common_.reporter().error(client.error());
     }

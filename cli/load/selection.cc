@@ -5,12 +5,14 @@
 #include <map>
 #include <utility>
 
+#include "cli/common/bulk/bulk_client.h"
 #include "cli/common/bulk/resolve_line.h"
 #include "cli/common/dumps/chain_input.h"
 #include "cli/common/io/interrupt.h"
 #include "cli/common/kv/key_list.h"
 #include "cli/common/kv/list_audit.h"
 #include "cli/common/lists/lines.h"
+#include "libdynamo/bulk/pipeline.h"
 
 namespace dynamo::cli {
 
@@ -122,25 +124,34 @@ Result<void> Selection::resolve_in_cluster(const CommonOptions& common) {
     if (ambiguous_.empty()) {
         return {};
     }
-    constexpr unsigned lines_in_flight = 64;
-    auto client = common.open_client(lines_in_flight);
+    auto client = open_bulk_client(common);
     if (!client) {
         return std::unexpected(client.error());
     }
-    Result<void> resolved;
-    while (!ambiguous_.empty() && resolved && !interrupted()) {
-        resolve_line(*client, ambiguous_.back(), [&](Result<std::string> key) {
-            if (resolved) {
-                resolved = add_resolved(std::move(key));
-            }
-        });
-        ambiguous_.pop_back();
-        if (ambiguous_.size() % lines_in_flight == 0) {
-            client->run();
+    struct Resolved {
+        Result<std::string> key;
+        [[nodiscard]] std::size_t bytes() const { return key ? key->size() : 0; }
+    };
+    Pipeline<Resolved> pipeline(*client);
+    const auto source = [&] {
+        if (ambiguous_.empty() || interrupted()) {
+            return Feed::end();
         }
-    }
-    client->run();
-    return resolved;
+        resolve_line(
+            *client, ambiguous_.back(),
+            [finish = pipeline.begin(0)](Result<std::string> key) { finish({std::move(key)}); });
+        ambiguous_.pop_back();
+        return Feed::more();
+    };
+    const auto sink = [&] {
+        while (auto line = pipeline.take()) {
+            if (auto added = add_resolved(std::move(line->key)); !added) {
+                return added;
+            }
+        }
+        return Result<void>();
+    };
+    return pipeline.run(source, sink);
 }
 
 std::optional<std::string> Selection::take(const std::string& key) {

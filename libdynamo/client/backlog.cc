@@ -11,11 +11,10 @@ void Backlog::add(Request request) {
     requests_.push_back(std::move(request));
 }
 
-void Backlog::put_back(Request request, Instant now) {
-    constexpr Duration longest_pause = std::chrono::milliseconds(500);
+void Backlog::put_back(Request request, Instant now, Random& random) {
     bytes_ += request.bytes;
     requests_.push_front(std::move(request));
-    if (!is_paused(now)) paused_until_ = now + back_off_.next(random_, longest_pause);
+    if (!is_paused(now)) paused_until_ = now + back_off_.next(random, max_overload_pause);
 }
 
 bool Backlog::is_paused(Instant now) {

@@ -21,6 +21,9 @@ namespace dynamo {
 /// A caller that submits more than this waits. bytes_of() counts at least 1 KiB for a request.
 inline constexpr std::size_t max_backlog_bytes = 32U << 20;
 
+/// The longest back-off of a request that is sent again after its call has ended as overloaded.
+inline constexpr Duration max_overload_pause = std::chrono::milliseconds(500);
+
 class Backlog {
   public:
     struct Request {
@@ -33,12 +36,9 @@ class Backlog {
         bool is_urgent = false;
     };
 
-    /// `seed` is for the jitter of its pauses.
-    explicit Backlog(std::uint64_t seed = 0) : random_(seed) {}
-
     void add(Request request);
     /// Takes back a request that was refused as overloaded. It is the next to be sent.
-    void put_back(Request request, Instant now);
+    void put_back(Request request, Instant now, Random& random);
     void on_success() {
         paused_until_ = Instant::max();
         back_off_ = {};
@@ -72,7 +72,6 @@ class Backlog {
     Instant due_ = Instant::max();
     Instant paused_until_ = Instant::max();  ///< max: it is not paused
     BackOff back_off_;
-    Random random_;
 };
 
 }  // namespace dynamo

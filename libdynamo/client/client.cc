@@ -7,6 +7,7 @@
 
 #include "libdynamo/async/strict_add.h"
 #include "libdynamo/base/address.h"
+#include "libdynamo/bulk/waiting.h"
 #include "libdynamo/client/expiry.h"
 #include "libdynamo/client/parts.h"
 #include "libdynamo/client/session/request_size.h"
@@ -466,6 +467,10 @@ std::size_t Client::in_flight() const { return parts()->in_flight(); }
 bool Client::has_capacity() const {
     const Parts& own = *parts();
     return !own.window.is_full(own.backlog.size(), own.backlog.bytes());
+}
+
+void wait_out_overload(Client& client, std::function<bool()> gives_up) {
+    ClientAccess::parts(client).gives_up = std::move(gives_up);
 }
 
 void Client::poll(std::chrono::microseconds wait) {

@@ -97,7 +97,7 @@ bool Client::Parts::may_admit(bool is_paused, Instant now) {
     }
     if (first.is_urgent || first.deadline != Instant::max()) return true;
     // Here its timeout does not run, as it would in a queue of the session.
-    return !is_paused && !(burst_since && session.is_holding_back());
+    return !is_paused && !((burst_since || gives_up) && session.is_holding_back());
 }
 
 bool Client::Parts::sheds(const Backlog::Request& request, Instant newest, Instant now) {
@@ -156,21 +156,32 @@ void Client::Parts::finish(Completion&& completion) {
         succeeded_at = answered_at;
         backlog.on_success();
     }
-    if (caller.id != 0 && completion.refused) {
-        const Instant now = steady_now();
-        shedder.on_refusal(options.timeout, now);
-        // A cluster that serves nothing ends a burst, like one that does not answer.
-        if (caller.has_usual_timeout && (caller.is_of_burst || burst_since) &&
-            now < succeeded_at + options.timeout) {
-            if (!burst_since) burst_since = now;
-            return backlog.put_back({caller.id, std::move(*completion.refused),
-                                     std::move(caller.done), caller.bytes, now},
-                                    now);
-        }
-    }
+    if (completion.refused && sends_again(caller, *completion.refused)) return;
     if (caller.has_usual_timeout && !completion.result && completion.address.empty())
         on_unanswered(completion.result.error());
     ready.emplace_back(std::move(caller.done), std::move(completion));
+}
+
+bool Client::Parts::sends_again(Caller& caller, wire::ClientRequest& request) {
+    const Instant now = steady_now();
+    const bool waits = gives_up && !gives_up();
+    if (caller.id == 0) {
+        if (!waits) return false;
+        const Instant at = now + caller.back_off.next(random, max_overload_pause);
+        alarms.set(at, [this, caller = std::move(caller), request = std::move(request)]() mutable {
+            submit_for(std::move(caller), std::move(request));
+        });
+        return true;
+    }
+    shedder.on_refusal(options.timeout, now);
+    // A cluster that serves nothing ends a burst, like one that does not answer.
+    const bool is_of_burst =
+        (caller.is_of_burst || burst_since) && now < succeeded_at + options.timeout;
+    if (!caller.has_usual_timeout || !(waits || is_of_burst)) return false;
+    if (!burst_since) burst_since = now;
+    backlog.put_back({caller.id, std::move(request), std::move(caller.done), caller.bytes, now},
+                     now, random);
+    return true;
 }
 
 /// Without this a long backlog would wait for one timeout after the other.
@@ -225,10 +236,14 @@ void Client::Parts::arm_loop() {
 void Client::Parts::submit(wire::ClientRequest request, Done done, const std::string& address) {
     const SoleUser sole(user);
     if (refusal) return refuse(*refusal, std::move(done));
-    const auto ticket = address.empty()
+    submit_for({.done = std::move(done), .address = address}, std::move(request));
+}
+
+void Client::Parts::submit_for(Caller caller, wire::ClientRequest request) {
+    const auto ticket = caller.address.empty()
                             ? session.submit(std::move(request), steady_now())
-                            : session.submit_to(address, std::move(request), steady_now());
-    callers.emplace(ticket, Caller{std::move(done)});
+                            : session.submit_to(caller.address, std::move(request), steady_now());
+    callers.emplace(ticket, std::move(caller));
 }
 
 void Client::Parts::ask_feed(const std::string& address, wire::WatchRequest request,
@@ -245,7 +260,7 @@ void Client::Parts::end() {
     ended = true;
     // The callbacks may own objects that own this client.
     const auto dropped_callers = std::exchange(callers, {});
-    const auto dropped_backlog = std::exchange(backlog, Backlog());
+    const auto dropped_backlog = std::exchange(backlog, {});
     const auto dropped = std::exchange(ready, {});
 }
 

@@ -36,9 +36,20 @@ struct Client::Parts : std::enable_shared_from_this<Parts> {
     using Completion = Session::Completion;
     using Done = std::function<void(Completion&&)>;
 
+    struct Caller {
+        Done done;
+        RequestId id = 0;  ///< 0: it is outside the window
+        std::size_t bytes = 0;
+        bool has_usual_timeout = false;
+        bool is_of_burst = false;  ///< it has waited for the window
+        // Outside the window:
+        std::string address{};  ///< empty: any node
+        BackOff back_off{};
+    };
+
     /// `options` have been checked, and their seeds are canonical.
     explicit Parts(const ClientOptions& given, std::uint64_t seed = entropy_bits())
-        : options(given), session(given, seed), channel(given.keys), backlog(~seed) {}
+        : options(given), session(given, seed), channel(given.keys), random(~seed) {}
 
     /// Takes a request of the program, which waits for room in the window; or its error.
     void enqueue(Result<wire::ClientRequest> request, std::chrono::milliseconds timeout, Done done);
@@ -115,6 +126,10 @@ struct Client::Parts : std::enable_shared_from_this<Parts> {
     [[nodiscard]] bool sheds(const Backlog::Request& request, Instant newest, Instant now);
     void give_up(std::vector<Backlog::Request> requests, const Error& error);
     void finish(Completion&& completion);
+    /// Returns whether it has taken the request, which was refused as overloaded, to send it again.
+    [[nodiscard]] bool sends_again(Caller& caller, wire::ClientRequest& request);
+    /// Sends a request whatever the window is.
+    void submit_for(Caller caller, wire::ClientRequest request);
     void on_unanswered(const Error& why);
     void notice_fork();
     /// Makes the program's event loop wait for what poll() would wait for.
@@ -131,22 +146,17 @@ struct Client::Parts : std::enable_shared_from_this<Parts> {
     std::optional<Error> refusal;  ///< what every request ends with, instead of being sent
     Session session;
     Channel channel;
+    Random random;                 ///< for the jitter of back-offs
     Session::Outbox taken;         ///< changes places with the session's, so both keep their memory
     std::set<std::string> silent;  ///< addresses that ask_enough() does not wait for
     std::uint64_t octets = 0;      ///< of all frames, sent and received
     std::optional<RingState> ring;  ///< the ring that learn_ring() last received
     Routes ring_routes;             ///< those of its current version
     bool lists_by_index = true;     ///< the present listing has not failed to
-    struct Caller {
-        Done done;
-        RequestId id = 0;  ///< 0: it is outside the window
-        std::size_t bytes = 0;
-        bool has_usual_timeout = false;
-        bool is_of_burst = false;  ///< it has waited for the window
-    };
     std::unordered_map<Session::Ticket, Caller> callers;
     Backlog backlog;
     std::optional<Instant> burst_since;  ///< the window was full, and the backlog not empty since
+    std::function<bool()> gives_up;      ///< set by wait_out_overload()
     LoadShedder shedder;                 ///< of the backlog
     RequestId last_request = 0;          ///< that the program was told
     RequestId requests_taken = 0;

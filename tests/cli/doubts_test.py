@@ -26,6 +26,7 @@ class Proxy(threading.Thread):
         self.front = self.context.socket(zmq.ROUTER)
         self.front.bind(f"tcp://{address}")
         self.backs = {}
+        self.message, self.failures = "it broke", 0
         self.start()
 
     def stop(self):
@@ -48,7 +49,8 @@ class Proxy(threading.Thread):
     def take(self, client, magic, header, body):
         _, request, op, *_ = msgpack.unpackb(header)
         if code := self.errors.get(op):
-            error = {"code": code, "name": "", "message": "it broke", "retryable": False, "applied": "no", "node": ""}
+            self.failures += 1
+            error = {"code": code, "name": "", "message": self.message, "retryable": False, "applied": "no", "node": ""}
             self.front.send_multipart([client, magic, msgpack.packb([1, request, code, {}]), msgpack.packb(error)])
             return
         if client not in self.backs:

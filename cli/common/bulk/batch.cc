@@ -55,7 +55,7 @@ void declare_in_flight(App& app, unsigned& target) {
     constexpr unsigned most = 65536;
     app.count({.letter = "",
                .name = "--in-flight",
-               .help = "requests in flight at the same time; default: 256",
+               .help = "max requests in flight at the same time; default: 256",
                .value = "N"},
               target, most);
 }
@@ -176,36 +176,32 @@ void Batch::print_finished() {
     }
 }
 
-Result<void> Batch::pump(Client& client, LineReader& reader, const Start& start) {
+Result<Feed> Batch::feed(Client& client, LineReader& reader, const Start& start) {
     using std::chrono::milliseconds;
-    while (pipeline_->has_capacity()) {
-        auto line = reader.next();
-        if (const auto titles = reader.take_guessed_titles()) {
-            if (auto checked = check_titles(client, *titles, settings_.is_read_only); !checked) {
-                return checked;
-            }
+    if (interrupted()) {
+        return Feed::end();
+    }
+    auto line = reader.next();
+    if (const auto titles = reader.take_guessed_titles()) {
+        if (auto checked = check_titles(client, *titles, settings_.is_read_only); !checked) {
+            return std::unexpected(checked.error());
         }
-        if (!line) {
-            break;
-        }
+    }
+    if (line) {
+        has_read_ = false;
         begin(client, *line, start);
+        return Feed::more();
     }
-    if (pipeline_->has_capacity() && !reader.at_end()) {
-        // Neither a slow writer of the list nor slow answers may block the other.
-        if (const auto filled = reader.fill(milliseconds(pipeline_->running() > 0 ? 0 : 100));
-            !filled) {
-            return filled;
-        }
-        client.poll(milliseconds(0));
-        if (pipeline_->running() > 0 && pipeline_->has_capacity()) {
-            client.poll(milliseconds(1));
-        }
-        return {};
+    if (reader.at_end()) {
+        return Feed::end();
     }
-    if (pipeline_->running() > 0) {
-        client.poll(milliseconds(50));
+    // Neither a slow writer of the list nor slow answers may block the other.
+    if (std::exchange(has_read_, false)) {
+        return Feed::later(milliseconds(pipeline_->empty() ? 0 : 1));
     }
-    return {};
+    has_read_ = true;
+    const auto filled = reader.fill(milliseconds(pipeline_->empty() ? 100 : 0));
+    return filled ? Result<Feed>(Feed::more()) : std::unexpected(filled.error());
 }
 
 int Batch::run(const Start& start) {
@@ -214,32 +210,26 @@ int Batch::run(const Start& start) {
     if (!reader) {
         return common_.reporter().error(reader.error(), "--batch");
     }
-    auto client = common_.open_client(settings_.in_flight);
+    auto client = open_bulk_client(common_, settings_.in_flight);
     if (!client) {
         return common_.reporter().error(client.error());
     }
     pipeline_.emplace(*client);
     catch_interrupt();
     const auto begun = std::chrono::steady_clock::now();
-    Result<void> pumped;
-    const auto limit_line = [&](Client& to, const Line& line, Finish finish) {
+    const Start limit_line = [&](Client& to, const Line& line, Finish finish) {
         if (line.too_long) {
             finish(failed_item(line, "", Error{Code::too_large, "the line is longer than 16 MiB"}));
         } else {
             start(to, line, std::move(finish));
         }
     };
-    while (pumped && !interrupted() && !reader->at_end()) {
-        pumped = pump(*client, *reader, limit_line);
-        print_finished();
-        progress_.show(done_, failed_, reader->share_read());
-    }
-    while (pipeline_->running() > 0) {
-        client->poll(std::chrono::milliseconds(50));
-        print_finished();
-        progress_.show(done_, failed_, std::nullopt);
-    }
-    print_finished();
+    const auto pumped = pipeline_->run([&] { return feed(*client, *reader, limit_line); },
+                                       [&] {
+                                           print_finished();
+                                           progress_.show(done_, failed_, reader->share_read());
+                                           return Result<void>();
+                                       });
     progress_.clear();
     if (!pumped) {
         const int exit = common_.reporter().error(pumped.error(), "--batch");

@@ -12,6 +12,7 @@
 #include <optional>
 #include <string>
 
+#include "cli/common/bulk/bulk_client.h"
 #include "cli/common/io/progress.h"
 #include "cli/common/kv/list_audit.h"
 #include "cli/common/lists/lines.h"
@@ -36,7 +37,6 @@ struct Outcome {
 /// Returns a JSON line for a failed item. `key` is empty if the item had none.
 [[nodiscard]] Outcome failed_item(const Line& line, const std::string& key, const Error& error);
 
-constexpr unsigned default_in_flight = 256;
 /// Declares --in-flight.
 void declare_in_flight(App& app, unsigned& target);
 
@@ -78,7 +78,7 @@ class Batch {
     void begin(Client& client, Line& line, const Start& start);
     void print_finished();
     void count(const Outcome& outcome);
-    [[nodiscard]] Result<void> pump(Client& client, LineReader& reader, const Start& start);
+    [[nodiscard]] Result<Feed> feed(Client& client, LineReader& reader, const Start& start);
     [[nodiscard]] int summarise(double seconds, bool stopped) const;
 
     const CommonOptions& common_;
@@ -91,6 +91,7 @@ class Batch {
     std::uint64_t absent_ = 0;
     std::uint64_t conflicts_ = 0;
     std::uint64_t last_line_ = 0;
+    bool has_read_ = false;  ///< from the list, since the last line and the last pause
 };
 
 }  // namespace dynamo::cli

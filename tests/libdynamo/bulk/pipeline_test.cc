@@ -115,6 +115,49 @@ TEST(pipeline, begins_as_many_items_as_the_window_of_the_client_has_requests) {
     EXPECT_EQ(begun, 5);
 }
 
+/// 1,000 items whose requests have no key, so that the next poll ends them without a network.
+class Failing {
+  public:
+    Result<Feed> feed() {
+        if (begun == 1000) return last;
+        client.get_async("", {},
+                         [finish = pipeline.begin(1), number = begun++](const Result<Got>&) {
+                             finish({std::to_string(number)});
+                         });
+        return Feed::more();
+    }
+    Result<void> run(std::size_t max_taken) {
+        return pipeline.run([this] { return feed(); },
+                            [&]() -> Result<void> {
+                                while (const auto answer = pipeline.take())
+                                    taken.push_back(answer->text);
+                                if (taken.size() > max_taken)
+                                    return fail(Code::storage, "the sink is full");
+                                return {};
+                            });
+    }
+
+    Client client = *Client::open({.window = 4});
+    Pipeline<Text> pipeline{client};
+    Result<Feed> last = Feed::end();
+    int begun = 0;
+    Texts taken;
+};
+
+TEST(pipeline, finishes_what_has_begun_before_it_returns_the_error_of_its_source) {
+    Failing items;
+    items.last = fail(Code::bad_request, "the list is damaged");
+    EXPECT_EQ(items.run(1000).error().code, Code::bad_request);
+    ASSERT_EQ(items.taken.size(), 1000U);
+    EXPECT_EQ(items.taken.back(), "999");
+}
+
+TEST(pipeline, begins_nothing_after_an_error_of_its_sink) {
+    Failing items;
+    EXPECT_EQ(items.run(0).error().code, Code::storage);
+    EXPECT_EQ(items.begun, 16);
+}
+
 TEST(window, takes_one_request_beyond_its_bytes_and_is_off_at_0) {
     for (const unsigned window : {256u, 0u}) {
         Client client = *Client::open({.window = window});

@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include <chrono>
+#include <memory>
 #include <optional>
 #include <string>
 #include <thread>
@@ -10,6 +11,8 @@
 #include "dynamo/client.h"
 #include "fake_daemon.h"
 #include "libdynamo/base/overload.h"
+#include "libdynamo/bulk/waiting.h"
+#include "libdynamo/client/parts.h"
 
 namespace dynamo {
 namespace {
@@ -67,6 +70,39 @@ TEST(backlog, refuses_requests_with_a_timeout_early_if_more_keep_arriving) {
     }
     EXPECT_TRUE(is_overloaded(*first_failure)) << first_failure->message;
     EXPECT_EQ(first_failure->applied, Applied::no);
+}
+
+/// Refuses more requests than one call makes attempts.
+FakeDaemon::Answer refusing_at_first() {
+    return one_by_one([left = std::make_shared<int>(20)](const wire::Request&) {
+        return --*left >= 0 ? overload_reply() : wire::GetReply{};
+    });
+}
+
+TEST(waiting, sends_a_refused_request_again_beyond_its_timeout) {
+    FakeDaemon daemon(refusing_at_first());
+    Client client = client_with_window(daemon, 8, std::chrono::seconds(1));
+    wait_out_overload(client, [] { return false; });
+    EXPECT_TRUE(client.get("k").has_value());
+}
+
+TEST(waiting, also_repeats_a_request_to_one_node) {
+    FakeDaemon daemon(refusing_at_first());
+    Client client = client_with_window(daemon, 8, std::chrono::seconds(1));
+    wait_out_overload(client, [] { return false; });
+    EXPECT_TRUE(ClientAccess::parts(client).ask(wire::GetRequest{"k"}, daemon.address()).result);
+}
+
+TEST(waiting, backs_off_and_ends_when_the_program_gives_up) {
+    FakeDaemon daemon(one_by_one([](const wire::Request&) { return overload_reply(); }));
+    Client client = client_with_window(daemon, 8, std::chrono::seconds(1));
+    const auto began = std::chrono::steady_clock::now();
+    wait_out_overload(client, [&] { return daemon.requests() >= 36; });
+    const auto got = client.get("k");
+    ASSERT_FALSE(got.has_value());
+    EXPECT_TRUE(is_overloaded(got.error())) << got.error().message;
+    EXPECT_GE(daemon.requests(), 36U);
+    EXPECT_GT(std::chrono::steady_clock::now() - began, std::chrono::seconds(1));
 }
 
 }  // namespace
