@@ -135,9 +135,13 @@ bool AntiEntropy::has_room_for_move() const {
 }
 
 bool AntiEntropy::has_credit(const Pass& pass) const {
-    if (pass.compares_trees() || pass.is_of_single_keys()) return true;
+    // A pass that needs no credit must not use it up either, or it would halt the others.
+    const auto needs_credit = [](const Pass& one) {
+        return !one.compares_trees() && !one.is_of_single_keys();
+    };
+    if (!needs_credit(pass)) return true;
     const auto in_flight = std::ranges::count_if(running_, [&](const Running& other) {
-        return other.pass.state() == Pass::State::waiting && !other.pass.compares_trees() &&
+        return other.pass.state() == Pass::State::waiting && needs_credit(other.pass) &&
                other.pass.kind() == pass.kind();
     });
     const std::uint64_t credit =

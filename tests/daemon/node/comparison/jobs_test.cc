@@ -324,6 +324,26 @@ TEST(key_jobs, repair_single_keys) {
         EXPECT_EQ(rig.stored(2, "key:" + std::to_string(i)).empty(), i != 3 && i != 4) << i;
 }
 
+TEST(key_jobs, leave_room_for_the_comparisons_of_whole_partitions) {
+    TestCluster rig(unhurried);
+    write_past_the_third(rig, 20);
+    // The job about keys always waits for an answer, as one with thousands of them does.
+    rig.filter = [](std::size_t, std::size_t, const wire::PeerMessage& message) {
+        const auto* const offer = std::get_if<wire::ExchangeOffer>(&message);
+        return offer == nullptr || offer->last != offer->first + '\0';
+    };
+    for (int job = 0; job < 8; ++job) {
+        KeyJobRequest request = about("", true);
+        request.id += std::to_string(job);
+        for (const Bytes& key : keys(20)) request.keys.push_back(key);
+        (void)rig.call(2, request);
+    }
+    rig.pass(20ms);
+    EXPECT_EQ(told(rig, 2, begin("one")), "one");
+    rig.pass(200ms);
+    EXPECT_EQ(share(rig, 2, "one").state, JobState::done);
+}
+
 TEST(key_jobs, say_nothing_about_whole_partitions) {
     TestCluster rig(unhurried);
     write_past_the_third(rig, 20);
