@@ -25,7 +25,7 @@ class LoadShedder {
     [[nodiscard]] bool drops(const Call& call, Instant newest, Instant now) {
         const Duration brief = call.timeout / 32;
         // After a refusal, a call will wait in the daemon's queue as well.
-        const Duration max_spread = now < refused_until_ ? brief : call.timeout * 3 / 8;
+        const Duration max_spread = now < refused_until_ ? brief : call.timeout / 4;
         const bool is_overload =
             is_shedding(now) ? now - call.queued_at > brief : newest - call.queued_at > max_spread;
         if (is_overload) shedding_until_ = now + call.timeout / 2;

@@ -5,8 +5,8 @@ namespace dynamo {
 void SendWindow::on_refusal(std::size_t bytes, Duration timeout, Instant now) {
     const std::uint64_t lowered = max_open_ - std::min<std::uint64_t>(max_open_, bytes);
     max_open_ = is_refusing(now) ? std::min(lowered, open_) : open_;
-    // A daemon queues requests for a quarter of their timeout, so it has work until then.
-    refusing_until_ = now + timeout / 4;
+    // A daemon queues requests for up to a fifth of their timeout, so it has work until then.
+    refusing_until_ = cautious_until_ = now + timeout / 4;
 }
 
 void SendWindow::on_probe(std::uint64_t unread, Duration delay, Duration distance, Duration timeout,

@@ -11,7 +11,8 @@
 //
 // To receive and refuse requests can take all of a daemon's processor. So the *open* bytes are
 // limited after a refusal, to what the daemon has accepted. Successes raise that limit until the
-// next refusal, and it ends soon after the last one. A slow disk alone limits nothing.
+// next refusal, and it ends soon after it has last held a call back for good. A slow disk alone
+// limits nothing.
 //
 // Shape:   bytes are those of bytes_of(); one request of any size fits into an empty window
 // Threads: value type
@@ -48,7 +49,14 @@ class SendWindow {
     void on_read(std::uint64_t position) { read_ = std::max(read_, position); }
     /// The request is not open any more, for whatever reason.
     void on_ended(std::size_t bytes) { open_ -= bytes; }
-    void on_success(std::size_t bytes) { max_open_ += bytes / successes_per_refusal; }
+    void on_success(std::size_t bytes, Instant now) {
+        max_open_ += bytes / (now < cautious_until_ ? successes_per_refusal : successes_per_step);
+    }
+    /// A call was dropped for lack of capacity. Without the limit all the others would be sent at
+    /// once, and a get that one owner serves and another refuses is work in vain.
+    void on_shed(Duration timeout, Instant now) {
+        if (is_refusing(now)) refusing_until_ = std::max(refusing_until_, now + timeout / 4);
+    }
     /// Call it after on_ended(). `timeout` is that of the refused call.
     void on_refusal(std::size_t bytes, Duration timeout, Instant now);
     /// A hello that was sent behind `unread` bytes has taken `delay`. `distance` is the shortest
@@ -61,6 +69,8 @@ class SendWindow {
   private:
     /// In a lasting overload, the daemon refuses one request for so many that it serves.
     static constexpr std::size_t successes_per_refusal = 16;
+    /// Without refusals the limit may be far too low, so it grows faster.
+    static constexpr std::size_t successes_per_step = 4;
 
     std::uint64_t sent_ = 0;
     std::uint64_t read_ = 0;
@@ -69,6 +79,7 @@ class SendWindow {
     std::uint64_t open_ = 0;
     std::uint64_t max_open_ = 0;  ///< counts until `refusing_until_`
     Instant refusing_until_;
+    Instant cautious_until_;
 };
 
 }  // namespace dynamo

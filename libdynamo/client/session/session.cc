@@ -223,7 +223,10 @@ void Session::attempt(Ticket ticket, Request& request, EndpointIndex index, Inst
     const std::size_t bytes = bytes_of(request.body);
     SendWindow& window = endpoints_[index].window;
     Attempt& opened = attempts_[id] = {ticket, index, now, wire::op_of(request.body)};
-    if (request.uses_window) opened.bytes = bytes;
+    // A reply waits for the link too. A get's will be about as long as the last one.
+    const bool gets_value = std::holds_alternative<wire::GetRequest>(request.body) &&
+                            (!request.reads || index == request.reader);
+    if (request.uses_window) opened.bytes = bytes + (gets_value ? last_value_bytes_ : 0);
     opened.position = window.on_sent(opened.bytes);
     if (is_hello && window.is_socket_full() && !endpoints_[index].queue.empty())
         opened.behind = window.unread();
@@ -379,6 +382,8 @@ void Session::on_copy(Ticket ticket, Request& request, const Attempt& attempt, w
 void Session::time_reply(const Request& request, Instant sent_at, const wire::ClientReply& reply,
                          Instant now) {
     const auto& open = request.state.open_attempts();
+    // A refusal says nothing about how long the work takes.
+    if (std::holds_alternative<wire::ErrorReply>(reply)) return;
     if (open.empty()) return response_time_.add(now - sent_at);
     response_time_.add(now - std::min(sent_at, attempts_.at(open.front()).sent_at));
     if (const auto* got = std::get_if<wire::GetReply>(&reply))
@@ -444,8 +449,11 @@ void Session::on_woken(Ticket ticket, Request& request, Instant now) {
 }
 
 void Session::on_silence(Ticket ticket, Request& request, Instant now) {
-    if (const Instant from = silent_from(request); now < from)
+    const Duration delay = request.write ? Duration{0} : response_time_.repeat_delay(now);
+    if (const Instant from = std::min(silent_from(request) + delay, request.patient_until);
+        now < from)
         return set_wake(ticket, request, from);
+    if (request.write && now >= request.patient_until) allow_for_slow_disks(request);
     const bool early = now < request.patient_until;
     for (const auto id : request.state.open_attempts()) {
         const Attempt& attempt = attempts_.at(id);
@@ -459,6 +467,8 @@ void Session::on_silence(Ticket ticket, Request& request, Instant now) {
     if (!may_repeat(request) ||
         (!request.retries.has_transient_failure() && !next_for(request, now)))
         return set_wake(ticket, request, request.deadline);
+    request.is_repeated = is_quick(request.body) && !request.write;
+    if (request.is_repeated) response_time_.repeat_began(now);
     response_time_.repeated();
     request.is_late = true;
     dispatch(ticket, now);
@@ -535,6 +545,7 @@ void Session::complete(Ticket ticket, Result<wire::ClientReply>&& result, std::s
         result.error().applied = Applied::no;
     else if (!result && maybe)
         result.error().applied = Applied::maybe;
+    if (request.is_repeated) response_time_.repeat_ended();
     // Late answers to these are ignored.
     for (const auto id : request.state.open_attempts()) end_attempt(id);
     if (request.write && request.write->has_lane())
@@ -543,6 +554,8 @@ void Session::complete(Ticket ticket, Result<wire::ClientReply>&& result, std::s
     switch (request.purpose) {
         case Purpose::caller:
             --in_flight_;
+            if (const auto* const got = result ? std::get_if<wire::GetReply>(&*result) : nullptr)
+                last_value_bytes_ = got->versions.empty() ? 0 : got->versions.front().value.size();
             if (result) budget_.on_success();
             return report(ticket, request, std::move(result), std::move(address));
         case Purpose::hello:

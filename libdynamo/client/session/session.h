@@ -145,6 +145,7 @@ class Session {
         Instant patient_until;        ///< the endpoint has failed if it has not answered by then
         bool uses_window = false;     ///< it is about a key, and any endpoint may take it
         bool may_ask_owners = false;  ///< a get, until its first attempt
+        bool is_repeated = false;     ///< a read that was sent to a further endpoint
         bool is_late = false;         ///< its next attempt follows one that took too long
 
         CallState state;
@@ -227,6 +228,8 @@ class Session {
     void take_reply(EndpointIndex index, wire::Reply&& reply, Instant now);
     void on_woken(Ticket ticket, Request& request, Instant now);
     void on_slow_connect(Ticket ticket, Request& request, Instant now);
+    /// Postpones the resend of a write whose daemon is up, and waits for its disk.
+    void allow_for_slow_disks(Request& request) const;
     void on_silence(Ticket ticket, Request& request, Instant now);
     void on_exhausted(Ticket ticket, Request& request, Instant now);
     void on_deadline(Ticket ticket, Request& request, Instant now);
@@ -267,6 +270,7 @@ class Session {
     Random random_;
     std::vector<std::uint64_t> free_lanes_;  ///< the next id of each (wire/call_lanes.h)
     ResponseTime response_time_;             ///< of requests about one key
+    std::size_t last_value_bytes_ = 0;  ///< that a get has returned
     RetryBudget budget_;
     Instant overloaded_until_;  ///< a timeout after the last refusal, by a daemon or here
     Router router_;

@@ -73,7 +73,8 @@ void Session::send_queued(EndpointIndex index, Instant now) {
 }
 
 void Session::shed(Ticket ticket, const Request& request, EndpointIndex index, Instant now) {
-    const Endpoint& endpoint = endpoints_[index];
+    Endpoint& endpoint = endpoints_[index];
+    endpoint.window.on_shed(std::min(request.timeout, timeout_), now);
     overloaded_until_ = std::max(overloaded_until_, now + std::min(request.timeout, timeout_));
     // The daemon's own refusal names the limit.
     Error error = endpoint.window.is_refusing(now)
@@ -112,7 +113,7 @@ bool Session::account_for(Request& request, const Attempt& attempt, const wire::
     if (attempt.op != wire::WatchRequest::op) endpoint.distance.add(delay, now);
     const auto* const failure = std::get_if<wire::ErrorReply>(&reply);
     if (failure == nullptr) {
-        endpoint.window.on_success(attempt.bytes);
+        endpoint.window.on_success(attempt.bytes, now);
         return false;
     }
     const Error error = error_of(*failure, attempt.endpoint);
@@ -141,8 +142,15 @@ std::optional<RetrySchedule::Step> Session::limit_retry(Request& request, Instan
     const Duration spent = request.timeout - (request.deadline - now);
     // A retry would only take the place of a newer call.
     const bool is_surplus = refuser && endpoints_[*refuser].shedder.is_shedding(now);
-    if (is_surplus || !budget_.take(spent, request.timeout))
+    if (is_surplus || !budget_.take(spent, request.timeout)) {
+        // A daemon has only said that one attempt was late. Without the overload, another would follow.
+        if (request.answer && request.answer->code == Code::busy && !is_overloaded(*request.answer)) {
+            Error error = overloaded("the call has waited too long behind others");
+            error.node = request.answer->node;
+            request.answer = std::move(error);
+        }
         return RetrySchedule::without_retry(situation);
+    }
     if (!refuser) return std::nullopt;
     return request.retries.back_off(situation, request.timeout, random_);
 }

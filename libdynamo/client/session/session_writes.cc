@@ -123,6 +123,17 @@ void Session::send_write(Ticket ticket, Request& request, EndpointIndex index, I
     if (is_greeting_old) greet(index, now);
 }
 
+/// A resend would wait for the same disks, and for two more syncs than the first attempt.
+void Session::allow_for_slow_disks(Request& request) const {
+    if (!request.state.has_open_attempts()) return;
+    const Attempt& last = attempts_.at(request.state.open_attempts().back());
+    const Endpoint& endpoint = endpoints_[last.endpoint];
+    if (endpoint.greeting && endpoint.greeting->has_long_syncs && endpoint.heard > last.sent_at)
+        request.patient_until = std::max(
+            request.patient_until,
+            std::min(request.deadline - request.timeout / 4, last.sent_at + max_resend_delay));
+}
+
 void Session::on_write_error(Request& request, std::uint64_t id, const Attempt& attempt,
                              const wire::ErrorReply& reply, Instant now) {
     Error error = error_of(reply, attempt.endpoint);

@@ -81,6 +81,26 @@ TEST_F(hedging, does_not_double_a_sudden_load) {
     EXPECT_EQ(std::ranges::count_if(sends(), is_get), 50 / 4);
 }
 
+TEST_F(hedging, waits_longer_as_soon_as_a_few_answers_in_a_row_are_slow) {
+    answer(200, milliseconds(1));
+    answer(4, milliseconds(30));
+    EXPECT_EQ(until_repeated(), milliseconds(60));
+    answer(1, milliseconds(1));
+    EXPECT_LT(until_repeated(), milliseconds(5));
+}
+
+TEST_F(hedging, pauses_when_a_repeated_read_is_late_too) {
+    answer(200, milliseconds(1));
+    get();
+    const auto first = sent_to("s1:7100");
+    pass(milliseconds(2));
+    sent_to("s2:7100");
+    pass(milliseconds(30));
+    session_->on_late_replies(first.endpoint, now_);
+    (void)sends();
+    EXPECT_GE(until_repeated(), milliseconds(200));
+}
+
 TEST_F(hedging, pauses_after_a_large_value_was_fetched_twice) {
     answer(200, milliseconds(1));
     EXPECT_EQ(until_repeated(Bytes(1u << 20, 'v')), milliseconds(2));
