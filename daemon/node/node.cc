@@ -222,6 +222,7 @@ void Node::Parts::dispatch(const wire::PeerEnvelope& envelope, wire::PeerMessage
                 anti_entropy.on(from, envelope.ring, body);
             } else if constexpr (std::is_same_v<Message, wire::ExchangeReply> ||
                                  std::is_same_v<Message, wire::TreeReply>) {
+                runtime.note_answer(from, body.id);
                 anti_entropy.on(from, std::move(body));
             } else if constexpr (std::is_same_v<Message, wire::VoteAsk>) {
                 vote.on(envelope, body);
@@ -241,6 +242,8 @@ void Node::Parts::dispatch(const wire::PeerEnvelope& envelope, wire::PeerMessage
             } else if constexpr (std::is_same_v<Message, wire::PurgeOffer> ||
                                  std::is_same_v<Message, wire::PurgeReply> ||
                                  std::is_same_v<Message, wire::PurgeOrder>) {
+                if constexpr (std::is_same_v<Message, wire::PurgeReply>)
+                    runtime.note_answer(from, body.id);
                 tombstones.on(from, body);
             } else {
                 static_assert(std::is_same_v<Message, wire::Pong>);
@@ -274,6 +277,7 @@ void Node::Parts::hear(const wire::PeerEnvelope& envelope, const Heard& heard) {
         membership.greet(heard.from);
     }
     failure_detector.set_drained(heard.from, heard.drained);
+    failure_detector.set_pressure(heard.from, Pressure::in(envelope));
     const bool has_restarted = run != 0 && run != heard.run;
     if (has_restarted) tombstones.stop_round();
     fence_keeper.on_member(heard.from, heard.fence, has_restarted);
@@ -436,6 +440,7 @@ bool Node::has_read_much() const {
 
 void Node::on_load(const LoadSample& sample) {
     parts_->runtime.measured(sample);
+    parts_->runtime.measured(parts_->shards.pressure());
     parts_->runtime.throttle.note_sync_time(sample.sync_time);
 }
 
@@ -445,6 +450,7 @@ void Node::tick(Now now, const AfterWork& after_work) {
     parts.step(now);
     parts.follow_shards();
     parts.shards.collect_counters();
+    parts.runtime.measured(parts.shards.pressure());
     for (std::size_t at = 0; at < parts.background.size(); ++at) {
         parts.background[at]->tick();
         if (after_work) after_work(parts.background_names[at]);
@@ -497,7 +503,10 @@ wire::PeerEnvelope Node::envelope() const {
             .ring = runtime.routes.number(),
             .fingerprint = runtime.routes.fingerprint(),
             .fence = runtime.fence.number(),
-            .drained = runtime.leaves_writes()};
+            .drained = runtime.leaves_writes(),
+            .sync_ms = static_cast<std::uint32_t>(in_milliseconds(runtime.pressure.sync_time)),
+            .bottleneck = std::to_underlying(runtime.pressure.bottleneck),
+            .saturated = runtime.load.is_saturated};
 }
 
 Result<bool> Node::tree_is_right(std::uint16_t partition) const {

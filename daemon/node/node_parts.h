@@ -104,6 +104,7 @@ struct Node::Parts {
         add("tombstone GC", fence_keeper);
         add("a salvage", salvages);
         for (const auto& shard : shards) add("timeouts of requests", *shard, shard->coordinator);
+        for (const auto& shard : shards) add("probes", *shard, shard->windows);
         add("probes", failure_detector);
         add("gossip", membership);
         for (const auto& shard : shards) add("hinted handoff", *shard, shard->handoff);

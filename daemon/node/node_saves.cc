@@ -117,6 +117,7 @@ void Node::on_saved(Now now) {
 }
 
 void Node::on_stop() {
+    for (const auto& shard : parts_->shards) shard->coordinator.admission().on_stop();
     parts_->commit_replies.stop_waiting();
     parts_->answer_operators();
 }

@@ -13,6 +13,7 @@
 
 #include "daemon/fs/files.h"
 #include "daemon/node/runtime/message_parts.h"
+#include "daemon/node/shards/shard_parts.h"
 #include "daemon/shell/packing.h"
 #include "daemon/shell/process/process.h"
 #include "daemon/shell/process/watchdog.h"
@@ -30,6 +31,7 @@ constexpr std::size_t drain_bytes = 1u << 20;
 /// much waits, and not the others.
 constexpr auto longest_drain = std::chrono::milliseconds(4);
 constexpr std::size_t few_messages = 8;
+constexpr auto longest_drain_when_behind = std::chrono::milliseconds(100);
 /// What an iteration spends on the runs of a load.
 constexpr auto longest_load_step = std::chrono::milliseconds(1);
 /// If two commits fail within this time, the loop ends.
@@ -247,7 +249,9 @@ void Loop::step(Now now) {
     follow(noticed, now);
     forget(noticed.gone);
     now_ = now;
+    (void)note_work();
     receive();
+    begin_waiting();
     if (runs_.due_at() <= now_.instant) store_runs(longest_load_step);
     do_what_is_due(now_);
 }
@@ -271,14 +275,41 @@ void Loop::receive() {
     // Peers come first, because clients mostly wait for a peer's answer.
     const bool peers_done = receive_peers(!shard_loops_.empty());
     spent_on(requests_of_peers);
-    const bool clients_done = drain([&] {
+    bool clients_done = receive_clients();
+    // A loop that is behind gives its sockets up to half of its time, however long its steps take.
+    if (!clients_done && note_work()) {
+        const Instant now = read_clock().instant;
+        const Instant until =
+            now + std::min<Duration>(now - clients_left_at_, longest_drain_when_behind);
+        while (!clients_done && !took_much_ && read_clock().instant < until)
+            clients_done = receive_clients();
+    }
+    clients_left_at_ = read_clock().instant;
+    more_ = !peers_done || !clients_done;
+    spent_on(requests_of_clients);
+}
+
+bool Loop::receive_clients() {
+    return drain([&] {
         const bool done = transport_.receive_clients(
             few_messages, drain_bytes,
             [&](Received received) { take_client_frame(std::move(received)); });
         if (shard_loops_.empty() && !arrived_.empty()) serve_arrived(now_);
         return done;
     });
-    more_ = !peers_done || !clients_done;
+}
+
+bool Loop::note_work() {
+    return shard_loops_.empty() && hold_up_.follow(node_.shard(0).coordinator.admission());
+}
+
+void Loop::begin_waiting() {
+    ShardParts& shard = node_.shard(0);
+    const Instant began = read_clock().instant;
+    bool has_next = shard.begin_waiting(now_);
+    while (has_next && read_clock().instant - began < longest_drain && !node_.has_read_much())
+        has_next = shard.begin_waiting(now_);
+    if (!has_next && !more_) shard.coordinator.admission().on_work_done();
     spent_on(requests_of_clients);
 }
 
@@ -398,10 +429,17 @@ void Loop::take_client_frame(Received received) {
 }
 
 void Loop::serve_arrived(Now now) {
-    for (const Arrived& frame : arrived_) add_keys(frame.requests);
-    expect_keys();
+    // What has to wait may be refused, and then its rows are not needed.
+    if (!note_work()) {
+        for (const Arrived& frame : arrived_) add_keys(frame.requests);
+        expect_keys();
+    }
+    std::size_t served = 0;
     for (Arrived& frame : arrived_)
-        for (auto& request : frame.requests) serve(frame.from, request, now);
+        for (auto& request : frame.requests) {
+            serve(frame.from, request, now);
+            if (++served % few_messages == 0) (void)note_work();
+        }
     arrived_.clear();
 }
 

@@ -32,10 +32,11 @@
 
 #include "daemon/node/local/shard_set.h"
 #include "daemon/node/round.h"
-#include "daemon/node/runtime/stalls.h"
+#include "daemon/node/admission/stalls.h"
 #include "daemon/shell/activities.h"
 #include "daemon/shell/data_dir/data_directory.h"
 #include "daemon/shell/growth.h"
+#include "daemon/shell/hold_up.h"
 #include "daemon/shell/loop_options.h"
 #include "daemon/shell/node_files.h"
 #include "daemon/shell/process/log.h"
@@ -92,8 +93,14 @@ class Loop final : private NodeRoundIo {
     /// Comes after all else about these clients.
     void forget(const std::vector<ClientHandle>& gone);
     void receive();
+    /// Tells the only shard that this loop has work, and returns whether it is behind.
+    bool note_work();
+    /// Begins requests that have waited for admission, for a part of the loop's time.
+    void begin_waiting();
     void do_what_is_due(Now now);
     bool drain(const std::function<bool()>& receive);
+    /// Returns whether that was all.
+    [[nodiscard]] bool receive_clients();
     /// Returns whether that was all. `passes_on`: the loops of the shards handle what is theirs.
     [[nodiscard]] bool receive_peers(bool passes_on);
     void take_peer_frame(const Received& received, bool passes_on);
@@ -157,6 +164,8 @@ class Loop final : private NodeRoundIo {
     LoopStats stats_;
     RequestSampler sampler_;
     Stalls stalls_;
+    HoldUp hold_up_;
+    Instant clients_left_at_;  // when their sockets were last read
     Activities activities_;
     Now now_;  // no earlier than the arrival of any message that was handled
     std::set<ClientHandle> batching_;  // clients that send batches, and so understand them

@@ -22,6 +22,7 @@ constexpr std::size_t most_queued_bytes = 2u << 20;
 constexpr std::size_t most_reported_bytes = 2u << 20;
 /// Messages whose keys are expected together. After each few the time is checked.
 constexpr std::size_t prefetched_messages = 64;
+constexpr std::size_t messages_between_looks = 8;
 constexpr Duration longest_step = std::chrono::milliseconds(20);
 
 template <typename T>
@@ -114,7 +115,9 @@ void ShardLoop::resume() {
     wake_at_ = shard_.wake_at();
     const std::lock_guard hold(lock_);
     paces_.clear();
-    if (std::exchange(failure_, std::nullopt)) to_work_.notify_one();
+    const bool has_next = shard_.coordinator.admission().may_have_next();
+    has_work_ = has_work_ || has_next;
+    if (std::exchange(failure_, std::nullopt) || has_next) to_work_.notify_one();
 }
 
 // -------------------------------------------------------------------------------------- the thread
@@ -152,12 +155,23 @@ std::optional<Error> ShardLoop::step() {
         handle_next_few(now);
         if (shard_.read_turns.has_read_much() || now.instant - began.instant >= longest_step) break;
     }
+    begin_waiting();
     auto finished = finish_round(shard_, *this, durability_);
     round_.times.push_back({commit_ended_ - began.instant, commit_ended_ - commit_began_});
     round_.wake_at =
         finished && !shard_.runtime.storage.broken() ? shard_.wake_at() : commit_ended_;
     publish(std::exchange(round_, {}));
     return finished ? std::nullopt : std::optional(std::move(finished.error()));
+}
+
+void ShardLoop::begin_waiting() {
+    const Now began = now_of_system();
+    bool has_next = true;
+    for (Now now = began; has_next && now.instant - began.instant < longest_step &&
+                          !shard_.read_turns.has_read_much();
+         now = now_of_system())
+        has_next = shard_.begin_waiting(now);
+    if (!has_next && taken_.messages.empty()) shard_.coordinator.admission().on_work_done();
 }
 
 Result<void> ShardLoop::commit(Durability durability, Seal /*seal*/) {
@@ -188,9 +202,11 @@ void ShardLoop::handle_next_few(Now now) {
             asked ? key_in(asked->request) : key_in(std::get<FromPeer>(one).message);
         if (!key.empty()) keys_.push_back(key);
     }
-    if (keys_.size() > 1) shard_.expect(keys_);
+    Admission& admission = shard_.coordinator.admission();
+    // What has to wait may be refused, and then its rows are not needed.
+    if (!hold_up_.follow(admission) && keys_.size() > 1) shard_.expect(keys_);
     for (auto& one : few) {
-        ++handled_;
+        if (++handled_ % messages_between_looks == 0) (void)hold_up_.follow(admission);
         if (auto* const asked = std::get_if<FromClient>(&one)) {
             if (asked->batches) batching_.insert(asked->client);
             shard_.on_client(asked->client, std::move(asked->request), now);

@@ -24,6 +24,7 @@
 #include "daemon/node/round.h"
 #include "daemon/node/shards/shard_parts.h"
 #include "daemon/shell/bell.h"
+#include "daemon/shell/hold_up.h"
 #include "daemon/shell/transport/transport.h"
 
 namespace dynamo {
@@ -99,6 +100,8 @@ class ShardLoop final : private RoundIo {
     /// Handles taken messages until a step is full. Returns the error of its commit.
     [[nodiscard]] std::optional<Error> step();
     void handle_next_few(Now now);
+    /// Begins requests that have waited for admission, until a step is full.
+    void begin_waiting();
     [[nodiscard]] Result<void> commit(Durability durability, Seal seal) override;
     [[nodiscard]] Instant send(Outbox& outbox) override;
     void pack(const std::vector<Outbox::ToPeer>& messages, Report& report) const;
@@ -119,6 +122,7 @@ class ShardLoop final : private RoundIo {
     std::size_t handled_ = 0;  ///< of `taken_`
     std::vector<BytesView> keys_;
     std::set<ClientHandle> batching_;
+    HoldUp hold_up_;
     Report round_;  ///< of the present step
     Instant commit_began_;
     Instant commit_ended_;

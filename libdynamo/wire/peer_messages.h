@@ -445,6 +445,7 @@ struct PeerEnvelope {
     bool drained = false;
     std::uint32_t sync_ms = 0;    ///< what a sync takes there when little waits for it
     std::uint8_t bottleneck = 0;  ///< a Bottleneck
+    bool saturated = false;       ///< it refuses writes until its storage engine has caught up
     static constexpr auto fields(auto&& use) {
         return use(bin("cluster", &PeerEnvelope::cluster), bin("from", &PeerEnvelope::from),
                    bin("to", &PeerEnvelope::to), str("peer_address", &PeerEnvelope::peer_address),
@@ -452,7 +453,8 @@ struct PeerEnvelope {
                    field("fingerprint", &PeerEnvelope::fingerprint),
                    field("fence", &PeerEnvelope::fence), field("drained", &PeerEnvelope::drained),
                    field("sync_ms", &PeerEnvelope::sync_ms),
-                   field("bottleneck", &PeerEnvelope::bottleneck));
+                   field("bottleneck", &PeerEnvelope::bottleneck),
+                   field("saturated", &PeerEnvelope::saturated));
     }
 };
 

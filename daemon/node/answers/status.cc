@@ -111,7 +111,11 @@ Result<wire::HelloReply> answer(const NodeView& node, const wire::HelloRequest&)
     if (!node.runtime.who_lacks(wire::Stores::attempts))
         reply.features.emplace_back(wire::resend_feature);
     if (node.runtime.knows_resends()) reply.features.emplace_back(wire::calls_feature);
-    if (node.runtime.load.sync_time >= long_sync) reply.features.emplace_back(long_syncs_feature);
+    // The load sample is up to a second old.
+    const Pressure pressure = node.shards.pressure();
+    if (std::max(node.runtime.load.sync_time, pressure.sync_time) >= long_sync ||
+        pressure.bottleneck == wire::Bottleneck::disk)
+        reply.features.emplace_back(long_syncs_feature);
     std::ranges::sort(reply.features);
     reply.steady_us = microseconds_of(node.runtime.now.instant);
     reply.time_ms = node.runtime.time();
@@ -142,6 +146,12 @@ Result<wire::StatsReply> answer(const NodeView& node, const wire::StatsRequest&)
     };
     add("hints.held", node.stores.hints_held());
     add("requests.in_progress", node.shards.in_progress());
+    add("overload.admitted", node.shards.admitted());
+    add("overload.waiting", node.shards.waiting());
+    const wire::Bottleneck bottleneck = node.shards.shedding().bottleneck;
+    add("overload.disk", bottleneck == wire::Bottleneck::disk ? 1 : 0);
+    add("overload.link", bottleneck == wire::Bottleneck::link ? 1 : 0);
+    add("overload.processor", bottleneck == wire::Bottleneck::processor ? 1 : 0);
     add("exchange.passes", node.anti_entropy.passes());
     const Compared compared = compared_so_far(node);
     add("exchange.pending", compared.pending_pairs);
@@ -232,6 +242,11 @@ Result<wire::StatusReply> answer(const NodeView& node, const wire::StatusRequest
     reply.announcing = node.announcer.is_announcing();
     reply.warnings = node.membership.warnings();
     if (auto warning = clock_warning(node.runtime)) reply.warnings.push_back(std::move(*warning));
+    if (const auto shedding = node.shards.shedding(); shedding.bottleneck != wire::Bottleneck::none)
+        reply.warnings.push_back(
+            {node.runtime.options.self.name + " sheds load: " + cause_of(shedding, node.runtime),
+             "find the busiest clients and keys with dyn-top, and send less or add nodes; see "
+             "OVERLOAD in dynamo-operations(7)"});
     if (const std::string& trouble = node.runtime.load.storage_trouble; !trouble.empty())
         reply.warnings.push_back(
             {"the storage engine of " + node.runtime.options.self.name + " " + trouble,

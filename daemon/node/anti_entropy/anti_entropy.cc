@@ -101,8 +101,11 @@ void AntiEntropy::note_moved(const NodeId& partner, std::uint16_t partition, std
 }
 
 Instant AntiEntropy::deadline_of(const Pass& pass) const {
-    const auto found = long_timeouts_.find({pass.turn().partner, pass.turn().partition});
-    return pass.sent() +
+    const NodeId& partner = pass.turn().partner;
+    const auto found = long_timeouts_.find({partner, pass.turn().partition});
+    const Duration delay = std::max(runtime_.late_answers.delay_of(partner, runtime_.now.instant),
+                                    2 * failure_detector_.pressure_of(partner).sync_time);
+    return pass.sent() + delay +
            (found == long_timeouts_.end() ? runtime_.options.replica_timeout : found->second);
 }
 

@@ -59,6 +59,15 @@ std::vector<NodeId> ActivePreferenceList::filled() const {
     return owners;
 }
 
+std::vector<NodeId> ActivePreferenceList::filled_with_room(const Windows& windows,
+                                                           Traffic traffic) const {
+    std::vector<NodeId> owners;
+    for (const Place& place : places_)
+        if (!place.by_nobody() && !windows.is_overfull(place.asked, traffic))
+            owners.push_back(place.owner);
+    return owners;
+}
+
 ActivePreferenceList::Place* ActivePreferenceList::place_of(const NodeId& node) {
     for (Place& place : places_)
         if (place.asked == node || place.owner == node) return &place;

@@ -19,7 +19,8 @@
 #include <utility>
 #include <vector>
 
-#include "daemon/node/coordination/quorum.h"
+#include "daemon/node/backlog/windows.h"
+#include "daemon/node/services/quorum.h"
 #include "daemon/node/runtime/failure_detector.h"
 #include "daemon/node/runtime/runtime.h"
 
@@ -28,12 +29,13 @@ namespace dynamo {
 class ActivePreferenceList {
   public:
     struct Place {
-        NodeId owner;  ///< the preference list's node
-        NodeId asked;  ///< the owner, a fallback, or none
-        Instant asked_at;
-        int asks = 0;              ///< how often the node in `asked` was asked
-        bool settled = false;      ///< no further reply is expected from `asked`
+        NodeId owner;          ///< the preference list's node
+        NodeId asked;          ///< the owner, a fallback, or none
+        Instant asked_at;      ///< or when it was last found that the write is only queued there
+        int asks = 0;          ///< how often the node in `asked` was asked
+        bool settled = false;  ///< no further reply is expected from `asked`
         bool is_starting = false;  ///< `asked` has answered that it takes no writes yet
+        Instant sent_at = {};      ///< of the last write
         [[nodiscard]] bool by_stand_in() const { return asked != owner; }
         [[nodiscard]] bool by_nobody() const { return asked.is_none(); }
     };
@@ -48,6 +50,9 @@ class ActivePreferenceList {
     [[nodiscard]] const std::vector<Place>& places() const { return places_; }
     /// Returns the owners whose places are filled by a node.
     [[nodiscard]] std::vector<NodeId> filled() const;
+    /// The same without nodes whose window is overfull.
+    [[nodiscard]] std::vector<NodeId> filled_with_room(const Windows& windows,
+                                                       Traffic traffic) const;
     /// Returns whether answers for all places that are filled would be enough.
     [[nodiscard]] bool could_meet(const Quorum& quorum) const {
         // Mostly all of them are.

@@ -19,7 +19,7 @@
 #include <optional>
 #include <vector>
 
-#include "daemon/node/coordination/operation_services.h"
+#include "daemon/node/services/operation_services.h"
 #include "libdynamo/version/clock.h"
 
 namespace dynamo {

@@ -11,6 +11,8 @@ bool ConditionalRound::is_possible(const OperationServices& services, std::uint1
     const auto takes_part = [&](const NodeId& owner) {
         return owner == runtime.self() || (services.failure_detector.healthy(owner) &&
                                            !services.failure_detector.drained(owner) &&
+                                           !services.windows.is_far_behind(owner) &&
+                                           !services.windows.is_overfull(owner, Traffic::writes) &&
                                            runtime.knows(owner, wire::Stores::conditional));
     };
     return runtime.routes.replication().read_quorum == 2 && owners.size() > 1 &&
@@ -26,6 +28,7 @@ ConditionalRound::ConditionalRound(OperationServices& services, std::uint16_t pa
         if (owner != services.runtime.self()) asked_.push_back({owner});
     const auto send = [&](const NodeId& owner, wire::ConditionalWrite&& message) {
         message.run = services.failure_detector.run_of(owner);
+        services.windows.sent(owner, Traffic::writes, message.id, message.object.size());
         services.runtime.send(owner, std::move(message));
     };
     for (std::size_t at = 0; at + 1 < asked_.size(); ++at)

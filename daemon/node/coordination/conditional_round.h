@@ -16,7 +16,7 @@
 
 #include <vector>
 
-#include "daemon/node/coordination/operation_services.h"
+#include "daemon/node/services/operation_services.h"
 
 namespace dynamo {
 

@@ -7,12 +7,16 @@
 #include "daemon/node/coordination/get.h"
 #include "daemon/node/coordination/put.h"
 #include "daemon/node/coordination/register_operation.h"
+#include "daemon/node/runtime/message_parts.h"
+#include "libdynamo/base/overload.h"
 #include "libdynamo/wire/state_codec.h"
 
 namespace dynamo {
 namespace {
 
 constexpr Duration longest_timeout = std::chrono::minutes(5);
+/// The engine loads their rows together. If each of them takes long, the loop still comes round.
+constexpr std::size_t requests_begun_together = 8;
 
 /// Returns the owner that answered first when the context was read (paper section 5). Returns none
 /// if the token names none or is invalid; its coordinator will refuse an invalid token.
@@ -52,8 +56,67 @@ bool Coordinator::admits(const Origin& origin) {
         last_came_ = services_.runtime.now.instant;
         return true;
     }
-    services_.answer(origin, Error{Code::busy, "too many requests are in progress; try again"});
+    services_.answer(origin, overloaded("too many requests are in progress"));
     return false;
+}
+
+void Coordinator::on_request(const Origin& origin, wire::ClientRequest& request, Duration timeout) {
+    if (admission_.admits(origin, request, deadline(timeout) - services_.runtime.now.instant))
+        begin(origin, request, timeout);
+}
+
+void Coordinator::begin(const Origin& origin, wire::ClientRequest& request, Duration timeout) {
+    std::visit(
+        [&]<typename Request>(Request& body) {
+            if constexpr (Coordinated<Request>) on(origin, std::move(body), timeout);
+        },
+        request);
+}
+
+void Coordinator::begin_waiting() {
+    NodeRuntime& runtime = services_.runtime;
+    std::vector<WaitingRequest> few;
+    std::size_t cost = 0;
+    while (few.size() < requests_begun_together) {
+        auto next = admission_.take_next();
+        if (!next) break;
+        // It takes room before it has begun.
+        const std::size_t before = cost;
+        if (wire::traits_of(next->body).changes != wire::Traits::Changes::nothing)
+            cost += next->cost;
+        services_.windows.announce(before, cost);
+        few.push_back(std::move(*next));
+    }
+    services_.windows.announce(cost, 0);
+    std::vector<BytesView> keys;
+    keys.reserve(few.size());
+    for (const WaitingRequest& request : few) keys.push_back(key_in(request.body));
+    if (keys.size() > 1) runtime.keys.expect(keys, runtime.routes, runtime.storage);
+    for (WaitingRequest& request : few) {
+        const Duration left = request.arrived + request.timeout - runtime.now.instant;
+        begin(request.origin, request.body, std::max(left, Duration{1}));
+    }
+}
+
+bool Coordinator::takes_writes(const NodeId& owner) const {
+    return services_.failure_detector.takes_writes(owner) &&
+           !services_.windows.is_far_behind(owner);
+}
+
+void Coordinator::note_answer(const NodeId& from, Traffic traffic, std::uint64_t id,
+                              bool is_refusal) {
+    if (is_refusal)
+        services_.windows.refused(from, traffic, id);
+    else
+        services_.windows.answered(from, traffic, id);
+    admission_.on_room();
+}
+
+void Coordinator::remove(std::uint64_t id) {
+    const auto found = operations_.find(id);
+    if (found == operations_.end()) return;
+    services_.windows.announce(found->second.announced, 0);
+    operations_.erase(found);
 }
 
 Coordinator::Running* Coordinator::find(std::uint64_t id) {
@@ -91,6 +154,8 @@ void Coordinator::follow_turns() {
 }
 
 void Coordinator::set_timer(std::uint64_t id, Running& running) {
+    const std::size_t unsent = running.operation->unsent_cost();
+    services_.windows.announce(std::exchange(running.announced, unsent), unsent);
     const Instant wake = running.operation->wake_at();
     if (wake == running.wake) return;
     running.wake = wake;
@@ -99,10 +164,10 @@ void Coordinator::set_timer(std::uint64_t id, Running& running) {
 
 void Coordinator::settle(std::uint64_t id, Running& running) {
     if (running.operation->finished()) {
-        operations_.erase(id);
+        remove(id);
     } else if (running.operation->outdated()) {
         auto operation = std::move(running.operation);
-        operations_.erase(id);
+        remove(id);
         begin_again(std::move(operation));
     } else {
         set_timer(id, running);
@@ -225,15 +290,16 @@ void Coordinator::write(Origin origin, WriteRequest&& request, Duration timeout)
     const bool unsure = !runtime.may(CopyUse::store);
     const bool may_lead = !unsure && runtime.routes.serves(runtime.self(), partition);
     // The coordinator stores the write, and the hints that no other node accepts. So a node that is
-    // drained or full forwards its clients' writes. It keeps writes that were forwarded to it: no
-    // better node was found.
-    if (!may_lead || (runtime.leaves_writes() && origin.forwarder.is_none())) {
+    // drained, full or far behind forwards its clients' writes. It keeps writes that were forwarded
+    // to it: no better node was found.
+    if (!may_lead || (!takes_writes(runtime.self()) && origin.forwarder.is_none())) {
         const auto owners = runtime.routes.serving(partition);
         const auto is_healthy = [&](const NodeId& node) {
             return services_.failure_detector.healthy(node) && node != runtime.self();
         };
         const auto stays = [&](const NodeId& node) {
-            return node != runtime.self() && services_.failure_detector.takes_writes(node);
+            return node != runtime.self() && takes_writes(node) &&
+                   services_.windows.has_room(node, Traffic::forwards);
         };
         auto owner = std::ranges::find(owners, preferred(runtime, request, position));
         const auto stays_near = [&](const NodeId& node) {
@@ -272,15 +338,15 @@ void Coordinator::write_register(const Origin& origin, WriteRequest&& request,
     const std::uint64_t id = services_.runtime.next_id();
     const std::uint16_t partition = runtime.routes.partition_of(position);
     const auto owners = runtime.routes.owners(partition);
-    const auto first = std::ranges::find_if(
-        owners, [&](const NodeId& node) { return services_.failure_detector.takes_writes(node); });
+    const auto first =
+        std::ranges::find_if(owners, [&](const NodeId& node) { return takes_writes(node); });
     // Additions come from many clients at once, and coordinators would get in each other's way.
     const bool is_contended = std::is_same_v<std::remove_cvref_t<WriteRequest>, wire::AddRequest> ||
                               services_.turns.is_contended(request.key);
     // The other coordinators are still at it, as long as requests keep coming.
     if (services_.turns.is_contended(request.key)) services_.turns.note_contended(request.key);
     const bool may_lead = runtime.routes.serves(runtime.self(), partition) &&
-                          !runtime.leaves_writes() && !is_contended;
+                          takes_writes(runtime.self()) && !is_contended;
     if (!may_lead && origin.forwarder.is_none() && first != owners.end() &&
         *first != runtime.self())
         return run(id, std::make_unique<Forward>(services_, clocks_, id, origin,
@@ -309,9 +375,18 @@ bool Coordinator::pass_on(const NodeId& from, const Reply& reply) {
     return true;
 }
 
-void Coordinator::on(const NodeId& from, const wire::RegisterReply& reply) { pass_on(from, reply); }
+void Coordinator::on(const NodeId& from, const wire::RegisterReply& reply) {
+    if (reply.kind != wire::RegisterAsk::Kind::remove)
+        note_answer(from,
+                    reply.kind == wire::RegisterAsk::Kind::look ? Traffic::reads : Traffic::writes,
+                    reply.id, reply.status != wire::PeerStatusCode::ok);
+    pass_on(from, reply);
+}
 
 void Coordinator::on(const NodeId& from, const wire::ConditionalReply& reply) {
+    // An owner that accepts it answers once more when it is durable.
+    if (reply.verdict != wire::ConditionalReply::Verdict::accepted)
+        note_answer(from, Traffic::writes, reply.id, true);
     pass_on(from, reply);
 }
 
@@ -336,25 +411,16 @@ void Coordinator::on(const NodeId& from, std::uint64_t its_run,
     if (!body) return services_.answer(origin, body.error());
     const auto timeout = Duration(static_cast<Duration::rep>(
         std::min<std::uint64_t>(request.timeout_us, longest_timeout.count())));
-    if (auto* put_request = std::get_if<wire::PutRequest>(&*body))
-        on(origin, std::move(*put_request), timeout);
-    else if (auto* timed_put = std::get_if<wire::TimedPutRequest>(&*body))
-        on(origin, std::move(*timed_put), timeout);
-    else if (auto* addition = std::get_if<wire::AddRequest>(&*body))
-        on(origin, std::move(*addition), timeout);
-    else if (auto* total = std::get_if<wire::SetCounterRequest>(&*body))
-        on(origin, std::move(*total), timeout);
-    else if (auto* touch_request = std::get_if<wire::TouchRequest>(&*body))
-        on(origin, std::move(*touch_request), timeout);
-    else if (auto* del_request = std::get_if<wire::DelRequest>(&*body))
-        on(origin, std::move(*del_request), timeout);
-    else if (auto* merge_request = std::get_if<wire::MergeRequest>(&*body))
-        on(origin, std::move(*merge_request), timeout);
+    if (is_any_of<wire::PutRequest, wire::TimedPutRequest, wire::AddRequest,
+                  wire::SetCounterRequest, wire::TouchRequest, wire::DelRequest,
+                  wire::MergeRequest>(*body))
+        on_request(origin, *body, timeout);
     else
         services_.answer(origin, Error{Code::bad_request, "only writes are forwarded"});
 }
 
 void Coordinator::on(const NodeId& from, const wire::ForwardReply& reply) {
+    note_answer(from, Traffic::forwards, reply.id, reply.code != 0);
     Running* running = find(reply.id);
     auto* forward = running ? dynamic_cast<Forward*>(running->operation.get()) : nullptr;
     if (!forward) return;
@@ -363,10 +429,12 @@ void Coordinator::on(const NodeId& from, const wire::ForwardReply& reply) {
 }
 
 bool Coordinator::on(const NodeId& from, const wire::ReadReply& reply) {
+    note_answer(from, Traffic::reads, reply.id, reply.status != wire::PeerStatusCode::ok);
     return pass_on(from, reply);
 }
 
 bool Coordinator::on(const NodeId& from, const wire::WriteReply& reply) {
+    note_answer(from, Traffic::writes, reply.id, reply.status != wire::PeerStatusCode::ok);
     return pass_on(from, reply);
 }
 
@@ -379,10 +447,13 @@ std::vector<std::uint64_t> Coordinator::ids() const {
 }
 
 void Coordinator::on_gone(ClientHandle client) {
-    for (const std::uint64_t id : services_.read_turns.leave(client)) operations_.erase(id);
+    admission_.on_gone(client);
+    for (const std::uint64_t id : services_.read_turns.leave(client)) remove(id);
 }
 
 void Coordinator::on_unreachable(const NodeId& node) {
+    services_.windows.on_unreachable(node);
+    admission_.on_room();
     each([&](Operation& operation) { operation.on_unreachable(node); });
 }
 
@@ -396,7 +467,7 @@ void Coordinator::on_durable(std::uint64_t id) {
     if (!running) return;
     const bool has_step_due = running->operation->on_durable();
     if (running->operation->finished())
-        operations_.erase(id);
+        remove(id);
     else if (has_step_due)
         set_timer(id, *running);
 }
@@ -424,6 +495,8 @@ void Coordinator::tick() {
     for (const std::uint64_t id : again)
         if (Running* running = find(id)) settle(id, *running);
     begin_waiting_reads();
+    admission_.tick();
+    if (admission_.may_have_next()) begin_waiting();
 }
 
 /// Here and not when a read ends: what is read before replies are sent has to be bounded.
@@ -437,12 +510,12 @@ void Coordinator::begin_waiting_reads() {
 }
 
 Duration Coordinator::idle() const {
-    return operations_.empty() ? services_.runtime.now.instant - last_came_ : Duration{0};
+    return in_progress() == 0 ? services_.runtime.now.instant - last_came_ : Duration{0};
 }
 
 Instant Coordinator::wake_at() const {
     if (services_.read_turns.has_next()) return services_.runtime.now.instant;
-    return timers_.first();
+    return std::min(timers_.first(), admission_.wake_at());
 }
 
 }  // namespace dynamo

@@ -5,11 +5,13 @@
 //     put, del, merge   an owner coordinates it; another node forwards it to a healthy owner, in
 //                       its own zone if it can, and coordinates it itself, as a fallback, only if
 //                       no owner can be reached
-//     a drained node    coordinates a client's write only if no other owner can
+//     a drained node    coordinates a client's write only if no other owner can; so does one whose
+//                       disk is far behind
 //     keys with one winner (registers/voter.h): any owner coordinates writes, but while several do,
 //                       they refuse each other, and forward them to the first healthy owner
 //
-// Shape:   at most the shard's share of options.max_requests in progress
+// Shape:   admission.h bounds the requests in progress, and options.max_requests those that ask no
+//          other node
 // Threads: event loop only
 // Errors:  busy, if there are more
 #pragma once
@@ -20,8 +22,9 @@
 #include <utility>
 #include <vector>
 
+#include "daemon/node/admission/admission.h"
 #include "daemon/node/coordination/forwards.h"
-#include "daemon/node/coordination/operation_services.h"
+#include "daemon/node/services/operation_services.h"
 #include "daemon/node/coordination/register_queues.h"
 #include "daemon/node/runtime/background_part.h"
 #include "libdynamo/base/timers.h"
@@ -30,8 +33,16 @@ namespace dynamo {
 
 class Coordinator final : public BackgroundPart {
   public:
-    explicit Coordinator(OperationServices& service) : services_(service) {}
+    Coordinator(OperationServices& service, unsigned shards)
+        : services_(service), admission_(service, shards) {}
 
+    /// Takes a request about a key, and begins it as soon as it is admitted.
+    void on_request(const Origin& origin, wire::ClientRequest& request, Duration timeout);
+    /// Begins a few of the requests that have waited for admission.
+    void begin_waiting();
+    [[nodiscard]] Admission& admission() { return admission_; }
+
+    // Each of these begins a request that is admitted.
     void on(const Origin& origin, wire::GetRequest request, Duration timeout);
     void on(const Origin& origin, wire::PutRequest request, Duration timeout);
     void on(const Origin& origin, wire::TimedPutRequest request, Duration timeout);
@@ -70,7 +81,9 @@ class Coordinator final : public BackgroundPart {
     /// Returns a time no later than anything is due. It may be earlier, if an operation does not
     /// wait for that time any more.
     [[nodiscard]] Instant wake_at() const override;
-    [[nodiscard]] std::size_t in_progress() const { return operations_.size(); }
+    [[nodiscard]] std::size_t in_progress() const {
+        return operations_.size() + admission_.waiting();
+    }
     /// Returns the time since the last request came; zero while some are in progress.
     [[nodiscard]] Duration idle() const;
 
@@ -78,7 +91,13 @@ class Coordinator final : public BackgroundPart {
     struct Running {
         std::unique_ptr<Operation> operation;
         Instant wake;
+        std::size_t announced = 0;  ///< its share of Windows::announce()
     };
+    void begin(const Origin& origin, wire::ClientRequest& request, Duration timeout);
+    /// Returns whether the owner should coordinate writes, if there is a choice.
+    [[nodiscard]] bool takes_writes(const NodeId& owner) const;
+    void note_answer(const NodeId& from, Traffic traffic, std::uint64_t id, bool is_refusal);
+    void remove(std::uint64_t id);
     template <typename ReadRequest>
     void read(const Origin& origin, ReadRequest request, Duration timeout);
     template <typename WriteRequest>
@@ -107,6 +126,7 @@ class Coordinator final : public BackgroundPart {
     [[nodiscard]] std::vector<std::uint64_t> ids() const;
 
     OperationServices& services_;
+    Admission admission_;
     Instant last_came_;
     bool follows_turns_ = false;
     RegisterQueues queues_;
@@ -114,6 +134,12 @@ class Coordinator final : public BackgroundPart {
     OwnerClocks clocks_;
     std::unordered_map<std::uint64_t, Running> operations_;  ///< never iterated unsorted
     Timers timers_;
+};
+
+/// A request about one key.
+template <typename Request>
+concept Coordinated = requires(Coordinator& coordinator, Request request) {
+    coordinator.on(Origin{}, std::move(request), Duration{});
 };
 
 }  // namespace dynamo

@@ -35,10 +35,11 @@ void Forward::send() {
     wire::Attempt attempt = origin_.attempt;
     attempt.deadline_us = is_trial() ? passed_us : owner.clock.at(origin_.late_from(deadline_));
     sent_deadline_us_ = attempt.deadline_us;
-    runtime.send(owner_,
-                 wire::ForwardRequest{id_, named_run_, static_cast<std::uint64_t>(left.count()),
-                                      std::string(wire::op_of(request_)),
-                                      wire::encode_body(request_), attempt});
+    Bytes body = wire::encode_body(request_);
+    services_.windows.sent(owner_, Traffic::forwards, id_, body.size());
+    runtime.send(
+        owner_, wire::ForwardRequest{id_, named_run_, static_cast<std::uint64_t>(left.count()),
+                                     std::string(wire::op_of(request_)), std::move(body), attempt});
 }
 
 void Forward::begin_again(std::uint64_t id) {

@@ -23,7 +23,7 @@
 #include <tuple>
 #include <utility>
 
-#include "daemon/node/coordination/operation_services.h"
+#include "daemon/node/services/operation_services.h"
 
 namespace dynamo {
 

@@ -441,7 +441,10 @@ void Put::on_timer() {
         round_->on_silence(false);
         advance_observing();
     } else if (is_in<InDoubt>()) {
-        read_in_doubt();
+        // A read would wait in the same queues.
+        auto& doubt = phase<InDoubt>();
+        doubt.reads_at = services_.runtime.now.instant + services_.windows.queueing();
+        if (doubt.reads_at >= looks_until() || !doubt.write.is_queued_anywhere()) read_in_doubt();
     } else if (is_in<Claiming>()) {
         phase<Claiming>().claims.on_silence();
         advance_claiming();
@@ -532,11 +535,17 @@ Instant Put::looks_until() const {
     return insists ? deadline_ : looks_from_ + (deadline_ - looks_from_) / 2;
 }
 
+/// A put that waits long for answers must not keep the room from others.
+std::size_t Put::unsent_cost() const {
+    const bool is_recent =
+        services_.runtime.now.instant - started_ < services_.runtime.options.replica_timeout;
+    return is_in<Observing, Claiming>() && is_recent ? cost_of(intent_.value.size()) : 0;
+}
+
 Instant Put::wake_at() const {
     if (is_in<Waiting>()) return deadline_;
     if (is_in<Writing>()) return phase<Writing>().write.wake_at();
-    if (is_in<InDoubt>() && !round_)
-        return std::min(looks_from_ + services_.runtime.options.replica_timeout, looks_until());
+    if (is_in<InDoubt>() && !round_) return std::min(phase<InDoubt>().reads_at, looks_until());
     const auto silence =
         is_reading() ? round_->next_silence() : phase<Claiming>().claims.next_silence();
     return silence ? std::min(*silence, looks_until()) : looks_until();

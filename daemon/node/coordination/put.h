@@ -57,6 +57,7 @@ class Put final : public Operation {
     void on_undone(const Error& error) override;
     [[nodiscard]] bool outdated() const override;
     void begin_again(std::uint64_t id) override;
+    [[nodiscard]] std::size_t unsent_cost() const override;
     [[nodiscard]] Instant wake_at() const override;
     [[nodiscard]] bool finished() const override { return is_in<Finished>(); }
 
@@ -67,6 +68,7 @@ class Put final : public Operation {
     struct InDoubt {
         WriteRound write;
         ConditionalRound verdicts;
+        Instant reads_at;  ///< if no verdict has decided it by then
     };
     /// The makers of the writes that the client claims to have seen are told so (claims.h).
     struct Claiming {

@@ -45,7 +45,8 @@ bool Put::write_conditionally() {
     trace_.add(runtime.self(), "read answered");
     WriteRound write = new_write();
     ConditionalRound asked = write.start_conditionally(std::move(state));
-    enter(InDoubt{std::move(write), std::move(asked)});
+    enter(
+        InDoubt{std::move(write), std::move(asked), looks_from_ + runtime.options.replica_timeout});
     return true;
 }
 

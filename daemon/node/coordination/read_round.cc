@@ -45,8 +45,15 @@ Result<void> ReadRound::start() {
         std::ranges::find(places, services_.runtime.self(), &ActivePreferenceList::Place::asked);
     if (own != places.end()) ask(*own);
     for (ActivePreferenceList::Place& place : places)
-        if (place.asks == 0) ask(place);
+        if (place.asks == 0 && !is_spared(place)) ask(place);
     return {};
+}
+
+/// It is asked after all if the others are silent.
+bool ReadRound::is_spared(const ActivePreferenceList::Place& place) const {
+    const Windows& windows = services_.windows;
+    return windows.is_overfull(place.asked, Traffic::reads) &&
+           quorum_.could_be_met_by(preference_list_.filled_with_room(windows, Traffic::reads));
 }
 
 void ReadRound::ask(ActivePreferenceList::Place& place) {
@@ -56,6 +63,7 @@ void ReadRound::ask(ActivePreferenceList::Place& place) {
     trace_.add(place.asked, place.by_stand_in() ? "read asked as stand-in" : "read asked");
     if (place.asked != services_.runtime.self()) {
         const Bytes hint_for = place.by_stand_in() ? Bytes(place.owner.bytes()) : Bytes{};
+        services_.windows.sent(place.asked, Traffic::reads, id_, key_.size());
         services_.runtime.send(place.asked, wire::ReadRequest{id_, key_, hint_for, {}, known_});
         return;
     }
@@ -235,7 +243,7 @@ void ReadRound::repair() {
         services_.runtime.counters.add("repairs.by_read");
         if (node == runtime.self())
             (void)services_.objects.merge_in(slot_, merged_, joined, stamp_);
-        else if (runtime.accepts(node, joined.size()))
+        else if (runtime.accepts(node, joined.size()) && !services_.windows.is_far_behind(node))
             services_.runtime.send(
                 node,
                 wire::WriteRequest{0, {}, key_, joined, stamp_, true, wire::encode_calls(merged_)});

@@ -14,8 +14,8 @@
 #include <vector>
 
 #include "daemon/node/coordination/active_preference_list.h"
-#include "daemon/node/coordination/operation_services.h"
-#include "daemon/node/coordination/quorum.h"
+#include "daemon/node/services/operation_services.h"
+#include "daemon/node/services/quorum.h"
 #include "daemon/node/runtime/trace.h"
 #include "libdynamo/version/siblings.h"
 
@@ -87,6 +87,8 @@ class ReadRound {
 
   private:
     [[nodiscard]] bool has_copy(const NodeId& owner) const;
+    /// Returns whether the node has too much to do, and the others are enough.
+    [[nodiscard]] bool is_spared(const ActivePreferenceList::Place& place) const;
     void ask(ActivePreferenceList::Place& place);
     struct Encoded {
         BytesView object;

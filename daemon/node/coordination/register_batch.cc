@@ -42,6 +42,12 @@ bool RegisterBatch::writes() const {
     return std::ranges::any_of(calls_, [](const Call& call) { return call.request.writes(); });
 }
 
+std::size_t RegisterBatch::largest_value_bytes() const {
+    std::size_t largest = 0;
+    for (const Call& call : calls_) largest = std::max(largest, call.request.value_bytes());
+    return largest;
+}
+
 bool RegisterBatch::has_earlier_attempts() const {
     return std::ranges::any_of(calls_, [](const Call& call) {
         return call.was_proposed() || call.origin.attempt.is_resend();

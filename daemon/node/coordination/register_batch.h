@@ -45,6 +45,7 @@ class RegisterBatch {
     [[nodiscard]] bool publishes() const { return calls_.front().request.publishes(); }
     /// Returns whether an earlier attempt of one of the calls may have made a value.
     [[nodiscard]] bool has_earlier_attempts() const;
+    [[nodiscard]] std::size_t largest_value_bytes() const;
     /// Returns the first deadline of a call.
     [[nodiscard]] Instant deadline() const;
     /// For a batch that waits for its turn: returns when that has no use any more.

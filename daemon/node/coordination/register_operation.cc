@@ -32,6 +32,10 @@ RegisterValue without_expired(RegisterValue value, WallMs by) {
     return value;
 }
 
+Traffic traffic_of(RegisterAsk::Kind kind) {
+    return kind == RegisterAsk::Kind::look ? Traffic::reads : Traffic::writes;
+}
+
 Error queue_too_long() {
     return {Code::busy,
             "too many changes of this key wait for their turn; nothing was written; send fewer at "
@@ -150,15 +154,26 @@ void RegisterOperation::ask_all(RegisterAsk::Kind kind) {
     const NodeRuntime& runtime = services_.runtime;
     asked_at_ = runtime.now.instant;
     behind_.clear();
+    asked_.clear();
     const auto ask_one = [&](const NodeId& node) {
         // Who has promised nothing yet is asked for that first, and then stores the value as well.
         const bool must_promise = kind == RegisterAsk::Kind::accept && !promised_.contains(node);
         ask(node, must_promise ? RegisterAsk::Kind::promise : kind);
     };
     for (const NodeId& node : runtime.routes.serving(partition_))
-        if (node != runtime.self()) ask_one(node);
+        if (node != runtime.self() && !is_spared(node, traffic_of(kind))) ask_one(node);
     // This node may answer at once, which may end the phase.
     if (runtime.routes.serves(runtime.self(), partition_)) ask_one(runtime.self());
+}
+
+/// A voter may miss any round. It is asked after all if the others are silent.
+bool RegisterOperation::is_spared(const NodeId& voter, Traffic traffic) const {
+    const Windows& windows = services_.windows;
+    return windows.is_overfull(voter, traffic) && !batch_.publishes() && !batch_.carries() &&
+           is_majority(services_.runtime.routes, partition_, [&](const NodeId& node) {
+               return services_.failure_detector.healthy(node) &&
+                      !windows.is_overfull(node, traffic);
+           });
 }
 
 void RegisterOperation::ask(const NodeId& node, RegisterAsk::Kind kind) {
@@ -171,6 +186,8 @@ void RegisterOperation::ask(const NodeId& node, RegisterAsk::Kind kind) {
     }
     if (node == runtime.self()) return vote(question);
     batch_.trace(node, kind == RegisterAsk::Kind::accept ? "write asked" : "read asked");
+    asked_[node] = runtime.now.instant;
+    services_.windows.sent(node, traffic_of(kind), id_, question.value.object.size());
     runtime.send(node, std::move(question), !decides_alone());
 }
 
@@ -414,6 +431,7 @@ void RegisterOperation::publish() {
     const std::uint64_t fence = runtime.fence.number();
     for (const NodeId& node : runtime.routes.serving(partition_)) {
         if (node != runtime.self()) {
+            if (is_spared(node, Traffic::writes)) continue;
             runtime.send(node, wire::WriteRequest{0, {}, batch_.key(), value_.object, fence},
                          !decides_alone());
             continue;
@@ -516,8 +534,10 @@ void RegisterOperation::ask_again() {
         if (node == runtime.self() || (accepts ? accepted_ : refused_).contains(node) ||
             (!accepts && promised_.contains(node)))
             continue;
-        (void)services_.failure_detector.silent_since(node, since);
-        repeat_question(node);
+        const bool is_suspected = services_.failure_detector.silent_since(node, since);
+        if (is_suspected || phase_ == Phase::looking || !asked_.contains(node) ||
+            !services_.windows.is_queued(node, asked_.at(node)))
+            repeat_question(node);
     }
 }
 
@@ -539,6 +559,13 @@ void RegisterOperation::on_ring() {
         (routes.version(partition_) == version_ && routes.base(partition_) == base_))
         return;
     batch_.empty() ? end() : rest();
+}
+
+/// One that waits long for promises must not keep the room from others.
+std::size_t RegisterOperation::unsent_cost() const {
+    const bool is_recent =
+        services_.runtime.now.instant - began_ < services_.runtime.options.replica_timeout;
+    return phase_ == Phase::promising && is_recent ? batch_.largest_value_bytes() : 0;
 }
 
 Instant RegisterOperation::wake_at() const {

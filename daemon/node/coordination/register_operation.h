@@ -42,6 +42,7 @@ class RegisterOperation final : public Operation {
     void on_timer() override;
     void on_undone(const Error& error) override;
     void on_ring() override;
+    [[nodiscard]] std::size_t unsent_cost() const override;
     [[nodiscard]] Instant wake_at() const override;
     [[nodiscard]] bool finished() const override { return phase_ == Phase::finished; }
 
@@ -73,6 +74,8 @@ class RegisterOperation final : public Operation {
     void forget();
 
     void ask_all(wire::RegisterAsk::Kind kind);
+    /// Returns whether the voter has too much to do, and the others are a majority.
+    [[nodiscard]] bool is_spared(const NodeId& voter, Traffic traffic) const;
     void ask(const NodeId& node, wire::RegisterAsk::Kind kind);
     void vote(const wire::RegisterAsk& question);
     void count_own_vote();
@@ -116,6 +119,7 @@ class RegisterOperation final : public Operation {
     wire::RegisterBallot next_;
     std::map<NodeId, wire::RegisterReply> answers_;  ///< to `look` or `promise`
     std::map<NodeId, std::uint64_t> promised_;       ///< the voters' runs
+    std::map<NodeId, Instant> asked_;  ///< in this phase: when each was last sent a question
     std::set<NodeId> accepted_;
     std::set<NodeId> behind_;  ///< they have answered that their ring is older
     std::set<NodeId> refused_;

@@ -17,7 +17,7 @@
 #include <algorithm>
 #include <optional>
 
-#include "daemon/node/coordination/operation_services.h"
+#include "daemon/node/services/operation_services.h"
 #include "daemon/node/intent/intent.h"
 #include "daemon/node/registers/recent_calls.h"
 
@@ -37,6 +37,7 @@ class RegisterRequest {
     [[nodiscard]] std::string_view op() const { return intent_ ? intent_->op() : op_; }
     [[nodiscard]] bool trace() const { return trace_; }
     [[nodiscard]] bool writes() const { return intent_.has_value(); }
+    [[nodiscard]] std::size_t value_bytes() const { return intent_ ? intent_->value.size() : 0; }
     [[nodiscard]] bool merges() const {
         return intent_ && intent_->kind == WriteIntent::Kind::merge;
     }

@@ -10,7 +10,7 @@
 #include <map>
 #include <tuple>
 
-#include "daemon/node/coordination/operation_services.h"
+#include "daemon/node/services/operation_services.h"
 
 namespace dynamo {
 

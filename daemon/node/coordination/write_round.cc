@@ -51,6 +51,7 @@ ConditionalRound WriteRound::start_conditionally(State state) {
     for (Place& place : preference_list_.places()) {
         if (place.asked == runtime.self()) continue;
         place.asks = 1;
+        place.sent_at = runtime.now.instant;
         trace_.add(place.asked, "write asked on condition");
     }
     return {services_, partition_,
@@ -101,30 +102,60 @@ void WriteRound::on_timer() {
         if (!silent && !at_deadline()) continue;
         const bool suspected = silent && !place.is_starting &&
                                services_.failure_detector.silent_since(place.asked, place.asked_at);
-        if (at_deadline()) {
+        if (!suspected && is_queued(place)) {
+            if (silent) place.asked_at = runtime.now.instant;
+        } else if (at_deadline()) {
             place.settled = true;
             keep_hint(place.owner);
         } else if (suspected || place.asks >= (place.is_starting ? most_asks : 2)) {
             replace(place, ActivePreferenceList::Because::silent);
+        } else if (!place.is_starting &&
+                   services_.windows.is_costly_to_repeat(place.asked, place.sent_at)) {
+            place.asked_at = runtime.now.instant;
+            ++place.asks;
         } else {
             ask(place);
         }
     }
 }
 
+/// A second copy or a hint would only add to the work that has made it late. But the client must
+/// not fail for lack of a node that a fallback could have replaced.
+bool WriteRound::is_queued(const Place& place) const {
+    const Instant now = services_.runtime.now.instant;
+    const bool has_time = quorum_.met() || now - place.sent_at < deadline_ - now;
+    return has_time && !place.is_starting &&
+           services_.windows.is_queued(place.asked, place.sent_at);
+}
+
+bool WriteRound::is_queued_anywhere() const {
+    return std::ranges::any_of(preference_list_.places(), [this](const Place& place) {
+        return !place.settled && place.asks > 0 && is_queued(place);
+    });
+}
+
+bool WriteRound::is_spared(const Place& place) const {
+    const Windows& windows = services_.windows;
+    if (!place.by_stand_in() && windows.is_bypassed(place.asked, partition_)) return true;
+    return place.asked != services_.runtime.self() &&
+           windows.is_overfull(place.asked, Traffic::writes) &&
+           quorum_.could_be_met_by(preference_list_.filled_with_room(windows, Traffic::writes));
+}
+
 void WriteRound::fill(Place& place) {
-    if (place.by_nobody())
-        keep_hint(place.owner);
-    else
-        ask(place);
+    if (place.by_nobody()) return keep_hint(place.owner);
+    if (!is_spared(place)) return ask(place);
+    services_.runtime.counters.add("overload.spared");
+    replace(place, ActivePreferenceList::Because::refused);
 }
 
 void WriteRound::ask(Place& place) {
     NodeRuntime& runtime = services_.runtime;
     if (!runtime.accepts(place.asked, state_.encoded.size() + calls_.size()))
         return replace(place, ActivePreferenceList::Because::refused);
-    place.asked_at = runtime.now.instant;
+    place.asked_at = place.sent_at = runtime.now.instant;
     ++place.asks;
+    services_.windows.sent(place.asked, Traffic::writes, id_, state_.encoded.size());
     if (place.by_stand_in()) runtime.counters.add("put.stand_ins");
     trace_.add(place.asked, place.by_stand_in() ? "write asked as stand-in" : "write asked");
     const Bytes hint_for = place.by_stand_in() ? Bytes(place.owner.bytes()) : Bytes{};
@@ -252,6 +283,7 @@ bool WriteRound::is_undone() {
 
 Instant WriteRound::wake_at() const {
     const auto silence = preference_list_.next_silence(services_.runtime.options.replica_timeout);
+    if (silence && at_deadline() && quorum_.met()) return *silence;
     return silence ? std::min(*silence, deadline_) : deadline_;
 }
 

@@ -7,6 +7,9 @@
 // If an owner does not answer, a fallback stores the state as a hint for it. If no fallback is
 // left, this node keeps the hint itself; that hint does not count towards W.
 //
+// An owner that is only working through its queue is waited for, even past the deadline. One whose
+// queue is too long is not sent the write, and gets a hint at once (backlog/windows.h).
+//
 // While the partition moves, W owners of each of its lists in force must store it; the lists that
 // count are those in force when the last of them answers. New lists add places to a round in
 // progress, and what is already stored still counts.
@@ -16,7 +19,7 @@
 
 #include "daemon/node/coordination/active_preference_list.h"
 #include "daemon/node/coordination/conditional_round.h"
-#include "daemon/node/coordination/quorum.h"
+#include "daemon/node/services/quorum.h"
 #include "daemon/node/intent/intent.h"
 #include "daemon/node/runtime/trace.h"
 
@@ -80,6 +83,8 @@ class WriteRound {
     [[nodiscard]] bool may_be_answered_late() const {
         return (awaits_disk_ || preference_list_.may_be_answered_late()) && !at_deadline();
     }
+    /// Returns whether a node that was asked has not come to the write yet.
+    [[nodiscard]] bool is_queued_anywhere() const;
     [[nodiscard]] bool is_outdated() const {
         return lists_ != ListVersions::of(services_.runtime.routes, partition_);
     }
@@ -91,6 +96,10 @@ class WriteRound {
     using Place = ActivePreferenceList::Place;
 
     void ask(Place& place);
+    /// Returns whether the write is only waiting for its turn at the node that was asked.
+    [[nodiscard]] bool is_queued(const Place& place) const;
+    /// Returns whether the node has too much to do, and the write can do without it.
+    [[nodiscard]] bool is_spared(const Place& place) const;
     /// Asks the node that fills the place; if it is empty, keeps a hint here.
     void fill(Place& place);
     /// Makes the quorum count for the lists that are in force now.

@@ -55,9 +55,13 @@ void TombstoneCollector::on(FenceKeeper::News news) {
     if (news == FenceKeeper::News::all_answered) advance();
 }
 
+Instant TombstoneCollector::batch_deadline() const {
+    return batch_->sent + runtime_.options.asks_again_after() +
+           runtime_.late_answers.longest_delay(runtime_.now.instant);
+}
+
 void TombstoneCollector::tick() {
-    if (batch_ && runtime_.now.instant >= batch_->sent + runtime_.options.asks_again_after())
-        stop_round();
+    if (batch_ && runtime_.now.instant >= batch_deadline()) stop_round();
     if (!batch_ && resumes_ && runtime_.now.instant >= *resumes_) go_on();
     if (!fence_.begin_step() || batch_ || resumes_) return;
     const auto work = has_work();
@@ -82,7 +86,7 @@ void TombstoneCollector::hurry_with_others() {
 Instant TombstoneCollector::wake_at() const {
     if (!runtime_.is_in_ring) return Instant::max();
     if (!batch_) return std::min(fence_.next_step(), resumes_.value_or(Instant::max()));
-    return std::min(fence_.next_step(), batch_->sent + runtime_.options.asks_again_after());
+    return std::min(fence_.next_step(), batch_deadline());
 }
 
 Result<bool> TombstoneCollector::has_work() const {

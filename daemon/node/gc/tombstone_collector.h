@@ -85,6 +85,7 @@ class TombstoneCollector final : public BackgroundPart {
     /// Returns the next records that may be reduced; none if there are none left.
     [[nodiscard]] std::optional<Batch> next_batch();
     void go_on();
+    [[nodiscard]] Instant batch_deadline() const;
     [[nodiscard]] Result<void> collect(Batch& batch);
     void offer(Batch batch);
     void note(const NodeId& from, const wire::PurgeReply& reply);

@@ -12,6 +12,7 @@ namespace {
 constexpr std::size_t max_bytes_in_flight = 4u << 20;
 /// Most hints that one look reads, so that a large table does not hold up the node.
 constexpr std::size_t max_hints_per_look = 256;
+constexpr std::size_t max_unanswered = 2048;
 /// Beyond this round trip the owner would mostly wait, so more hints are in flight.
 constexpr Duration far_round_trip = std::chrono::milliseconds(10);
 constexpr std::size_t far_factor = 8;
@@ -26,12 +27,15 @@ bool has_gone(const NodeRuntime& runtime) {
 }  // namespace
 
 HintedHandoff::HintedHandoff(NodeRuntime& runtime, LocalStore& objects,
-                             FailureDetector& failure_detector)
-    : runtime_(runtime), store_(objects), failure_detector_(failure_detector) {}
+                             FailureDetector& failure_detector, Windows& windows)
+    : runtime_(runtime), store_(objects), failure_detector_(failure_detector), windows_(windows) {}
 
 bool HintedHandoff::on(const NodeId& from, const wire::WriteReply& reply) {
     const auto at = deliveries_.find(reply.id);
-    if (at == deliveries_.end()) return false;
+    if (at == deliveries_.end()) {
+        on_late_answer(from, reply);
+        return false;
+    }
     if (!at->second.waiting.contains(from)) return true;
     const NodeId owner = at->second.slot.hint_for;
     if (reply.status != wire::PeerStatusCode::ok) {
@@ -52,6 +56,15 @@ bool HintedHandoff::on(const NodeId& from, const wire::WriteReply& reply) {
     return true;
 }
 
+void HintedHandoff::on_late_answer(const NodeId& from, const wire::WriteReply& reply) {
+    const auto at = unanswered_.find(reply.id);
+    if (at == unanswered_.end() || reply.status != wire::PeerStatusCode::ok) return;
+    at->second.waiting.erase(from);
+    if (!at->second.waiting.empty()) return;
+    erase(at->second);
+    unanswered_.erase(at);
+}
+
 void HintedHandoff::on_heard(const NodeId& node) {
     for (auto& [owner, look] : looks_)
         if (owner == node || !runtime_.routes.find(owner)) look.due = runtime_.now.instant;
@@ -59,8 +72,10 @@ void HintedHandoff::on_heard(const NodeId& node) {
 
 void HintedHandoff::rolled_back() {
     deliveries_.clear();
+    unanswered_.clear();
     in_flight_.clear();
     bytes_in_flight_ = 0;
+    costs_in_flight_.clear();
     open_looks();
 }
 
@@ -86,8 +101,7 @@ void HintedHandoff::tick() {
 
 Instant HintedHandoff::wake_at() const {
     Instant wake = Instant::max();
-    for (const auto& [id, delivery] : deliveries_)
-        wake = std::min(wake, delivery.sent + runtime_.options.timeout_for(delivery.bytes));
+    for (const auto& [id, delivery] : deliveries_) wake = std::min(wake, deadline_of(delivery));
     if (!store_.hints_counted()) wake = std::min(wake, next_count_);
     if (store_.hints_held() == 0) return wake;
     for (const NodeId& owner : store_.hint_owners()) {
@@ -153,11 +167,14 @@ Result<std::vector<HintedHandoff::Found>> HintedHandoff::find(const NodeId& owne
     const std::size_t max_hints = max_in_flight();
     std::size_t hints = deliveries_.size();
     std::size_t bytes = bytes_in_flight_;
+    std::size_t cost = cost_in_flight(owner);
+    const std::size_t max_cost = windows_.share_of_hints(owner);
     const Bytes first = std::exchange(present.next_row, {});
     const auto visit = [&](BytesView row, BytesView record) {
         // One hint always has room, however large.
-        const bool full =
-            hints >= max_hints || (hints > 0 && bytes + record.size() > max_bytes_in_flight);
+        const bool full = hints >= max_hints ||
+                          (hints > 0 && bytes + record.size() > max_bytes_in_flight) ||
+                          cost >= max_cost;
         if (full || looked_at == max_hints_per_look || octets > max_bytes_in_flight) {
             present.waits_for_room = full;
             present.next_row = row;
@@ -172,6 +189,7 @@ Result<std::vector<HintedHandoff::Found>> HintedHandoff::find(const NodeId& owne
             return true;
         ++hints;
         bytes += record.size();
+        cost += cost_of(record.size());
         found.push_back({std::move(slot), Bytes(record)});
         return true;
     };
@@ -224,7 +242,7 @@ void HintedHandoff::deliver(Found found) {
     delivery.digest = digest(found.record);
     delivery.bytes = found.record.size();
     delivery.ring = runtime_.routes.number();
-    delivery.sent = runtime_.now.instant;
+    delivery.sent = delivery.silent_from = runtime_.now.instant;
     for (const NodeId& node : targets(found.slot)) {
         if (node != runtime_.self())
             delivery.waiting.insert(node);
@@ -233,7 +251,8 @@ void HintedHandoff::deliver(Found found) {
     }
     delivery.slot = std::move(found.slot);
     const std::uint64_t id = runtime_.next_id();
-    for (const NodeId& node : delivery.waiting)
+    for (const NodeId& node : delivery.waiting) {
+        windows_.sent(node, Traffic::writes, id, delivery.bytes);
         runtime_.send(node, wire::WriteRequest{id,
                                                {},
                                                Bytes(delivery.slot.key()),
@@ -241,10 +260,12 @@ void HintedHandoff::deliver(Found found) {
                                                runtime_.fence.number(),
                                                true,
                                                Bytes(calls_bytes(found.record))});
+    }
     runtime_.counters.add("hints.sent");
     if (delivery.waiting.empty()) return erase(delivery);
     in_flight_.insert(delivery.slot.storage_key());
     bytes_in_flight_ += delivery.bytes;
+    costs_in_flight_[delivery.slot.hint_for] += cost_of(delivery.bytes);
     deliveries_.emplace(id, std::move(delivery));
 }
 
@@ -267,17 +288,30 @@ bool HintedHandoff::take_over(const RecordLocation& hint, BytesView record) {
     return merged.has_value();
 }
 
+Instant HintedHandoff::deadline_of(const Delivery& delivery) const {
+    return delivery.silent_from + runtime_.options.timeout_for(delivery.bytes);
+}
+
 void HintedHandoff::expire() {
     std::vector<std::uint64_t> silent;
     for (const auto& [id, delivery] : deliveries_)
-        if (delivery.sent + runtime_.options.timeout_for(delivery.bytes) <= runtime_.now.instant)
-            silent.push_back(id);
+        if (deadline_of(delivery) <= runtime_.now.instant) silent.push_back(id);
     for (const std::uint64_t id : silent) {
         const auto at = deliveries_.find(id);
-        for (const NodeId& node : at->second.waiting)
-            failure_detector_.silent_since(node, at->second.sent);
+        Delivery& delivery = at->second;
+        bool is_queued = true;
+        for (const NodeId& node : delivery.waiting)
+            if (failure_detector_.silent_since(node, delivery.silent_from) ||
+                !windows_.is_queued(node, delivery.sent))
+                is_queued = false;
+        if (is_queued) {
+            delivery.silent_from = runtime_.now.instant;
+            continue;
+        }
         runtime_.counters.add("hints.unanswered");
-        look_again(at->second.slot.hint_for, runtime_.options.handback_interval);
+        look_again(delivery.slot.hint_for, runtime_.options.handback_interval);
+        if (unanswered_.size() >= max_unanswered) unanswered_.erase(unanswered_.begin());
+        unanswered_.emplace(id, delivery);
         land(at);
     }
 }
@@ -286,6 +320,9 @@ void HintedHandoff::land(std::map<std::uint64_t, Delivery>::iterator at) {
     DYN_CHECK(bytes_in_flight_ >= at->second.bytes);
     in_flight_.erase(at->second.slot.storage_key());
     bytes_in_flight_ -= at->second.bytes;
+    const auto cost = costs_in_flight_.find(at->second.slot.hint_for);
+    cost->second -= cost_of(at->second.bytes);
+    if (cost->second == 0) costs_in_flight_.erase(cost);
     deliveries_.erase(at);
     open_looks();
 }
@@ -294,7 +331,14 @@ void HintedHandoff::land(std::map<std::uint64_t, Delivery>::iterator at) {
 void HintedHandoff::open_looks() {
     if (deliveries_.size() > max_in_flight() / 2 || bytes_in_flight_ > max_bytes_in_flight / 2)
         return;
-    for (auto& [owner, present] : looks_) present.waits_for_room = false;
+    for (auto& [owner, present] : looks_)
+        if (present.waits_for_room && cost_in_flight(owner) <= windows_.share_of_hints(owner) / 2)
+            present.waits_for_room = false;
+}
+
+std::size_t HintedHandoff::cost_in_flight(const NodeId& owner) const {
+    const auto found = costs_in_flight_.find(owner);
+    return found == costs_in_flight_.end() ? 0 : found->second;
 }
 
 void HintedHandoff::erase(const Delivery& delivery) {

@@ -10,7 +10,8 @@
 // confirm. A node that has left the ring erases hints that come back: it has delivered them before.
 //
 // Shape:   a bounded number of hints, and of their bytes, is in flight at a time (admission
-//          control, paper section 6.5); each owner's hints are read piece by piece
+//          control, paper section 6.5), and at most half of an owner's window; each owner's
+//          hints are read piece by piece
 // Threads: event loop only
 #pragma once
 
@@ -19,6 +20,7 @@
 #include <set>
 #include <vector>
 
+#include "daemon/node/backlog/windows.h"
 #include "daemon/node/local/local_store.h"
 #include "daemon/node/runtime/background_part.h"
 #include "daemon/node/runtime/failure_detector.h"
@@ -28,7 +30,8 @@ namespace dynamo {
 
 class HintedHandoff final : public BackgroundPart {
   public:
-    HintedHandoff(NodeRuntime& runtime, LocalStore& objects, FailureDetector& failure_detector);
+    HintedHandoff(NodeRuntime& runtime, LocalStore& objects, FailureDetector& failure_detector,
+                  Windows& windows);
 
     /// An owner answered. Returns true if `id` belongs to a delivery of this part.
     bool on(const NodeId& from, const wire::WriteReply& reply);
@@ -50,6 +53,7 @@ class HintedHandoff final : public BackgroundPart {
         std::set<NodeId> waiting;  ///< owners that have not confirmed
         std::uint64_t ring = 0;    ///< ring version whose owners these are
         Instant sent;
+        Instant silent_from;  ///< `sent`, or when it was last found to be only queued
     };
     /// How far the hints for one owner have been looked through, and when the next look is due.
     struct Look {
@@ -67,6 +71,7 @@ class HintedHandoff final : public BackgroundPart {
     [[nodiscard]] bool worth_a_look(const NodeId& owner) const;
     [[nodiscard]] bool can_deliver(const RecordLocation& hint, std::size_t bytes);
     [[nodiscard]] std::size_t max_in_flight() const;
+    [[nodiscard]] std::size_t cost_in_flight(const NodeId& owner) const;
     void count_again();
     void look(const NodeId& owner, Look& present);
     [[nodiscard]] Result<std::vector<Found>> find(const NodeId& owner, Look& present);
@@ -74,6 +79,8 @@ class HintedHandoff final : public BackgroundPart {
     /// Notes that the hint has lost versions; returns whether that is stored.
     [[nodiscard]] bool report_loss(const RecordLocation& hint);
     [[nodiscard]] bool take_over(const RecordLocation& hint, BytesView record);
+    void on_late_answer(const NodeId& from, const wire::WriteReply& reply);
+    [[nodiscard]] Instant deadline_of(const Delivery& delivery) const;
     void expire();
     void open_looks();
     void land(std::map<std::uint64_t, Delivery>::iterator at);
@@ -83,9 +90,13 @@ class HintedHandoff final : public BackgroundPart {
     NodeRuntime& runtime_;
     LocalStore& store_;
     FailureDetector& failure_detector_;
+    Windows& windows_;
     std::map<std::uint64_t, Delivery> deliveries_;
+    /// The last ones that were given up. They take no room, and their answers still count.
+    std::map<std::uint64_t, Delivery> unanswered_;
     std::set<Bytes> in_flight_;  ///< storage keys of the hints in `deliveries_`
     std::size_t bytes_in_flight_ = 0;
+    std::map<NodeId, std::size_t> costs_in_flight_;  ///< by the owner that the hints are for
     std::map<NodeId, Look> looks_;
     NodeId last_served_;
     Instant paid_for_;          ///< rate limit: no hints are read before

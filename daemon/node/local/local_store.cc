@@ -272,6 +272,7 @@ Result<void> LocalStore::store(const RecordLocation& slot, const Changing& chang
     if (!put) return put;
     forget_oversized(slot);
     runtime_.unsynced.note_record(big_endian_at(slot.row, 0));
+    runtime_.unsynced.note_bytes(after.size());
     if (in_tree) digests_.forget(slot.row);
     if (in_tree && !changing.record.partial && encoded.size() >= StateDigests::large)
         digests_.note(slot.row, digest(encoded));

@@ -239,6 +239,7 @@ Result<void> RegisterVoter::store(std::uint16_t partition, BytesView row, const 
     else
         gc_.add(row.substr(position_bytes));
     runtime_.outbox.has_ballot = true;
+    runtime_.unsynced.note_bytes(body.size());
     return runtime_.storage.put(Table::notes(), key, with_checksum(key, std::move(body)));
 }
 

@@ -23,10 +23,10 @@ void ExpectedKeys::expect(std::span<const BytesView> keys, const Routes& routes,
 }
 
 Position ExpectedKeys::position_of(BytesView key) {
-    const std::size_t end = std::min(count_, next_ + most_skipped);
+    const std::size_t end = std::min(count_, next_ + 1 + most_skipped);
     for (std::size_t at = next_; at < end; ++at) {
         if (expected_[at].key != key) continue;
-        next_ = at + 1;
+        next_ = at;
         return expected_[at].position;
     }
     return dynamo::position_of(key);

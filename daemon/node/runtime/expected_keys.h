@@ -23,7 +23,7 @@ class ExpectedKeys {
     /// Replaces those that were expected before.
     void expect(std::span<const BytesView> keys, const Routes& routes, Storage& storage);
     /// Returns the key's position, whether it was expected or not. It is quick if keys are asked
-    /// for in the order in which they were expected.
+    /// for in the order in which they were expected, each once or more often.
     [[nodiscard]] Position position_of(BytesView key);
 
   private:

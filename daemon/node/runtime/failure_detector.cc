@@ -30,7 +30,8 @@ bool FailureDetector::heard_as_before(const wire::PeerEnvelope& from, bool is_an
     const NodeId node = NodeId::from(from.from);
     const auto at = peers_.find(node);
     if (at == peers_.end() || !at->second.ever_heard || at->second.run != from.run ||
-        at->second.drained != from.drained || suspects_.contains(node))
+        at->second.drained != from.drained || at->second.pressure != Pressure::in(from) ||
+        suspects_.contains(node))
         return false;
     at->second.last_heard = now;
     if (is_answer) at->second.last_answer = now;
@@ -46,6 +47,16 @@ bool FailureDetector::silent_since(const NodeId& node, Instant asked) {
     if (healthy(node)) known->first_probe = runtime_.now.instant;
     suspect(node, "does not answer");
     return true;
+}
+
+void FailureDetector::check(const NodeId& node) {
+    Peer* const known = peer(node);
+    const Instant recently = runtime_.now.instant - runtime_.options.replica_timeout / 4;
+    if (known == nullptr || !healthy(node) ||
+        std::max(known->last_answer, known->last_probe) > recently)
+        return;
+    known->last_probe = runtime_.now.instant;
+    runtime_.send(node, wire::Ping{runtime_.next_id()});
 }
 
 void FailureDetector::on_sent(unsigned shard, Instant stepped, Instant sent) {
@@ -106,6 +117,21 @@ void FailureDetector::set_drained(const NodeId& node, bool drained) {
     if (Peer* const known = peer(node)) known->drained = drained;
 }
 
+Pressure FailureDetector::pressure_of(const NodeId& node) const {
+    const auto at = peers_.find(node);
+    return at == peers_.end() ? Pressure{} : at->second.pressure;
+}
+
+void FailureDetector::set_pressure(const NodeId& node, const Pressure& pressure) {
+    Peer* const known = peer(node);
+    if (known == nullptr) return;
+    known->pressure = pressure;
+    if (pressure.is_saturated)
+        saturated_.insert(node);
+    else
+        saturated_.erase(node);
+}
+
 void FailureDetector::on_peers() {
     // A node that was removed waits for no other node.
     const bool waits = runtime_.is_in_ring;
@@ -114,6 +140,7 @@ void FailureDetector::on_peers() {
     };
     std::erase_if(peers_, is_gone);
     std::erase_if(suspects_, is_gone);
+    std::erase_if(saturated_, [this](const NodeId& node) { return !peers_.contains(node); });
 }
 
 void FailureDetector::tick() {

@@ -8,8 +8,8 @@
 // A peer's own requests prove nothing: it may not hear this node. Nor does its silence count while
 // a slow commit of this node has held the request back.
 //
-// Only suspected peers are probed; without traffic no node needs to know whether a peer is up.
-// Suspicions are not gossiped and do not change the ring.
+// Only peers that are suspected or late are probed; without traffic no node needs to know whether a
+// peer is up. Suspicions are not gossiped and do not change the ring.
 //
 // Shape:   knows members only; the node itself and unknown nodes count as healthy, unless the ring
 //          marks them lost
@@ -19,6 +19,7 @@
 #include <array>
 #include <map>
 #include <optional>
+#include <set>
 
 #include "daemon/node/runtime/background_part.h"
 #include "daemon/node/runtime/runtime.h"
@@ -38,6 +39,9 @@ class FailureDetector final : public BackgroundPart {
     /// A request sent at `asked` is unanswered: the node is suspected, unless it has answered
     /// since. Returns whether it is suspected after the call.
     bool silent_since(const NodeId& node, Instant asked);
+    /// A healthy node is late with an answer. Probes it, unless it has just answered or been
+    /// probed.
+    void check(const NodeId& node);
     /// The messages of a shard's loop iteration have left. `stepped`: the time of the shard's last
     /// step. Each shard may call it for itself while the others take steps.
     void on_sent(unsigned shard, Instant stepped, Instant sent);
@@ -61,6 +65,10 @@ class FailureDetector final : public BackgroundPart {
         return healthy(node) && !drained(node);
     }
     void set_drained(const NodeId& node, bool drained);
+    /// By the node's last message.
+    [[nodiscard]] Pressure pressure_of(const NodeId& node) const;
+    [[nodiscard]] bool is_any_saturated() const { return !saturated_.empty(); }
+    void set_pressure(const NodeId& node, const Pressure& pressure);
 
     /// Drops nodes that the ring no longer names.
     void on_peers() override;
@@ -78,6 +86,7 @@ class FailureDetector final : public BackgroundPart {
         std::optional<Instant> first_probe;  ///< of a node that is suspected for its silence
         std::uint64_t run = 0;
         bool drained = false;
+        Pressure pressure;
     };
     /// When the messages of a shard have left.
     struct Departures {
@@ -95,6 +104,7 @@ class FailureDetector final : public BackgroundPart {
     NodeRuntime& runtime_;
     std::map<NodeId, Peer> peers_;
     std::map<NodeId, Instant> suspects_;  ///< by node: when it is probed next
+    std::set<NodeId> saturated_;
     std::array<Departures, most_shards> departures_{};
 };
 

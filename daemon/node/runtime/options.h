@@ -58,7 +58,7 @@ struct NodeOptions {
     std::size_t exchange_rows = 256;  ///< most rows in one offer of a comparison
     std::size_t scrub_every = 8;  ///< one of this many comparisons with an owner reads all records
     std::size_t hints_in_flight = 64;  ///< being delivered; more if an owner is far
-    std::size_t max_requests = 65536;  ///< in progress; further ones are answered `busy`
+    std::size_t max_requests = 65536;  ///< in progress; admission ends far below this
     /// No write makes the coordinator's copy of an object grow beyond these.
     std::size_t max_siblings = 64;
     std::size_t max_object_bytes = 8u << 20;

@@ -7,6 +7,11 @@
 #include "libdynamo/wire/state_codec.h"
 
 namespace dynamo {
+namespace {
+
+constexpr std::uint64_t ids_per_microsecond = std::uint64_t{16} * most_shards;
+
+}  // namespace
 
 NodeRuntime::NodeRuntime(NodeOptions its_options, Storage& its_storage, Random its_random,
                          Now start)
@@ -30,10 +35,17 @@ NodeRuntime::NodeRuntime(NodeRuntime& first, Storage& its_storage)
 /// The numbers follow the clock, so that those of all shards grow together: an owner of a
 /// release without shards remembers only the highest numbers of forwarded writes.
 std::uint64_t NodeRuntime::next_id() {
-    constexpr std::uint64_t per_microsecond = std::uint64_t{16} * most_shards;
     const auto time = static_cast<std::uint64_t>(now_.instant.time_since_epoch().count());
-    const std::uint64_t least = common_->first_id + time * per_microsecond + shard;
+    const std::uint64_t least = common_->first_id + time * ids_per_microsecond + shard;
     return last_id_ = std::max(last_id_ + most_shards, least);
+}
+
+/// The number tells when the question was asked, also if that is forgotten.
+void NodeRuntime::note_answer(const NodeId& from, std::uint64_t id) {
+    const Instant asked(
+        Duration(static_cast<Duration::rep>((id - common_->first_id) / ids_per_microsecond)));
+    if (const Duration took = now_.instant - asked; took >= options.replica_timeout / 2)
+        common_->late_answers.note(from, took, now_.instant);
 }
 
 void NodeRuntime::note_latencies(const std::vector<Outbox::Answered>& answered, Instant left) {

@@ -26,9 +26,11 @@
 #include "daemon/node/runtime/counters.h"
 #include "daemon/node/runtime/expected_keys.h"
 #include "daemon/node/runtime/fence.h"
+#include "daemon/node/runtime/late_answers.h"
 #include "daemon/node/runtime/losses.h"
 #include "daemon/node/runtime/options.h"
 #include "daemon/node/runtime/outbox.h"
+#include "daemon/node/runtime/pressure.h"
 #include "daemon/node/runtime/saves.h"
 #include "daemon/node/runtime/unsynced.h"
 #include "daemon/storage/storage.h"
@@ -70,6 +72,8 @@ class NodeRuntime {
         const Outbox* first_outbox = nullptr;
         unsigned shards = 1;
         LoadSample load;
+        Pressure pressure;
+        LateAnswers late_answers;
         std::uint64_t run = 0;
         std::uint64_t first_id = 0;
         std::uint64_t token_lead_ms = 0;
@@ -122,6 +126,8 @@ class NodeRuntime {
     Losses& losses = common_->losses;
     Saves& saves = common_->saves;
     const LoadSample& load = common_->load;
+    const Pressure& pressure = common_->pressure;
+    const LateAnswers& late_answers = common_->late_answers;
     const std::uint64_t& run = common_->run;              ///< 64 random bits of this process run
     const ClusterId& cluster = common_->cluster;          ///< none if the node has not joined
     const ClusterSettings& settings = common_->settings;  ///< for N, R and W see `routes`
@@ -146,6 +152,10 @@ class NodeRuntime {
     void step(Now its_now) { now_ = its_now; }
     /// Node: the loop has measured the load again.
     void measured(LoadSample sample) { common_->load = std::move(sample); }
+    /// Node: the shards are behind like this.
+    void measured(Pressure its_pressure) { common_->pressure = its_pressure; }
+    /// Node: a peer has answered the question of background work that has this number.
+    void note_answer(const NodeId& from, std::uint64_t id);
     /// On any doubt whether this run has made writes that are not stored here. Node may begin
     /// another.
     void doubt_run() { doubts_run_ = true; }

@@ -13,13 +13,21 @@
 #include <deque>
 #include <optional>
 #include <unordered_map>
+#include <utility>
 
 namespace dynamo {
+
+/// A message or a record costs about as much as so many further bytes.
+[[nodiscard]] constexpr std::size_t cost_of(std::size_t bytes) { return bytes + 1024; }
 
 class Unsynced {
   public:
     /// The present transaction changes a record or a hint at this position.
     void note_record(std::uint64_t position);
+    /// The present transaction gives the disk a row of this size.
+    void note_bytes(std::size_t bytes) { cost_ += cost_of(bytes); }
+    [[nodiscard]] std::size_t cost() const { return cost_; }
+    [[nodiscard]] std::size_t take_cost() { return std::exchange(cost_, 0); }
     /// This operation counts this node towards W once all that was written so far is durable.
     void note_copy(std::uint64_t operation) { copies_.push_back({operation}); }
     /// Returns whether power loss could change what a read of this position finds.
@@ -54,6 +62,7 @@ class Unsynced {
     std::deque<Note> copies_;
     std::unordered_map<std::uint64_t, std::size_t> changes_;  ///< in `records_`, by position
     std::array<std::uint32_t, 1U << range_bits> by_range_{};  ///< the same, by its first bits
+    std::size_t cost_ = 0;                                    ///< of the present round
     std::uint64_t awaited_ = 0;
     std::uint64_t synced_ = 0;
 };

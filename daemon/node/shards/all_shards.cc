@@ -1,6 +1,7 @@
 #include "daemon/node/shards/all_shards.h"
 
 #include <algorithm>
+#include <chrono>
 #include <variant>
 
 #include "libdynamo/base/check.h"
@@ -85,6 +86,65 @@ std::size_t AllShards::in_progress() const {
     std::size_t requests = 0;
     for (const auto& shard : shards_) requests += shard->coordinator.in_progress();
     return requests;
+}
+
+std::size_t AllShards::waiting() const {
+    std::size_t requests = 0;
+    for (const auto& shard : shards_) requests += shard->coordinator.admission().waiting();
+    return requests;
+}
+
+std::uint64_t AllShards::admitted() const {
+    std::uint64_t requests = 0;
+    for (const auto& shard : shards_) requests += shard->coordinator.admission().admitted();
+    return requests;
+}
+
+Admission::Shedding AllShards::shedding() const {
+    constexpr Duration memory = std::chrono::seconds(5);
+    Admission::Shedding last;
+    for (const auto& shard : shards_)
+        if (const auto& its = shard->coordinator.admission().shedding();
+            its.last_refusal > last.last_refusal)
+            last = its;
+    return first_.now.instant < last.last_refusal + memory ? last : Admission::Shedding{};
+}
+
+/// A sync may have waited for those of other shards. So the quickest counts, of those that ran at
+/// the same time as the last one.
+Duration AllShards::sync_time() const {
+    Instant since;
+    for (const auto& shard : shards_)
+        since = std::max(since, shard->windows.disk().last_sync_began());
+    Duration quickest = Duration::max();
+    for (const auto& shard : shards_)
+        if (const DiskBacklog& disk = shard->windows.disk(); disk.last_sync_ended() >= since)
+            quickest = std::min(quickest, disk.fixed_sync_time());
+    return quickest;
+}
+
+/// Each change makes every peer take a step of the whole node, so small ones are not told.
+Pressure AllShards::pressure() const {
+    Pressure pressure;
+    pressure.sync_time = sync_time();
+    for (const auto& shard : shards_) {
+        const DiskBacklog& disk = shard->windows.disk();
+        if (const auto loop = shard->coordinator.admission().loop_bottleneck();
+            loop != wire::Bottleneck::none)
+            pressure.bottleneck = loop;
+        else if (pressure.bottleneck == wire::Bottleneck::none &&
+                 disk.has_queue(shard->windows.queueing(), first_.now.instant))
+            pressure.bottleneck = wire::Bottleneck::disk;
+    }
+    if (first_.load.is_saturated) pressure.bottleneck = wire::Bottleneck::disk;
+    const Duration told = first_.pressure.sync_time;
+    if (pressure.sync_time <= told && pressure.sync_time >= told / 2)
+        pressure.sync_time = told;
+    else if (pressure.sync_time < shards_.front()->windows.queueing() / 3)
+        pressure.sync_time = Duration{0};
+    else
+        pressure.sync_time = pressure.sync_time * 9 / 8;
+    return pressure;
 }
 
 Duration AllShards::idle() const {

@@ -54,6 +54,13 @@ class AllShards {
 
     /// Returns the number of requests in progress.
     [[nodiscard]] std::size_t in_progress() const;
+    /// Returns how many of those have not been admitted yet.
+    [[nodiscard]] std::size_t waiting() const;
+    [[nodiscard]] std::uint64_t admitted() const;
+    /// Returns why requests were refused in the last seconds; the bottleneck is `none` if none was.
+    [[nodiscard]] Admission::Shedding shedding() const;
+    /// Returns what the peers are to be told now.
+    [[nodiscard]] Pressure pressure() const;
     /// Returns the time since the last request came; zero while some are in progress.
     [[nodiscard]] Duration idle() const;
     /// Returns the number of damaged records that are being repaired.
@@ -63,6 +70,7 @@ class AllShards {
     void flush_hints() const;
 
   private:
+    [[nodiscard]] Duration sync_time() const;
     [[nodiscard]] unsigned holder_of_key(BytesView key) const;
     [[nodiscard]] unsigned holder_of_forward(const wire::ForwardRequest& forward) const;
 

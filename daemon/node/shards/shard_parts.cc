@@ -21,7 +21,8 @@ constexpr bool is_one_of = (std::is_same_v<Message, Any> || ...);
 ShardParts::ShardParts(NodeRuntime& its_runtime, FailureDetector& failure_detector, unsigned shards)
     : runtime(its_runtime),
       store(runtime),
-      handoff(runtime, store, failure_detector),
+      windows(runtime, failure_detector, shards),
+      handoff(runtime, store, failure_detector, windows),
       record_repair(runtime, store, failure_detector),
       sweeper(runtime, store),
       registers(runtime, store),
@@ -29,8 +30,9 @@ ShardParts::ShardParts(NodeRuntime& its_runtime, FailureDetector& failure_detect
       read_turns(shards),
       removals(runtime, registers),
       register_copies(runtime, store, registers, register_turns, failure_detector),
-      services{runtime, store, failure_detector, registers, register_turns, read_turns, removals},
-      coordinator(services),
+      services{runtime,        store,      failure_detector, registers,
+               register_turns, read_turns, removals,         windows},
+      coordinator(services, shards),
       replica(services) {}
 
 void ShardParts::expect(std::span<const BytesView> keys) {
@@ -40,15 +42,17 @@ void ShardParts::expect(std::span<const BytesView> keys) {
 // NOLINTNEXTLINE(*-rvalue-reference-param-not-moved): its body is moved
 void ShardParts::on_client(ClientHandle client, wire::Request&& request, Now now) {
     runtime.step(now);
-    std::visit(
-        [&]<typename Request>(Request& body) {
-            if constexpr (Coordinated<Request>)
-                coordinator.on(Origin{client, request.id, {}, request.attempt}, std::move(body),
-                               request.timeout);
-            else if constexpr (std::is_same_v<Request, wire::MergeRunRequest>)
-                store_run({client, request.id, {}}, body);
-        },
-        request.body);
+    if (const auto* const run = std::get_if<wire::MergeRunRequest>(&request.body))
+        return store_run({client, request.id, {}}, *run);
+    coordinator.on_request({client, request.id, {}, request.attempt}, request.body,
+                           request.timeout);
+}
+
+bool ShardParts::begin_waiting(Now now) {
+    if (!coordinator.admission().may_have_next()) return false;
+    runtime.step(now);
+    coordinator.begin_waiting();
+    return coordinator.admission().may_have_next();
 }
 
 void ShardParts::store_run(const Origin& origin, const wire::MergeRunRequest& request) {
@@ -95,6 +99,7 @@ void ShardParts::on_sent(const Outbox& outbox, Instant now) {
 
 void ShardParts::on_sent(Instant now) {
     services.failure_detector.on_sent(runtime.shard, runtime.now.instant, now);
+    if (windows.follow_disk(now)) coordinator.admission().on_room();
     coordinator.on_sent();
 }
 

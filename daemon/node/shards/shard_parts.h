@@ -32,12 +32,6 @@ struct Sender {
     std::uint64_t ring;
 };
 
-/// A request about one key.
-template <typename Request>
-concept Coordinated = requires(Coordinator& coordinator, Request request) {
-    coordinator.on(Origin{}, std::move(request), Duration{});
-};
-
 struct ShardParts {
     ShardParts(NodeRuntime& its_runtime, FailureDetector& failure_detector, unsigned shards);
 
@@ -46,6 +40,8 @@ struct ShardParts {
     void expect(std::span<const BytesView> keys);
     void on_client(ClientHandle client, wire::Request&& request, Now now);
     void on_peer(const Sender& from, const wire::PeerMessage& message, Now now);
+    /// Begins a few of the requests that have waited. Returns whether more may be ready.
+    bool begin_waiting(Now now);
     void on_sent(const Outbox& outbox, Instant now);
     [[nodiscard]] Instant wake_at() const;
 
@@ -59,6 +55,7 @@ struct ShardParts {
 
     NodeRuntime& runtime;
     LocalStore store;
+    Windows windows;
     HintedHandoff handoff;
     RecordRepair record_repair;
     ExpirySweeper sweeper;

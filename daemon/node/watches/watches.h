@@ -14,7 +14,7 @@
 
 #include <vector>
 
-#include "daemon/node/coordination/operation_services.h"
+#include "daemon/node/services/operation_services.h"
 #include "daemon/node/runtime/background_part.h"
 #include "daemon/node/watches/expiries.h"
 

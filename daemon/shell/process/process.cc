@@ -54,6 +54,14 @@ std::uint64_t resident_bytes() {
     return resident * static_cast<std::uint64_t>(sysconf(_SC_PAGESIZE));
 }
 
+std::optional<Duration> thread_runnable_time() {
+    std::ifstream file("/proc/thread-self/schedstat");
+    std::int64_t running_ns = 0;
+    std::int64_t waiting_ns = 0;
+    if (!(file >> running_ns >> waiting_ns)) return std::nullopt;
+    return std::chrono::duration_cast<Duration>(std::chrono::nanoseconds(running_ns + waiting_ns));
+}
+
 Descriptor take_signals() {
     sigset_t signals;
     sigemptyset(&signals);

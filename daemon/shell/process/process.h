@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -25,6 +26,9 @@ namespace dynamo {
 
 /// Returns the memory that this process has in use.
 [[nodiscard]] std::uint64_t resident_bytes();
+
+/// Returns for how long the calling thread has run, or has waited for a processor.
+[[nodiscard]] std::optional<Duration> thread_runnable_time();
 
 /// Blocks SIGTERM, SIGINT and SIGHUP and returns a non-blocking signalfd to read them from; ignores
 /// SIGPIPE. Call it before any thread starts, so that all threads inherit this.

@@ -403,6 +403,9 @@ void add_frames(std::vector<Sample>& out) {
                                 2,
                                 0xdeadbeef,
                                 5,
+                                true,
+                                500,
+                                1,
                                 true};
     out.push_back({"peer_frame", parts_of(encode_peer({envelope, peer_messages()})), peer_again});
 }

@@ -3,7 +3,7 @@
 
 #include <chrono>
 
-#include "daemon/node/runtime/stalls.h"
+#include "daemon/node/admission/stalls.h"
 #include "libdynamo/base/remote_clock.h"
 #include "libdynamo/wire/state_codec.h"
 #include "tests/daemon/node/test_cluster.h"

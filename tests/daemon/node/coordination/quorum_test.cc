@@ -1,4 +1,4 @@
-#include "daemon/node/coordination/quorum.h"
+#include "daemon/node/services/quorum.h"
 
 #include <gtest/gtest.h>
 

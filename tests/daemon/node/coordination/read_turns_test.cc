@@ -1,4 +1,4 @@
-#include "daemon/node/coordination/read_turns.h"
+#include "daemon/node/services/read_turns.h"
 
 #include <gtest/gtest.h>
 

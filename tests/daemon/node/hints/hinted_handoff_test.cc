@@ -15,7 +15,13 @@ using wire::PeerStatusCode;
 /// The first node of a ring of four, which keeps hints for the others. N is 3.
 class Keeper : public NodeFixture {
   public:
-    Keeper() : NodeFixture(0, ring_of(4)), handback(runtime, objects, failure_detector) {}
+    Keeper() : NodeFixture(0, ring_of(4)), handback(runtime, objects, failure_detector, windows) {}
+
+    /// The peer has answered so much that its window is no limit.
+    void widen_window(const NodeId& peer) {
+        windows.sent(peer, Traffic::writes, 1, 1U << 20);
+        windows.answered(peer, Traffic::writes, 1);
+    }
 
     /// A key that the node owns.
     [[nodiscard]] Bytes key_of(const NodeId& owner, unsigned number = 0) const {
@@ -34,6 +40,7 @@ class Keeper : public NodeFixture {
         return handback.on(from, {request.id, status});
     }
 
+    Windows windows{runtime, failure_detector, 1};
     HintedHandoff handback;
 };
 
@@ -128,6 +135,7 @@ TEST(handback, tries_again_later_when_the_owner_has_no_room) {
 
 TEST(handback, keeps_a_bounded_number_on_the_way_and_goes_on_as_they_land) {
     Keeper keeper;
+    keeper.widen_window(node_id(1));
     constexpr unsigned hints = 300;
     for (unsigned i = 0; i < hints; ++i)
         keeper.keep(keeper.key_of(node_id(1), i), object("milk"), node_id(1));
@@ -179,6 +187,7 @@ TEST(handback, reads_a_bounded_number_of_bytes_while_nothing_can_be_sent) {
 
 TEST(handback, lets_every_owner_have_its_turn) {
     Keeper keeper;
+    keeper.widen_window(node_id(1));
     for (unsigned i = 0; i < 200; ++i)
         keeper.keep(keeper.key_of(node_id(1), i), object("milk"), node_id(1));
     keeper.keep(keeper.key_of(node_id(2)), object("bread"), node_id(2));

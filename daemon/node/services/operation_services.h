@@ -3,8 +3,9 @@
 // Threads: event loop only
 #pragma once
 
-#include "daemon/node/coordination/quorum.h"
-#include "daemon/node/coordination/read_turns.h"
+#include "daemon/node/backlog/windows.h"
+#include "daemon/node/services/quorum.h"
+#include "daemon/node/services/read_turns.h"
 #include "daemon/node/local/local_store.h"
 #include "daemon/node/registers/removals.h"
 #include "daemon/node/registers/turns.h"
@@ -53,6 +54,7 @@ struct OperationServices {
     RegisterTurns& turns;
     ReadTurns& read_turns;
     Removals& removals;
+    Windows& windows;
 
     void answer(const Origin& origin, wire::ClientReply&& reply, ReplyBasis basis = {});
     void answer(const Origin& origin, Error error, ReplyBasis basis = {});
@@ -108,6 +110,8 @@ class Operation {
     [[nodiscard]] virtual bool outdated() const { return false; }
     /// Restarts under a new id, so that replies to the old one are ignored.
     virtual void begin_again(std::uint64_t /*id*/) {}
+    /// Returns the cost of the values that it is about to send to the owners.
+    [[nodiscard]] virtual std::size_t unsent_cost() const { return 0; }
     /// Returns when on_timer() is due.
     [[nodiscard]] virtual Instant wake_at() const = 0;
     [[nodiscard]] virtual bool finished() const = 0;

@@ -1,4 +1,4 @@
-#include "daemon/node/runtime/stalls.h"
+#include "daemon/node/admission/stalls.h"
 
 #include <algorithm>
 #include <chrono>

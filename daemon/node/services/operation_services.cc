@@ -1,4 +1,4 @@
-#include "daemon/node/coordination/operation_services.h"
+#include "daemon/node/services/operation_services.h"
 
 #include <algorithm>
 #include <utility>

@@ -1,0 +1,86 @@
+// Which requests a node begins while its peers do not answer its writes.
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <chrono>
+#include <string>
+#include <vector>
+
+#include "libdynamo/base/overload.h"
+#include "tests/daemon/node/test_cluster.h"
+
+namespace dynamo::test {
+namespace {
+
+using namespace std::chrono_literals;
+
+/// The first node gets 200 puts at once. Peers from `first_slow` on answer all but writes.
+class BurstOfPuts {
+  public:
+    explicit BurstOfPuts(std::size_t first_slow) {
+        rig.filter = [first_slow](std::size_t from, std::size_t, const wire::PeerMessage& message) {
+            return from < first_slow || !std::holds_alternative<wire::WriteReply>(message);
+        };
+        for (std::size_t at = 0; at < 200; ++at) {
+            wire::PutRequest put;
+            put.key = key(at);
+            put.value = Bytes(4000, 'v');
+            requests.push_back(rig.ask(0, std::move(put)));
+        }
+        rig.settle();
+    }
+
+    [[nodiscard]] static Bytes key(std::size_t at) { return "key:" + std::to_string(at); }
+    /// Returns null if it has succeeded, or has no answer yet.
+    [[nodiscard]] const wire::ErrorReply* error_of(std::size_t at) const {
+        return std::get_if<wire::ErrorReply>(rig.answer(requests[at]));
+    }
+
+    TestCluster rig;
+    std::vector<std::size_t> requests;
+};
+
+TEST(admission, one_slow_owner_delays_nobody_and_gets_hints) {
+    BurstOfPuts burst(2);
+    burst.rig.pass(390ms);
+    for (const std::size_t request : burst.requests)
+        ASSERT_NE(std::get_if<wire::PutReply>(burst.rig.answer(request)), nullptr);
+    EXPECT_GT(burst.rig.stat(0, "overload.spared"), 100);
+    EXPECT_EQ(burst.rig.stat(0, "hints.held"), burst.rig.stat(0, "overload.spared"));
+    EXPECT_EQ(burst.rig.stat(0, "overload.link"), 0);
+}
+
+TEST(admission, refuses_what_no_quorum_has_room_for_and_applies_none_of_it) {
+    BurstOfPuts burst(1);
+    EXPECT_GT(burst.rig.stat(0, "overload.waiting"), 150);
+    EXPECT_EQ(burst.rig.get(0, "other"), "") << "reads wait apart";
+    burst.rig.pass(2100ms);
+    std::size_t refused = 0;
+    for (std::size_t at = 0; at < burst.requests.size(); ++at) {
+        ASSERT_NE(burst.error_of(at), nullptr) << at;
+        if (!is_overloaded(wire::to_error(*burst.error_of(at)))) continue;
+        ++refused;
+        EXPECT_EQ(burst.error_of(at)->applied, "no");
+        EXPECT_EQ(burst.rig.copies(BurstOfPuts::key(at)), 0U);
+    }
+    EXPECT_GT(refused, 150U);
+    EXPECT_EQ(burst.rig.stat(0, "overload.link"), 1);
+    EXPECT_EQ(burst.rig.stat(0, "liveness.suspicions"), 0);
+
+    burst.rig.filter = nullptr;
+    burst.rig.pass(6s);
+    EXPECT_FALSE(burst.rig.put(0, "after", "v").empty());
+    EXPECT_EQ(burst.rig.stat(0, "overload.link"), 0);
+}
+
+TEST(admission, answers_the_waiting_requests_when_the_node_stops) {
+    BurstOfPuts burst(1);
+    burst.rig.node(0).on_stop();
+    EXPECT_EQ(burst.rig.stat(0, "overload.waiting"), 0);
+    ASSERT_NE(burst.error_of(199), nullptr);
+    EXPECT_EQ(burst.error_of(199)->name, "busy");
+    EXPECT_EQ(burst.error_of(199)->applied, "no");
+}
+
+}  // namespace
+}  // namespace dynamo::test

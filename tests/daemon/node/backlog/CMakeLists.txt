@@ -1,0 +1,1 @@
+dynamo_test(node_backlog_test congestion_window_test.cc estimates_test.cc LINKS dynamo_node)

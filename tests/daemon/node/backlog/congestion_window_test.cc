@@ -1,0 +1,69 @@
+#include "daemon/node/backlog/congestion_window.h"
+
+#include <gtest/gtest.h>
+
+#include <chrono>
+
+namespace dynamo::test {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr Instant first_sent{1000s};
+constexpr std::size_t message_cost = 10'000;
+
+/// Sends ten messages at once, and has the last one answered after `took`.
+void send_and_learn(CongestionWindow& window, Duration took) {
+    for (std::uint64_t id = 1; id <= 10; ++id) window.sent(id, message_cost, first_sent);
+    window.learn(window.answered(10, first_sent + took).value_or(CongestionWindow::Sample{}),
+                 100ms);
+}
+
+TEST(congestion_window, an_answer_ends_the_older_messages_too) {
+    CongestionWindow window(0);
+    for (std::uint64_t id = 1; id <= 3; ++id) window.sent(id, message_cost, first_sent + id * 1ms);
+    EXPECT_TRUE(window.holds(first_sent + 1ms));
+    EXPECT_TRUE(window.answered(2, first_sent + 5ms));
+    EXPECT_EQ(window.in_flight(), message_cost);
+    EXPECT_FALSE(window.holds(first_sent + 1ms));
+    EXPECT_FALSE(window.answered(1, first_sent + 6ms));
+}
+
+TEST(congestion_window, a_refusal_ends_only_its_own_message) {
+    CongestionWindow window(0);
+    for (std::uint64_t id = 1; id <= 3; ++id) window.sent(id, message_cost, first_sent);
+    window.refused(3);
+    EXPECT_EQ(window.in_flight(), 2 * message_cost);
+    EXPECT_EQ(window.oldest_id(), 1U);
+}
+
+TEST(congestion_window, shrinks_to_what_is_done_in_the_allowed_time) {
+    CongestionWindow window(1'000'000);
+    send_and_learn(window, 400ms);
+    EXPECT_EQ(window.size(), CongestionWindow::least + 25'000);
+}
+
+TEST(congestion_window, grows_in_steps_however_quick_the_answer_is) {
+    CongestionWindow window(0);
+    send_and_learn(window, 1ms);
+    EXPECT_EQ(window.size(), CongestionWindow::least + 400'000);
+}
+
+TEST(congestion_window, keeps_its_size_under_a_light_load) {
+    CongestionWindow window(1'000'000);
+    send_and_learn(window, 50ms);
+    EXPECT_EQ(window.size(), CongestionWindow::least + 1'000'000);
+}
+
+TEST(congestion_window, is_stuck_from_giving_up_until_the_next_answer) {
+    CongestionWindow window(1'000'000);
+    window.sent(1, message_cost, first_sent);
+    window.give_up();
+    EXPECT_TRUE(window.empty());
+    EXPECT_TRUE(window.is_stuck());
+    send_and_learn(window, 50ms);
+    EXPECT_FALSE(window.is_stuck());
+}
+
+}  // namespace
+}  // namespace dynamo::test
