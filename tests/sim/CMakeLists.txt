@@ -48,7 +48,7 @@ endforeach()
 dynamo_with_bugs(dynamo_client_planted ${library_files} LINKS dynamo_wire COLD)
 
 file(GLOB sim_sources RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} CONFIGURE_DEPENDS *.cc client/*.cc
-     epilogues/*.cc purpose/*.cc)
+     capacity/*.cc epilogues/*.cc overload/*.cc purpose/*.cc)
 list(FILTER sim_sources EXCLUDE REGEX "^main.cc$|_test.cc$")
 dynamo_layer(dynamo_sim ${sim_sources}
     LINKS dynamo_node_planted dynamo_client_planted Threads::Threads)
@@ -62,7 +62,7 @@ set_target_properties(dyn-sim PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY
 
 set(test_program sim_tests)
 dynamo_test(sim_parts_test disk_test.cc network_test.cc ledger_test.cc recording_test.cc
-            purpose/purpose_test.cc LINKS dynamo_sim)
+            capacity/processor_test.cc purpose/purpose_test.cc LINKS dynamo_sim)
 
 file(GLOB scenarios CONFIGURE_DEPENDS scenarios/*.txt)
 dynamo_add_test(NAME sim_scenarios COMMAND dyn-sim --scenario ${scenarios})

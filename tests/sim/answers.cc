@@ -193,6 +193,20 @@ WriteSet token_set(World& world, const Cluster& cluster, const Bytes& key, const
     return world.ledger.covered(key, context->seen);
 }
 
+std::size_t acknowledge_put(World& world, const Cluster& cluster, const Bytes& key,
+                            const Bytes& value, const Bytes& token) {
+    const WriteSet covered = token_set(world, cluster, key, token);
+    std::vector<std::size_t> copies = world.ledger.find_value(key, value);
+    std::ranges::stable_sort(copies, {}, [&](std::size_t copy) {
+        return world.ledger.writes(key)[copy].call.is_resent();
+    });
+    const auto own = std::ranges::find_if(copies.rbegin(), copies.rend(),
+                                          [&](std::size_t copy) { return covered.has(copy); });
+    if (own == copies.rend()) return 0;
+    world.ledger.writes(key)[*own].acknowledged = true;
+    return copies.size();
+}
+
 void check_got(World& world, const Cluster& cluster, LogEntry& entry, const wire::GetReply& reply) {
     const Bytes& key = entry.operation.key;
     WriteSet shown;

@@ -24,6 +24,11 @@ void check_got(World& world, const Cluster& cluster, LogEntry& entry, const wire
 void check_stored(World& world, Cluster& cluster, LogEntry& entry, const Bytes& token,
                   bool existed);
 
+/// For a put that may have been resent: marks the last copy that `token` covers as acknowledged.
+/// Returns how many copies were written; 0 if the token covers none.
+[[nodiscard]] std::size_t acknowledge_put(World& world, const Cluster& cluster, const Bytes& key,
+                                          const Bytes& value, const Bytes& token);
+
 /// A backup shows exactly the newest of the writes that its clock covers.
 void check_state_read(World& world, LogEntry& entry, const Bytes& state);
 /// What a restore has brought in counts as acknowledged from now on: W nodes hold it.

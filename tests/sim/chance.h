@@ -39,6 +39,7 @@ enum class Stream : std::uint64_t {
     rules = 23,
     epilogue = 24,
     save = 25,
+    overload = 26,
 };
 
 class Chance {

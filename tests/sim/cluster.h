@@ -49,6 +49,10 @@ class Cluster final : public Surroundings {
         std::function<void(unsigned node)> on_stopped;
         std::function<void(unsigned node)> reset;
     };
+    /// Returns the end that the next add_host() gives away.
+    [[nodiscard]] unsigned next_host_end() const {
+        return first_host + static_cast<unsigned>(hosts_.size());
+    }
     void add_host(HostEnd host) { hosts_.push_back(std::move(host)); }
     [[nodiscard]] const std::vector<HostEnd>& hosts() const { return hosts_; }
 

@@ -189,7 +189,10 @@ int run_many(const Arguments& arguments, Range seeds, Bug bug) {
         print_recipe(summary.failures.front().seed, bug, summary.failures.front().violation);
     int result = summary.failures.empty() && summary.differing.empty() ? 0 : 1;
     for (std::size_t i = 0; arguments.require_marks && i < mark_names.size(); ++i) {
-        if (summary.marks.of(static_cast<Mark>(i)) > 0) continue;
+        const auto mark = static_cast<Mark>(i);
+        // Overloads have seeds and scenarios of their own.
+        if (mark == Mark::burst_refused || mark == Mark::slow_machines_served) continue;
+        if (summary.marks.of(mark) > 0) continue;
         std::printf("never hit: %s\n", std::string(mark_names[i]).c_str());
         result = 1;
     }

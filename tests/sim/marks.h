@@ -86,6 +86,8 @@ enum class Mark : std::uint8_t {
     register_restored,
     created_at_once,
     resent_after_fast_clock,
+    burst_refused,
+    slow_machines_served,
     count_,
 };
 
@@ -166,6 +168,8 @@ inline constexpr std::array<std::string_view, static_cast<std::size_t>(Mark::cou
     "an owner went back to before a delete",
     "callers without resends created a key at once",
     "a call was resent after a fast clock",
+    "a part of a burst was refused",
+    "slow machines served a load",
 };
 
 class Marks {

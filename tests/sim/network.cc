@@ -4,6 +4,12 @@
 #include <utility>
 
 namespace dynamo::sim {
+namespace {
+
+/// The daemon's links have a budget of bytes. Here speeds are scaled down, so it is one of time.
+constexpr Duration max_link_backlog = std::chrono::seconds(10);
+
+}  // namespace
 
 Network::Network(Timeline& timeline, Chance chance, NetworkOptions options, Deliver deliver)
     : timeline_(timeline), chance_(chance), options_(options), deliver_(std::move(deliver)) {}
@@ -41,6 +47,11 @@ void Network::send(Packet packet, bool repeatable) {
         }
         return;
     }
+    if (link.bandwidth.backlog(timeline_.now()) > max_link_backlog) {
+        ++counts_.dropped;
+        tell(packet, "is lost in a full link");
+        return;
+    }
     if (disturbed_ && repeatable && late) {
         const std::uint64_t number = late_count_++;
         late_.emplace(number, packet);
@@ -63,9 +74,12 @@ void Network::send(Packet packet, bool repeatable) {
 }
 
 void Network::arrange(Link& link, Packet packet, Random& random) {
-    Instant when = std::max(timeline_.now() + delay(random), link.clogged_until);
+    const Duration queued = link.bandwidth.add(
+        timeline_.now(), packet.frames.header.size() + packet.frames.body.size());
+    Instant when = std::max(timeline_.now() + queued + delay(random), link.clogged_until);
     if (timeline_.now() < link.slow_until) when += link.slower_by;
-    if (!options_.reorder || packet.connection != 0) when = std::max(when, link.last_arrival);
+    if (!options_.reorder || packet.connection != 0 || link.bandwidth.is_limited())
+        when = std::max(when, link.last_arrival);
     link.last_arrival = std::max(link.last_arrival, when);
     timeline_.at(when, [this, packet = std::move(packet)] { deliver_(packet); });
 }

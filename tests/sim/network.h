@@ -18,6 +18,7 @@
 #include <vector>
 
 #include "libdynamo/wire/peer_frames.h"
+#include "tests/sim/capacity/resource.h"
 #include "tests/sim/chance.h"
 #include "tests/sim/timeline.h"
 
@@ -72,6 +73,12 @@ class Network {
     /// Until then, all of this direction takes longer.
     void slow_down(unsigned from, unsigned to, Duration by, Instant until);
 
+    /// The bytes that this direction carries. With a limit, packets queue and keep their order,
+    /// and those that find the queue full are lost.
+    [[nodiscard]] Resource& bandwidth(unsigned from, unsigned to) {
+        return links_[{from, to}].bandwidth;
+    }
+
     /// From now on nothing is lost, repeated or slow; cuts and clogs are over, and what was to be
     /// replayed later arrives within a second.
     void heal();
@@ -96,6 +103,7 @@ class Network {
         Duration slower_by{0};
         Instant slow_until;
         std::vector<Packet> held;
+        Resource bandwidth;
     };
     void arrange(Link& link, Packet packet, Random& random);
     [[nodiscard]] Duration delay(Random& random) const;

@@ -24,6 +24,18 @@ struct Net {
     Network network;
 };
 
+TEST(simulated_network, queues_bytes_on_a_limited_link_and_drops_them_when_it_is_full) {
+    Net net({});
+    net.network.bandwidth(0, 1).limit(3);
+    for (int i = 100; i < 120; ++i) net.send(0, 1, i);
+    net.send(1, 0, 7);
+    net.run(std::chrono::milliseconds(2500));
+    EXPECT_EQ(net.arrived, (std::vector<Bytes>{"7", "100", "101"}));
+    net.run(std::chrono::minutes(1));
+    EXPECT_EQ(net.arrived.back(), "110");
+    EXPECT_EQ(net.network.counts().dropped, 9u);
+}
+
 TEST(simulated_network, keeps_the_order_of_a_link_unless_told_otherwise) {
     NetworkOptions options;
     options.reorder = false;

@@ -44,6 +44,7 @@ Process::Process(World& world, Surroundings& around, unsigned index, NodeOptions
     options_.keeps_calls = !world.setup.old_member;
     disk_.watch([this](const std::vector<Disk::Change>& changes) {
         world_.trace.fold(folded::commit, index_, changes.size());
+        disk_writes_.note_commit(changes);
         around_.committed(index_, changes);
     });
     disk_.on_sync_wanted([this](unsigned shard) { begin_sync(shard); });
@@ -56,8 +57,10 @@ Process::Process(World& world, Surroundings& around, unsigned index, NodeOptions
 Now Process::now() const {
     // Only the clock of the loop gets ahead: whether a value has ended is judged by the timeline.
     const Instant instant = world_.timeline.now();
-    return {instant + ahead_ + steady_offset(), wall_at(instant) + wall_offset_};
+    return {steady_time(instant + processor_.backlog()), wall_at(instant) + wall_offset_};
 }
+
+Instant Process::steady_time(Instant instant) const { return instant + ahead_ + steady_offset(); }
 
 Duration Process::steady_offset() const { return std::chrono::hours((index_ * 3 + runs_) % 7); }
 
@@ -66,6 +69,21 @@ LoadSample Process::load() const {
     sample.refuse_writes = refuse_writes_;
     sample.free_bytes = disk_.full() == Disk::Full::no ? std::uint64_t{1} << 40 : 0;
     return sample;
+}
+
+void Process::sample_load() {
+    if (!node_ || paused_) return;
+    LoadSample sample = load();
+    sample.sync_time = last_sync_took_;
+    node_->on_load(sample);
+}
+
+std::uint64_t Process::suspicions() {
+    if (!node_) return 0;
+    std::uint64_t count = 0;
+    for (const ShardParts* shard : node_->shards())
+        count += shard->runtime.counters.of("liveness.suspicions");
+    return count;
 }
 
 std::vector<wire::LostPartition> Process::lost() const {
@@ -123,6 +141,8 @@ void Process::stop() {
     node_.reset();
     stalls_ = Stalls(options_.request_timeout);
     inbox_.clear();
+    processor_.drop_input();
+    paid_requests_ = 0;
     turn_due_ = Instant::max();
     shard_failure_.reset();
     routed_.clear();
@@ -222,7 +242,10 @@ void Process::fill_disk(Disk::Full full, bool told) {
 
 void Process::receive(const Packet& packet) {
     if (!node_) return;
-    inbox_.push_back({Input::Kind::packet, packet, {}});
+    if (processor_.resource().is_limited() || processor_.has_input())
+        processor_.enqueue(packet);
+    else
+        inbox_.push_back({Input::Kind::packet, packet, {}});
     wake(world_.timeline.now() + wake_delay);
 }
 
@@ -233,7 +256,7 @@ void Process::unreachable(const NodeId& node) {
 }
 
 void Process::wake(Instant when) {
-    when = std::max(when, world_.timeline.now());
+    when = std::max(when, world_.timeline.now() + processor_.backlog());
     if (!node_ || sending_ > 0 || paused_ || when >= turn_due_ ||
         when > world_.timeline.now() + std::chrono::hours(1))
         return;
@@ -250,24 +273,29 @@ Duration Process::disk_time(Random random) const {
     return Duration(static_cast<std::int64_t>(20 + random.below(most)));
 }
 
+Duration Process::next_sync_time() {
+    const Duration drawn = disk_time(world_.chance.at(Stream::sync, index_, ++syncs_));
+    return sync_time_ > Duration{0} ? sync_time_ : drawn;
+}
+
 void Process::begin_sync(unsigned shard) {
     const auto commit = disk_.wanted_sync(shard);
     if (!commit || !syncing_.insert(shard).second) return;
-    const Duration drawn = disk_time(world_.chance.at(Stream::sync, index_, ++syncs_));
-    world_.timeline.after(
-        sync_time_ > Duration{0} ? sync_time_ : drawn, [this, shard, commit, run = runs_] {
-            if (run != runs_ || !node_) return;
-            syncing_.erase(shard);
-            if (world_.trace.wordy()) world_.say(options_.self.name + " has synced");
-            if (!disk_.sync(shard, *commit) && !has_bug(Bug::failed_sync_forgotten)) {
-                world_.marks.hit(Mark::sync_failed);
-                return die_of("a sync failed");
-            }
-            begin_sync(shard);
-            if (loops_ > 1) routed_.try_emplace(shard);
-            has_synced_ = true;
-            wake(world_.timeline.now() + wake_delay);
-        });
+    const Duration takes = next_sync_time() + disk_writes_.write(world_.timeline.now(), shard);
+    world_.timeline.after(takes, [this, shard, commit, takes, run = runs_] {
+        if (run != runs_ || !node_) return;
+        syncing_.erase(shard);
+        last_sync_took_ = takes;
+        if (world_.trace.wordy()) world_.say(options_.self.name + " has synced");
+        if (!disk_.sync(shard, *commit) && !has_bug(Bug::failed_sync_forgotten)) {
+            world_.marks.hit(Mark::sync_failed);
+            return die_of("a sync failed");
+        }
+        begin_sync(shard);
+        if (loops_ > 1) routed_.try_emplace(shard);
+        has_synced_ = true;
+        wake(world_.timeline.now() + wake_delay);
+    });
 }
 
 void Process::check_fence_is_durable(std::uint64_t fence) {
@@ -290,8 +318,13 @@ void Process::turn() {
         take(input);
         if (world_.verdict.failed()) return;
     }
+    processor_.drain([this](const Packet& packet) { take({Input::Kind::packet, packet, {}}); },
+                     note_work());
+    if (world_.verdict.failed()) return;
+    if (loops_ == 1) begin_waiting(0);
     if (loops_ > 1 && !step_shards()) return;
     if (node_->wake_at() <= now().instant) node_->tick(now());
+    pay_for_admitted();
     // As in the loop, one more step may share the commit, and for that one time has gone on.
     if (node_->wake_at() <= now().instant + Duration(1) &&
         world_.chance.at(Stream::step, index_, turns_).chance(0.5)) {
@@ -320,6 +353,8 @@ void Process::take_client(const Packet& packet) {
         return world_.verdict.fail(rule::answered, {},
                                    "a client's frame is refused: " + requests.error().message);
     for (auto& request : *requests) {
+        const std::size_t bytes = packet.frames.body.size() / requests->size();
+        processor_.receive_request(bytes);
         if (const auto* rejected = std::get_if<wire::Rejected>(&request))
             return world_.verdict.fail(rule::answered, {},
                                        "a request is rejected: " + rejected->error.message);
@@ -329,12 +364,15 @@ void Process::take_client(const Packet& packet) {
         auto& asked = std::get<wire::Request>(request);
         stalls_.add_deadline(asked, now().instant);
         const ClientHandle client = ClientHandle{packet.connection} << 32 | packet.from;
+        request_bytes_ = bytes;
         const Part part = loops_ > 1 ? node_->shard_for(asked) : Part{};
         route(part, [this, part, client, asked = std::move(asked)]() mutable {
+            (void)note_work();
             if (part)
                 node_->shard(*part).on_client(client, std::move(asked), now());
             else
                 node_->on_client(client, std::move(asked), now());
+            pay_for_admitted();
         });
     }
 }
@@ -351,6 +389,7 @@ void Process::take_peer(const Packet& packet) {
         return world_.verdict.fail(rule::answered, {},
                                    "a peer's frame is refused: " + frame.error().message);
     for (wire::PeerMessage& message : frame->messages) {
+        processor_.serve(packet.frames.body.size() / frame->messages.size());
         if (world_.setup.old_member && (index_ == old_member || packet.from == old_member))
             strip_newer_fields(message);
         if (world_.trace.wordy())
@@ -457,7 +496,8 @@ class Process::Round final : public NodeRoundIo {
                 world_.say(process_.options_.self.name + " logs: " + line.text);
         if (reaches(Boundary::before_send)) return now;
         if (!said.peers.empty()) process_.check_fence_is_durable(envelope.fence);
-        if (wrote_) return now + send_after_commit(std::move(said), envelope);
+        if (wrote_ || process_.processor_.backlog() > Duration{0})
+            return now + send_after_commit(std::move(said), envelope);
         process_.send(said, envelope, crash_at_);
         is_dead_ = crash_at_ != Boundary::none;
         return now;
@@ -492,22 +532,24 @@ class Process::Round final : public NodeRoundIo {
         return crash_at_ == boundary;
     }
 
-    /// Returns how long the commit takes.
+    /// Returns how long the commit takes. It begins when the processor has done the steps.
     Duration send_after_commit(Outbox said, const wire::PeerEnvelope& envelope) {
         if (world_.setup.sends_exactly_w) process_.keep_exactly_w(said.peers);
         // A write to the log is quick, unless a page has to leave the cache.
         const bool stalls = world_.setup.durability != Durability::sync || waits_ ||
                             chance(Stream::stall).chance(0.1);
-        const Duration takes = stalls ? process_.disk_time(chance(Stream::turn)) : Duration(20);
+        Duration takes = stalls ? process_.disk_time(chance(Stream::turn)) : Duration(20);
+        if (waits_) takes += process_.disk_writes_.write_all(world_.timeline.now());
         ++process_.sending_;
-        world_.timeline.after(takes, [&process = process_, said = std::move(said), envelope,
-                                      crash_at = crash_at_, run = process_.runs_] {
-            if (run != process.runs_ || !process.node_) return;
-            --process.sending_;
-            process.send(said, envelope, crash_at);
-            if (crash_at != Boundary::none) return process.crash(crash_at);
-            process.wake_for_work();
-        });
+        world_.timeline.after(process_.processor_.backlog() + takes,
+                              [&process = process_, said = std::move(said), envelope,
+                               crash_at = crash_at_, run = process_.runs_] {
+                                  if (run != process.runs_ || !process.node_) return;
+                                  --process.sending_;
+                                  process.send(said, envelope, crash_at);
+                                  if (crash_at != Boundary::none) return process.crash(crash_at);
+                                  process.wake_for_work();
+                              });
         return takes;
     }
 
@@ -558,8 +600,8 @@ void Process::settle(Part part) {
 }
 
 void Process::wake_for_work() {
-    wake(inbox_.empty() && !has_synced_ && !has_saved_ ? node_->wake_at() - steady_offset()
-                                                       : world_.timeline.now());
+    const bool has_work = !inbox_.empty() || processor_.has_input() || has_synced_ || has_saved_;
+    wake(has_work ? world_.timeline.now() : node_->wake_at() - steady_offset());
 }
 
 /// Some nodes hear of rings late: what they coordinate and answer by then, they do by an old one.
@@ -591,13 +633,17 @@ void Process::send(const Outbox& outbox, const wire::PeerEnvelope& envelope, Bou
     std::size_t left = crash_at == Boundary::mid_send ? frames.size() / 2 : SIZE_MAX;
     for (const auto& [address, frame] : frames) {
         if (left-- == 0) return;
-        around_.send_peer(index_, address, wire::encode_peer(frame));
+        wire::Frames encoded = wire::encode_peer(frame);
+        processor_.send(encoded.body.size());
+        around_.send_peer(index_, address, std::move(encoded));
     }
     if (crash_at == Boundary::mid_send) return;
     for (const Outbox::ToClient& client : outbox.clients) {
         const bool passed_on = client.client < first_host && passed_on_.erase(client.reply.id) > 0;
         around_.replied(index_, client.client, client.reply, passed_on);
-        around_.send_client(index_, client.client, wire::encode_replies({client.reply}, false));
+        wire::Frames encoded = wire::encode_replies({client.reply}, false);
+        processor_.send(encoded.body.size());
+        around_.send_client(index_, client.client, std::move(encoded));
     }
 }
 

@@ -8,6 +8,8 @@
 // sending, so that packets queue up and are taken as a batch. Syncs go on beside the turns, one at
 // a time for each shard. So does a save, each part of which takes its time (process_saves.cc).
 //
+// Its disk and its processor may have a limited speed (capacity/).
+//
 // With several shards, each takes its own step for the messages that are routed to it. The turn
 // of the whole node follows if anything is left for it.
 //
@@ -29,7 +31,9 @@
 #include "daemon/node/local/shard_set.h"
 #include "daemon/node/node.h"
 #include "daemon/node/runtime/saves.h"
-#include "daemon/node/runtime/stalls.h"
+#include "daemon/node/admission/stalls.h"
+#include "tests/sim/capacity/disk_writes.h"
+#include "tests/sim/capacity/processor.h"
 #include "tests/sim/disk.h"
 #include "tests/sim/network.h"
 #include "tests/sim/world.h"
@@ -122,6 +126,15 @@ class Process {
     /// Fills the disk or gives room again. `told`: the loop notices and tells the core.
     void fill_disk(Disk::Full full, bool told);
 
+    /// Tells the core what the loop measures once a second, with the time of the last sync.
+    void sample_load();
+    [[nodiscard]] DiskWrites& disk_writes() { return disk_writes_; }
+    [[nodiscard]] Processor& processor() { return processor_; }
+    /// Returns how often this run has begun to suspect a peer.
+    [[nodiscard]] std::uint64_t suspicions();
+    /// Returns what its steady clock shows at an instant of the timeline.
+    [[nodiscard]] Instant steady_time(Instant instant) const;
+
     void receive(const Packet& packet);
     void unreachable(const NodeId& node);
 
@@ -155,6 +168,8 @@ class Process {
     void wake(Instant when);
     void wake_for_work();
     [[nodiscard]] Duration disk_time(Random random) const;
+    /// Returns what the next sync takes beside its bytes.
+    [[nodiscard]] Duration next_sync_time();
     void begin_sync(unsigned shard);
     void begin_save(const Save& save);
     /// Does the parts one after the other. The process crashes when `crashes_with` are left.
@@ -168,6 +183,13 @@ class Process {
                                   unsigned first_shard) const;
     void turn();
     void take(const Input& input);
+    // Admission, as the loops drive it (process_admission.cc).
+    /// Returns whether the process is behind.
+    bool note_work();
+    void begin_waiting(unsigned shard);
+    /// Charges the processor for the requests that have begun since the last call.
+    void pay_for_admitted();
+
     void take_client(const Packet& packet);
     void take_peer(const Packet& packet);
     /// For the trace: what is unusual about the sender of a frame.
@@ -206,6 +228,8 @@ class Process {
     NodeOptions options_;
     NodeId member_;
     Disk disk_;
+    DiskWrites disk_writes_;
+    Processor processor_{world_.timeline};
     unsigned loops_;
     std::optional<ShardSet> shards_;
     std::map<Part, std::vector<std::function<void()>>> routed_;
@@ -213,11 +237,13 @@ class Process {
     Bytes ring_;  ///< encoded; empty: none saved
     wire::Ballots vote_;
     std::unique_ptr<Node> node_;
-    std::deque<Input> inbox_;
+    std::deque<Input> inbox_;  ///< packets wait at the processor instead, if that has a limit
     Stalls stalls_{options_.request_timeout};
     std::uint64_t runs_ = 0;
     std::uint64_t turns_ = 0;
-    unsigned failed_commits_ = 0;  ///< since the last input
+    std::uint64_t paid_requests_ = 0;
+    std::size_t request_bytes_ = 0;  ///< of the last one that has arrived
+    unsigned failed_commits_ = 0;    ///< since the last input
     Instant turn_due_ = Instant::max();
     unsigned sending_ = 0;     ///< steps whose messages have not left
     bool has_synced_ = false;  ///< since the last turn
@@ -233,6 +259,7 @@ class Process {
     Duration ahead_{0};  ///< of the timeline: the time of the latest step is never taken back
     Instant slow_until_;
     Duration sync_time_{0};
+    Duration last_sync_took_{0};
     std::set<unsigned> syncing_;  ///< shards
     std::uint64_t syncs_ = 0;
     std::uint64_t fence_told_ = 0;

@@ -110,8 +110,7 @@ void Process::go_on_saving(std::deque<std::function<void()>> parts,
         has_saved_ = true;
         return wake(world_.timeline.now());
     }
-    const Duration drawn = disk_time(world_.chance.at(Stream::sync, index_, ++syncs_));
-    world_.timeline.after(sync_time_ > Duration{0} ? sync_time_ : drawn,
+    world_.timeline.after(next_sync_time() + disk_writes_.write_all(world_.timeline.now()),
                           [this, parts = std::move(parts), crashes_with, run = runs_]() mutable {
                               if (run != runs_ || !node_) return;
                               parts.front()();

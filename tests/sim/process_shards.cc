@@ -35,6 +35,7 @@ bool Process::step_shards() {
     for (const auto& [part, messages] : routed) {
         world_.marks.hit(Mark::shard_stepped);
         for (const auto& handle : messages) handle();
+        if (!is_over()) begin_waiting(*part);
         settle(part);
         if (is_over()) return false;
     }

@@ -35,6 +35,15 @@ std::string word_of(Operation::Kind value) {
 std::string word_of(PutMode value) {
     return std::string(mode_names[static_cast<std::size_t>(value)]);
 }
+std::string word_of(OverloadSetup::Shape value) {
+    return std::string(OverloadSetup::shape_names[static_cast<std::size_t>(value)]);
+}
+std::string word_of(OverloadSetup::Limit value) {
+    return std::string(OverloadSetup::limit_names[static_cast<std::size_t>(value)]);
+}
+std::string word_of(OverloadSetup::Requests value) {
+    return std::string(OverloadSetup::request_names[static_cast<std::size_t>(value)]);
+}
 std::string word_of(const std::optional<unsigned>& value) { return value ? word_of(*value) : ""; }
 
 template <typename Number>
@@ -84,6 +93,15 @@ bool read(std::string_view word, Operation::Kind& value) {
     return read_name(word, kind_names, value);
 }
 bool read(std::string_view word, PutMode& value) { return read_name(word, mode_names, value); }
+bool read(std::string_view word, OverloadSetup::Shape& value) {
+    return read_name(word, OverloadSetup::shape_names, value);
+}
+bool read(std::string_view word, OverloadSetup::Limit& value) {
+    return read_name(word, OverloadSetup::limit_names, value);
+}
+bool read(std::string_view word, OverloadSetup::Requests& value) {
+    return read_name(word, OverloadSetup::request_names, value);
+}
 bool read(std::string_view word, std::optional<unsigned>& value) {
     return read(word, value.emplace());
 }
@@ -144,6 +162,15 @@ void fields(Strike& strike, const Visit& visit) {
     visit("node", strike.node), visit("lasts", strike.lasts), visit("detail", strike.detail);
 }
 
+template <typename Visit>
+void fields(OverloadSetup& overload, const Visit& visit) {
+    visit("shape", overload.shape), visit("limit", overload.limit);
+    visit("requests", overload.requests), visit("bytes", overload.bytes);
+    visit("capacity", overload.capacity), visit("times", overload.times);
+    visit("clients", overload.clients), visit("released", overload.released);
+    visit("small_client", overload.small_client), visit("slow_sync_ms", overload.slow_sync_ms);
+}
+
 /// What differs from the usual.
 template <typename Line>
 std::string written(std::string text, Line line) {
@@ -189,6 +216,21 @@ std::string take_faults(std::istream& words, Setup& setup) {
 
 }  // namespace
 
+std::string to_text(OverloadSetup overload) {
+    // Also the usual values, so that `dyn-sim --with` finds them.
+    std::string text = "overload";
+    fields(overload, [&](const char* name, const auto& value) {
+        text += std::string(" ") + name + "=" + word_of(value);
+    });
+    return text;
+}
+
+std::string from_text(std::istream& words, OverloadSetup& overload) {
+    if (std::string wrong = taken(words, overload); !wrong.empty()) return wrong;
+    const bool has_load = overload.capacity > 0 && overload.times > 0 && overload.clients > 0;
+    return has_load ? "" : "capacity, times and clients must be at least 1";
+}
+
 std::string to_text(const Recording& recording) {
     std::string text = written("run", recording.setup);
     std::string faults;
@@ -196,6 +238,7 @@ std::string to_text(const Recording& recording) {
         if (recording.setup.faults[i])
             faults += (faults.empty() ? "" : ",") + word_of(static_cast<Fault>(i));
     if (!faults.empty()) text += "faults " + faults + "\n";
+    if (recording.setup.overload) text += to_text(*recording.setup.overload) + "\n";
     for (const Operation& operation : recording.plan.operations)
         text += written("operation", operation);
     for (const Strike& strike : recording.plan.strikes) text += written("strike", strike);
@@ -214,6 +257,8 @@ std::string from_text(std::istream& in, Recording& recording) {
             wrong = taken(words, recording.setup);
         } else if (first == "faults") {
             wrong = take_faults(words, recording.setup);
+        } else if (first == "overload") {
+            wrong = from_text(words, recording.setup.overload.emplace());
         } else if (first == "operation") {
             wrong = taken(words, recording.plan.operations.emplace_back());
         } else if (first == "strike") {

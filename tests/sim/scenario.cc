@@ -16,7 +16,9 @@
 #include "tests/sim/epilogues/epilogue.h"
 #include "tests/sim/forger.h"
 #include "tests/sim/loss_checks.h"
+#include "tests/sim/overload/overload.h"
 #include "tests/sim/purpose/lookout.h"
+#include "tests/sim/recording.h"
 #include "tests/sim/ring_changes.h"
 #include "tests/sim/simulation.h"
 #include "tests/sim/split.h"
@@ -70,6 +72,7 @@ class Story {
     std::string replicate(const LineWords& words);
     std::string split(const LineWords& words);
     std::string epilogue(const LineWords& words);
+    std::string overload(const LineWords& words);
     std::string shown_as(const WriteSet& set, const LineWords& expected) const;
     [[nodiscard]] std::optional<unsigned> node(const std::string& name) const;
     /// A node or a program.
@@ -90,6 +93,7 @@ class Story {
     std::unique_ptr<Contest> contest_;
     std::unique_ptr<ChangeWatch> watch_;
     std::unique_ptr<Callers> callers_;
+    std::vector<std::unique_ptr<Overload>> overloads_;
     std::unique_ptr<Lookout> lookout_;
     std::optional<std::string> awaited_in_vain_;
     std::map<std::string, unsigned> aliases_;
@@ -577,6 +581,15 @@ std::string Story::epilogue(const LineWords& words) {
     return violated();
 }
 
+std::string Story::overload(const LineWords& words) {
+    std::stringstream settings;
+    for (const std::string& word : std::span(words).subspan(1)) settings << word << ' ';
+    OverloadSetup setup;
+    if (auto wrong = from_text(settings, setup); !wrong.empty()) return wrong;
+    overloads_.emplace_back(std::make_unique<Overload>(*world_, *cluster_, setup))->play();
+    return violated();
+}
+
 std::string Story::watch(const LineWords& words) {
     if (!watch_) {
         watch_ = std::make_unique<ChangeWatch>(*world_, *cluster_);
@@ -659,6 +672,7 @@ std::string Story::line(const LineWords& words) {
     if (words[0] == "replicate") return replicate(words);
     if (words[0] == "split") return split(words);
     if (words[0] == "epilogue") return epilogue(words);
+    if (words[0] == "overload") return overload(words);
     for (const char* known : {"join", "leave", "lost", "discard", "cancel", "commit", "rule"}) {
         if (words[0] != known) continue;
         const auto arrow = std::ranges::find(words, "->");

@@ -53,6 +53,8 @@
 //     split 2 die                             two members force the others out (split.h), which
 //                                             may also "write", "change-ring" or "force"; the end
 //     epilogue snapshot 5                     plays it so often (epilogues/epilogue.h)
+//     overload limit=link times=10            plays a load on machines of limited speed, and checks
+//                                             it (overload/overload_setup.h)
 //     announced n1                             waits until the members know what was staged there
 //     watch | watch busy                      a client watches the keys; it does something else
 //     watch again                             it ends, and another one continues with its token

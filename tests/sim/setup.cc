@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "tests/sim/recording.h"
+
 namespace dynamo::sim {
 namespace {
 
@@ -387,9 +389,29 @@ void draw_reactions(Setup& setup, Random random) {
     if (random.chance(0.2) && !setup.old_member) setup.call_mix = "touches";
 }
 
+/// Each seed from this one on has an overload, and no other fault.
+constexpr std::uint64_t first_overload = 1'000'000'000;
+
+Setup draw_with_overload(std::uint64_t seed) {
+    Random random = Chance(seed).at(Stream::overload);
+    Setup setup;
+    setup.seed = seed;
+    if (random.chance(0.5)) setup.nodes = 4 + static_cast<unsigned>(random.below(2));
+    if (random.chance(0.3)) setup.loops = 2 + static_cast<unsigned>(random.below(3));
+    setup.overload = draw_overload(seed - first_overload, setup.nodes, random);
+    setup.partitions = 16;
+    setup.operations = 0;
+    setup.chaos = std::chrono::seconds(1);
+    setup.commit_most = Duration(200);
+    setup.network.most = Duration(500);
+    setup.network.reorder = false;
+    return setup;
+}
+
 }  // namespace
 
 Setup draw_setup(std::uint64_t seed) {
+    if (seed >= first_overload) return draw_with_overload(seed);
     Setup setup = draw_without_drains(seed);
     Random drains = Chance(seed).at(Stream::setup, 7);
     if (setup.has(Fault::kill) && drains.chance(0.4))
@@ -473,6 +495,7 @@ std::string describe(const Setup& setup) {
     percent("slow", network.slow);
     percent("late", network.late);
     out += network.reorder ? " reorder" : "";
+    if (setup.overload) out += " " + to_text(*setup.overload);
     out += " strikes=" + std::to_string(setup.strikes) + " faults=";
     std::string faults;
     for (std::size_t i = 0; i < fault_count; ++i)

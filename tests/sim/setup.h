@@ -7,6 +7,7 @@
 
 #include <array>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -14,6 +15,7 @@
 #include "daemon/storage/storage.h"
 #include "tests/sim/bugs.h"
 #include "tests/sim/network.h"
+#include "tests/sim/overload/overload_setup.h"
 
 namespace dynamo::sim {
 
@@ -143,7 +145,8 @@ struct Setup {
     bool one_fault = false;   ///< one node has a fault at a time, so their calls must succeed
     unsigned caller_strikes = 0;
     Duration chaos{std::chrono::seconds(15)};
-    Duration commit_most{3000};  ///< how long a commit takes at most
+    Duration commit_most{3000};             ///< how long a commit takes at most
+    std::optional<OverloadSetup> overload;  ///< it comes before everything else
     Mix mix;
     NetworkOptions network;
     std::array<bool, fault_count> faults{};

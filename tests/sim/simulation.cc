@@ -12,6 +12,7 @@
 #include "tests/sim/job_watch.h"
 #include "tests/sim/loss_checks.h"
 #include "tests/sim/nemesis.h"
+#include "tests/sim/overload/overload.h"
 #include "tests/sim/purpose/lookout.h"
 #include "tests/sim/ring_changes.h"
 #include "tests/sim/split.h"
@@ -40,6 +41,8 @@ class Run {
         Lookout lookout(world_, cluster_, sought);
         Workload workload(world_, cluster_);
         Nemesis nemesis(world_, cluster_, changes_);
+        if (!world_.verdict.failed() && world_.setup.overload)
+            overload_.emplace(world_, cluster_, *world_.setup.overload).play();
         if (!world_.verdict.failed()) chaos(workload, nemesis);
         if (!world_.verdict.failed()) heal(workload, nemesis);
         Outcome result = outcome(workload);
@@ -141,6 +144,7 @@ class Run {
     RingChanges changes_;
     ChangeWatch watch_;
     Callers callers_;
+    std::optional<Overload> overload_;
     Duration convergence_{0};
 };
 

@@ -118,13 +118,7 @@ bool Callers::begin_one(const std::string& verb, const Bytes& key, unsigned via,
 }
 
 Host& Callers::start(std::function<void()> program) {
-    const auto end = first_host + static_cast<unsigned>(hosts_.size());
-    Host& host =
-        *hosts_.emplace_back(std::make_unique<Host>(world_, cluster_, end, std::move(program)));
-    cluster_.add_host({[&host](const Packet& packet) { host.deliver(packet); },
-                       [&host](unsigned node) { host.on_stopped(node); },
-                       [&host](unsigned node) { host.reset(node); }});
-    return host;
+    return *hosts_.emplace_back(std::make_unique<Host>(world_, cluster_, std::move(program)));
 }
 
 ClientOptions Callers::options() const {
@@ -314,17 +308,11 @@ void Callers::note_stored(Call& call, const Stored& stored) {
     call.existed = stored.existed;
     call.round = round_in(cluster_, call.key, stored.context);
     if (!is_in_ledger(call.key) || call.kind != Kind::put) return;
-    const WriteSet covered = token_set(world_, cluster_, call.key, stored.context.octets);
-    std::vector<std::size_t> copies = world_.ledger.find_value(call.key, call.value);
-    std::ranges::stable_sort(copies, {}, [&](std::size_t copy) {
-        return world_.ledger.writes(call.key)[copy].call.is_resent();
-    });
-    const auto own = std::ranges::find_if(copies.rbegin(), copies.rend(),
-                                          [&](std::size_t copy) { return covered.has(copy); });
-    if (own == copies.rend())
-        return world_.verdict.fail(rule::told, call.key, describe(call) + " has written nothing");
-    if (copies.size() > 1) world_.marks.hit(Mark::put_resent);
-    world_.ledger.writes(call.key)[*own].acknowledged = true;
+    const std::size_t copies =
+        acknowledge_put(world_, cluster_, call.key, call.value, stored.context.octets);
+    if (copies == 0)
+        world_.verdict.fail(rule::told, call.key, describe(call) + " has written nothing");
+    if (copies > 1) world_.marks.hit(Mark::put_resent);
 }
 
 void Callers::update(Caller& caller, const Bytes& key) {

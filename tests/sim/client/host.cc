@@ -17,12 +17,15 @@ thread_local Host* running = nullptr;
 
 }  // namespace
 
-Host::Host(World& world, Cluster& cluster, unsigned end, std::function<void()> program)
+Host::Host(World& world, Cluster& cluster, std::function<void()> program)
     : world_(world),
       cluster_(cluster),
-      end_(end),
-      random_(world.chance.at(Stream::callers, end)),
+      end_(cluster.next_host_end()),
+      random_(world.chance.at(Stream::callers, end_)),
       fiber_(std::move(program)) {
+    cluster.add_host({[this](const Packet& packet) { deliver(packet); },
+                      [this](unsigned node) { on_stopped(node); },
+                      [this](unsigned node) { reset(node); }});
     world_.timeline.after({}, [this] { resume(); });
 }
 

@@ -25,8 +25,8 @@ class Host {
   public:
     using Events = std::vector<Channel::Event>;
 
-    /// `end`: of the network, from first_host on. The program begins at once.
-    Host(World& world, Cluster& cluster, unsigned end, std::function<void()> program);
+    /// It takes the next end of the network. The program begins at once.
+    Host(World& world, Cluster& cluster, std::function<void()> program);
     /// Lets the program run to its end, with every connection refused.
     ~Host();
     Host(const Host&) = delete;
