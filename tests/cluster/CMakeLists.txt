@@ -25,6 +25,7 @@ if(NOT DYNAMO_SANITIZE)
     dynamo_soak_test(delays --only stall,one-way,late --minutes 0.5)
     # Its relay shares an interpreter with 19 callers. Short of CPU, it holds every link.
     set_tests_properties(cluster_delays PROPERTIES PROCESSORS 3)
+    dynamo_soak_test(bursts --only burst --minutes 0.3)
 endif()
 
 # The seeds cover each size of cluster, kind of stop and scope of damage.

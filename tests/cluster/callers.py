@@ -193,8 +193,8 @@ class Callers:
 class LibrarySession(Session):
     """Its keys are judged once, at its end. It closes `relay`."""
 
-    def __init__(self, run, make_node=Node, relay=None):
-        super().__init__(run, run.chance.choice((3, 5)), ["--durability", "os"],
+    def __init__(self, run, make_node=Node, relay=None, durability="os"):
+        super().__init__(run, run.chance.choice((3, 5)), ["--durability", durability],
                          make_node=make_node, loops=(1, 1, 1, 2))
         self.relay = relay
         self.ledger = History()
