@@ -108,6 +108,17 @@ groups:
         annotations:
           summary: 'more than one request in a hundred fails'
           next: 'dyn-ring check names the cause, dyn-top the nodes'
+      - alert: DynamoShedsLoad
+        # The gauges cover five seconds, so one scrape may fall between two bursts.
+        expr: >-
+          label_replace(max_over_time(dynamo_overload_disk[3m]) > 0, "limit", "disk", "", "")
+          or label_replace(max_over_time(dynamo_overload_link[3m]) > 0, "limit", "link", "", "")
+          or label_replace(max_over_time(dynamo_overload_processor[3m]) > 0, "limit", "processor", "", "")
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.node }} sheds load: a {{ $labels.limit }} is the limit'
+          next: 'dyn-ring check says whose it is; see OVERLOAD in dynamo-operations(7)'
       - alert: DynamoDiskSlow
         expr: dynamo_storage_sync_seconds{quantile="0.5"} >= 0.25
         for: 5m

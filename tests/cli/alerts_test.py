@@ -12,6 +12,7 @@ import tempfile
 import unittest
 
 from harness import BIN, Daemon, LocalCluster, eventually
+from overload import SLOW_DISKS, burst_on_slow_disks
 from support.blocks import record_blocks, zero
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "cluster"))
@@ -141,6 +142,11 @@ class Alerts(unittest.TestCase):
         before = self.scrape()
         self.do("dyn-cluster kill n2; dyn-cluster kill n3; dyn-put k v || true")
         self.fires(before=before)
+
+    def test_DynamoShedsLoad(self):
+        self.start(3, environment=SLOW_DISKS)
+        with burst_on_slow_disks(self.cluster):
+            self.fires()
 
     def test_DynamoDiskSlow(self):
         self.start(1, environment=slow_disk.environment(BIN))

@@ -91,6 +91,22 @@ tests:
     promql_expr_test:
       - {expr: 'count(ALERTS{alertname="DynamoRequestsFail", alertstate="firing"})', eval_time: 10m, exp_samples: []}
       - {expr: 'count(ALERTS{alertname="DynamoRequestsFail", alertstate="firing"})', eval_time: 20m, exp_samples: [{labels: '{}', value: 1}]}
+  - name: DynamoShedsLoad
+    interval: 1m
+    input_series:
+      - {series: 'dynamo_overload_disk{node="n1"}', values: '0 1+0x9 0+0x9'}
+      - {series: 'dynamo_overload_link{node="n2"}', values: '0 1 0 1 0 1 0 1 0 1 0+0x10'}
+      - {series: 'dynamo_overload_processor{node="n3"}', values: '0 1+0x9 0+0x9'}
+      - {series: 'dynamo_overload_disk{node="n4"}', values: '0 1 0+0x18'}
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertname="DynamoShedsLoad", alertstate="firing"})', eval_time: 5m, exp_samples: []}
+      - expr: 'count by (node, limit) (ALERTS{alertname="DynamoShedsLoad", alertstate="firing"})'
+        eval_time: 7m
+        exp_samples:
+          - {labels: '{node="n1", limit="disk"}', value: 1}
+          - {labels: '{node="n2", limit="link"}', value: 1}
+          - {labels: '{node="n3", limit="processor"}', value: 1}
+      - {expr: 'count(ALERTS{alertname="DynamoShedsLoad", alertstate="firing"})', eval_time: 15m, exp_samples: []}
   - name: DynamoDiskSlow
     interval: 1m
     input_series:

@@ -1,9 +1,12 @@
 """A node that refuses writes as overloaded or does not answer, and what a gateway holds meanwhile."""
+import concurrent.futures
 import contextlib
+import itertools
 import pathlib
 import re
 import subprocess
 import sys
+import threading
 
 from harness import BIN
 
@@ -12,6 +15,8 @@ sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "cluster"))
 import slow_disk  # noqa: E402
 
 SMALL_MEMTABLES = ("--engine", "rocksdb", "--partitions", "8", "--durability", "os", "--cache-size", "4MiB")
+SLOW_DISKS = slow_disk.environment(BIN)
+BURST_VALUE = bytes(range(256)) * 200
 
 
 @contextlib.contextmanager
@@ -29,6 +34,28 @@ def full_memtables(test):
         yield count * len(value)
     finally:
         slow_disk.delay(test.directory, 0, "table")
+
+
+@contextlib.contextmanager
+def burst_on_slow_disks(cluster):
+    """Meanwhile so many dyn-put run that the disks would need three timeouts for them. The daemons need
+    SLOW_DISKS. Yields a dict that gets each finished process by its key."""
+    callers, numbers, puts, ending = 32, itertools.count(), {}, threading.Event()
+
+    def call():
+        while not ending.wait(0.1):
+            key = f"burst:{next(numbers)}"
+            puts[key] = cluster.run("dyn-put", "--timeout", "2s", key, stdin=BURST_VALUE)
+
+    with slow_disk.limited_bandwidth(cluster.directory, callers * len(BURST_VALUE) // 6), \
+            concurrent.futures.ThreadPoolExecutor(callers) as pool:
+        calls = [pool.submit(call) for _ in range(callers)]
+        try:
+            yield puts
+        finally:
+            ending.set()
+        for one in calls:
+            one.result()
 
 
 @contextlib.contextmanager

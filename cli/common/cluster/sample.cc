@@ -35,6 +35,9 @@ constexpr std::array gauges = {"hints.held",
                                "*_ratio",
                                "clock.skew_ms",
                                "moves.limit",
+                               "overload.disk",
+                               "overload.link",
+                               "overload.processor",
                                "registers.ahead_ms"};
 
 }  // namespace
