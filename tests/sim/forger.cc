@@ -77,6 +77,16 @@ void Forger::isolate(unsigned node, bool on) {
     }
 }
 
+void Forger::make_suspected(unsigned place, unsigned through) {
+    Network& network = cluster_.network();
+    const Duration timeout = NodeOptions{}.replica_timeout;
+    network.cut(owner(through), owner(place));
+    write(through);
+    world_.run_for(timeout + timeout / 16);
+    network.heal(owner(through), owner(place));
+    network.slow_down(owner(through), owner(place), timeout / 4, world_.timeline.now() + timeout);
+}
+
 void Forger::expect_all_shown() {
     std::set<Bytes> missing;
     const auto is_whole = [&] {
@@ -108,6 +118,7 @@ void Forger::strike(const Attack& attack) {
         write(attack.through);
         world_.run_for(answer_time);
     }
+    if (attack.suspected) make_suspected(*attack.suspected, attack.through);
     invent(attack);
     // What there was by then may be superseded.
     acknowledged_.clear();

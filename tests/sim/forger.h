@@ -29,6 +29,8 @@ class Forger {
         std::optional<unsigned> cut_off = std::nullopt;
         /// An owner that hears `through`, but is not heard by it, and so seems to be down.
         std::optional<unsigned> unheard = std::nullopt;
+        /// An owner that `through` has just begun to suspect, and reaches over a slow link.
+        std::optional<unsigned> suspected = std::nullopt;
     };
 
     Forger(World& world, Cluster& cluster) : world_(world), cluster_(cluster) {}
@@ -42,6 +44,7 @@ class Forger {
     [[nodiscard]] wire::GetReply read(std::uint32_t r);
     void write(unsigned place);
     void invent(const Attack& attack);
+    void make_suspected(unsigned place, unsigned through);
     void isolate(unsigned node, bool on);
     void expect_all_shown();
 

@@ -541,6 +541,8 @@ std::string Story::invent(const LineWords& words) {
             attack.cut_off = number_in(cut->substr(1)) - 1;
         else if (const auto unheard = setting(words[i], "unheard"))
             attack.unheard = number_in(unheard->substr(1)) - 1;
+        else if (const auto suspected = setting(words[i], "suspected"))
+            attack.suspected = number_in(suspected->substr(1)) - 1;
         else if (words[i] == "merge")
             attack.merges = true;
         else
