@@ -22,7 +22,7 @@ void LoadLog::end_get(LoadRequest& request, Instant since, const std::vector<Byt
         world_.verdict.fail(rule::session, request.key, "a get does not show the only value");
 }
 
-void LoadLog::succeed(LoadRequest& request, Instant since) {
+void LoadLog::succeed(LoadRequest& request, Instant since) const {
     request.state = LoadRequest::State::succeeded;
     request.ended = world_.timeline.now();
     request.latency = request.ended - since;

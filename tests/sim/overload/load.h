@@ -51,7 +51,7 @@ class LoadLog {
     void fail(LoadRequest& request, const Error& error);
 
   private:
-    void succeed(LoadRequest& request, Instant since);
+    void succeed(LoadRequest& request, Instant since) const;
 
     World& world_;
     const Cluster& cluster_;

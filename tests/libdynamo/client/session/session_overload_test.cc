@@ -18,7 +18,7 @@ bool is_hello(const Session::Send& send) {
 
 class Overload : public SessionTest {
   protected:
-    static constexpr std::size_t many = 2 * RetryBudget::max_retries;
+    static constexpr std::size_t many = std::size_t{2} * RetryBudget::max_retries;
 
     void SetUp() override { open_with({"s1:7100", "s2:7100"}); }
     /// All seeds are connected and greeted, and the ring is never asked for.
@@ -252,7 +252,7 @@ class OfferedLoad : public Overload {
     Tally tally_;
 
   private:
-    void serve(Session::Send send) {
+    void serve(const Session::Send& send) {
         socket_free_ = std::max(socket_free_, now_) + daemon_.per_read;
         const Instant read = socket_free_;
         wire::Reply answer{send.request.id, 0, wire::PutReply{}};
@@ -269,7 +269,7 @@ class OfferedLoad : public Overload {
     }
     void step() {
         Session::Outbox outbox = std::exchange(session_->outbox(), {});
-        for (Session::Send& send : outbox.sends) serve(std::move(send));
+        for (const Session::Send& send : outbox.sends) serve(send);
         for (const Session::Completion& done : outbox.completions) {
             if (done.result) {
                 tally_.latencies.push_back(now_ - began_.at(done.ticket));
