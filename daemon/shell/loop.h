@@ -30,9 +30,9 @@
 #include <variant>
 #include <vector>
 
+#include "daemon/node/admission/stalls.h"
 #include "daemon/node/local/shard_set.h"
 #include "daemon/node/round.h"
-#include "daemon/node/admission/stalls.h"
 #include "daemon/shell/activities.h"
 #include "daemon/shell/data_dir/data_directory.h"
 #include "daemon/shell/growth.h"

@@ -69,7 +69,7 @@ class RedisOverloadedNode(Gateways):
             patient = self.connect(self.serve("last:", "--timeout", "10m"))
             before = refusals()
             patient.socket.sendall(b"".join(encoded(*words) for words in commands))
-            self.eventually(lambda: refusals() >= before + 5, "the node has refused it several times")
+            self.eventually(lambda: refusals() > before, "the node has refused it")
         self.assertEqual([patient.read() for _ in commands], [OK] * 3)
 
 

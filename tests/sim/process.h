@@ -28,10 +28,10 @@
 #include <string>
 #include <vector>
 
+#include "daemon/node/admission/stalls.h"
 #include "daemon/node/local/shard_set.h"
 #include "daemon/node/node.h"
 #include "daemon/node/runtime/saves.h"
-#include "daemon/node/admission/stalls.h"
 #include "tests/sim/capacity/disk_writes.h"
 #include "tests/sim/capacity/processor.h"
 #include "tests/sim/disk.h"

@@ -195,7 +195,10 @@ NodeId Admission::awaited_coordinator(std::uint16_t partition) const {
 
 void Admission::refuse(const WaitingRequest& request, FairQueue::Verdict verdict) {
     NodeRuntime& runtime = services_.runtime;
-    if (verdict == FairQueue::Verdict::late)
+    // A flush takes seconds, so an attempt with more time would fare no better.
+    const bool is_saturated =
+        runtime.load.is_saturated || services_.failure_detector.is_any_saturated();
+    if (verdict == FairQueue::Verdict::late && !is_saturated)
         return services_.answer(
             request.origin, is_read(request.body) ? late_read() : services_.too_late(), refusal);
     const NodeId node = awaited_node(request.origin, request.body, request.position);

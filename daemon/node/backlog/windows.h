@@ -20,9 +20,9 @@
 #include <map>
 #include <utility>
 
+#include "daemon/node/backlog/base_round_trip.h"
 #include "daemon/node/backlog/congestion_window.h"
 #include "daemon/node/backlog/disk_backlog.h"
-#include "daemon/node/backlog/base_round_trip.h"
 #include "daemon/node/runtime/background_part.h"
 #include "daemon/node/runtime/failure_detector.h"
 #include "daemon/node/runtime/runtime.h"

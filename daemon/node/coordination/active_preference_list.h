@@ -20,9 +20,9 @@
 #include <vector>
 
 #include "daemon/node/backlog/windows.h"
-#include "daemon/node/services/quorum.h"
 #include "daemon/node/runtime/failure_detector.h"
 #include "daemon/node/runtime/runtime.h"
+#include "daemon/node/services/quorum.h"
 
 namespace dynamo {
 

@@ -24,9 +24,9 @@
 
 #include "daemon/node/admission/admission.h"
 #include "daemon/node/coordination/forwards.h"
-#include "daemon/node/services/operation_services.h"
 #include "daemon/node/coordination/register_queues.h"
 #include "daemon/node/runtime/background_part.h"
+#include "daemon/node/services/operation_services.h"
 #include "libdynamo/base/timers.h"
 
 namespace dynamo {

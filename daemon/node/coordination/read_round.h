@@ -14,9 +14,9 @@
 #include <vector>
 
 #include "daemon/node/coordination/active_preference_list.h"
+#include "daemon/node/runtime/trace.h"
 #include "daemon/node/services/operation_services.h"
 #include "daemon/node/services/quorum.h"
-#include "daemon/node/runtime/trace.h"
 #include "libdynamo/version/siblings.h"
 
 namespace dynamo {

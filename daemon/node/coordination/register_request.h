@@ -17,9 +17,9 @@
 #include <algorithm>
 #include <optional>
 
-#include "daemon/node/services/operation_services.h"
 #include "daemon/node/intent/intent.h"
 #include "daemon/node/registers/recent_calls.h"
+#include "daemon/node/services/operation_services.h"
 
 namespace dynamo {
 

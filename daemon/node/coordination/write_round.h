@@ -19,9 +19,9 @@
 
 #include "daemon/node/coordination/active_preference_list.h"
 #include "daemon/node/coordination/conditional_round.h"
-#include "daemon/node/services/quorum.h"
 #include "daemon/node/intent/intent.h"
 #include "daemon/node/runtime/trace.h"
+#include "daemon/node/services/quorum.h"
 
 namespace dynamo {
 

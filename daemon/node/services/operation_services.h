@@ -4,14 +4,14 @@
 #pragma once
 
 #include "daemon/node/backlog/windows.h"
-#include "daemon/node/services/quorum.h"
-#include "daemon/node/services/read_turns.h"
 #include "daemon/node/local/local_store.h"
 #include "daemon/node/registers/removals.h"
 #include "daemon/node/registers/turns.h"
 #include "daemon/node/registers/voter.h"
 #include "daemon/node/runtime/failure_detector.h"
 #include "daemon/node/runtime/runtime.h"
+#include "daemon/node/services/quorum.h"
+#include "daemon/node/services/read_turns.h"
 #include "libdynamo/base/remote_clock.h"
 #include "libdynamo/version/context.h"
 

@@ -14,8 +14,8 @@
 
 #include <vector>
 
-#include "daemon/node/services/operation_services.h"
 #include "daemon/node/runtime/background_part.h"
+#include "daemon/node/services/operation_services.h"
 #include "daemon/node/watches/expiries.h"
 
 namespace dynamo {

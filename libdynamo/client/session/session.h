@@ -270,7 +270,7 @@ class Session {
     Random random_;
     std::vector<std::uint64_t> free_lanes_;  ///< the next id of each (wire/call_lanes.h)
     ResponseTime response_time_;             ///< of requests about one key
-    std::size_t last_value_bytes_ = 0;  ///< that a get has returned
+    std::size_t last_value_bytes_ = 0;       ///< that a get has returned
     RetryBudget budget_;
     Instant overloaded_until_;  ///< a timeout after the last refusal, by a daemon or here
     Router router_;

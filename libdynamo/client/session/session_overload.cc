@@ -143,8 +143,10 @@ std::optional<RetrySchedule::Step> Session::limit_retry(Request& request, Instan
     // A retry would only take the place of a newer call.
     const bool is_surplus = refuser && endpoints_[*refuser].shedder.is_shedding(now);
     if (is_surplus || !budget_.take(spent, request.timeout)) {
-        // A daemon has only said that one attempt was late. Without the overload, another would follow.
-        if (request.answer && request.answer->code == Code::busy && !is_overloaded(*request.answer)) {
+        // A daemon has only said that one attempt was late. Without the overload, another would
+        // follow.
+        if (request.answer && request.answer->code == Code::busy &&
+            !is_overloaded(*request.answer)) {
             Error error = overloaded("the call has waited too long behind others");
             error.node = request.answer->node;
             request.answer = std::move(error);
