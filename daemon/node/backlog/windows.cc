@@ -136,8 +136,8 @@ bool Windows::is_overfull(const NodeId& node, Traffic traffic) const {
     return std::max(fill.by_cost, fill.by_age) >= overfull_windows;
 }
 
-Duration Windows::patience(const NodeId& node, const Peer& peer,
-                           const CongestionWindow& window) const {
+Duration Windows::max_silence(const NodeId& node, const Peer& peer,
+                              const CongestionWindow& window) const {
     const Duration usual = std::min<Duration>(2 * window.last_round_trip(), stuck_sync);
     const Duration time = allowed(peer, failure_detector_.pressure_of(node));
     return std::max({runtime_.options.replica_timeout, time, usual}) +
@@ -147,7 +147,7 @@ Duration Windows::patience(const NodeId& node, const Peer& peer,
 bool Windows::is_stalled(const NodeId& node, const Peer& peer) const {
     const CongestionWindow& window = peer.of(Traffic::writes);
     return !window.empty() &&
-           runtime_.now.instant - window.silent_since() >= patience(node, peer, window);
+           runtime_.now.instant - window.silent_since() >= max_silence(node, peer, window);
 }
 
 bool Windows::is_bypassed(const NodeId& node, std::uint16_t partition) const {
@@ -194,7 +194,7 @@ bool Windows::look_after(const NodeId& node, Peer& peer) {
     for (CongestionWindow& window : peer.windows) {
         if (window.empty()) continue;
         const Duration silence = runtime_.now.instant - window.silent_since();
-        if (silence >= 2 * patience(node, peer, window)) {
+        if (silence >= 2 * max_silence(node, peer, window)) {
             in_flight_ -= window.in_flight();
             window.give_up();
             continue;

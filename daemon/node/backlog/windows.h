@@ -11,7 +11,7 @@
 // A peer that is late is sent a probe, which waits for no disk. While it answers those, it is not
 // suspected.
 //
-// Shape:   a window is forgotten when its peer has been silent for twice the patience
+// Shape:   a window is forgotten when its peer has been silent for twice max_silence()
 // Threads: event loop only
 #pragma once
 
@@ -109,8 +109,8 @@ class Windows final : public BackgroundPart {
     /// Returns how long an answer may take.
     [[nodiscard]] Duration allowed(const Peer& peer, const Pressure& pressure) const;
     /// Returns for how long the peer may answer nothing. The window must not be empty.
-    [[nodiscard]] Duration patience(const NodeId& node, const Peer& peer,
-                                    const CongestionWindow& window) const;
+    [[nodiscard]] Duration max_silence(const NodeId& node, const Peer& peer,
+                                       const CongestionWindow& window) const;
     [[nodiscard]] bool is_stalled(const NodeId& node, const Peer& peer) const;
     /// Returns whether anything is still in flight to the peer.
     bool look_after(const NodeId& node, Peer& peer);
