@@ -15,4 +15,7 @@ namespace dynamo {
 
 [[nodiscard]] bool is_overloaded(const Error& error);
 
+/// Returns the message without the words that nothing is applied, for work that is partly done.
+[[nodiscard]] std::string_view without_verdict(const Error& error);
+
 }  // namespace dynamo

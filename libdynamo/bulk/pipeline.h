@@ -81,8 +81,6 @@ class Pipeline {
     [[nodiscard]] bool has_capacity() const {
         return !held_.is_full(0, running_ * largest_) && client_->has_capacity();
     }
-    /// Returns the number of items that were sent and have no answer.
-    [[nodiscard]] std::size_t running() const { return running_; }
     /// Whether all answers were taken.
     [[nodiscard]] bool empty() const { return slots_.empty(); }
 

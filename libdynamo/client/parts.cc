@@ -177,7 +177,7 @@ bool Client::Parts::sends_again(Caller& caller, wire::ClientRequest& request) {
     // A cluster that serves nothing ends a burst, like one that does not answer.
     const bool is_of_burst =
         (caller.is_of_burst || burst_since) && now < succeeded_at + options.timeout;
-    if (!caller.has_usual_timeout || !(waits || is_of_burst)) return false;
+    if (!caller.has_usual_timeout || !(gives_up ? waits : is_of_burst)) return false;
     if (!burst_since) burst_since = now;
     backlog.put_back({caller.id, std::move(request), std::move(caller.done), caller.bytes, now},
                      now, random);

@@ -183,7 +183,7 @@ void Session::begin(Ticket ticket, Request& request, Instant now) {
         readers, [&](EndpointIndex index) { return must_queue(request, index, now); });
     if (full == readers.end()) return ask_owners(ticket, request, readers, now);
     request.retries.on_tried(*full);
-    enqueue(ticket, request, *full, now);
+    enqueue(ticket, request, *full, now, now);
 }
 
 std::span<const EndpointIndex> Session::readers_for(const Request& request, Instant now) {

@@ -212,7 +212,8 @@ class Session {
     // Overload (session_overload.cc).
     [[nodiscard]] bool must_queue(const Request& request, EndpointIndex index, Instant now) const;
     void send_or_queue(Ticket ticket, Request& request, EndpointIndex index, Instant now);
-    void enqueue(Ticket ticket, Request& request, EndpointIndex index, Instant now);
+    /// `since`: when it began to wait, in this queue or in another.
+    void enqueue(Ticket ticket, Request& request, EndpointIndex index, Instant since, Instant now);
     void dequeue(Ticket ticket, Request& request);
     /// Sends the calls for which the window has capacity, and refuses those that waited too long.
     void send_queued(EndpointIndex index, Instant now);

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "libdynamo/base/overload.h"
 #include "libdynamo/client/session/session.h"
 
 namespace dynamo {
@@ -31,6 +32,10 @@ void Session::note_answer(Request& request, Error error) {
         return one.code == Code::not_joined || one.code == Code::wrong_cluster ||
                one.code == Code::unreachable;
     };
+    // A later attempt was only late, and the overload is why.
+    if (request.answer && is_overloaded(*request.answer) && error.code == Code::busy &&
+        !is_overloaded(error))
+        return;
     if (!request.answer || is_of_outsider(*request.answer) || !is_of_outsider(error))
         request.answer = std::move(error);
 }

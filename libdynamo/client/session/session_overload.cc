@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "libdynamo/base/overload.h"
+#include "libdynamo/base/sync_limits.h"
 #include "libdynamo/client/session/session.h"
 
 namespace dynamo {
@@ -22,14 +23,15 @@ bool Session::must_queue(const Request& request, EndpointIndex index, Instant no
 
 void Session::send_or_queue(Ticket ticket, Request& request, EndpointIndex index, Instant now) {
     if (must_queue(request, index, now))
-        enqueue(ticket, request, index, now);
+        enqueue(ticket, request, index, now, now);
     else
         send(ticket, index, now);
 }
 
-void Session::enqueue(Ticket ticket, Request& request, EndpointIndex index, Instant now) {
-    request.state.queue_for(index, now);
-    endpoints_[index].queue.emplace(now, ticket);
+void Session::enqueue(Ticket ticket, Request& request, EndpointIndex index, Instant since,
+                      Instant now) {
+    request.state.queue_for(index, since);
+    endpoints_[index].queue.emplace(since, ticket);
     ++queued_;
     set_wake(ticket, request, now + queue_check_interval);
     send_queued(index, now);
@@ -63,7 +65,16 @@ void Session::send_queued(EndpointIndex index, Instant now) {
         dequeue(ticket, request);
         if (const auto readers = readers_for(request, now); !readers.empty()) {
             request.retries.forget_try(index);
-            ask_owners(ticket, request, readers, now);
+            // The owners are chosen anew, and another one may have to send the value.
+            const auto full = std::ranges::find_if(readers, [&](EndpointIndex reader) {
+                return !endpoints_[reader].window.has_capacity(now);
+            });
+            if (full == readers.end()) {
+                ask_owners(ticket, request, readers, now);
+            } else {
+                request.retries.on_tried(*full);
+                enqueue(ticket, request, *full, since, now);
+            }
         } else if (is_ready(index, request, now)) {
             send(ticket, index, now);
         } else {
@@ -114,6 +125,10 @@ bool Session::account_for(Request& request, const Attempt& attempt, const wire::
     const auto* const failure = std::get_if<wire::ErrorReply>(&reply);
     if (failure == nullptr) {
         endpoint.window.on_success(attempt.bytes, now);
+        // Only a hello tells that syncs have become slow, so that the next write is not resent.
+        if (request.write && delay >= 2 * long_sync && endpoint.greeting &&
+            !endpoint.greeting->has_long_syncs && endpoint.greeting->at < attempt.sent_at)
+            greet(attempt.endpoint, now);
         return false;
     }
     const Error error = error_of(*failure, attempt.endpoint);

@@ -63,14 +63,12 @@ TEST(pipeline, lets_items_of_one_key_wait_for_each_other_and_for_no_other_key) {
     sent.send("other", "beside");
     sent.send("k", "third");
     EXPECT_EQ(sent.order, (Texts{"first", "beside"}));
-    EXPECT_EQ(sent.pipeline.running(), 2u);
     sent.answer("first", "1");
     EXPECT_EQ(sent.order, (Texts{"first", "beside", "second"}));
     sent.answer("second", "2");
     sent.answer("third", "3");
     sent.answer("beside", "b");
     EXPECT_EQ(sent.taken(), (Texts{"1", "2", "b", "3"}));
-    EXPECT_EQ(sent.pipeline.running(), 0u);
     sent.send("k", "later");
     EXPECT_EQ(sent.order.back(), "later");
 }

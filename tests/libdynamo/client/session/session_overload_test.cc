@@ -62,6 +62,16 @@ class Overload : public SessionTest {
             }
         }
     }
+    /// Three owners of all keys are known and connected.
+    void open_with_ring() {
+        open(with_seeds({"10.0.0.1:7100"}));
+        learn_ring(ring_of(3));
+        for (const std::string owner : {"10.0.0.2:7100", "10.0.0.3:7100"}) {
+            put_to(owner);
+            connected(owner);
+            reply(sent_to(owner), wire::PutReply{});
+        }
+    }
     void spend_budget() {
         Error error;
         while (refuse_until_it_fails(put(), error).size() > 1) continue;
@@ -185,13 +195,7 @@ TEST_F(Overload, keeps_no_more_in_flight_than_the_daemon_has_accepted) {
 }
 
 TEST_F(Overload, prefers_an_owner_that_has_capacity) {
-    open(with_seeds({"10.0.0.1:7100"}));
-    learn_ring(ring_of(3));
-    for (const std::string owner : {"10.0.0.2:7100", "10.0.0.3:7100"}) {
-        put_to(owner);
-        connected(owner);
-        reply(sent_to(owner), wire::PutReply{});
-    }
+    open_with_ring();
     for (int i = 0; i < 6; ++i) put();
     const auto first = calls();
     ASSERT_GT(std::ranges::count(first, first.at(0).endpoint, &Session::Send::endpoint), 1);
@@ -200,6 +204,45 @@ TEST_F(Overload, prefers_an_owner_that_has_capacity) {
         put();
         EXPECT_NE(calls().at(0).endpoint, first[0].endpoint);
     }
+}
+
+TEST_F(Overload, asks_no_owner_for_more_values_than_its_window_holds) {
+    open_with_ring();
+    constexpr std::size_t value_bytes = 50'000;
+    const auto answer = [this](const Session::Send& send) {
+        wire::GetReply got;
+        got.versions.emplace_back().value = Bytes(value_bytes, 'v');
+        reply(send, std::move(got));
+    };
+    get();
+    answer(calls().at(0));
+    for (int i = 0; i < 200; ++i) get("k" + std::to_string(i));
+    // The link from one owner delivers nothing, and the others answer at once.
+    std::size_t awaited_bytes = 0;
+    for (auto sent = sends(); !sent.empty(); sent = sends())
+        for (const Session::Send& send : sent) {
+            const auto* const asked = std::get_if<wire::GetRequest>(&send.request.body);
+            if (session_->address_of(send.endpoint) == "10.0.0.2:7100")
+                awaited_bytes += asked != nullptr && !asked->brief ? value_bytes : 0;
+            else if (asked != nullptr)
+                answer(send);
+        }
+    EXPECT_GT(awaited_bytes, 0U);
+    EXPECT_LE(awaited_bytes, SendWindow::initial_unread_bytes + value_bytes);
+}
+
+TEST_F(Overload, names_the_overload_although_the_last_attempts_were_only_late) {
+    open_with({"s1:7100"});
+    const Ticket ticket = put();
+    refuse_call(calls().at(0));
+    for (int i = 0; i < 2100; ++i) {
+        pass(milliseconds(1));
+        for (const auto& send : calls()) reply_error(send, Code::busy);
+    }
+    const auto done = completion(ticket);
+    ASSERT_TRUE(done && done->refused);
+    EXPECT_TRUE(done->result.error().message.contains("the disk of n1"));
+    EXPECT_FALSE(without_verdict(done->result.error()).contains("not applied"));
 }
 
 TEST_F(Overload, names_the_outage_and_not_a_former_member_that_answered_last) {
