@@ -32,7 +32,8 @@ Result<Reply> result_of(Execution& execution) {
     Error error = *execution.failure;
     if (execution.has_written) {
         error.applied = Applied::maybe;
-        error.message += "; the command's other keys may have changed";
+        error.message =
+            std::string(without_verdict(error)) + "; the command's other keys may have changed";
     }
     return std::unexpected(std::move(error));
 }

@@ -131,7 +131,8 @@ void Pipeline::end(Slot& slot, Result<Reply> result) {
         slot.reply = std::move(*result);
     } else {
         // A command whose time has passed behind a refused one names that cause.
-        if (is_overloaded(result.error())) overload_ = result.error();
+        if (is_overloaded(result.error()) && result.error().applied == Applied::no)
+            overload_ = result.error();
         if (overload_ && slot.is_pipelined && result.error().code == Code::timed_out &&
             result.error().applied == Applied::no)
             result = std::unexpected(*overload_);
