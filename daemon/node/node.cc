@@ -248,6 +248,7 @@ void Node::Parts::dispatch(const wire::PeerEnvelope& envelope, wire::PeerMessage
             } else {
                 static_assert(std::is_same_v<Message, wire::Pong>);
                 membership.seeds().on(envelope, body);
+                failure_detector.on(from, body);
                 announcer.on(from, body);
                 commit_replies.on_pong(from, envelope.ring);
                 vote.on(from, body);

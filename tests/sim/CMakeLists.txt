@@ -66,10 +66,7 @@ dynamo_test(sim_parts_test disk_test.cc network_test.cc ledger_test.cc recording
 
 file(GLOB scenarios CONFIGURE_DEPENDS scenarios/*.txt)
 dynamo_add_test(NAME sim_scenarios COMMAND dyn-sim --scenario ${scenarios})
-# With shards, these two narrowly miss a threshold of tests/sim/overload/overload_checks.cc.
-set(with_shards ${scenarios})
-list(FILTER with_shards EXCLUDE REGEX "/overload_of_(consistent_keys|links).txt$")
-dynamo_add_test(NAME sim_scenarios_with_shards COMMAND dyn-sim --loops 3 --scenario ${with_shards})
+dynamo_add_test(NAME sim_scenarios_with_shards COMMAND dyn-sim --loops 3 --scenario ${scenarios})
 dynamo_add_test(NAME sim_seeds COMMAND dyn-sim --seeds 1..400 --jobs 2 --check-determinism --require-marks)
 # The bugs that no scenario names. When it gets slow, write found_by.txt anew:
 #     ctest -V -R sim_planted | sed -n 's/.*found: //p'

@@ -21,9 +21,6 @@ constexpr Duration loop_memory = std::chrono::seconds(1);
 /// A shard's own loop goes on by itself within this time. A tick would halt all shards.
 constexpr Duration own_loop_goes_on = std::chrono::milliseconds(1);
 
-/// A refusal rests on nothing, so it waits for no sync.
-constexpr ReplyBasis refusal{.is_durable = true};
-
 Error late_read() {
     return {Code::busy,
             "the deadline of the read had passed when this node could begin it; try again, or give "
@@ -155,6 +152,12 @@ NodeId Admission::awaited_node(const Origin& origin, const wire::ClientRequest& 
             return asked;
     // The coordinator stores every write, however many others have room.
     const bool is_behind = services_.windows.is_far_behind(runtime.self());
+    if (is_consistent && origin.forwarder.is_none()) {
+        const NodeId first = services_.register_coordinator(
+            Bytes(key_in(request)), partition, std::holds_alternative<wire::AddRequest>(request));
+        if (first != runtime.self())
+            return services_.windows.has_room(first, Traffic::forwards) ? NodeId{} : first;
+    }
     if (!is_behind && runtime.routes.serves(runtime.self(), partition)) return {};
     if (!origin.forwarder.is_none()) return is_behind ? runtime.self() : NodeId{};
     const NodeId coordinator = awaited_coordinator(partition);
@@ -199,8 +202,9 @@ void Admission::refuse(const WaitingRequest& request, FairQueue::Verdict verdict
     const bool is_saturated =
         runtime.load.is_saturated || services_.failure_detector.is_any_saturated();
     if (verdict == FairQueue::Verdict::late && !is_saturated)
-        return services_.answer(
-            request.origin, is_read(request.body) ? late_read() : services_.too_late(), refusal);
+        return services_.answer(request.origin,
+                                is_read(request.body) ? late_read() : services_.too_late(),
+                                early_refusal);
     const NodeId node = awaited_node(request.origin, request.body, request.position);
     if (const wire::Bottleneck own = loop_bottleneck(); own != wire::Bottleneck::none) {
         shedding_ = {own, runtime.self()};
@@ -215,7 +219,7 @@ void Admission::refuse(const WaitingRequest& request, FairQueue::Verdict verdict
     }
     shedding_.last_refusal = runtime.now.instant;
     runtime.counters.add(counter_of(shedding_.bottleneck));
-    services_.answer(request.origin, overloaded(cause_of(shedding_, runtime)), refusal);
+    services_.answer(request.origin, overloaded(cause_of(shedding_, runtime)), early_refusal);
 }
 
 bool Admission::on_work(Instant now) {
@@ -241,7 +245,7 @@ void Admission::on_stop() {
         for (const WaitingRequest& request : queue->take_all())
             services_.answer(request.origin,
                              Error{Code::busy, "this node is stopping; not applied; ask another"},
-                             refusal);
+                             early_refusal);
     may_have_next_ = false;
 }
 

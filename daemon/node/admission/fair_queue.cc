@@ -31,9 +31,10 @@ FairQueue::Verdict FairQueue::judge(const WaitingRequest& request) {
     const Instant now = request.arrived;
     const Duration wait = expected_wait(lane_cost, lanes, request);
     const bool sheds = (lane != nullptr && lane->sheds) ||
-                       now - stands_since_ > request.timeout / 3 || wait > request.timeout / 2;
+                       now - stands_since_ > request.timeout / 4 || wait > request.timeout / 2;
     if (sheds && wait > wait_while_shedding(request)) {
         if (lane != nullptr) lane->sheds = true;
+        sheds_until_ = now + request.timeout / 2;
         return Verdict::overloaded;
     }
     return now + wait > request.begins_by ? Verdict::late : Verdict::waits;
@@ -101,10 +102,11 @@ std::vector<FairQueue::Expired> FairQueue::take_expired(Instant now) {
         Lane& lane = found->second;
         const std::uint64_t turn = lane.turn();
         const std::size_t before = expired.size();
+        const bool sheds = lane.sheds || now < sheds_until_;
         for (auto after = lane.requests.begin(); after != lane.requests.end();) {
             const auto request = after++;
             const bool is_long = now - request->arrived >= longest_wait_while_shedding(*request);
-            if (now < request->begins_by && !(lane.sheds && is_long)) continue;
+            if (now < request->begins_by && !(sheds && is_long)) continue;
             expired.push_back(
                 {remove(lane, request), is_long ? Verdict::overloaded : Verdict::late});
         }

@@ -9,7 +9,7 @@
 //     otherwise            1/2 of it                       3/4 of it
 //
 // A burst that can be done in time is done. A lane sheds load from its first refusal until it is
-// empty, and all lanes do once the queue has stood for a third of a timeout. The queue then stays
+// empty, and all lanes do once the queue has stood for a quarter of a timeout. The queue then stays
 // short, so what begins has most of its time left, and the overload ends with its cause.
 //
 // Shape:   bounded in cost; beyond the bound, the lanes with more than their share are refused
@@ -99,6 +99,8 @@ class FairQueue {
     std::size_t size_ = 0;
     std::size_t cost_ = 0;
     Instant stands_since_;
+    /// A lane that is empty for a moment in an overload has not seen its end.
+    Instant sheds_until_;
     // The rate at which requests begin, since the queue was empty: so much cost since then.
     std::size_t served_ = 0;
     std::optional<Instant> served_since_;

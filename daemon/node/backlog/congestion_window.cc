@@ -11,6 +11,8 @@ constexpr Duration min_round_trip = std::chrono::microseconds(50);
 /// Several such windows fit into what may wait for a link.
 constexpr double max_window_bytes = 8U << 20;
 constexpr double max_growth = 4;
+constexpr double growth_without_queue = 2;
+constexpr std::size_t widening = 4;
 
 }  // namespace
 
@@ -35,21 +37,29 @@ std::optional<CongestionWindow::Sample> CongestionWindow::answered(std::uint64_t
 }
 
 /// A sample is only as high as the load was, so it shrinks the window only if a queue made it late.
-void CongestionWindow::learn(const Sample& sample, Duration allowed) {
+void CongestionWindow::learn(const Sample& sample, Duration allowed, Duration unqueued) {
     const bool was_queued = sample.took > allowed && sample.in_flight > least;
     // Some of what was in flight may have been done long before, and only its answer held up.
     const Duration took = std::max(sample.took, sample.sending);
-    const double factor = static_cast<double>(allowed.count()) / static_cast<double>(took.count());
+    double factor = static_cast<double>(allowed.count()) / static_cast<double>(took.count());
+    // Slow syncs take nearly all of the allowed time, however little is sent.
+    if (took <= unqueued) factor = std::max(factor, growth_without_queue);
     const auto fitting = static_cast<std::size_t>(std::min(
         static_cast<double>(sample.in_flight) * std::min(factor, max_growth), max_window_bytes));
     learnt_ = was_queued ? fitting : std::max(learnt_, fitting);
 }
+
+void CongestionWindow::widen() { learnt_ = std::max(learnt_, widening * first_size_); }
 
 void CongestionWindow::refused(std::uint64_t id) {
     const auto found = std::ranges::find(messages_, id, &Message::id);
     if (found == messages_.end()) return;
     in_flight_ -= found->cost;
     messages_.erase(found);
+}
+
+void CongestionWindow::forget_before(Instant sent) {
+    for (; !empty() && oldest_sent() < sent; messages_.pop_front()) in_flight_ -= oldest_cost();
 }
 
 void CongestionWindow::give_up() {

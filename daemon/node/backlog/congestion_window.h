@@ -29,7 +29,8 @@ class CongestionWindow {
     /// Before the first answer, for all shards of a node together.
     static constexpr std::size_t initial = 24U << 10;
 
-    explicit CongestionWindow(std::size_t first_size) : learnt_(first_size) {}
+    explicit CongestionWindow(std::size_t first_size)
+        : first_size_(first_size), learnt_(first_size) {}
 
     struct Sample {
         Duration took;
@@ -40,10 +41,14 @@ class CongestionWindow {
     void sent(std::uint64_t id, std::size_t cost, Instant now);
     /// Returns none if the message is not in the window.
     [[nodiscard]] std::optional<Sample> answered(std::uint64_t id, Instant now);
-    /// `allowed`: the time that an answer may take.
-    void learn(const Sample& sample, Duration allowed);
+    /// `allowed`: the time that an answer may take. `unqueued`: what it may take without a queue.
+    void learn(const Sample& sample, Duration allowed, Duration unqueued = Duration{0});
+    /// Each answer takes much longer from now on, so more is in flight at the same rate.
+    void widen();
     /// It was refused, which may overtake the answers to others, and says nothing about the rate.
     void refused(std::uint64_t id);
+    /// The messages that were sent before that time are lost, which says nothing about the rate.
+    void forget_before(Instant sent);
     /// The messages are lost, or the receiver is stuck. In that case it must not get as many again.
     void give_up();
 
@@ -75,6 +80,7 @@ class CongestionWindow {
 
     std::deque<Message> messages_;
     std::size_t in_flight_ = 0;
+    std::size_t first_size_;
     std::size_t learnt_;
     Instant last_answer_;
     Duration last_round_trip_{0};

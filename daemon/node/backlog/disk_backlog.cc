@@ -31,7 +31,7 @@ void DiskBacklog::on_synced(std::uint64_t commit, Duration queueing, Instant now
     last_sync_began_ = now - took;
     last_sync_ended_ = now;
     if (!oldest) return;
-    window_.learn(*oldest, allowed(queueing));
+    window_.learn(*oldest, allowed(queueing), unqueued_for(fixed_sync_time(), queueing));
     if (oldest->took > allowed(queueing) - queueing / 4) has_queue_until_ = now + queue_memory;
 }
 

@@ -27,6 +27,10 @@ class DiskBacklog {
     [[nodiscard]] static Duration allowed_for(Duration sync_time, Duration queueing) {
         return std::max(queueing, queueing / 2 + 2 * sync_time);
     }
+    /// Returns how long it may take without a queue.
+    [[nodiscard]] static Duration unqueued_for(Duration sync_time, Duration queueing) {
+        return queueing / 4 + 2 * sync_time;
+    }
     [[nodiscard]] Duration allowed(Duration queueing) const {
         return allowed_for(fixed_sync_time(), queueing);
     }

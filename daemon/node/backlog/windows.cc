@@ -59,7 +59,8 @@ void Windows::answered(const NodeId& node, Traffic traffic, std::uint64_t id) {
                                peer.in_flight() > max_light_cost_;
     peer.distance.note(sample->took - std::min(sample->took, pressure.sync_time), may_be_queued,
                        runtime_.now.instant);
-    window.learn(*sample, allowed(peer, pressure));
+    window.learn(*sample, allowed(peer, pressure),
+                 DiskBacklog::unqueued_for(pressure.sync_time, queueing()));
 }
 
 void Windows::refused(const NodeId& node, Traffic traffic, std::uint64_t id) {
@@ -186,7 +187,43 @@ void Windows::tick() {
     if (is_waiting) look_soon(runtime_.now.instant);
 }
 
+bool Windows::is_congested(const NodeId& node, const Peer& peer) const {
+    if (failure_detector_.pressure_of(node).bottleneck != wire::Bottleneck::none) return true;
+    // Much is in flight to a node that has stopped, too. But that one was quick, and sends nothing.
+    const bool was_slow = std::ranges::any_of(peer.windows, [this](const CongestionWindow& window) {
+        return !window.empty() && window.last_round_trip() > queueing();
+    });
+    const Duration silence(failure_detector_.silence_us(node));
+    return peer.in_flight() > max_light_cost_ && (was_slow || silence < queueing());
+}
+
+/// A disk that has become slow looks like a queue until its node has said so.
+void Windows::follow_sync_time(const NodeId& node, Peer& peer) const {
+    const Duration told = failure_detector_.pressure_of(node).sync_time;
+    const Duration before = std::exchange(peer.sync_time, told);
+    if (told <= 2 * before || told <= queueing()) return;
+    for (CongestionWindow& window : peer.windows) window.widen();
+}
+
+void Windows::forget_lost(const NodeId& node, Peer& peer) {
+    const Pressure pressure = failure_detector_.pressure_of(node);
+    // An older release names no bottleneck, however late its disk is.
+    if (pressure.bottleneck != wire::Bottleneck::none ||
+        runtime_.lacks(node, wire::Stores::long_frames))
+        return;
+    // The peer needs some time to notice that its disk is late.
+    const Instant sent =
+        failure_detector_.reached_at(node) - allowed(peer, pressure) - 2 * queueing();
+    in_flight_ -= peer.in_flight();
+    // A forward may wait there for its admission.
+    for (const Traffic traffic : {Traffic::reads, Traffic::writes})
+        peer.of(traffic).forget_before(sent);
+    in_flight_ += peer.in_flight();
+}
+
 bool Windows::look_after(const NodeId& node, Peer& peer) {
+    follow_sync_time(node, peer);
+    forget_lost(node, peer);
     // Only its next message tells that it takes writes again.
     bool is_late =
         failure_detector_.pressure_of(node).is_saturated && failure_detector_.healthy(node);
@@ -202,7 +239,7 @@ bool Windows::look_after(const NodeId& node, Peer& peer) {
         is_waiting = true;
         is_late = is_late || silence >= runtime_.options.replica_timeout / 4;
     }
-    if (is_late) failure_detector_.check(node);
+    if (is_late) failure_detector_.check(node, is_congested(node, peer));
     return is_waiting;
 }
 

@@ -9,7 +9,7 @@
 // cannot do without, so a slow owner delays nobody.
 //
 // A peer that is late is sent a probe, which waits for no disk. While it answers those, it is not
-// suspected.
+// suspected. If it answers a probe and names no bottleneck, what it has left unanswered is lost.
 //
 // Shape:   a window is forgotten when its peer has been silent for twice max_silence()
 // Threads: event loop only
@@ -83,6 +83,7 @@ class Windows final : public BackgroundPart {
         explicit Peer(const CongestionWindow& first) : windows{first, first, first} {}
         std::array<CongestionWindow, 3> windows;  ///< by Traffic
         BaseRoundTrip distance;
+        Duration sync_time{0};  ///< as it was last told
         [[nodiscard]] std::size_t in_flight() const {
             std::size_t cost = 0;
             for (const CongestionWindow& window : windows) cost += window.in_flight();
@@ -112,6 +113,10 @@ class Windows final : public BackgroundPart {
     [[nodiscard]] Duration max_silence(const NodeId& node, const Peer& peer,
                                        const CongestionWindow& window) const;
     [[nodiscard]] bool is_stalled(const NodeId& node, const Peer& peer) const;
+    /// Returns whether a queue explains that the peer is silent.
+    [[nodiscard]] bool is_congested(const NodeId& node, const Peer& peer) const;
+    void follow_sync_time(const NodeId& node, Peer& peer) const;
+    void forget_lost(const NodeId& node, Peer& peer);
     /// Returns whether anything is still in flight to the peer.
     bool look_after(const NodeId& node, Peer& peer);
     void look_soon(Instant now);

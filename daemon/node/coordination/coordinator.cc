@@ -56,7 +56,7 @@ bool Coordinator::admits(const Origin& origin) {
         last_came_ = services_.runtime.now.instant;
         return true;
     }
-    services_.answer(origin, overloaded("too many requests are in progress"));
+    services_.answer(origin, overloaded("too many requests are in progress"), early_refusal);
     return false;
 }
 
@@ -96,11 +96,6 @@ void Coordinator::begin_waiting() {
         const Duration left = request.arrived + request.timeout - runtime.now.instant;
         begin(request.origin, request.body, std::max(left, Duration{1}));
     }
-}
-
-bool Coordinator::takes_writes(const NodeId& owner) const {
-    return services_.failure_detector.takes_writes(owner) &&
-           !services_.windows.is_far_behind(owner);
 }
 
 void Coordinator::note_answer(const NodeId& from, Traffic traffic, std::uint64_t id,
@@ -274,7 +269,7 @@ void Coordinator::write(Origin origin, WriteRequest&& request, Duration timeout)
     if (origin.attempt.deadline_us == 0)
         origin.attempt.deadline_us = microseconds_of(deadline(timeout));
     if (origin.is_late(services_.runtime.now.instant))
-        return services_.answer(origin, services_.too_late());
+        return services_.answer(origin, services_.too_late(), early_refusal);
     NodeRuntime& runtime = services_.runtime;
     // The client's hello came before that was known. Such a member would apply a resend again.
     if (origin.attempt.call != 0 && runtime.who_lacks(wire::Stores::attempts))
@@ -292,13 +287,13 @@ void Coordinator::write(Origin origin, WriteRequest&& request, Duration timeout)
     // The coordinator stores the write, and the hints that no other node accepts. So a node that is
     // drained, full or far behind forwards its clients' writes. It keeps writes that were forwarded
     // to it: no better node was found.
-    if (!may_lead || (!takes_writes(runtime.self()) && origin.forwarder.is_none())) {
+    if (!may_lead || (!services_.takes_writes(runtime.self()) && origin.forwarder.is_none())) {
         const auto owners = runtime.routes.serving(partition);
         const auto is_healthy = [&](const NodeId& node) {
             return services_.failure_detector.healthy(node) && node != runtime.self();
         };
         const auto stays = [&](const NodeId& node) {
-            return node != runtime.self() && takes_writes(node) &&
+            return node != runtime.self() && services_.takes_writes(node) &&
                    services_.windows.has_room(node, Traffic::forwards);
         };
         auto owner = std::ranges::find(owners, preferred(runtime, request, position));
@@ -337,20 +332,14 @@ void Coordinator::write_register(const Origin& origin, WriteRequest&& request,
     const NodeRuntime& runtime = services_.runtime;
     const std::uint64_t id = services_.runtime.next_id();
     const std::uint16_t partition = runtime.routes.partition_of(position);
-    const auto owners = runtime.routes.owners(partition);
-    const auto first =
-        std::ranges::find_if(owners, [&](const NodeId& node) { return takes_writes(node); });
-    // Additions come from many clients at once, and coordinators would get in each other's way.
-    const bool is_contended = std::is_same_v<std::remove_cvref_t<WriteRequest>, wire::AddRequest> ||
-                              services_.turns.is_contended(request.key);
+    const NodeId owner = services_.register_coordinator(
+        request.key, partition,
+        std::is_same_v<std::remove_cvref_t<WriteRequest>, wire::AddRequest>);
     // The other coordinators are still at it, as long as requests keep coming.
     if (services_.turns.is_contended(request.key)) services_.turns.note_contended(request.key);
-    const bool may_lead = runtime.routes.serves(runtime.self(), partition) &&
-                          takes_writes(runtime.self()) && !is_contended;
-    if (!may_lead && origin.forwarder.is_none() && first != owners.end() &&
-        *first != runtime.self())
+    if (origin.forwarder.is_none() && owner != runtime.self())
         return run(id, std::make_unique<Forward>(services_, clocks_, id, origin,
-                                                 std::forward<WriteRequest>(request), *first,
+                                                 std::forward<WriteRequest>(request), owner,
                                                  deadline(timeout)));
     run(id, origin, RegisterRequest(WriteIntent(std::forward<WriteRequest>(request), position)),
         timeout);
@@ -377,9 +366,8 @@ bool Coordinator::pass_on(const NodeId& from, const Reply& reply) {
 
 void Coordinator::on(const NodeId& from, const wire::RegisterReply& reply) {
     if (reply.kind != wire::RegisterAsk::Kind::remove)
-        note_answer(from,
-                    reply.kind == wire::RegisterAsk::Kind::look ? Traffic::reads : Traffic::writes,
-                    reply.id, reply.status != wire::PeerStatusCode::ok);
+        note_answer(from, traffic_of(reply.kind), window_id_of(reply),
+                    reply.status != wire::PeerStatusCode::ok);
     pass_on(from, reply);
 }
 
@@ -395,7 +383,8 @@ void Coordinator::on(const NodeId& from, std::uint64_t its_run,
     const Origin origin{0, request.id, from, request.attempt};
     if (request.run == 0)
         return services_.answer(
-            origin, Error{Code::busy, "the forward does not name the coordinator's run"});
+            origin, Error{Code::busy, "the forward does not name the coordinator's run"},
+            early_refusal);
     if (request.run != services_.runtime.run)
         return services_.answer(
             origin, Error{Code::timed_out,

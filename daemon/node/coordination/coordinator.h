@@ -94,8 +94,6 @@ class Coordinator final : public BackgroundPart {
         std::size_t announced = 0;  ///< its share of Windows::announce()
     };
     void begin(const Origin& origin, wire::ClientRequest& request, Duration timeout);
-    /// Returns whether the owner should coordinate writes, if there is a choice.
-    [[nodiscard]] bool takes_writes(const NodeId& owner) const;
     void note_answer(const NodeId& from, Traffic traffic, std::uint64_t id, bool is_refusal);
     void remove(std::uint64_t id);
     template <typename ReadRequest>

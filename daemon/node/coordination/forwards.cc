@@ -80,16 +80,14 @@ void Forward::on_unreachable(const NodeId& node) {
 }
 
 void Forward::on_timer() {
-    NodeRuntime& runtime = services_.runtime;
-    const Instant now = runtime.now.instant;
+    const Instant now = services_.runtime.now.instant;
     if (now < wake_at()) return;
     // An owner may take long for a write, but not for a probe. The client's next attempt then
     // goes to another one.
     if (probed_at_ != sent_at_) (void)services_.failure_detector.silent_since(owner_, probed_at_);
     if (now >= deadline_ || (is_trial() && origin_.is_late(now)))
         return give_up("did not answer in time");
-    runtime.send(owner_, wire::Ping{runtime.next_id()});
-    probed_at_ = now;
+    probed_at_ = services_.failure_detector.probe(owner_);
 }
 
 Instant Forward::wake_at() const {

@@ -6,6 +6,7 @@
 
 #include "daemon/node/expiry/expired.h"
 #include "libdynamo/base/check.h"
+#include "libdynamo/base/overload.h"
 #include "libdynamo/wire/state_codec.h"
 
 namespace dynamo {
@@ -30,10 +31,6 @@ RegisterValue without_expired(RegisterValue value, WallMs by) {
     if (auto object = wire::decode_object(value.object); object && drop_values(*object, by))
         value.object = wire::encode(*object);
     return value;
-}
-
-Traffic traffic_of(RegisterAsk::Kind kind) {
-    return kind == RegisterAsk::Kind::look ? Traffic::reads : Traffic::writes;
 }
 
 Error queue_too_long() {
@@ -82,7 +79,8 @@ void RegisterOperation::enter(Phase next) {
 
 void RegisterOperation::start() {
     batch_.validate();
-    if (batch_.writes() && queues_.is_full(batch_.key())) batch_.fail_all(queue_too_long());
+    if (batch_.writes() && queues_.is_full(batch_.key()))
+        batch_.fail_all(overloaded("too many changes of this key wait for their turn"));
     if (batch_.empty()) return end();
     has_turn_ = batch_.writes() || batch_.carries() || !queues_.is_free(batch_.key());
     if (!has_turn_ || queues_.enter(id_, batch_)) begin();
@@ -103,6 +101,7 @@ void RegisterOperation::begin() {
     base_ = routes.base(partition_);
     began_ = services_.runtime.now.instant;
     refused_.clear();
+    asked_.clear();
     if (has_turn_) queues_.gather(batch_);
     if (!can_be_met() && !batch_.carries()) batch_.fail_unsent(too_few());
     batch_.fail_late();
@@ -154,16 +153,22 @@ void RegisterOperation::ask_all(RegisterAsk::Kind kind) {
     const NodeRuntime& runtime = services_.runtime;
     asked_at_ = runtime.now.instant;
     behind_.clear();
-    asked_.clear();
+    if (kind != RegisterAsk::Kind::accept) asked_.clear();
     const auto ask_one = [&](const NodeId& node) {
         // Who has promised nothing yet is asked for that first, and then stores the value as well.
         const bool must_promise = kind == RegisterAsk::Kind::accept && !promised_.contains(node);
+        if (must_promise && is_queued(node)) return;
         ask(node, must_promise ? RegisterAsk::Kind::promise : kind);
     };
     for (const NodeId& node : runtime.routes.serving(partition_))
         if (node != runtime.self() && !is_spared(node, traffic_of(kind))) ask_one(node);
     // This node may answer at once, which may end the phase.
     if (runtime.routes.serves(runtime.self(), partition_)) ask_one(runtime.self());
+}
+
+bool RegisterOperation::is_queued(const NodeId& voter) const {
+    const auto asked = asked_.find(voter);
+    return asked != asked_.end() && services_.windows.is_queued(voter, asked->second);
 }
 
 /// A voter may miss any round. It is asked after all if the others are silent.
@@ -187,7 +192,8 @@ void RegisterOperation::ask(const NodeId& node, RegisterAsk::Kind kind) {
     if (node == runtime.self()) return vote(question);
     batch_.trace(node, kind == RegisterAsk::Kind::accept ? "write asked" : "read asked");
     asked_[node] = runtime.now.instant;
-    services_.windows.sent(node, traffic_of(kind), id_, question.value.object.size());
+    services_.windows.sent(node, traffic_of(kind), window_id_of(question),
+                           question.value.object.size());
     runtime.send(node, std::move(question), !decides_alone());
 }
 
@@ -252,6 +258,7 @@ void RegisterOperation::on(const NodeId& from, const RegisterReply& reply) {
 void RegisterOperation::take(const NodeId& from, const RegisterReply& reply) {
     const bool accepts = reply.kind == RegisterAsk::Kind::accept;
     if (reply.kind == RegisterAsk::Kind::remove) return;
+    if (!reply.granted) asked_.erase(from);
     const bool proposes = phase_ == Phase::accepting || phase_ == Phase::forgetting;
     if (!proposes && (accepts || (phase_ != Phase::looking && phase_ != Phase::promising))) return;
     // This node's ring is older, and the next one begins the attempt again.
@@ -535,9 +542,7 @@ void RegisterOperation::ask_again() {
             (!accepts && promised_.contains(node)))
             continue;
         const bool is_suspected = services_.failure_detector.silent_since(node, since);
-        if (is_suspected || phase_ == Phase::looking || !asked_.contains(node) ||
-            !services_.windows.is_queued(node, asked_.at(node)))
-            repeat_question(node);
+        if (is_suspected || phase_ == Phase::looking || !is_queued(node)) repeat_question(node);
     }
 }
 

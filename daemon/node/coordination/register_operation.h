@@ -29,6 +29,20 @@
 
 namespace dynamo {
 
+[[nodiscard]] inline Traffic traffic_of(wire::RegisterAsk::Kind kind) {
+    return kind == wire::RegisterAsk::Kind::look ? Traffic::reads : Traffic::writes;
+}
+
+/// Returns what pairs a question with its reply in a congestion window. All questions of an
+/// operation have its id, and a late reply to one must not pass for a quick reply to the next.
+template <typename AskOrReply>
+[[nodiscard]] std::uint64_t window_id_of(const AskOrReply& message) {
+    constexpr unsigned kind_shift = 60;
+    constexpr unsigned round_shift = 32;
+    return message.id ^ (std::uint64_t{std::to_underlying(message.kind)} << kind_shift) ^
+           (message.ballot.round << round_shift);
+}
+
 class RegisterOperation final : public Operation {
   public:
     RegisterOperation(OperationServices& service, RegisterQueues& queues, std::uint64_t id,
@@ -74,6 +88,8 @@ class RegisterOperation final : public Operation {
     void forget();
 
     void ask_all(wire::RegisterAsk::Kind kind);
+    /// Returns whether the last question to the voter most likely still waits there.
+    [[nodiscard]] bool is_queued(const NodeId& voter) const;
     /// Returns whether the voter has too much to do, and the others are a majority.
     [[nodiscard]] bool is_spared(const NodeId& voter, Traffic traffic) const;
     void ask(const NodeId& node, wire::RegisterAsk::Kind kind);
@@ -119,7 +135,7 @@ class RegisterOperation final : public Operation {
     wire::RegisterBallot next_;
     std::map<NodeId, wire::RegisterReply> answers_;  ///< to `look` or `promise`
     std::map<NodeId, std::uint64_t> promised_;       ///< the voters' runs
-    std::map<NodeId, Instant> asked_;  ///< in this phase: when each was last sent a question
+    std::map<NodeId, Instant> asked_;  ///< under this ballot: when each was last sent a question
     std::set<NodeId> accepted_;
     std::set<NodeId> behind_;  ///< they have answered that their ring is older
     std::set<NodeId> refused_;

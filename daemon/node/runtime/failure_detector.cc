@@ -3,6 +3,12 @@
 #include <algorithm>
 
 namespace dynamo {
+namespace {
+
+/// For so many replica timeouts a congested node may answer nothing.
+constexpr int congested_timeouts = 3;
+
+}  // namespace
 
 bool FailureDetector::healthy(const NodeId& node) const {
     return !suspects_.contains(node) && !runtime_.routes.is_lost(node);
@@ -43,20 +49,43 @@ bool FailureDetector::silent_since(const NodeId& node, Instant asked) {
     if (!known) return false;
     // The node has answered another request since, so this one or its reply was lost, or is slow.
     if (known->last_answer > asked) return !healthy(node);
-    if (was_held_back(asked)) return !healthy(node);
+    if (was_held_back(asked) || runtime_.now.instant < known->congested_until)
+        return !healthy(node);
     if (healthy(node)) known->first_probe = runtime_.now.instant;
     suspect(node, "does not answer");
     return true;
 }
 
-void FailureDetector::check(const NodeId& node) {
+void FailureDetector::check(const NodeId& node, bool is_congested) {
     Peer* const known = peer(node);
-    const Instant recently = runtime_.now.instant - runtime_.options.replica_timeout / 4;
-    if (known == nullptr || !healthy(node) ||
-        std::max(known->last_answer, known->last_probe) > recently)
-        return;
-    known->last_probe = runtime_.now.instant;
-    runtime_.send(node, wire::Ping{runtime_.next_id()});
+    if (known == nullptr || !healthy(node)) return;
+    const Duration timeout = runtime_.options.replica_timeout;
+    if (is_congested) known->congested_until = known->last_answer + congested_timeouts * timeout;
+    if (known->last_answer <= runtime_.now.instant - timeout / 4) probe(node);
+}
+
+Instant FailureDetector::probe(const NodeId& node) {
+    Peer* const known = peer(node);
+    if (known == nullptr) return runtime_.now.instant;
+    if (known->last_probe <= runtime_.now.instant - runtime_.options.replica_timeout / 4)
+        send_probe(node, *known);
+    return known->last_probe;
+}
+
+void FailureDetector::send_probe(const NodeId& node, Peer& known) {
+    known.last_probe = runtime_.now.instant;
+    known.last_probe_id = runtime_.next_id();
+    runtime_.send(node, wire::Ping{known.last_probe_id});
+}
+
+void FailureDetector::on(const NodeId& node, const wire::Pong& pong) {
+    Peer* const known = peer(node);
+    if (known != nullptr && known->last_probe_id == pong.id) known->reached_at = known->last_probe;
+}
+
+Instant FailureDetector::reached_at(const NodeId& node) const {
+    const auto at = peers_.find(node);
+    return at == peers_.end() ? Instant{} : at->second.reached_at;
 }
 
 void FailureDetector::on_sent(unsigned shard, Instant stepped, Instant sent) {
@@ -147,8 +176,7 @@ void FailureDetector::tick() {
     for (auto& [node, next_probe] : suspects_) {
         if (next_probe > runtime_.now.instant) continue;
         next_probe = runtime_.now.instant + runtime_.options.probe_interval;
-        peers_[node].last_probe = runtime_.now.instant;
-        runtime_.send(node, wire::Ping{runtime_.next_id()});
+        send_probe(node, peers_[node]);
         runtime_.counters.add("liveness.probes");
     }
 }

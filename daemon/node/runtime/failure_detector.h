@@ -40,8 +40,14 @@ class FailureDetector final : public BackgroundPart {
     /// since. Returns whether it is suspected after the call.
     bool silent_since(const NodeId& node, Instant asked);
     /// A healthy node is late with an answer. Probes it, unless it has just answered or been
-    /// probed.
-    void check(const NodeId& node);
+    /// probed. `is_congested`: the probe will wait in a queue too, so the node gets more time.
+    void check(const NodeId& node, bool is_congested);
+    /// Probes the node, unless that has just been done. Returns when the probe was sent.
+    Instant probe(const NodeId& node);
+    void on(const NodeId& node, const wire::Pong& pong);
+    /// Returns when the last probe was sent that the node has answered. What was sent to it before
+    /// has arrived, or is lost.
+    [[nodiscard]] Instant reached_at(const NodeId& node) const;
     /// The messages of a shard's loop iteration have left. `stepped`: the time of the shard's last
     /// step. Each shard may call it for itself while the others take steps.
     void on_sent(unsigned shard, Instant stepped, Instant sent);
@@ -83,6 +89,9 @@ class FailureDetector final : public BackgroundPart {
         Instant last_heard;
         Instant last_answer;
         Instant last_probe;
+        std::uint64_t last_probe_id = 0;
+        Instant reached_at;
+        Instant congested_until;
         std::optional<Instant> first_probe;  ///< of a node that is suspected for its silence
         std::uint64_t run = 0;
         bool drained = false;
@@ -99,6 +108,7 @@ class FailureDetector final : public BackgroundPart {
     [[nodiscard]] bool was_held_back(Instant asked) const;
     /// Returns the entry of another member; null for the node itself and for unknown nodes.
     Peer* peer(const NodeId& node);
+    void send_probe(const NodeId& node, Peer& known);
     void suspect(const NodeId& node, const char* why);
 
     NodeRuntime& runtime_;

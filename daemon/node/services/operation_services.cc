@@ -122,4 +122,20 @@ Result<Quorum> OperationServices::quorum(std::uint32_t asked, Quorum::Kind stand
                   asked == 0 ? standard : nullptr);
 }
 
+bool OperationServices::takes_writes(const NodeId& owner) const {
+    return failure_detector.takes_writes(owner) && !windows.is_far_behind(owner);
+}
+
+NodeId OperationServices::register_coordinator(const Bytes& key, std::uint16_t partition,
+                                               bool is_addition) const {
+    const NodeId self = runtime.self();
+    // Additions come from many clients at once, and coordinators would get in each other's way.
+    const bool is_contended = is_addition || turns.is_contended(key);
+    if (!is_contended && runtime.routes.serves(self, partition) && takes_writes(self)) return self;
+    const auto owners = runtime.routes.owners(partition);
+    const auto first =
+        std::ranges::find_if(owners, [this](const NodeId& node) { return takes_writes(node); });
+    return first == owners.end() ? self : *first;
+}
+
 }  // namespace dynamo

@@ -45,6 +45,8 @@ struct ReplyBasis {
 };
 /// Of a write that W nodes hold durably.
 inline constexpr ReplyBasis durable_write{.after_write = true, .is_durable = true};
+/// Of a request that has not begun. It rests on nothing, so it waits for no sync.
+inline constexpr ReplyBasis early_refusal{.is_durable = true};
 
 struct OperationServices {
     NodeRuntime& runtime;
@@ -75,6 +77,12 @@ struct OperationServices {
     /// request's value; 0: the cluster's default. bad_request if it is more than N.
     [[nodiscard]] Result<Quorum> quorum(std::uint32_t asked, Quorum::Kind standard,
                                         std::uint16_t partition, std::string_view name) const;
+
+    /// Returns whether the owner should coordinate writes, if there is a choice.
+    [[nodiscard]] bool takes_writes(const NodeId& owner) const;
+    /// Returns the node that should coordinate a client's write of a consistent key.
+    [[nodiscard]] NodeId register_coordinator(const Bytes& key, std::uint16_t partition,
+                                              bool is_addition) const;
 
   private:
     [[nodiscard]] wire::ErrorReply counted(Error error);

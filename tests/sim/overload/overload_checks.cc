@@ -65,6 +65,8 @@ class LoadChecks {
                          {{burst.to.at + max_recovery}, whole_.to});
         const Figures all = figures(whole_);
         if (all.refused > 0) world_.marks.hit(Mark::burst_refused);
+        // A released client tries every node until its deadline, so an attempt is often open then.
+        if (record_.setup.released) return;
         require(
             static_cast<double>(all.in_doubt) <= max_in_doubt * static_cast<double>(all.failed()),
             rule::refusals, "all requests: " + describe(all));

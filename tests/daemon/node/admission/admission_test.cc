@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "daemon/node/runtime/message_parts.h"
 #include "libdynamo/base/overload.h"
 #include "tests/daemon/node/test_cluster.h"
 
@@ -14,12 +15,13 @@ namespace {
 
 using namespace std::chrono_literals;
 
-/// The first node gets 200 puts at once. Peers from `first_slow` on answer all but writes.
+/// The first node gets 200 puts at once. Peers from `first_slow` on answer no writes, and no
+/// probes in time: as if all that waited in the queue of a link.
 class BurstOfPuts {
   public:
-    explicit BurstOfPuts(std::size_t first_slow) {
+    explicit BurstOfPuts(std::size_t first_slow) : first_slow_(first_slow) {
         rig.filter = [first_slow](std::size_t from, std::size_t, const wire::PeerMessage& message) {
-            return from < first_slow || !std::holds_alternative<wire::WriteReply>(message);
+            return from < first_slow || !is_any_of<wire::WriteReply, wire::Pong>(message);
         };
         for (std::size_t at = 0; at < 200; ++at) {
             wire::PutRequest put;
@@ -30,6 +32,15 @@ class BurstOfPuts {
         rig.settle();
     }
 
+    /// Meanwhile the slow peers answer probes of long ago.
+    void pass(Duration time) {
+        for (Duration passed{0}; passed < time; passed += 10ms) {
+            for (std::size_t peer = first_slow_; peer < 3; ++peer)
+                rig.deliver(peer, 0, wire::Pong{1});
+            rig.pass(10ms);
+        }
+    }
+
     [[nodiscard]] static Bytes key(std::size_t at) { return "key:" + std::to_string(at); }
     /// Returns null if it has succeeded, or has no answer yet.
     [[nodiscard]] const wire::ErrorReply* error_of(std::size_t at) const {
@@ -38,11 +49,14 @@ class BurstOfPuts {
 
     TestCluster rig;
     std::vector<std::size_t> requests;
+
+  private:
+    std::size_t first_slow_;
 };
 
 TEST(admission, one_slow_owner_delays_nobody_and_gets_hints) {
     BurstOfPuts burst(2);
-    burst.rig.pass(390ms);
+    burst.pass(390ms);
     for (const std::size_t request : burst.requests)
         ASSERT_NE(std::get_if<wire::PutReply>(burst.rig.answer(request)), nullptr);
     EXPECT_GT(burst.rig.stat(0, "overload.spared"), 100);
@@ -54,7 +68,7 @@ TEST(admission, refuses_what_no_quorum_has_room_for_and_applies_none_of_it) {
     BurstOfPuts burst(1);
     EXPECT_GT(burst.rig.stat(0, "overload.waiting"), 150);
     EXPECT_EQ(burst.rig.get(0, "other"), "") << "reads wait apart";
-    burst.rig.pass(2100ms);
+    burst.pass(2100ms);
     std::size_t refused = 0;
     for (std::size_t at = 0; at < burst.requests.size(); ++at) {
         ASSERT_NE(burst.error_of(at), nullptr) << at;
@@ -71,6 +85,15 @@ TEST(admission, refuses_what_no_quorum_has_room_for_and_applies_none_of_it) {
     burst.rig.pass(6s);
     EXPECT_FALSE(burst.rig.put(0, "after", "v").empty());
     EXPECT_EQ(burst.rig.stat(0, "overload.link"), 0);
+}
+
+TEST(admission, takes_lost_writes_for_no_queue_once_a_probe_is_answered) {
+    BurstOfPuts burst(1);
+    burst.rig.filter = nullptr;
+    burst.rig.pass(1s);
+    EXPECT_EQ(burst.rig.stat(0, "overload.waiting"), 0);
+    for (const std::size_t request : burst.requests)
+        ASSERT_NE(std::get_if<wire::PutReply>(burst.rig.answer(request)), nullptr);
 }
 
 TEST(admission, answers_the_waiting_requests_when_the_node_stops) {

@@ -43,6 +43,20 @@ TEST(congestion_window, shrinks_to_what_is_done_in_the_allowed_time) {
     EXPECT_EQ(window.size(), CongestionWindow::least + 25'000);
 }
 
+TEST(congestion_window, doubles_while_slow_syncs_explain_the_whole_round_trip) {
+    CongestionWindow window(0);
+    window.learn({.took = 1000ms, .in_flight = 100'000}, 1050ms, 1025ms);
+    EXPECT_EQ(window.size(), CongestionWindow::least + 200'000);
+}
+
+TEST(congestion_window, keeps_its_size_when_messages_are_lost) {
+    CongestionWindow window(50'000);
+    for (std::uint64_t id = 1; id <= 3; ++id) window.sent(id, message_cost, first_sent + id * 1ms);
+    window.forget_before(first_sent + 3ms);
+    EXPECT_EQ(window.in_flight(), message_cost);
+    EXPECT_EQ(window.size(), CongestionWindow::least + 50'000);
+}
+
 TEST(congestion_window, grows_in_steps_however_quick_the_answer_is) {
     CongestionWindow window(0);
     send_and_learn(window, 1ms);

@@ -53,6 +53,28 @@ TEST(failure_detector, gives_a_full_timeout_from_the_end_of_a_slow_commit) {
     EXPECT_TRUE(work.failure_detector.silent_since(node_id(1), asked));
 }
 
+TEST(failure_detector, gives_a_congested_node_three_timeouts_from_its_last_answer) {
+    NodeFixture work(0, ring_of(3));
+    work.failure_detector.heard(node_id(1));
+    const Instant asked = work.runtime.now.instant;
+    work.pass(1199ms);
+    work.failure_detector.check(node_id(1), true);
+    EXPECT_FALSE(work.failure_detector.silent_since(node_id(1), asked));
+    work.pass(1ms);
+    work.failure_detector.check(node_id(1), true);
+    EXPECT_TRUE(work.failure_detector.silent_since(node_id(1), asked));
+}
+
+TEST(failure_detector, lets_many_late_requests_share_a_probe) {
+    NodeFixture work(0, ring_of(3));
+    work.pass(1s);
+    const Instant first = work.failure_detector.probe(node_id(1));
+    work.pass(99ms);
+    EXPECT_EQ(work.failure_detector.probe(node_id(1)), first);
+    work.pass(1ms);
+    EXPECT_EQ(work.failure_detector.probe(node_id(1)), first + 100ms);
+}
+
 TEST(failure_detector, takes_an_idle_shard_for_no_slow_one) {
     NodeFixture work(0, ring_of(3));
     work.pass(1s);
