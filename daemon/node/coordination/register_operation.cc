@@ -100,6 +100,7 @@ void RegisterOperation::begin() {
     version_ = routes.version(partition_);
     base_ = routes.base(partition_);
     began_ = services_.runtime.now.instant;
+    losses_ = services_.objects.lost_registers().losses();
     refused_.clear();
     asked_.clear();
     if (has_turn_) queues_.gather(batch_);
@@ -261,6 +262,10 @@ void RegisterOperation::take(const NodeId& from, const RegisterReply& reply) {
     if (!reply.granted) asked_.erase(from);
     const bool proposes = phase_ == Phase::accepting || phase_ == Phase::forgetting;
     if (!proposes && (accepts || (phase_ != Phase::looking && phase_ != Phase::promising))) return;
+    // This node's own vote may be gone. It has then copied the registers of the other voters,
+    // perhaps before this attempt had reached them.
+    if (phase_ != Phase::forgetting && losses_ != services_.objects.lost_registers().losses())
+        return rest();
     // This node's ring is older, and the next one begins the attempt again.
     if (reply.status == PeerStatusCode::not_owner) return;
     if (reply.status == PeerStatusCode::behind) return on_behind(from);

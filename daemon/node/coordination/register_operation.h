@@ -126,7 +126,8 @@ class RegisterOperation final : public Operation {
     std::uint64_t version_ = 0;
     std::uint64_t base_ = 0;
     int attempts_ = 0;
-    Instant began_;  ///< the present attempt
+    std::uint64_t losses_ = 0;  ///< of this node's registers, when the attempt began
+    Instant began_;             ///< the present attempt
     Instant asked_at_;
     Instant asks_behind_at_;
     Instant rests_until_;

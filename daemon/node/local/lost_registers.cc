@@ -53,7 +53,7 @@ Result<void> LostRegisters::read(Storage& storage) {
 }
 
 void LostRegisters::add(std::uint16_t partition) {
-    if (!noted_.contains(partition)) unnoted_.insert(partition);
+    if (!noted_.contains(partition) && unnoted_.insert(partition).second) ++losses_;
 }
 
 void LostRegisters::add_unknown(std::uint16_t partition) {

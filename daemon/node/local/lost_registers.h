@@ -42,6 +42,8 @@ class LostRegisters {
     [[nodiscard]] bool may_contain(std::uint16_t partition) const {
         return !is_known_ || noted_.contains(partition) || unnoted_.contains(partition);
     }
+    /// Grows with each loss, in whichever partition.
+    [[nodiscard]] std::uint64_t losses() const { return losses_; }
 
     [[nodiscard]] bool has_unnoted() const { return !unnoted_.empty(); }
     /// Notes the new losses, and drops what is left of their registers.
@@ -57,6 +59,7 @@ class LostRegisters {
     std::set<std::uint16_t> noted_;
     std::set<std::uint16_t> unnoted_;
     std::set<std::uint16_t> unknown_;
+    std::uint64_t losses_ = 0;
     bool is_known_ = false;
 };
 
