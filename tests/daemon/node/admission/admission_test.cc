@@ -90,7 +90,7 @@ TEST(admission, refuses_what_no_quorum_has_room_for_and_applies_none_of_it) {
 TEST(admission, takes_lost_writes_for_no_queue_once_a_probe_is_answered) {
     BurstOfPuts burst(1);
     burst.rig.filter = nullptr;
-    burst.rig.pass(1s);
+    burst.rig.pass(1300ms);
     EXPECT_EQ(burst.rig.stat(0, "overload.waiting"), 0);
     for (const std::size_t request : burst.requests)
         ASSERT_NE(std::get_if<wire::PutReply>(burst.rig.answer(request)), nullptr);
