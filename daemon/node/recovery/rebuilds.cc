@@ -18,10 +18,9 @@ constexpr std::size_t copies_head_bytes = sizeof(std::uint64_t) + 1;
 /// Notes that could not be read or written are tried again after this time.
 constexpr Duration notes_again = std::chrono::seconds(1);
 
-OwnCopy noted_own_copy(NodeRuntime& runtime, std::uint16_t partition) {
-    const Bytes kept =
-        runtime.storage.get(Table::notes(), kept_row).value_or(std::nullopt).value_or(Bytes{});
-    return kept.size() == set_bytes(runtime.routes.partitions()) && is_in(kept, partition)
+OwnCopy noted_own_copy(const std::optional<Bytes>& kept, const Routes& routes,
+                       std::uint16_t partition) {
+    return kept && kept->size() == set_bytes(routes.partitions()) && is_in(*kept, partition)
                ? OwnCopy::kept
                : OwnCopy::lost;
 }
@@ -128,6 +127,8 @@ Result<void> Rebuilds::read_notes() {
     if (!formed) return std::unexpected(formed.error());
     const auto noted = runtime_.storage.get(Table::notes(), rebuilding_row);
     if (!noted) return std::unexpected(noted.error());
+    const auto kept = runtime_.storage.get(Table::notes(), kept_row);
+    if (!kept) return std::unexpected(kept.error());
     const auto is_replaced = read_copies();
     if (!is_replaced) return std::unexpected(is_replaced.error());
     if (*is_replaced) lose_all();
@@ -135,7 +136,8 @@ Result<void> Rebuilds::read_notes() {
     const bool lost = !formed->has_value() || (noted->has_value() && (*noted)->size() != size);
     for (const std::uint16_t partition : runtime_.routes.served_by(runtime_.self()))
         if (lost || (noted->has_value() && is_in(**noted, partition)))
-            add(partition, lost ? OwnCopy::lost : noted_own_copy(runtime_, partition));
+            add(partition,
+                lost ? OwnCopy::lost : noted_own_copy(*kept, runtime_.routes, partition));
     if (!lost) return {};
     if (!formed->has_value()) lose_registers_and_hints();
     notes_due_ = true;
@@ -250,7 +252,8 @@ void Rebuilds::rolled_back() {
     for (auto& [partition, rebuild] : rebuilds_) start_over(rebuild);
     const auto formed = runtime_.storage.get(Table::notes(), formed_row);
     const auto noted = runtime_.storage.get(Table::notes(), rebuilding_row);
-    if (!formed || !noted || !stores_.read_lost_registers()) {
+    const auto kept = runtime_.storage.get(Table::notes(), kept_row);
+    if (!formed || !noted || !kept || !stores_.read_lost_registers()) {
         notes_due_ = true;
         return wait_for_notes();
     }
@@ -262,7 +265,8 @@ void Rebuilds::rolled_back() {
         !noted->has_value() || (*noted)->size() == set_bytes(runtime_.routes.partitions());
     for (const std::uint16_t partition : runtime_.routes.served_by(runtime_.self()))
         if (!whole || (noted->has_value() && is_in(**noted, partition)))
-            add(partition, whole ? noted_own_copy(runtime_, partition) : OwnCopy::lost);
+            add(partition,
+                whole ? noted_own_copy(*kept, runtime_.routes, partition) : OwnCopy::lost);
     // If there is no owner to copy from, there is nothing to wait for.
     (void)end_rebuilds();
     // What this step began to rebuild is not noted, and the new ring may not be either.
