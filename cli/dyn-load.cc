@@ -32,6 +32,7 @@
 #include "cli/load/record_loader.h"
 #include "cli/load/selection.h"
 #include "cli/load/settings.h"
+#include "libdynamo/base/overload.h"
 #include "libdynamo/bulk/pipeline.h"
 
 namespace dynamo::cli {
@@ -553,6 +554,12 @@ int LoadTool::run_dump(ChainInput& input, ResumeNote& note) {
     }
     if (!loaded) {
         return reporter.error(loaded.error(), {}, further);
+    }
+    // Only Ctrl-C makes a load give up in an overload.
+    if (stopped_ && interrupted() && is_overloaded(*stopped_)) {
+        return reporter.partial(
+            "interrupted" + (further.empty() ? "" : "; " + further) +
+            (done_ > 0 && may_have_changed_ ? "; later records may be loaded too" : ""));
     }
     if (stopped_) {
         if (may_have_changed_) {

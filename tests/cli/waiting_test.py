@@ -5,6 +5,8 @@
 """
 import concurrent.futures
 import pathlib
+import signal
+import subprocess
 import tempfile
 import unittest
 
@@ -58,6 +60,15 @@ class RefusedItems(unittest.TestCase):
         self.outlasts("keys", "dyn-dump", "--prefix", "k", "-o", "dump")
         self.outlasts("merge", "dyn-load", "--to-prefix", "copy:", "dump")
         self.assertEqual(self.tools.ok("dyn-get", "copy:k"), b"v")
+
+    def test_a_load_that_is_interrupted_while_it_waits_says_so(self):
+        self.tools.ok("dyn-dump", "-o", "dump")
+        self.proxy.errors = {"merge": BUSY}
+        with subprocess.Popen(["dyn-load", "--to-prefix", "copy:", "dump"], env=self.tools.environment,
+                              cwd=self.scratch, stderr=subprocess.PIPE) as load:
+            eventually(lambda: self.proxy.failures > 0, "it is refused")
+            load.send_signal(signal.SIGINT)
+            self.assertIn(b"dyn-load: interrupted", load.communicate(timeout=60)[1])
 
     def test_a_folder_waits(self):
         self.outlasts("get", "dyn-get", "--prefix", "", "--to-dir", "folder")
