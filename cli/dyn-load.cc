@@ -32,7 +32,6 @@
 #include "cli/load/record_loader.h"
 #include "cli/load/selection.h"
 #include "cli/load/settings.h"
-#include "libdynamo/base/overload.h"
 #include "libdynamo/bulk/pipeline.h"
 
 namespace dynamo::cli {
@@ -556,7 +555,7 @@ int LoadTool::run_dump(ChainInput& input, ResumeNote& note) {
         return reporter.error(loaded.error(), {}, further);
     }
     // Only Ctrl-C makes a load give up in an overload.
-    if (stopped_ && interrupted() && is_overloaded(*stopped_)) {
+    if (stopped_ && interrupted() && stopped_->code == Code::busy) {
         return reporter.partial(
             "interrupted" + (further.empty() ? "" : "; " + further) +
             (done_ > 0 && may_have_changed_ ? "; later records may be loaded too" : ""));
