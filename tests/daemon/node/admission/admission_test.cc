@@ -19,14 +19,15 @@ using namespace std::chrono_literals;
 /// probes in time: as if all that waited in the queue of a link.
 class BurstOfPuts {
   public:
-    explicit BurstOfPuts(std::size_t first_slow) : first_slow_(first_slow) {
+    explicit BurstOfPuts(std::size_t first_slow, std::size_t value_bytes = 4000)
+        : first_slow_(first_slow) {
         rig.filter = [first_slow](std::size_t from, std::size_t, const wire::PeerMessage& message) {
             return from < first_slow || !is_any_of<wire::WriteReply, wire::Pong>(message);
         };
         for (std::size_t at = 0; at < 200; ++at) {
             wire::PutRequest put;
             put.key = key(at);
-            put.value = Bytes(4000, 'v');
+            put.value = Bytes(value_bytes, 'v');
             requests.push_back(rig.ask(0, std::move(put)));
         }
         rig.settle();
@@ -88,12 +89,14 @@ TEST(admission, refuses_what_no_quorum_has_room_for_and_applies_none_of_it) {
 }
 
 TEST(admission, takes_lost_writes_for_no_queue_once_a_probe_is_answered) {
-    BurstOfPuts burst(1);
+    // These are too large to be sent again soon, so only probes get answers.
+    BurstOfPuts burst(1, 20'000);
+    const double begun = burst.rig.stat(0, "overload.admitted");
     burst.rig.filter = nullptr;
-    burst.rig.pass(1300ms);
-    EXPECT_EQ(burst.rig.stat(0, "overload.waiting"), 0);
-    for (const std::size_t request : burst.requests)
-        ASSERT_NE(std::get_if<wire::PutReply>(burst.rig.answer(request)), nullptr);
+    burst.rig.pass(390ms);
+    EXPECT_EQ(burst.rig.stat(0, "overload.admitted"), begun);
+    burst.rig.pass(360ms);
+    EXPECT_GT(burst.rig.stat(0, "overload.admitted"), 10 * begun);
 }
 
 TEST(admission, answers_the_waiting_requests_when_the_node_stops) {
