@@ -426,7 +426,7 @@ Result<bool> BdbStorage::repack(const Upkeep& upkeep) {
     const std::uint64_t room = now->free_bytes - std::min(now->free_bytes, upkeep.least_free);
     if (!repack_.is_copying(room)) return repack_.look(room, upkeep.is_short);
     if (auto begun = begin(); !begun) return std::unexpected(begun.error());
-    if (auto copied = repack_.copy_some(transaction_); !copied) {
+    if (auto copied = repack_.copy_some(transaction_, upkeep.is_short); !copied) {
         rollback();
         return std::unexpected(copied.error());
     }

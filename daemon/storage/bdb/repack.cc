@@ -17,9 +17,10 @@ namespace {
 
 /// Smaller files are left as they are.
 constexpr std::uint64_t least_file_bytes = 256u << 10;
-/// Pages that an estimate is made from: enough for some 6 % of the file. If none is in memory, all
-/// requests wait for some 5 ms.
+/// Pages that an estimate is made from: enough for some 6 % of the file.
 constexpr std::uint64_t pages_in_sample = 64;
+/// All requests wait for a step, so it ends after this many times StorageOptions::slow_read.
+constexpr int slow_reads_per_step = 40;
 /// Hints come and go in bulk, and are in one file.
 constexpr std::size_t looks_per_hints = 8;
 constexpr std::size_t max_tables_skipped = 32;
@@ -62,7 +63,14 @@ Error BdbRepack::error(int code, Table table) const {
     return environment_.error(code, "copy " + tables_.file_of(table));
 }
 
-Result<BdbRepack::Space> BdbRepack::estimate(Table table, Db& db) {
+BdbRepack::Clock::time_point BdbRepack::end_of_step(bool is_short) const {
+    if (is_short) return Clock::time_point::max();
+    return Clock::now() + slow_reads_per_step * environment_.options().slow_read;
+}
+
+Result<std::optional<BdbRepack::Space>> BdbRepack::estimate(Sample& sample, Db& db,
+                                                            Clock::time_point until) {
+    const Table table = sample.table;
     u_int32_t page_bytes = 0;
     db_pgno_t last = 0;
     (void)db.get_pagesize(&page_bytes);
@@ -70,8 +78,9 @@ Result<BdbRepack::Space> BdbRepack::estimate(Table table, Db& db) {
     if (const int code = file.get_last_pgno(&last)) return std::unexpected(error(code, table));
     const std::uint64_t pages = std::uint64_t{last} + 1;
     const std::uint64_t looks = std::min(pages, pages_in_sample);
-    std::uint64_t used = 0;
-    for (std::uint64_t look = 0; look < looks; ++look) {
+    for (const std::uint64_t before = sample.pages; sample.pages < looks; ++sample.pages) {
+        if (sample.pages > before && Clock::now() >= until) return std::nullopt;
+        const std::uint64_t look = sample.pages;
         const std::uint64_t first = look * pages / looks;
         const std::uint64_t end = (look + 1) * pages / looks;
         auto number = static_cast<db_pgno_t>(first + random_.below(end - first));
@@ -79,16 +88,16 @@ Result<BdbRepack::Space> BdbRepack::estimate(Table table, Db& db) {
         const int code = sparing_unsynced_pages(
             [&] { return file.get(&number, nullptr, 0, static_cast<void*>(&page)); });
         if (code == DB_PAGE_NOTFOUND) {  // it was never written
-            used += page_bytes;
+            sample.used_bytes += page_bytes;
             continue;
         }
         if (code != 0) return std::unexpected(error(code, table));
-        used += used_bytes_of(static_cast<const char*>(page), page_bytes);
+        sample.used_bytes += used_bytes_of(static_cast<const char*>(page), page_bytes);
         // These pages must not drive others out of the cache.
         if (const int failed = file.put(page, DB_PRIORITY_VERY_LOW, 0))
             return std::unexpected(error(failed, table));
     }
-    return Space{pages * page_bytes, used * pages / looks};
+    return Space{pages * page_bytes, sample.used_bytes * pages / sample.pages};
 }
 
 bool BdbRepack::is_copying(std::uint64_t room) const {
@@ -128,14 +137,23 @@ Result<bool> BdbRepack::look(std::uint64_t room, bool is_short) {
         tables_.remove(copy_->table, std::move(copy_->file));
         copy_.reset();
     }
-    const auto next = next_table();
-    if (!next) return false;
-    const Table table = *next;
+    auto sample = std::exchange(sample_, std::nullopt);
+    if (!sample || !may_have_gaps(sample->table)) {
+        const auto next = next_table();
+        if (!next) return false;
+        sample = Sample{.table = *next};
+    }
+    const Table table = sample->table;
     const bool is_at_rest = tables_.quiet_for(table) >= environment_.options().at_rest_after;
     const auto db = tables_.to_read(table);
     if (!db) return std::unexpected(db.error());
-    const auto space = estimate(table, **db);
-    if (!space) return std::unexpected(space.error());
+    const auto estimated = estimate(*sample, **db, end_of_step(is_short));
+    if (!estimated) return std::unexpected(estimated.error());
+    const std::optional<Space>& space = *estimated;
+    if (!space) {
+        sample_ = sample;
+        return true;
+    }
     const bool wants_all = is_short || is_at_rest;
     if (!is_worth_it(space->all, space->used, wants_all)) {
         if (wants_all) tables_.note_dense(table);
@@ -149,7 +167,8 @@ Result<bool> BdbRepack::look(std::uint64_t room, bool is_short) {
     return true;
 }
 
-Result<void> BdbRepack::copy_some(DbTxn* transaction) {
+Result<void> BdbRepack::copy_some(DbTxn* transaction, bool is_short) {
+    const Clock::time_point until = end_of_step(is_short);
     const PutOffLogSync writing;
     Copy& copy = *copy_;
     const auto db = tables_.to_read(copy.table);
@@ -165,6 +184,7 @@ Result<void> BdbRepack::copy_some(DbTxn* transaction) {
     std::size_t rows = 0;
     std::size_t bytes = 0;
     while (code == 0 && rows < rows_at_once && bytes < bytes_at_once) {
+        if (rows > 0 && Clock::now() >= until) break;
         const SpareUnsyncedPages copying;
         code = copy.file.handle->put(transaction, &key, &value, 0);
         if (code != 0) break;

@@ -12,12 +12,16 @@
 // How much of a file is used is estimated from some of its pages. Rows would not tell: a few large
 // ones may take most of the space.
 //
+// On a disk with slow reads an estimate takes many steps, and a step copies fewer rows. That does
+// not hold while the disk is nearly full.
+//
 // Threads: one owner at a time
 // Errors:  as storage.h
 #pragma once
 
 #include <db_cxx.h>
 
+#include <chrono>
 #include <cstdint>
 #include <optional>
 
@@ -33,13 +37,13 @@ class BdbRepack {
     BdbRepack(BdbEnvironment& environment, BdbTables& tables)
         : environment_(environment), tables_(tables) {}
 
-    /// Called between transactions. Looks at one table after the other, one in each call; returns
-    /// whether this one is copied from now on. `room`: how many bytes a copy and its log may take.
+    /// Called between transactions. Looks at one table after the other; returns whether this one
+    /// needs more work. `room`: how many bytes a copy and its log may take.
     [[nodiscard]] Result<bool> look(std::uint64_t room, bool is_short);
     /// Whether rows are to be copied; not if there is no room for them any more.
     [[nodiscard]] bool is_copying(std::uint64_t room) const;
     /// Copies the next rows. With the last one, the copy becomes the table.
-    [[nodiscard]] Result<void> copy_some(DbTxn* transaction);
+    [[nodiscard]] Result<void> copy_some(DbTxn* transaction, bool is_short);
 
     /// Called after each change of a table: makes it in the copy too, if that has the row already.
     [[nodiscard]] Result<void> also_put(DbTxn* transaction, Table table, BytesView key,
@@ -52,6 +56,13 @@ class BdbRepack {
     void rolled_back();
 
   private:
+    using Clock = std::chrono::steady_clock;
+    /// The pages of a table that an estimate has read so far.
+    struct Sample {
+        Table table;
+        std::uint64_t pages = 0;
+        std::uint64_t used_bytes = 0;
+    };
     struct Copy {
         Table table;
         BdbTables::NewFile file;
@@ -71,7 +82,10 @@ class BdbRepack {
     [[nodiscard]] Result<bool> await_file();
     [[nodiscard]] bool may_have_gaps(Table table) const;
     [[nodiscard]] std::optional<Table> next_table();
-    [[nodiscard]] Result<Space> estimate(Table table, Db& db);
+    [[nodiscard]] Clock::time_point end_of_step(bool is_short) const;
+    /// Adds pages to the sample, one at least. Returns none if it is not complete in time.
+    [[nodiscard]] Result<std::optional<Space>> estimate(Sample& sample, Db& db,
+                                                        Clock::time_point until);
     [[nodiscard]] bool has(Table table, BytesView key) const;
     [[nodiscard]] Error error(int code, Table table) const;
 
@@ -79,6 +93,7 @@ class BdbRepack {
     BdbTables& tables_;
     std::size_t next_ = 0;  ///< number of the table that look() sees next
     std::size_t looks_ = 0;
+    std::optional<Sample> sample_;
     std::optional<Copy> copy_;
     Random random_{1};  ///< chooses pages
 };

@@ -96,6 +96,21 @@ TEST_F(bdb_repack, gives_back_what_erased_rows_have_left) {
     EXPECT_TRUE(checked) << checked.error().message;
 }
 
+TEST_F(bdb_repack, reads_one_page_or_row_in_each_step_if_reads_are_slow) {
+    options_.slow_read = {};
+    open();
+    const std::uint64_t full = fill_and_erase(20000, 100);
+    for (int page = 1; page < 64; ++page) ASSERT_TRUE(storage_->tidy({}).value());
+    EXPECT_EQ(files_with("objects-0001").size(), 1u) << "the estimate needs one more page";
+    std::size_t steps = 0;
+    while (storage_->tidy({}).value()) ++steps;
+    EXPECT_GT(steps, model_.size());
+    tidy();
+    reopen();
+    EXPECT_LT(file_bytes(), full / 5);
+    EXPECT_EQ(stored(), model_);
+}
+
 TEST_F(bdb_repack, gives_back_the_pages_of_large_values) {
     open();
     const std::uint64_t full = fill_and_erase(900, 20000);
