@@ -171,8 +171,15 @@ bool Windows::is_costly_to_repeat(const NodeId& node, Instant sent) const {
     return window.holds(sent) && window.in_flight() > max_repeated_cost;
 }
 
+/// Hints would keep up a queue for as long as there are any. The answers to the peer's own requests
+/// wait in it too, so the peer would refuse a load that it can serve.
 std::size_t Windows::share_of_hints(const NodeId& node) const {
-    return peer_of(node).of(Traffic::writes).size() / 2;
+    const Peer& peer = peer_of(node);
+    const CongestionWindow& window = peer.of(Traffic::writes);
+    const Duration unqueued =
+        DiskBacklog::unqueued_for(failure_detector_.pressure_of(node).sync_time, queueing()) +
+        2 * peer.distance.value();
+    return window.size() / (window.last_round_trip() > unqueued ? 8 : 2);
 }
 
 void Windows::tick() {

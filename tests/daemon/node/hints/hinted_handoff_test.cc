@@ -156,6 +156,25 @@ TEST(handback, keeps_a_bounded_number_on_the_way_and_goes_on_as_they_land) {
     EXPECT_EQ(keeper.objects.hints_held(), 0u);
 }
 
+TEST(handback, sends_fewer_while_its_owner_has_a_queue) {
+    Keeper keeper;
+    const NodeId owner = node_id(1);
+    const auto answer_after = [&](Duration delay) {
+        keeper.windows.sent(owner, Traffic::writes, 1, 64U << 10);
+        keeper.pass(delay);
+        keeper.windows.answered(owner, Traffic::writes, 1);
+    };
+    answer_after(Duration{0});
+    const std::size_t share = keeper.windows.share_of_hints(owner);
+    // That is late, but not so late that the window shrinks.
+    answer_after(keeper.windows.queueing() / 2);
+    for (unsigned i = 0; i < 60; ++i)
+        keeper.keep(keeper.key_of(owner, i), object(std::string(share / 20, 'x')), owner);
+    EXPECT_LE(keeper.tick().size(), 5u);
+    answer_after(Duration{0});
+    EXPECT_GE(keeper.windows.share_of_hints(owner), share);
+}
+
 TEST(handback, bounds_the_bytes_on_the_way_too_but_lets_one_large_hint_pass) {
     Keeper keeper;
     const std::string large(3u << 20, 'x');
