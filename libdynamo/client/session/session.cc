@@ -452,7 +452,7 @@ void Session::on_silence(Ticket ticket, Request& request, Instant now) {
     const Duration delay = request.write ? Duration{0} : response_time_.repeat_delay(now);
     if (const Instant from = std::min(silent_from(request) + delay, request.patient_until);
         now < from)
-        return set_wake(ticket, request, from);
+        return await_answer(ticket, request, from, now);
     if (request.write && now >= request.patient_until) allow_for_slow_disks(request);
     const bool early = now < request.patient_until;
     for (const auto id : request.state.open_attempts()) {
@@ -462,7 +462,7 @@ void Session::on_silence(Ticket ticket, Request& request, Instant now) {
     }
     // A write is not sent twice just to be early.
     if (early && !wire::traits_of(request.body).repeatable)
-        return set_wake(ticket, request, request.patient_until);
+        return await_answer(ticket, request, request.patient_until, now);
     // The attempts stay open: the first answer ends the request.
     if (!may_repeat(request) ||
         (!request.retries.has_transient_failure() && !next_for(request, now)))

@@ -229,6 +229,9 @@ class Session {
     void take_reply(EndpointIndex index, wire::Reply&& reply, Instant now);
     void on_woken(Ticket ticket, Request& request, Instant now);
     void on_slow_connect(Ticket ticket, Request& request, Instant now);
+    /// The request waits for its answer until `due`. Shortly before a write would be resent, its
+    /// daemon is asked whether the disk is the reason.
+    void await_answer(Ticket ticket, Request& request, Instant due, Instant now);
     /// Postpones the resend of a write whose daemon is up, and waits for its disk.
     void allow_for_slow_disks(Request& request) const;
     void on_silence(Ticket ticket, Request& request, Instant now);

@@ -17,6 +17,7 @@ constexpr Duration greeting_lasts = std::chrono::seconds(60);
 constexpr Duration min_greeting_age = std::chrono::milliseconds(100);
 /// A short silence is a sync or a checkpoint, and would only delay the next writes.
 constexpr Duration min_silence = std::chrono::milliseconds(100);
+constexpr Duration time_for_hello = std::chrono::milliseconds(100);
 constexpr Duration max_clock_error = std::chrono::milliseconds(50);
 constexpr Duration max_resend_delay = std::chrono::seconds(2);
 /// A daemon that has missed a window says so at its end, which leaves nothing in doubt.
@@ -119,8 +120,19 @@ void Session::send_write(Ticket ticket, Request& request, EndpointIndex index, I
     if (request.write->may_resend())
         request.patient_until = std::max(request.write->open_until() + refusal_delay,
                                          now + std::min(request.timeout / 4, max_resend_delay));
-    set_wake(ticket, request, silent_from(request));
+    await_answer(ticket, request, silent_from(request), now);
     if (is_greeting_old) greet(index, now);
+}
+
+void Session::await_answer(Ticket ticket, Request& request, Instant due, Instant now) {
+    if (!request.write || !request.write->may_resend() || !request.state.has_open_attempts())
+        return set_wake(ticket, request, due);
+    const Instant greets_at = request.patient_until - time_for_hello;
+    set_wake(ticket, request, now < greets_at ? std::min(due, greets_at) : due);
+    if (now < greets_at) return;
+    const EndpointIndex index = attempts_.at(request.state.open_attempts().back()).endpoint;
+    const std::optional<Greeting>& greeting = endpoints_[index].greeting;
+    if (greeting && now >= greeting->at + min_greeting_age) greet(index, now);
 }
 
 /// A resend would wait for the same disks, and for two more syncs than the first attempt.

@@ -153,6 +153,11 @@ Session::Send SessionTest::sent_to(const std::string& address) {
     return all.front();
 }
 
+void SessionTest::pass_until_resend(const std::string& address) {
+    pass(std::chrono::milliseconds(499));
+    EXPECT_EQ(wire::op_of(sent_to(address).request.body), "hello");
+}
+
 std::optional<Session::Completion> SessionTest::completion(Ticket ticket) {
     gather();
     const auto found = std::ranges::find(completions_, ticket, &Session::Completion::ticket);

@@ -41,6 +41,9 @@ class SessionTest : public testing::Test {
     std::vector<Session::Send> sends();
     /// The one request that was sent, and to this address.
     Session::Send sent_to(const std::string& address);
+    /// Passes the time for which a write waits before its resend, less one millisecond. Its daemon
+    /// must be sent a hello and nothing else, and does not answer.
+    void pass_until_resend(const std::string& address);
     std::optional<Session::Completion> completion(Ticket ticket);
     Error failure(Ticket ticket);
 

@@ -4,6 +4,7 @@
 #include <set>
 
 #include "libdynamo/base/overload.h"
+#include "libdynamo/base/sync_limits.h"
 #include "session_fixture.h"
 
 namespace dynamo {
@@ -141,6 +142,17 @@ TEST_F(Overload, neither_resends_nor_hedges_without_budget_and_takes_the_late_an
     reply(sent[0], wire::PutReply{});
     reply(sent[1], wire::GetReply{});
     for (const Ticket ticket : tickets) EXPECT_TRUE(completion(ticket).value().result);
+}
+
+TEST_F(Overload, asks_before_a_resend_whether_syncs_have_become_slow) {
+    greeting_->features.emplace_back(long_syncs_feature);
+    const Ticket ticket = put();
+    const auto sent = calls();
+    ASSERT_EQ(sent.size(), 1U);
+    for (const Instant end = now_ + milliseconds(1400); now_ < end; pass(milliseconds(10)))
+        ASSERT_TRUE(calls().empty());
+    reply(sent[0], wire::PutReply{});
+    EXPECT_TRUE(completion(ticket).value().result);
 }
 
 TEST_F(Overload, fails_over_from_a_closed_connection_without_budget) {

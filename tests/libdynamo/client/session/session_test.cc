@@ -257,7 +257,8 @@ TEST_F(session, may_have_applied_a_resent_put_whatever_the_second_node_says) {
         const auto ticket = put();
         connected("s1:7100");
         sent_to("s1:7100");
-        pass(milliseconds(1000));
+        pass_until_resend("s1:7100");
+        pass(milliseconds(501));
         connected("s2:7100");
         reply_error(sent_to("s2:7100"), code);
         pass(milliseconds(1000));
@@ -381,8 +382,7 @@ TEST_F(session, reads_elsewhere_soon_after_an_answer_is_late) {
     EXPECT_TRUE(completion(ticket)->result);
     const auto write = put();
     sent_to("s2:7100");
-    pass(milliseconds(499));
-    EXPECT_TRUE(sends().empty()) << "a write is not sent twice just to be early";
+    pass_until_resend("s2:7100");
     EXPECT_FALSE(completion(write));
 }
 
@@ -431,7 +431,8 @@ TEST_F(session, trusts_a_silent_node_again_once_it_answers) {
     put();
     connected("s1:7100");
     const auto late = sent_to("s1:7100");
-    pass(milliseconds(2000));
+    pass_until_resend("s1:7100");
+    pass(milliseconds(1501));
     reply(late, wire::PutReply{});
     put();
     sent_to("s1:7100");

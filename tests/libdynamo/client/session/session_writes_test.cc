@@ -29,7 +29,8 @@ class Writes : public SessionTest {
     /// Returns the first attempt and the resend, neither of which is answered yet.
     std::pair<Session::Send, Session::Send> two_attempts() {
         const auto first = begin();
-        pass(milliseconds(500));
+        pass_until_resend("s1:7100");
+        pass(milliseconds(1));
         connected("s2:7100");
         return {first, sent_to("s2:7100")};
     }
@@ -90,10 +91,7 @@ TEST_F(Writes, are_resent_soon_although_a_pause_has_held_up_the_hello) {
 }
 
 TEST_F(Writes, return_only_when_no_attempt_can_read_any_more) {
-    const auto slow = begin();
-    pass(milliseconds(500));
-    connected("s2:7100");
-    sent_to("s2:7100");
+    const auto slow = two_attempts().first;
     reply(slow, wire::PutReply{});
     pass(window - milliseconds(1));
     EXPECT_FALSE(completion(ticket_));
@@ -177,7 +175,8 @@ TEST_F(Writes, stay_in_doubt_when_the_daemon_says_so_before_the_last_attempt) {
     open(with_seeds({"s1:7100", "s2:7100", "s3:7100"}));
     begin();
     const auto second = resend();
-    pass(milliseconds(500));
+    pass_until_resend("s2:7100");
+    pass(milliseconds(1));
     connected("s3:7100");
     const auto third = sent_to("s3:7100");
     wire::ErrorReply never = wire::to_reply({Code::conflict, "it has changed"});
