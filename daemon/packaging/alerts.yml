@@ -73,7 +73,7 @@ groups:
           summary: 'the disk of {{ $labels.node }} has damaged data'
           next: 'see "A disk has damaged data" in dynamo-troubleshooting(7)'
       - alert: DynamoTablesSalvaged
-        # For a day after each salvage. increase() would miss the first one, which creates the counter.
+        # For a day after each salvage. increase() would miss one during the start of the daemon.
         expr: >-
           dynamo_storage_salvaged_tables_total > 0
           unless dynamo_storage_salvaged_tables_total == dynamo_storage_salvaged_tables_total offset 1d

@@ -99,6 +99,11 @@ class Statistics(Tools):
         self.assertRegex(self.ok("dyn-top", "--once").decode(),
                          r"(?m)^! n3 at \S+ does not answer\n  start it")
 
+    def test_counters_exist_before_their_first_event(self):
+        self.ok("dyn-cluster", "restart", "n2", "--wait", "60s")
+        for name in ("put.count", "touch.count", "errors.lost", "storage.salvaged_tables", "peers.malformed"):
+            self.assertEqual(self.ok("dyn-stats", "--node", "n2", "--format", "tsv", name).decode(), f"n2\t{name}\t0\n")
+
     def test_the_page_explains_all_of_them(self):
         page = (pathlib.Path(__file__).resolve().parents[2] / "man/dyn-stats.1").read_text()
         explained = [name for row in re.findall(r"^\.It Li (.*)$", page, re.MULTILINE)

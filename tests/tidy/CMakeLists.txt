@@ -9,6 +9,7 @@ dynamo_add_test(NAME tidy_layers_self_test COMMAND ${Python3_EXECUTABLE} ${here}
 dynamo_add_test(NAME tidy_house COMMAND ${Python3_EXECUTABLE} ${here}/house.py ${sources})
 dynamo_add_test(NAME tidy_format COMMAND ${here}/format.sh)
 dynamo_add_test(NAME tidy_manual COMMAND ${Python3_EXECUTABLE} ${here}/manual_test.py)
+dynamo_add_test(NAME tidy_counters COMMAND ${Python3_EXECUTABLE} ${here}/counters_test.py)
 dynamo_add_test(NAME tidy_sanitizers COMMAND ${Python3_EXECUTABLE} ${here}/sanitizers_test.py)
 
 # The first command of a newcomer must not lean on what only the second one installs.

@@ -75,7 +75,7 @@ std::optional<NodeChanges> changes_of(const NodeStats& before, const NodeStats& 
         if (kind == StatKind::quantile || kind == StatKind::peak) {
             continue;
         }
-        // A counter appears with its first event, so it was 0 before.
+        // Older daemons list a counter only after its first event, so it was 0 before.
         const auto found = before.stats->find(name);
         const double difference = value - (found == before.stats->end() ? 0 : found->second);
         changes.restarted = changes.restarted || (kind == StatKind::counter && difference < 0);

@@ -4,6 +4,7 @@
 #include <cstdlib>
 #include <optional>
 
+#include "daemon/node/answers/counter_names.h"
 #include "daemon/node/anti_entropy/anti_entropy.h"
 #include "daemon/node/comparison/jobs.h"
 #include "daemon/node/gc/tombstone_count.h"
@@ -214,6 +215,7 @@ Result<wire::StatsReply> answer(const NodeView& node, const wire::StatsRequest&)
     add("moves.rate", node.runtime.throttle.move_rate(node.runtime.now.instant));
     add("requests.recent_p99", pace.p99_us);
     for (const auto& [name, value] : node.runtime.load.gauges) stats.push_back({name, value});
+    add_unused_counters(stats);
     std::ranges::sort(stats, {}, &wire::Stat::name);
     return wire::StatsReply{std::move(stats)};
 }
