@@ -20,7 +20,8 @@ constexpr unsigned max_script_lines_per_tick = 20;
 
 constexpr auto refusal_beginnings = std::to_array<std::string_view>(
     {"NOPERM ", "READONLY ", "TOOBIG ", "MISCONF ", "ERR unknown command", "ERR unknown subcommand",
-     "ERR Unknown Redis command", "ERR DB index"});
+     "ERR Unknown Redis command", "ERR DB index",
+     "EXECABORT Transaction discarded because dyn-redis"});
 
 /// Returns its first word, if that can be a part of a field of INFO.
 std::string class_in(const std::string& error) {

@@ -62,6 +62,7 @@ std::span<const Session::Command> Session::commands() {
              own.has_quit_ = true;
              return Reply::ok();
          }},
+        {{"watch", -2}, transaction, [](Session& own, Words&) -> Plan { return own.watch(); }},
         {{"multi", 1}, transaction, [](Session& own, Words&) -> Plan { return own.multi(); }},
         {{"discard", 1}, transaction, [](Session& own, Words&) -> Plan { return own.discard(); }},
         {{"exec", 1}, transaction, [](Session& own, Words&) { return own.exec(); }},
@@ -138,7 +139,6 @@ Call Session::prepare(Words words, bool is_pipelined) {
 
     if (auto refused = refusal(words, signature, kind)) {
         if (transaction_) transaction_->has_failed = true;
-        if (words.front() == "watch") has_tried_to_watch_ = true;
         call.plan = std::move(*refused);
     } else if (kind == Command::Kind::transaction) {
         call.plan = command->plan(*this, words);

@@ -62,6 +62,7 @@ class Session {
     [[nodiscard]] Reply enqueue(Transaction& transaction, Words words, std::size_t bytes) const;
 
     [[nodiscard]] Reply multi();
+    [[nodiscard]] Reply watch();
     [[nodiscard]] Reply unwatch();
     [[nodiscard]] Reply discard();
     [[nodiscard]] Plan exec();
@@ -79,8 +80,7 @@ class Session {
     std::uint64_t id_;
     bool is_admitted_;
     std::optional<Database> database_;  ///< none after a SELECT that was refused
-    /// The caller may have missed the refusal, and its next transaction would run unguarded.
-    bool has_tried_to_watch_ = false;
+    bool is_watching_ = false;          ///< the next EXEC fails, because it would run unguarded
     bool has_quit_ = false;
     int protocol_ = 2;
     std::optional<std::string> name_;

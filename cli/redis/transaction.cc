@@ -1,4 +1,5 @@
-// MULTI, EXEC and DISCARD. The plans of a transaction become one, which is atomic on each key.
+// MULTI, EXEC, DISCARD and WATCH. The plans of a transaction become one, which is atomic on each
+// key.
 #include <algorithm>
 
 #include "cli/redis/commands/failures.h"
@@ -58,8 +59,16 @@ Reply Session::multi() {
     return Reply::ok();
 }
 
+/// Only the EXEC is refused. After an error here a client would not send UNWATCH, so the next user
+/// of its connection would fail; or it would miss the error, and run its transaction unguarded.
+Reply Session::watch() {
+    if (transaction_) return Reply::error("ERR WATCH inside MULTI is not allowed");
+    is_watching_ = true;
+    return Reply::ok();
+}
+
 Reply Session::unwatch() {
-    has_tried_to_watch_ = false;
+    is_watching_ = false;
     return Reply::ok();
 }
 
@@ -72,7 +81,7 @@ Reply Session::discard() {
 Plan Session::exec() {
     auto transaction = std::exchange(transaction_, std::nullopt);
     if (!transaction) return Reply::error("ERR EXEC without MULTI");
-    if (std::exchange(has_tried_to_watch_, false))
+    if (std::exchange(is_watching_, false))
         return Reply::error("EXECABORT Transaction discarded because dyn-redis has no WATCH.");
     if (transaction->has_failed)
         return Reply::error("EXECABORT Transaction discarded because of previous errors.");

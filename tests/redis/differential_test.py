@@ -158,6 +158,12 @@ class Differential(Gateways):
         self.places = self.serve(prefix, "--allow-flush", *options), place
         return [self.connect(place) for place in self.places]
 
+    def test_floats_have_the_same_digits(self):
+        ours, theirs = self.pair("one:floats:")
+        for number in ("1e-20", "-9e-19", "5e-18", "6e-18", "1e-17", "0.1", "-0.05", "1e17", "1e4000", "-1e4932"):
+            for _ in range(2):
+                self.assertEqual(ours("incrbyfloat", number, number), theirs("incrbyfloat", number, number))
+
     def compare(self, prefix, protocol, depth=1, options=()):
         """`depth`: commands that are sent together."""
         ours, theirs = self.pair(prefix, *options)

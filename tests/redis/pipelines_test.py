@@ -100,6 +100,9 @@ class RedisPipelines(Gateways):
         transaction = [("multi",), ("incr", "k"), ("exec",)]
         self.fails(redis.pipeline([("watch", "k"), *transaction])[-1], "EXECABORT")
         self.assertEqual(redis.pipeline([("watch", "k"), ("unwatch",), *transaction])[-1], ("*", [(":", 1)]))
+        self.assertEqual([redis(*words) for words in (("watch", "k"), *transaction[:2])][0], OK)
+        self.fails(redis("exec"), "EXECABORT")
+        self.assertEqual(redis.pipeline(transaction)[-1], ("*", [(":", 2)]))
 
     def test_where_the_last_write_wins_no_transaction_takes_a_value(self):
         usual, strict = (self.connect(self.serve("last:", *options)) for options in ((), ("--atomic-only",)))

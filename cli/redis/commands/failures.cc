@@ -9,7 +9,7 @@ namespace {
 constexpr std::string_view unserved_commands =
     " bitcount bitfield bitop bitpos copy dump flushall getbit getrange move msetnx randomkey "
     "rename"
-    " renamenx restore setbit setrange sort swapdb touch watch"
+    " renamenx restore setbit setrange sort swapdb touch"
     " hdel hexists hget hgetall hincrby hincrbyfloat hkeys hlen hmget hmset hrandfield hscan hset"
     " hsetnx hstrlen hvals"
     " blmove blmpop blpop brpop brpoplpush lindex linsert llen lmove lmpop lpop lpos lpush lpushx"
@@ -62,8 +62,8 @@ bool is_unserved(const std::string& lower_case_name) {
 Reply unknown_command(const std::string& name) {
     const std::string text =
         "unknown command '" + shortened(name) +
-        "': dyn-redis serves most commands on strings, and no lists, hashes, sets, streams, "
-        "pub/sub or WATCH; see dyn-redis(1)";
+        "': dyn-redis serves most commands on strings, and no lists, hashes, sets, streams "
+        "or pub/sub; see dyn-redis(1)";
     if (is_unserved(name)) return not_permitted(text);
     return Reply::error("ERR " + text);
 }

@@ -1,10 +1,9 @@
 // The commands on strings and their expiry, with the replies of Redis 7.0.
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <array>
 #include <cerrno>
 #include <cmath>
+#include <cstdio>
 #include <cstdlib>
 #include <expected>
 
@@ -244,8 +243,16 @@ Plan incr(Words& words) {
     return std::move(plan).atomic();
 }
 
+constexpr std::size_t max_float_bytes = 5U << 10;
+
+/// With printf, as Redis: fmt rounds very small and very large long doubles wrongly.
+std::string fixed_text(long double number) {
+    std::array<char, max_float_bytes> text{};
+    std::snprintf(text.data(), text.size(), "%.17Lf", number);
+    return text.data();
+}
+
 std::optional<long double> float_in(const std::string& text) {
-    constexpr std::size_t max_float_bytes = 5U << 10;
     if (text.empty() || text.size() >= max_float_bytes ||
         std::isspace(static_cast<unsigned char>(text.front())) != 0)
         return std::nullopt;
@@ -265,7 +272,7 @@ Plan incrbyfloat(Words& words) {
                     if (!before || !by) return Reply::error("ERR value is not a valid float");
                     if (!std::isfinite(*before + *by))
                         return Reply::error("ERR increment would produce NaN or Infinity");
-                    std::string total = fmt::format("{:.17f}", *before + *by);
+                    std::string total = fixed_text(*before + *by);
                     total.erase(total.find_last_not_of('0') + 1);
                     if (total.ends_with('.')) total.pop_back();
                     entry.set(total == "-0" ? "0" : total);
