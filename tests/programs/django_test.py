@@ -69,6 +69,19 @@ class DjangoCalls(WithCache):
                 self.assertEqual(len(self.cache.get_or_set("d", large)), size)
             self.assertEqual(self.cache.get_many("abcd"), {"c": "new"})
 
+    def test_no_caller_retries_too_large_a_value_or_loses_a_session(self) -> None:
+        large = bytes(1 << 20)
+        with self.assertRaises(dynamo.Error) as raised:
+            self.cache.add("new", large)
+        self.assertEqual(raised.exception.code, "too_large")
+        only_here, in_database = (f"django.contrib.sessions.{engine}4f2a" for engine in ("cache", "cached_db"))
+        self.cache.set_many({only_here: "anna", in_database: "anna"})
+        self.assertRaises(dynamo.Error, self.cache.set, only_here, large)
+        with self.assertLogs("dynamo.django"):
+            self.cache.set(in_database, large)
+            self.assertEqual(asyncio.run(self.cache.aget_or_set("new", lambda: large)), large)
+        self.assertEqual(self.cache.get_many([only_here, in_database]), {only_here: "anna"})
+
     def test_long_keys_work_and_stay_apart(self) -> None:
         self.enterContext(warnings.catch_warnings(action="ignore", category=CacheKeyWarning))
         one, other = "ä" * 600 + "1", "ä" * 600 + "2"

@@ -37,6 +37,8 @@ DEFAULT_TIMEOUT = base.DEFAULT_TIMEOUT
 MAX_KEY_BYTES = 1024  # as in libdynamo/wire/frames.h
 NONCE_BYTES = 8
 MAX_OWN_WRITES = 4096
+SESSION_KEYS = "django.contrib.sessions.cache"
+CACHED_DB_SESSION_KEYS = "django.contrib.sessions.cached_db"
 
 logger = logging.getLogger(__name__)
 
@@ -88,6 +90,11 @@ def remember(write: Write) -> None:
     own_writes[write.value[-NONCE_BYTES:]] = write.context
     if len(own_writes) > MAX_OWN_WRITES:
         own_writes.popitem(last=False)
+
+
+def is_only_copy(key: str) -> bool:
+    """Whether the key is a session that no database has, so that a miss would lose it."""
+    return str(key).startswith(SESSION_KEYS) and not str(key).startswith(CACHED_DB_SESSION_KEYS)
 
 
 def shortened(name: bytes) -> bytes:
@@ -155,7 +162,7 @@ class DynamoCache(base.BaseCache):  # type: ignore[misc]
 
     def set_many(self, data: Mapping[str, Any], timeout: Any = DEFAULT_TIMEOUT,
                  version: int | None = None) -> list[str]:
-        """Returns the keys whose values are too large. Their old values are deleted."""
+        """Returns the keys whose values are too large. Their old values are deleted. A session raises."""
         if (ttl := self._ttl(timeout)) == 0:
             self.delete_many(data, version)
             return []
@@ -171,6 +178,8 @@ class DynamoCache(base.BaseCache):  # type: ignore[misc]
                 writes.append(Write(name, values[name], context_of(put)))
             except Error as error:
                 if error.code == "too_large":
+                    if is_only_copy(keys[name]):
+                        raise
                     logger.warning("a value is not cached: %s", error)
                     too_large.append(name)
         self._client.delete_many(too_large)
@@ -187,13 +196,27 @@ class DynamoCache(base.BaseCache):  # type: ignore[misc]
         except Conflict:
             return False
         except Error as error:
-            if error.code == "too_large":
-                logger.warning("a value is not cached: %s", error)
-            elif error.code != "object_full":
-                raise
-            return False
+            # False says that the key is taken, and makes callers try again.
+            if error.code == "object_full" or (error.code == "too_large" and self.has_key(key, version)):
+                return False
+            raise
         self._collapse_siblings([Write(name, pickled, context)])
         return True
+
+    def get_or_set(self, key: str, default: Any, timeout: Any = DEFAULT_TIMEOUT,
+                   version: int | None = None) -> Any:
+        missing = object()
+        if (found := self.get(key, missing, version)) is not missing:
+            return found
+        value = default() if callable(default) else default
+        try:
+            self.add(key, value, timeout, version)
+        except Error as error:
+            if error.code != "too_large":
+                raise
+            logger.warning("a value is not cached: %s", error)
+        # Another caller may have added its value first.
+        return self.get(key, value, version)
 
     def touch(self, key: str, timeout: Any = DEFAULT_TIMEOUT, version: int | None = None) -> bool:
         ttl = self._ttl(timeout)
@@ -229,8 +252,12 @@ class DynamoCache(base.BaseCache):  # type: ignore[misc]
         while keys := [got.key for got in itertools.islice(found, 1000)]:
             self._client.delete_many(keys)
 
-    # Django builds these four from calls for single keys. Its aincr() would lose increments and the
-    # TTL, and its aset_many() would report no failure. The other async methods call those above.
+    # Django builds these five from other calls. Its aincr() would lose increments and the TTL, and
+    # its aset_many() would report no failure. The other async methods call those above.
+
+    async def aget_or_set(self, key: str, default: Any, timeout: Any = DEFAULT_TIMEOUT,
+                          version: int | None = None) -> Any:
+        return await sync_to_async(self.get_or_set)(key, default, timeout, version)
 
     async def aincr(self, key: str, delta: int = 1, version: int | None = None) -> Any:
         return await sync_to_async(self.incr)(key, delta, version)
