@@ -21,6 +21,12 @@ using Readable = std::set<std::tuple<Bytes, WallMs, WallMs>>;
 /// Of the versions that a load makes up. No dump has this birth.
 constexpr Actor load_actor{dump_node, 1};
 
+Actor actor_of(const std::string& node, std::uint64_t birth) {
+    Bytes id;
+    (void)from_hex(node, id);
+    return {NodeId::from(id), birth};
+}
+
 Readable readable(Object object, const LoadTarget& target) {
     end_versions(object, target.now_ms);
     add_up(object);
@@ -206,9 +212,7 @@ Result<KeyState> restored_state(const LoadTarget& target, const Got& dumped,
                                 const std::string& node, std::uint64_t birth) {
     auto object = object_in(target.held);
     if (!object) return std::unexpected(object.error());
-    Bytes id;
-    (void)from_hex(node, id);
-    Dot dot{{NodeId::from(id), birth}};
+    Dot dot{actor_of(node, birth)};
     const Sibling* const last = newest(*object);
     // Later than all that is there, for last-write-wins and for the base of a counter.
     const WallMs wall_ms =
@@ -222,6 +226,15 @@ Result<KeyState> restored_state(const LoadTarget& target, const Got& dumped,
                     {dot, false, wall_ms, version.value, version.ends_ms,
                      dumped.is_counter && !target.latest_only && dot.counter == 1});
     }
+    return KeyState{wire::encode(*object)};
+}
+
+Result<KeyState> deleted_state(const KeyState& read, const std::string& node, std::uint64_t birth) {
+    auto object = object_in(read);
+    if (!object) return std::unexpected(object.error());
+    if (object->siblings.empty()) return fail(Code::bad_request, "the state has no version");
+    const WallMs wall_ms = newest(*object)->wall_ms;
+    add_version(*object, Clock(object->clock), {{actor_of(node, birth), 1}, true, wall_ms, {}});
     return KeyState{wire::encode(*object)};
 }
 

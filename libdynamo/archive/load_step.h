@@ -59,4 +59,9 @@ struct LoadStep {
 [[nodiscard]] Result<KeyState> restored_state(const LoadTarget& target, const Got& dumped,
                                               const std::string& node, std::uint64_t birth);
 
+/// Returns a tombstone for exactly the versions of `read`. It has the time of the newest one, so a
+/// later write also survives where the last write wins.
+[[nodiscard]] Result<KeyState> deleted_state(const KeyState& read, const std::string& node,
+                                             std::uint64_t birth);
+
 }  // namespace dynamo

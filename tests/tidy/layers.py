@@ -120,10 +120,12 @@ DOORS = {
 DOORS |= {f"cli/load/{name}": ["libdynamo/archive/load_*.h"]
           for name in ("earlier_loads.h", "fencing_tokens.cc", "record_loader.h", "settings.cc")}
 DOORS["cli/load/record_loader.h"].append("libdynamo/admin/run_merger.h")
+DOORS["libdynamo/recipes/key_copier.cc"] = ["libdynamo/archive/load_step.h"]
 DOORS["cli/dyn-dump.cc"] = ["libdynamo/admin/run_reader.h"]
 DOORS["cli/dyn-keys.cc"] = ["libdynamo/admin/run_listing.h"]
 DOORS |= {name: ["libdynamo/ring/rules.h"]
           for name in ("libdynamo/recipes/update.cc", "libdynamo/recipes/client_base.cc",
+                       "libdynamo/recipes/copy_checks.cc",
                        "cli/common/kv/siblings_advice.cc", "cli/http/keys.cc", "cli/ring/rule_effects.cc")}
 DOORS |= {f"cli/redis/{name}": ["libdynamo/base/check.h"]
           for name in ("batch.cc", "commands/reply.cc", "connection.cc", "database.h", "keyspace.cc",
