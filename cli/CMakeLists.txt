@@ -9,7 +9,7 @@ pkg_check_modules(LUA REQUIRED IMPORTED_TARGET lua5.1-c++)
 find_library(HTTP_PARSER http_parser REQUIRED)
 
 # A new tool is one name here and in main.cc, dyn-NAME.cc and man/dyn-NAME.1.
-set(bulk_tools dyn-get dyn-put dyn-incr dyn-del dyn-keys dyn-dump dyn-load)
+set(bulk_tools dyn-get dyn-put dyn-incr dyn-del dyn-copy dyn-keys dyn-dump dyn-load)
 set(other_tools dyn-merge dyn-update dyn-lock dyn-watch dyn-ring dyn-top dyn-stats dyn-cluster dyn-keygen
                 dyn-merkle-diff dyn-repair)
 set(DYNAMO_TOOLS ${bulk_tools} ${other_tools} dyn-bench dyn-http dyn-redis)

@@ -292,7 +292,7 @@ int DelTool::delete_prefix() {
 int DelTool::delete_pages(Client& client, const KeyScope& scope) {
     const Reporter reporter = common_.reporter();
     catch_interrupt();
-    KeyPager pager({.prefix = scope.common_prefix(), .allow_lost = true});
+    KeyPager pager({.prefix = scope.common_prefix(), .allow_lost = true, .r = write_.w()});
     while (!pager.at_end() && !interrupted()) {
         auto page = pager.next(client);
         if (!page) {
@@ -336,14 +336,8 @@ bool DelTool::list_page(const KeyPage& page) const {
 
 /// Returns false if standard output cannot be written.
 bool DelTool::delete_page(Client& client, const KeyPage& page) {
-    std::vector<std::string> keys;
-    for (const KeyInfo& info : page.keys) {
-        if (info.values > 0) {
-            keys.push_back(info.key);
-        }
-    }
     std::string out;
-    for_each_key(client, keys, [&](const std::string& key, KeyDone done) {
+    for_each_key(client, live_keys(page), [&](const std::string& key, KeyDone done) {
         client.del_async(key, del_options(), [&, done = std::move(done)](Result<Stored> stored) {
             deleted_ += stored && stored->existed ? 1 : 0;
             failed_ += stored ? 0 : 1;

@@ -1,7 +1,9 @@
 // dyn-get: prints the value of a key, byte for byte.
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <filesystem>
+#include <map>
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <string>
@@ -22,6 +24,7 @@
 #include "cli/common/tool/only_seed.h"
 #include "cli/common/tool/options.h"
 #include "cli/common/tool/spec.h"
+#include "cli/get/assignments.h"
 #include "cli/get/dropped_fields.h"
 #include "cli/get/look.h"
 #include "cli/get/show.h"
@@ -51,6 +54,7 @@ class GetTool {
     int run();
     int run_batch();
     int run_prefix();
+    int print_assignments(Client& client, KeyPager& pager);
     [[nodiscard]] Result<bool> print_page(Client& client, const KeyPage& page);
     int get_keys(const std::vector<std::string>& keys);
     int take(const std::string& key, const Got& got);
@@ -88,8 +92,9 @@ Spec GetTool::spec() {
         .build = [this](App& app) { build(app); },
         .common = {"-r", "--batch", "--prefix", "--context", "--all", "--resolve", "--ttl"},
         .examples = {{"dyn-get cart:7", "Print a value."},
-                     {"dyn-get -C cart.ctx cart:7 | sed s/milk/tea/ | dyn-put -C cart.ctx cart:7 -",
-                      "Change a value; if any step fails, nothing is written."},
+                     {"dyn-get -C cart.ctx cart:7 | sed s/milk/tea/ | dyn-put -C cart.ctx "
+                      "--keep-ttl cart:7 -",
+                      "Change a value and keep its expiry; if any step fails, nothing is written."},
                      {"dyn-get --all cart:7", "Print every sibling, one per line."},
                      {"dyn-get --resolve newest cart:7", "Print the newest sibling."},
                      {"printf 'cart:7\\ncart:8\\n' | dyn-get --batch -",
@@ -132,7 +137,7 @@ void GetTool::build(App& app) {
     build_choices(app);
     build_looks(app);
     build_batch(app);
-    common_.declare(app, {.formats = {"human", "json", "ndjson", "tsv", "csv"},
+    common_.declare(app, {.formats = {"human", "json", "ndjson", "tsv", "csv", "env"},
                           .keys = true,
                           .lists = true,
                           .bom = true});
@@ -144,7 +149,8 @@ void GetTool::build(App& app) {
                           {"--context", "--all", "--sibling-dir", "--resolve", "--stat", "--ttl",
                            "--replicas", "--where", "--trace", "--wait-until"});
     app.modes().only_with({"--wait-until"}, Elsewhere::refused, {"--wait-for"});
-    app.modes().only_with({"--prefix"}, Elsewhere::refused, {"--to-dir"});
+    app.modes().only_with({"--prefix"}, Elsewhere::refused, {"--to-dir", "--format env"});
+    app.modes().not_with({"--to-dir"}, Elsewhere::refused, {"--format env"});
     app.modes().not_with({"--stat", "--replicas", "--where", "--to-dir"}, Elsewhere::refused,
                          {"--format csv"});
     app.modes().not_with({"--to-dir"}, Elsewhere::warned, {"--format tsv"});
@@ -401,7 +407,8 @@ int GetTool::run_batch() {
                           .verb = "read",
                           .columns = columns_,
                           .omits_absent = common_.in_cells(),
-                          .is_read_only = true});
+                          .is_read_only = true,
+                          .quorums = {.r = r_}});
     return batch.run([this](Client& client, const Line& line, const Batch::Finish& finish) {
         const auto key = key_of(common_, line);
         if (!key) {
@@ -416,12 +423,6 @@ int GetTool::run_batch() {
 
 /// Returns whether all were read; an error if standard output cannot be written.
 Result<bool> GetTool::print_page(Client& client, const KeyPage& page) {
-    std::vector<std::string> keys;
-    for (const KeyInfo& info : page.keys) {
-        if (info.values > 0) {
-            keys.push_back(info.key);
-        }
-    }
     std::string out;
     bool is_whole = true;
     const auto take = [&](const Outcome& outcome) {
@@ -434,7 +435,7 @@ Result<bool> GetTool::print_page(Client& client, const KeyPage& page) {
             out += *outcome.line + (outcome.is_whole ? "" : "\n");
         }
     };
-    for_each_key(client, keys, [&](const std::string& key, const KeyDone& done) {
+    for_each_key(client, live_keys(page), [&](const std::string& key, const KeyDone& done) {
         client.get_async(key, {.r = r_}, [&, done](const Result<Got>& got) {
             const auto outcome = got ? outcome_of(key, *got) : failure_of({}, key, got.error());
             done({[&take, outcome] { take(outcome); }, outcome.bytes()});
@@ -456,6 +457,11 @@ int GetTool::run_prefix() {
         return reporter.usage(
             Error{Code::bad_request, "--to-dir takes one --prefix, which it cuts off the names"});
     }
+    const bool is_env = common_.format() == Format::env;
+    if (is_env && prefixes_.size() > 1) {
+        return reporter.usage(Error{
+            Code::bad_request, "--format env takes one --prefix, which it cuts off the names"});
+    }
     if (!to_directory_.empty()) {
         return copy_to_directory(common_, {to_directory_, scope->common_prefix(), r_, in_flight_});
     }
@@ -466,6 +472,9 @@ int GetTool::run_prefix() {
     catch_interrupt();
     warn_if_limited(reporter, *client, *scope);
     KeyPager pager({.prefix = scope->common_prefix(), .allow_lost = true, .r = r_});
+    if (is_env) {
+        return print_assignments(*client, pager);
+    }
     bool is_whole = true;
     while (!pager.at_end() && !interrupted()) {
         auto page = pager.next(*client);
@@ -481,6 +490,47 @@ int GetTool::run_prefix() {
     }
     return conclude_listing(pager, reporter,
                             is_whole && pager.at_end() ? exits::done : exits::partial);
+}
+
+/// Prints all or nothing, because `eval "$(...)"` does not see the exit status.
+int GetTool::print_assignments(Client& client, KeyPager& pager) {
+    const Reporter reporter = common_.reporter();
+    const std::size_t prefix_bytes = pager.query().prefix.size();
+    std::map<std::string, std::string> lines;
+    int exit = exits::done;
+    const auto add = [&](const std::string& key, const Result<Got>& got) {
+        const Values values = got ? got->values() : Values();
+        Result<std::string> line = got ? Result<std::string>() : std::unexpected(got.error());
+        if (values.size() == 1) {
+            line = assignment_of(key.substr(prefix_bytes), values.front()->value);
+        } else if (values.size() > 1) {
+            line = fail(Code::conflict,
+                        fmt::format("{} siblings; merge them with dyn-merge", values.size()));
+        }
+        if (!line) {
+            exit = std::max(exit, reporter.error(line.error(), key));
+        }
+        lines[key] = line.value_or("");
+    };
+    while (!pager.at_end() && !interrupted()) {
+        const auto page = pager.next(client);
+        if (!page) {
+            return reporter.error(page.error());
+        }
+        for_each_key(client, live_keys(*page), [&](const std::string& key, const KeyDone& done) {
+            client.get_async(key, {.r = r_}, [&, done](Result<Got> got) {
+                done({[&add, &key, got = std::move(got)] { add(key, got); }});
+            });
+        });
+    }
+    if (exit != exits::done || !pager.at_end()) {
+        return exit != exits::done ? exit : exits::partial;
+    }
+    std::string out;
+    for (const auto& [key, line] : lines) {
+        out += line;
+    }
+    return conclude_listing(pager, reporter, print(out));
 }
 
 Outcome GetTool::outcome_of(const std::string& key, const Got& got) {

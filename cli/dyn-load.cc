@@ -85,7 +85,8 @@ class LoadTool {
     ConsistentKeys consistent_keys_;
     LoadDoubts doubts_;
     bool has_counted_doubts_ = false;
-    bool is_orphaned_ = false;  ///< found by --verify
+    bool reports_kept_ = false;  ///< --to-prefix without --restore: a kept key was not copied
+    bool is_orphaned_ = false;   ///< found by --verify
     std::vector<PrefixRule> missing_rules_;
     std::optional<Pipeline<LoadedRecord>> pipeline_;
     Progress progress_{"records"};
@@ -138,7 +139,8 @@ Spec LoadTool::spec() {
               "undamaged"},
              {exits::no, "--dry-run: loading would change something"},
              {exits::partial,
-              "some records were refused, the dump itself lacks some or the selected keys, or the "
+              "some records were refused, --to-prefix left keys with other values alone, the dump "
+              "itself lacks some or the selected keys, or the "
               "load was interrupted; --verify: a link is missing, or the latest dump is older than "
               "--max-age"},
              {exits::server, "the dump is damaged or truncated, or a node's storage failed"}}),
@@ -164,7 +166,7 @@ Result<void> LoadTool::verify_first(const ChainInput& input) {
         for (const std::string& prefix : selection_.scope().prefixes()) {
             consistent_keys_.add_rules(input.head(), prefix);
         }
-        return selection_.resolve_in_cluster(common_);
+        return selection_.resolve_in_cluster(common_, args_.w);
     }
     if (auto resolved = selection_.resolve_in_dumps(files_); !resolved) {
         return resolved;
@@ -243,6 +245,12 @@ Result<void> LoadTool::end(const LoadedRecord& record) {
     } else {
         ++merged_;
         ++outcomes_[*answer];
+        if (reports_kept_ && *answer == Loaded::kept) {
+            progress_.clear();
+            common_.reporter().error(
+                {Code::exists, "the target has another value or expiry, and is left alone"},
+                common_.key_text(key), "--restore all replaces it");
+        }
         if (args_.dry_run && *answer == Loaded::changed && !write_data(key_line(common_, key))) {
             return fail(Code::storage, "");
         }
@@ -297,7 +305,7 @@ std::string LoadTool::summary_text(const ChainInput& input) const {
         return fmt::format(
             "{} of {} {}, {} failed{}", changed, count_text(merged_ + failed_, "key"),
             args_.dry_run ? "would be restored" : "restored", failed_,
-            kept > 0 ? fmt::format(", {} kept newer values (--restore all replaces them)", kept)
+            kept > 0 ? fmt::format(", {} kept other values (--restore all replaces them)", kept)
             : changed == 0 && failed_ == 0 && merged_ > 0
                 ? " (keys that the dump has as deleted need an older one)"
                 : "");
@@ -375,7 +383,8 @@ int LoadTool::summarise(const ChainInput& input) const {
     if (args_.verify && input.is_of_limited_client()) {
         common_.reporter().warn("the dump has only the keys of a limited client");
     }
-    if (failed_ > 0 || !whole || !missing.empty() || matches_none || is_orphaned_) {
+    if (failed_ > 0 || !whole || !missing.empty() || matches_none || is_orphaned_ ||
+        (reports_kept_ && count_of(Loaded::kept) > 0)) {
         return exits::partial;
     }
     return args_.dry_run && changed > 0 ? exits::no : exits::done;
@@ -411,7 +420,8 @@ int LoadTool::run_directory() const {
                                     .prefix = *prefix,
                                     .w = args_.w,
                                     .max_rate = args_.max_rate,
-                                    .dry_run = args_.dry_run});
+                                    .dry_run = args_.dry_run,
+                                    .deletes = args_.deletes});
 }
 
 Result<void> LoadTool::prepare_rules(CommonOptions::Operator& with, const ChainInput& input) {
@@ -481,6 +491,7 @@ Result<void> LoadTool::prepare(Client& client, CommonOptions::Operator& with,
     const std::string name = files_.size() == 1 ? files_.front() : "the oldest dump";
     const DumpHead& oldest = input.oldest_head();
     RecordLoader::Settings settings{args_.restore, args_.dry_run, args_.w};
+    settings.r = load_read_quorum(with.ring, args_.w);
     settings.has_rate = args_.max_rate != 0;
     // Its own cluster gets from a chain what a full dump would have.
     settings.takes_sources = !oldest.is_incremental() && oldest.cluster_id == with.ring.cluster_id;
@@ -492,7 +503,6 @@ Result<void> LoadTool::prepare(Client& client, CommonOptions::Operator& with,
         if (auto linked = earlier_->check(name); !linked) {
             return linked;
         }
-        settings.r = load_read_quorum(with.ring, args_.w);
         settings.order = earlier_->order();
         settings.reads_first = earlier_->has_any();
         if (!settings.reads_first && !args_.dry_run) {
@@ -616,6 +626,7 @@ int LoadTool::run_load() {
     // The dots of one key mean nothing for another, so they cannot be merged into it.
     if (args_.selected.to_prefix && args_.restore == Restore::none) {
         args_.restore = Restore::deleted;
+        reports_kept_ = true;
     }
     auto note = ResumeNote::open(args_.resume);
     auto selection = Selection::from(common_, args_.selected);

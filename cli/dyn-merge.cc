@@ -201,8 +201,11 @@ int MergeTool::merge(Client& client, const std::string& key) {
 int MergeTool::run_batch() {
     // Only a few at a time: commands run one after the other, and values should be read shortly
     // before.
-    Batch batch(common_,
-                {.source = *batch_, .in_flight = 16, .verb = "merged", .columns = columns_});
+    Batch batch(common_, {.source = *batch_,
+                          .in_flight = 16,
+                          .verb = "merged",
+                          .columns = columns_,
+                          .quorums = {r_, w_}});
     return batch.run([&](Client& client, const Line& line, const Batch::Finish& finish) {
         const auto key = key_of(common_, line);
         if (!key) {

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "cli/common/args/time_option.h"
 #include "cli/common/bulk/batch.h"
 #include "cli/common/bulk/write_options.h"
 #include "cli/common/io/files.h"
@@ -18,6 +19,7 @@
 #include "cli/put/counter.h"
 #include "cli/put/last_write.h"
 #include "dynamo/state.h"
+#include "libdynamo/os/cluster_clock.h"
 
 namespace dynamo::cli {
 namespace {
@@ -98,6 +100,8 @@ class PutTool {
 
   private:
     void build(App& app);
+    void build_expiry(App& app);
+    [[nodiscard]] Result<void> check_expiry() const;
     int run();
     int run_batch();
     [[nodiscard]] Result<std::string> read_value() const;
@@ -123,6 +127,8 @@ class PutTool {
     bool last_wins_ = false;
     bool allow_empty_ = false;
     std::optional<std::chrono::milliseconds> ttl_;
+    bool keeps_ttl_ = false;
+    std::optional<std::int64_t> expiry_ms_;
     std::optional<std::string>
         cluster_id_;  ///< our own cluster, read when the first item has a context; may be empty
     std::uint64_t foreign_ = 0;  ///< number of contexts from another cluster
@@ -141,8 +147,9 @@ Spec PutTool::spec() {
         .common = {"-w", "--create", "--overwrite", "--ttl", "--batch", "--context"},
         .examples = {{"dyn-put cart:7 milk", "Store a value."},
                      {"dyn-put photo:1 @photo.jpg", "Store a file."},
-                     {"dyn-get -C cart.ctx cart:7 | sed s/milk/tea/ | dyn-put -C cart.ctx cart:7 -",
-                      "Change a value; if any step fails, nothing is written."},
+                     {"dyn-get -C cart.ctx cart:7 | sed s/milk/tea/ | dyn-put -C cart.ctx "
+                      "--keep-ttl cart:7 -",
+                      "Change a value and keep its expiry; if any step fails, nothing is written."},
                      {"printf 'a\\tone\\nb\\ttwo\\n' | dyn-put --batch - --format tsv",
                       "Store many values, with hundreds of requests in flight."},
                      {"printf 'Name,Team,Room\\nAnna,Sales,2.01\\n' | dyn-put --batch - "
@@ -195,7 +202,7 @@ void PutTool::build(App& app) {
               .name = "--allow-empty",
               .help = "store an empty standard input or file too"},
              allow_empty_);
-    declare_ttl(app, "", ttl_);
+    build_expiry(app);
     write_.declare_batch(
         app,
         "store a list from stdin (-) or a file: JSON lines {\"key\", \"value\", \"context\", "
@@ -219,6 +226,43 @@ void PutTool::build(App& app) {
     app.action([this] { return run(); });
 }
 
+void PutTool::build_expiry(App& app) {
+    declare_ttl(app, "", ttl_);
+    app.flag({.letter = "",
+              .name = "--keep-ttl",
+              .help = "the value expires with the one that it replaces"},
+             keeps_ttl_)
+        .excludes = {"--ttl", "--create", "--blind"};
+    app.option({.letter = "",
+                .name = "--expire-at",
+                .help = "the value expires at this time, such as '2036-12-28 14:30' or "
+                        "2036-12-28T14:30:05Z",
+                .value = "DATE"},
+               [this](const std::string& text) -> Result<void> {
+                   const auto time = time_from_text(text);
+                   expiry_ms_ = time.value_or(0);
+                   return time ? Result<void>() : std::unexpected(time.error());
+               })
+        .excludes = {"--ttl", "--keep-ttl"};
+}
+
+/// A put with an expiry in the past would delete the key.
+Result<void> PutTool::check_expiry() const {
+    if (!expiry_ms_) {
+        return {};
+    }
+    // The answer brings the cluster's time.
+    if (const auto with = common_.open_with_ring(); !with) {
+        return std::unexpected(with.error());
+    }
+    if (*expiry_ms_ > cluster_now_ms()) {
+        return {};
+    }
+    return fail(Code::bad_request,
+                "--expire-at: that time has passed; name a later one, or delete the key with "
+                "dyn-del; nothing was written");
+}
+
 PutOptions PutTool::put_options() const {
     PutOptions options;
     options.mode = blind_ ? PutMode::blind : PutMode::observe;
@@ -226,7 +270,7 @@ PutOptions PutTool::put_options() const {
     options.trace = write_.trace();
     options.overwrite = overwrite_ || last_wins_;
     options.if_absent = create_;
-    options.ttl = ttl_.value_or(std::chrono::milliseconds(0));
+    options.ttl = keeps_ttl_ ? keep_ttl : ttl_.value_or(expire_at(expiry_ms_.value_or(0)));
     return options;
 }
 
@@ -253,6 +297,9 @@ Result<std::string> PutTool::read_value() const {
 
 int PutTool::run() {
     const Reporter reporter = common_.reporter();
+    if (const auto good = check_expiry(); !good) {
+        return reporter.error(good.error());
+    }
     if (write_.is_batch()) {
         return run_batch();
     }

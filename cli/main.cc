@@ -20,13 +20,14 @@
 #include "cli/common/io/exit.h"
 #include "cli/common/io/output.h"
 #include "libdynamo/text/release.h"
+#include "libdynamo/text/rule_commands.h"
 
 namespace dynamo::cli {
 
 using Main = int(int argc, char** argv);
-Main cluster_main, del_main, dump_main, get_main, incr_main, keygen_main, keys_main, load_main,
-    lock_main, merge_main, merkle_diff_main, put_main, repair_main, ring_main, stats_main, top_main,
-    update_main, watch_main;
+Main cluster_main, copy_main, del_main, dump_main, get_main, incr_main, keygen_main, keys_main,
+    load_main, lock_main, merge_main, merkle_diff_main, put_main, repair_main, ring_main,
+    stats_main, top_main, update_main, watch_main;
 
 namespace {
 
@@ -47,6 +48,7 @@ constexpr std::array tools = {
     Tool{key_tools, "dyn-put", put_main},
     Tool{key_tools, "dyn-del", del_main},
     Tool{key_tools, "dyn-keys", keys_main},
+    Tool{key_tools, "dyn-copy", copy_main},
     Tool{key_tools, "dyn-update", update_main},
     Tool{key_tools, "dyn-incr", incr_main},
     Tool{key_tools, "dyn-merge", merge_main},
@@ -120,11 +122,42 @@ int print_short_help() {
     return print(text + "\n\nMore: dyn TOOL -h; what each tool does: dyn --help\n");
 }
 
-/// Words from other stores go by their meaning: by spelling, "set" would lead to "get".
-std::string meant_by(const std::string& name, const std::vector<std::string>& names) {
-    if (name == "set") return "dyn put";
-    if (name == "status") return "dyn ring status";
-    return nearest(name, names);
+/// A word of the shell or of another store, and ours for it.
+struct ForeignWord {
+    std::string_view word;
+    std::string_view command;
+    std::string_view option = {};  ///< takes the first argument, unless that is an option
+};
+
+constexpr std::array foreign_words = {
+    ForeignWord{"set", "put"},
+    ForeignWord{"ls", "keys", "--prefix"},
+    ForeignWord{"rm", "del"},
+    ForeignWord{"delete", "del"},
+    ForeignWord{"cp", "copy"},
+    ForeignWord{"mv", "copy --move"},
+    ForeignWord{"backup", "dump", "-o"},
+    ForeignWord{"status", "ring status"},
+};
+
+/// Returns the command line in our words, or else the nearest tool. Foreign words go by their
+/// meaning: by spelling, "set" would lead to "get".
+std::string meant_by(std::span<char*> arguments, const std::vector<std::string>& names) {
+    std::vector<std::string> words(arguments.begin(), arguments.end());
+    const auto json = std::find(words.begin(), std::ranges::find(words, "--"), "--json");
+    const bool wants_json = json != words.end() && *json == "--json";
+    if (wants_json) words.erase(json);
+    if (words.empty()) return wants_json ? "dyn TOOL --format json" : "";
+    const auto* const foreign = std::ranges::find(foreign_words, words[0], &ForeignWord::word);
+    const bool is_foreign = foreign != foreign_words.end();
+    if (!is_foreign && std::ranges::count(names, words[0]) == 0) return nearest(words[0], names);
+    std::string line = "dyn " + (is_foreign ? std::string(foreign->command) : words[0]);
+    if (wants_json) line += " --format json";
+    if (is_foreign && !foreign->option.empty() && words.size() > 1 && !words[1].starts_with('-'))
+        line += " " + std::string(foreign->option);
+    for (const std::string& word : std::span(words).subspan(1))
+        line += " " + shell_word(word, "ARGUMENT");
+    return line;
 }
 
 int run_subcommand(std::span<char*> words) {
@@ -149,7 +182,7 @@ int run_subcommand(std::span<char*> words) {
     if (!completes && name == "-h") return print_short_help();
     if (!completes && (name == "--help" || name == "help")) return print_help(words);
     if (name == "--version") return print(std::string("dyn ") + release_text() + "\n");
-    const std::string near = meant_by(name, names);
+    const std::string near = meant_by(words.subspan(words.empty() ? 0 : 1), names);
     return Reporter("dyn", false)
         .usage({Code::bad_request, name.empty() || name.starts_with('-')
                                        ? "name a tool first, as in dyn get KEY"

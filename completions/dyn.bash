@@ -27,4 +27,4 @@ _dyn_file_after_at() {
     done < <(compgen -f -- "$1")
     [[ ${#COMPREPLY[@]} == 1 && ${COMPREPLY[0]} == */ ]] && compopt -o nospace 2>/dev/null
 }
-complete -o default -o nosort -F _dyn dyn-get dyn-put dyn-incr dyn-del dyn-keys dyn-dump dyn-load dyn-merge dyn-update dyn-lock dyn-watch dyn-ring dyn-top dyn-stats dyn-cluster dyn-keygen dyn-merkle-diff dyn-repair dyn-bench dyn-http dyn-redis dyn
+complete -o default -o nosort -F _dyn dyn-get dyn-put dyn-incr dyn-del dyn-copy dyn-keys dyn-dump dyn-load dyn-merge dyn-update dyn-lock dyn-watch dyn-ring dyn-top dyn-stats dyn-cluster dyn-keygen dyn-merkle-diff dyn-repair dyn-bench dyn-http dyn-redis dyn

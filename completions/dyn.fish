@@ -14,6 +14,6 @@ function __dyn_complete
         end
     end
 end
-for tool in dyn-get dyn-put dyn-incr dyn-del dyn-keys dyn-dump dyn-load dyn-merge dyn-update dyn-lock dyn-watch dyn-ring dyn-top dyn-stats dyn-cluster dyn-keygen dyn-merkle-diff dyn-repair dyn-bench dyn-http dyn-redis dyn
+for tool in dyn-get dyn-put dyn-incr dyn-del dyn-copy dyn-keys dyn-dump dyn-load dyn-merge dyn-update dyn-lock dyn-watch dyn-ring dyn-top dyn-stats dyn-cluster dyn-keygen dyn-merkle-diff dyn-repair dyn-bench dyn-http dyn-redis dyn
     complete -c $tool -f -a '(__dyn_complete)'
 end

@@ -6,10 +6,10 @@
 #include <array>
 #include <utility>
 
-#include "cli/common/dumps/values.h"
 #include "cli/common/io/interrupt.h"
 #include "dynamo/state.h"
 #include "libdynamo/os/cluster_clock.h"
+#include "libdynamo/recipes/copy_checks.h"
 
 namespace dynamo::cli {
 namespace {
@@ -32,8 +32,8 @@ bool is_same_copy(const std::string& key, const HeldCopy& left, const HeldCopy& 
         left_ms == right_ms ||
         (scope.is_first_later && *scope.is_first_later == (left_ms < right_ms));
     return (scope.values_only || is_untouched) &&
-           has_same_values(scope.ring, key, left.versions, right.versions,
-                           scope.as_of_ms.value_or(cluster_now_ms()));
+           recipes::has_same_values(scope.ring, key, left.versions, right.versions,
+                                    scope.as_of_ms.value_or(cluster_now_ms()));
 }
 
 Result<std::optional<KeyDifference>> difference_at(const std::string& key, Side& first,

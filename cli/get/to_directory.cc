@@ -79,13 +79,7 @@ void Copy::take(const std::string& key, const Result<Got>& got) {
 }
 
 void Copy::copy_page(Client& client, const KeyPage& page) {
-    std::vector<std::string> keys;
-    for (const KeyInfo& info : page.keys) {
-        if (info.values > 0) {
-            keys.push_back(info.key);
-        }
-    }
-    for_each_key(client, keys, [&](const std::string& key, const KeyDone& done) {
+    for_each_key(client, live_keys(page), [&](const std::string& key, const KeyDone& done) {
         client.get_async(key, {.r = wanted_.r}, [&, done](Result<Got> got) {
             const std::size_t size =
                 got && !got->versions.empty() ? got->versions[0].value.size() : 0;

@@ -5,9 +5,9 @@
 
 #include <algorithm>
 
+#include "cli/common/args/time_option.h"
 #include "cli/common/dumps/chain_files.h"
 #include "cli/common/dumps/folder.h"
-#include "cli/load/time_option.h"
 
 namespace dynamo::cli {
 
@@ -53,6 +53,11 @@ void LoadArguments::declare(App& app) {
                 .single = true},
                from_directory)
         .excludes = {"--verify", "--resume"};
+    app.flag({.letter = "",
+              .name = "--delete",
+              .help = "also delete the keys with the prefix whose files are gone"},
+             deletes);
+    app.modes().only_with({"--from-dir"}, Elsewhere::refused, {"--delete"});
     app.option({.letter = "",
                 .name = "--at",
                 .help = "of a folder, take the last dump that had ended at this time, such as "
@@ -103,13 +108,12 @@ void LoadArguments::declare_selection(App& app) {
                 .value = "SOURCE"},
                selected.keys_from)
         .excludes = {"--verify", "--from-dir", "--resume"};
-    app.option(
-           {.letter = "",
-            .name = "--to-prefix",
-            .help =
-                "put this in the place of --prefix, or before each key; implies --restore deleted",
-            .value = "PREFIX"},
-           selected.to_prefix)
+    app.option({.letter = "",
+                .name = "--to-prefix",
+                .help = "put this in the place of --prefix, or before each key. A key that has "
+                        "another value is left alone and reported, unless --restore is given",
+                .value = "PREFIX"},
+               selected.to_prefix)
         .excludes = {"--verify", "--from-dir", "--resume"};
     app.option({.letter = "",
                 .name = "--rules",

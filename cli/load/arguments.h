@@ -21,6 +21,7 @@ struct LoadArguments {
     unsigned max_rate = 0;
     std::string resume;
     std::string from_directory;
+    bool deletes = false;
     std::optional<std::int64_t> at_ms;
     std::optional<std::chrono::milliseconds> max_age;
     Selection::Texts selected;

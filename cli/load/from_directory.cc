@@ -7,10 +7,13 @@
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <unordered_map>
+#include <unordered_set>
 #include <vector>
 
 #include "cli/common/bulk/bulk_client.h"
 #include "cli/common/bulk/each_key.h"
+#include "cli/common/bulk/key_pages.h"
+#include "cli/common/bulk/lookup.h"
 #include "cli/common/bulk/rate_limit.h"
 #include "cli/common/io/files.h"
 #include "cli/common/io/interrupt.h"
@@ -29,7 +32,7 @@ constexpr unsigned files_in_flight = 32;
 constexpr std::size_t longest_value = 8u << 20;
 
 /// What happened to one file.
-enum class Fate : std::uint8_t { changed, same };
+enum class Fate : std::uint8_t { changed, same, deleted };
 
 class Load {
   public:
@@ -45,6 +48,9 @@ class Load {
     void store(Client& client, const std::string& key, std::function<void(Result<Fate>)> done);
     void take(const std::string& key, const Result<Fate>& fate);
     void report_left_out();
+    [[nodiscard]] bool has_file(const std::string& key) const;
+    void delete_page(Client& client, const KeyPage& page);
+    void delete_others(Client& client);
     [[nodiscard]] int summarise() const;
 
     const CommonOptions& common_;
@@ -53,9 +59,14 @@ class Load {
     RateLimit limit_;
     Progress progress_{"files"};
     std::unordered_map<std::string, std::string> paths_;  ///< by key
+    /// For --delete: the keys of all files, and of what was left out.
+    std::unordered_set<std::string> found_;
+    std::unordered_set<std::string> left_out_keys_;
+    KeyPager pager_{{.prefix = wanted_.prefix, .allow_lost = true, .r = wanted_.w}};
     bool at_end_ = false;
     std::uint64_t changed_ = 0;
     std::uint64_t same_ = 0;
+    std::uint64_t deleted_ = 0;
     std::uint64_t failed_ = 0;
     std::uint64_t left_out_ = 0;
     std::optional<int> stopped_;  ///< the exit code of an error that ends the load
@@ -65,6 +76,7 @@ class Load {
 void Load::report_left_out() {
     for (const std::string& path : walk_.take_left_out()) {
         ++left_out_;
+        left_out_keys_.insert(wanted_.prefix + walk_.name_of(path));
         progress_.clear();
         common_.reporter().warn(
             fmt::format("{}: left out, because it is not a regular file", printable(path)));
@@ -90,6 +102,9 @@ std::vector<std::string> Load::next_keys() {
         }
     }
     report_left_out();
+    if (wanted_.deletes) {
+        found_.insert(keys.begin(), keys.end());
+    }
     return keys;
 }
 
@@ -112,8 +127,8 @@ void Load::store(Client& client, const std::string& key, std::function<void(Resu
     if (!value) {
         return done(std::unexpected(value.error()));
     }
-    client.get_async(
-        key, {},
+    look_up(
+        client, key, {.w = wanted_.w},
         [this, &client, key, value = std::move(*value),
          done = std::move(done)](const Result<Got>& got) mutable {
             const bool is_lost = !got && got.error().code == Code::lost;
@@ -159,7 +174,11 @@ void Load::take(const std::string& key, const Result<Fate>& fate) {
     } else if (fate && *fate == Fate::same) {
         ++same_;
     } else if (fate) {
-        ++changed_;
+        ++(*fate == Fate::deleted ? deleted_ : changed_);
+        if (wanted_.dry_run && *fate == Fate::deleted) {
+            progress_.clear();
+            common_.reporter().remark("would delete " + printable(common_.key_text(key)));
+        }
         if (wanted_.dry_run) {
             static_cast<void>(write_data(key_line(common_, key)));
         }
@@ -167,11 +186,64 @@ void Load::take(const std::string& key, const Result<Fate>& fate) {
     progress_.show(changed_ + same_, failed_, std::nullopt);
 }
 
+/// A link that was left out may lead to the key's file, or to one of its directories.
+bool Load::has_file(const std::string& key) const {
+    for (auto end = key.size(); end != std::string::npos && end > 0;
+         end = key.rfind('/', end - 1)) {
+        if (left_out_keys_.contains(key.substr(0, end))) {
+            return true;
+        }
+    }
+    return found_.contains(key);
+}
+
+void Load::delete_page(Client& client, const KeyPage& page) {
+    std::vector<std::string> keys = live_keys(page);
+    std::erase_if(keys, [this](const std::string& key) { return has_file(key); });
+    for_each_key(client, keys, [&](const std::string& key, const KeyDone& done) {
+        if (!await_turn(client)) {
+            return done({[] {}});
+        }
+        limit_.count(1);
+        if (wanted_.dry_run) {
+            return done({[&] { take(key, Fate::deleted); }});
+        }
+        client.del_async(key, {.w = wanted_.w}, [&, done](const Result<Stored>& stored) {
+            const auto fate =
+                stored ? Result<Fate>(Fate::deleted) : std::unexpected(stored.error());
+            done({[&, fate] { take(key, fate); }});
+        });
+    });
+}
+
+void Load::delete_others(Client& client) {
+    // A directory that could not be read looks empty, and a file that failed may be a renamed one.
+    if (failed_ > 0) {
+        common_.reporter().warn("no key is deleted, because some files have failed");
+        return;
+    }
+    if (found_.empty()) {
+        stopped_ = common_.reporter().error(
+            {Code::refused, "the directory has no file, so --delete would delete every key"},
+            wanted_.directory, "if that is meant, use dyn-del --prefix");
+        return;
+    }
+    while (!pager_.at_end() && !stopped_ && !interrupted()) {
+        const auto page = pager_.next(client);
+        if (page) {
+            delete_page(client, *page);
+        } else {
+            stopped_ = common_.reporter().error(page.error());
+        }
+    }
+}
+
 int Load::summarise() const {
     if (common_.json()) {
         const std::string line = dumped({{"schema", common_.reporter().schema()},
                                          {wanted_.dry_run ? "would_change" : "changed", changed_},
                                          {"unchanged", same_},
+                                         {wanted_.dry_run ? "would_delete" : "deleted", deleted_},
                                          {"failed", failed_},
                                          {"left_out", left_out_},
                                          {"interrupted", interrupted()}}) +
@@ -179,9 +251,13 @@ int Load::summarise() const {
         // With --dry-run the keys are on standard output.
         wanted_.dry_run ? write_note(line) : static_cast<void>(write_out(line));
     }
-    const std::string text =
+    std::string text =
         fmt::format("{} files {}, {} unchanged, {} failed, {} left out", changed_,
                     wanted_.dry_run ? "would change a key" : "stored", same_, failed_, left_out_);
+    if (wanted_.deletes) {
+        text += fmt::format(", {} {}deleted", count_text(deleted_, "key"),
+                            wanted_.dry_run ? "would be " : "");
+    }
     if (stopped_ || interrupted()) {
         const int partial =
             common_.reporter().partial(text + "; run the command again to continue");
@@ -189,7 +265,10 @@ int Load::summarise() const {
                                                                    : stopped_.value_or(partial);
     }
     common_.reporter().remark(text);
-    return failed_ > 0 ? exits::partial : wanted_.dry_run && changed_ > 0 ? exits::no : exits::done;
+    if (failed_ > 0) {
+        return exits::partial;
+    }
+    return wanted_.dry_run && changed_ + deleted_ > 0 ? exits::no : exits::done;
 }
 
 int Load::run() {
@@ -211,7 +290,12 @@ int Load::run() {
         });
     }
     progress_.clear();
-    return summarise();
+    if (wanted_.deletes && !stopped_ && !interrupted()) {
+        delete_others(*client);
+        progress_.clear();
+    }
+    return stopped_ == exits::refused ? exits::refused
+                                      : conclude_listing(pager_, common_.reporter(), summarise());
 }
 
 }  // namespace
@@ -221,6 +305,10 @@ int load_directory(const CommonOptions& common, const FromDirectory& wanted) {
     if (!std::filesystem::is_directory(wanted.directory, error)) {
         return common.reporter().usage(
             Error{Code::bad_request, fmt::format("{} is not a directory", wanted.directory)});
+    }
+    if (wanted.deletes && wanted.prefix.empty()) {
+        return common.reporter().usage(
+            Error{Code::bad_request, "--delete needs --prefix, or it would delete all other keys"});
     }
     return Load(common, wanted).run();
 }

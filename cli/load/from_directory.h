@@ -17,6 +17,7 @@ struct FromDirectory {
     unsigned w = 0;
     unsigned max_rate = 0;  ///< files per second; 0: no limit
     bool dry_run = false;   ///< only print the keys that would change
+    bool deletes = false;   ///< the keys with the prefix that have no file
 };
 
 [[nodiscard]] int load_directory(const CommonOptions& common, const FromDirectory& wanted);

@@ -4,22 +4,13 @@
 #include <optional>
 #include <utility>
 
-#include "cli/common/dumps/values.h"
 #include "cli/common/io/output.h"
 #include "dynamo/state.h"
 #include "libdynamo/os/cluster_clock.h"
 #include "libdynamo/os/entropy.h"
+#include "libdynamo/recipes/copy_checks.h"
 
 namespace dynamo::cli {
-namespace {
-
-auto when_written(const RecordLoader::Done& done) {
-    return [done](const auto& answer) {
-        done(answer ? Result<Loaded>(Loaded::changed) : std::unexpected(answer.error()));
-    };
-}
-
-}  // namespace
 
 RecordLoader::RecordLoader(Client& client, const RingView& ring, const DumpHead& head,
                            Settings settings)
@@ -27,7 +18,11 @@ RecordLoader::RecordLoader(Client& client, const RingView& ring, const DumpHead&
       ring_(ring),
       source_(register_source(head, ring.cluster_id)),
       settings_(std::move(settings)),
-      runs_(client, settings_.w) {
+      runs_(client, settings_.w),
+      copier_(client, ring,
+              {.overwrite = settings_.restore == Restore::all,
+               .dry_run = settings_.dry_run,
+               .w = settings_.w}) {
     if (head.settings) {
         dumped_ring_.last_write_wins = head.settings->last_write_wins;
         dumped_ring_.rules = head.settings->rules;
@@ -35,14 +30,22 @@ RecordLoader::RecordLoader(Client& client, const RingView& ring, const DumpHead&
 }
 
 void RecordLoader::start(const std::string& key, const DumpRecord& record, const Done& done) {
-    const bool latest_only = dumped_ring_.shows_latest_only(record.key) ||
-                             ring_.shows_latest_only(key) || ring_.is_consistent(key);
+    // A copy under another key must not drop siblings in silence.
+    const bool is_copy = key != record.key;
+    const bool latest_only =
+        dumped_ring_.shows_latest_only(record.key) ||
+        (!is_copy && (ring_.shows_latest_only(key) || ring_.is_consistent(key)));
     const auto dumped = read_state(record.as_read(), cluster_now_ms(), latest_only);
     if (!dumped) {
         return done(std::unexpected(dumped.error()));
     }
     // The holder of a lock has released it, or has lost it.
     const bool has_value = !dumped->values().empty() && !record.key.starts_with(".lock/");
+    if (is_copy && has_value) {
+        if (const auto fits = recipes::check_target_kind(ring_, key, *dumped); !fits) {
+            return done(std::unexpected(fits.error()));
+        }
+    }
     if (settings_.restore != Restore::none) {
         return has_value ? restore(key, *dumped, done) : done(Loaded::same);
     }
@@ -152,22 +155,11 @@ void RecordLoader::merge_unread(const std::string& key, KeyState state, bool has
         if (merged->changed || !has_value) {
             return done(merged->changed && may_change ? Loaded::changed : Loaded::same);
         }
-        client_.get_async(key, {}, [done](const Result<Got>& got) {
+        client_.get_async(key, {.r = settings_.r}, [done](const Result<Got>& got) {
             done(got && got->values().empty() ? Loaded::kept_away : Loaded::same);
         });
     };
     runs_.merge(key, std::move(state), conclude);
-}
-
-std::optional<Loaded> RecordLoader::without_write(const std::string& key, const Got& dumped,
-                                                  const Got& present) const {
-    if (has_same_values(ring_, key, dumped.versions, present.versions, cluster_now_ms())) {
-        return Loaded::same;
-    }
-    if (settings_.restore == Restore::deleted && !present.values().empty()) {
-        return Loaded::kept;
-    }
-    return settings_.dry_run ? std::optional(Loaded::changed) : std::nullopt;
 }
 
 /// What is written meanwhile becomes a sibling.
@@ -185,29 +177,33 @@ void RecordLoader::restore(const std::string& key, const Got& dumped, const Done
         if (!present || !state) {
             return done(std::unexpected(present ? state.error() : present.error()));
         }
-        if (const auto outcome = without_write(key, dumped, *present)) {
-            return done(*outcome);
+        const auto found = recipes::compare_target(ring_, key, dumped, *present);
+        if (found == recipes::TargetState::same) {
+            return done(Loaded::same);
         }
-        runs_.merge(key, std::move(*state), when_written(done));
+        if (found != recipes::TargetState::absent && settings_.restore == Restore::deleted) {
+            return done(Loaded::kept);
+        }
+        if (settings_.dry_run) {
+            return done(Loaded::changed);
+        }
+        runs_.merge(key, std::move(*state), [done](const Result<Merged>& merged) {
+            done(merged ? Result<Loaded>(Loaded::changed) : std::unexpected(merged.error()));
+        });
     });
 }
 
 void RecordLoader::restore_consistent(const std::string& key, const Got& dumped, const Done& done) {
-    client_.get_async(key, {}, [this, key, dumped, done](const Result<Got>& got) {
-        if (!got && got.error().code != Code::lost) {
-            return done(std::unexpected(got.error()));
+    const auto storing = copier_.store(key, dumped);
+    storing.then([storing, done] {
+        const Result<recipes::Copied> copied = storing.take();
+        if (!copied) {
+            return done(std::unexpected(copied.error()));
         }
-        const Got present = got.value_or(Got{});
-        if (const auto outcome = without_write(key, dumped, present)) {
-            return done(*outcome);
+        if (*copied == recipes::Copied::written) {
+            return done(Loaded::changed);
         }
-        const Version& version = dumped.versions.front();
-        client_.put_async(key, version.value,
-                          {.mode = present.context.empty() ? PutMode::blind : PutMode::context,
-                           .context = present.context,
-                           .w = settings_.w,
-                           .ttl = expire_at(version.ends_ms)},
-                          when_written(done));
+        done(*copied == recipes::Copied::kept ? Loaded::kept : Loaded::same);
     });
 }
 

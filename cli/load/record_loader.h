@@ -17,6 +17,7 @@
 #include "dynamo/dump.h"
 #include "libdynamo/admin/run_merger.h"
 #include "libdynamo/archive/load_step.h"
+#include "libdynamo/recipes/key_copier.h"
 
 namespace dynamo::cli {
 
@@ -87,9 +88,6 @@ class RecordLoader {
     /// `may_change`: false if the record is no change even to a node that lacks it.
     void merge_unread(const std::string& key, KeyState state, bool has_value, bool may_change,
                       const Done& done);
-    /// Returns none if the key has to be written.
-    [[nodiscard]] std::optional<Loaded> without_write(const std::string& key, const Got& dumped,
-                                                      const Got& present) const;
     void restore(const std::string& key, const Got& dumped, const Done& done);
     void restore_consistent(const std::string& key, const Got& dumped, const Done& done);
 
@@ -99,6 +97,7 @@ class RecordLoader {
     std::uint64_t source_;  ///< of strongly consistent keys (libdynamo/version/loaded_register.h)
     Settings settings_;
     RunMerger runs_;
+    recipes::KeyCopier copier_;
     std::size_t reads_ = 0;  ///< in flight
     bool has_stored_ = false;
     bool can_read_ = true;  ///< no read has failed that was made only to count

@@ -120,7 +120,7 @@ Result<void> Selection::resolve_in_dumps(const std::vector<std::string>& files) 
     return {};
 }
 
-Result<void> Selection::resolve_in_cluster(const CommonOptions& common) {
+Result<void> Selection::resolve_in_cluster(const CommonOptions& common, unsigned w) {
     if (ambiguous_.empty()) {
         return {};
     }
@@ -138,7 +138,7 @@ Result<void> Selection::resolve_in_cluster(const CommonOptions& common) {
             return Feed::end();
         }
         resolve_line(
-            *client, ambiguous_.back(),
+            *client, ambiguous_.back(), {.w = w},
             [finish = pipeline.begin(0)](Result<std::string> key) { finish({std::move(key)}); });
         ambiguous_.pop_back();
         return Feed::more();

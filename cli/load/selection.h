@@ -28,7 +28,7 @@ class Selection {
     /// Decides the ambiguous lines of the list by the keys in these dumps. Call it first.
     [[nodiscard]] Result<void> resolve_in_dumps(const std::vector<std::string>& files);
     /// The same by the keys in the cluster, for a pipe, which cannot be read twice.
-    [[nodiscard]] Result<void> resolve_in_cluster(const CommonOptions& common);
+    [[nodiscard]] Result<void> resolve_in_cluster(const CommonOptions& common, unsigned w);
 
     [[nodiscard]] bool has(const std::string& key) const {
         return scope_.has_key(key) && (!keys_ || keys_->contains(key)) && !is_reserved_key(key);

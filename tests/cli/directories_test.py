@@ -70,6 +70,30 @@ class Directories(Tools):
         self.assertEqual(self.tree(f"{self.scratch}/deep"), {b"down/a": b"1"})
         self.assertFalse(pathlib.Path(self.scratch, "outside").exists())
 
+    def test_lose_the_keys_whose_files_are_gone(self):
+        def keys():
+            return sorted(self.ok("dyn-keys", "--prefix", "site").decode().split())
+
+        self.fill({b"stays": b"1", b"goes": b"2", b"linked/a": b"3", b"renamed": b"4"})
+        self.load()
+        self.ok("dyn-put", "site2", "bystander")
+        self.addCleanup(self.ok, "dyn-del", "site2")
+        before = keys()
+        (self.source / "goes").unlink()
+        (self.source / "linked").rename(f"{self.scratch}/elsewhere")
+        (self.source / "linked").symlink_to(f"{self.scratch}/elsewhere")
+        self.assertEqual(self.load("--delete", "--dry-run", code=1), b"site/goes\n")
+        (self.source / "renamed").unlink()
+        self.fill({b"too large": bytes(2 << 20)})
+        self.load("--delete", code=7)
+        os.makedirs(f"{self.scratch}/empty/below")
+        for folder, prefix, code in (("empty", "site/", 6), ("missing", "site/", 2), (self.source, "", 2)):
+            self.exits(code, "dyn-load", "--from-dir", folder, "--prefix", prefix, "--delete")
+        self.assertEqual(keys(), before)
+        (self.source / "too large").unlink()
+        self.assertEqual(json.loads(self.load("--delete", "--format", "json"))["deleted"], 2)
+        self.assertEqual(keys(), ["site/linked/a", "site/stays", "site2"])
+
     def test_that_do_not_exist_are_a_usage_error(self):
         for words in (["--from-dir", "nowhere"], ["--from-dir", ".", "some.dump"], ["--restore", "some"]):
             self.exits(2, "dyn-load", *words)

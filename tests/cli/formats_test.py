@@ -28,6 +28,7 @@ MODES = [
     ("dyn-del --dry-run --prefix k", "", (0,)),
     ("dyn-del --print-context doomed", "", (0,)),
     ("dyn-update --print counted -- cat", "", (0,)),
+    ("dyn-copy --dry-run k copied", "", (0,)),
     ("dyn-incr number", "", (0,)),
     ("dyn-lock --show by-hand", "", (0,)),
     ("dyn-watch --current --once k", "", (0,)),

@@ -29,6 +29,7 @@ CLOCK_ERRORS = (86400, 0, -86400, 5400, 3)  # seconds; the TTLs are one hour and
 State = collections.namedtuple("State", "value is_counter expires", defaults=(None, False, False))
 
 kinds = strategies.sampled_from(KINDS + ("counter/",))
+pairs = strategies.sampled_from(list(itertools.permutations(KINDS, 2)))
 numbers = strategies.integers(1, 999)
 nodes = strategies.sampled_from(NODES)
 
@@ -154,6 +155,70 @@ class Machine(stateful.RuleBasedStateMachine):
     @stateful.rule(kind=kinds)
     def merge(self, kind):
         self.write(int(self.states[kind].value is None), "dyn-merge", kind, "--with", "false")
+
+    def outcome_of_copy(self, source, target, overwrites):
+        """Returns the exit code, and what arrives."""
+        state, old = self.states[source], self.states[target]
+        if source == target or (state.is_counter and target == "lww/"):
+            return 6, None
+        if state.value is None:
+            return 1, None
+        if target == "expiring/" and not state.expires:
+            return 6, None
+        state = state._replace(is_counter=state.is_counter and target not in CONSISTENT)
+        if overwrites or old.value is None:
+            return 0, state
+        # The model does not know whether two expiries are equal.
+        expiries = {self.expiry(kind) for kind in (source, target)}
+        return (0, state) if old == state and len(expiries) == 1 else (3, None)
+
+    def expiry(self, kind):
+        versions = json.loads(self.run(0, "dyn-get", "--stat", "--format", "json", self.keys[kind]))["versions"]
+        return max(version.get("ends_ms") or 0 for version in versions if not version["tombstone"])
+
+    @stateful.rule(source=kinds, target=kinds, moves=strategies.booleans(), overwrites=strategies.booleans())
+    def copy(self, source, target, moves, overwrites):
+        code, state = self.outcome_of_copy(source, target, overwrites)
+        self.write(code, "dyn-copy", source, self.keys[target], *("--move",) * moves, *("--overwrite",) * overwrites)
+        if code == 0:
+            self.become(target, state)
+            if moves:
+                self.become(source, State())
+
+    def move_command(self, source, target):
+        return "dyn-copy", "-w", "3", "--move", "--overwrite", self.keys[source], self.keys[target]
+
+    @stateful.rule(pair=pairs, value=numbers, sends=strategies.integers(4, 16))
+    def kill_a_move(self, pair, value, sends):
+        source, target = pair
+        if source == "counter/" and target != "lww/":
+            self.write(0, "dyn-incr", source, "--set", str(value), "--ttl", "1h")
+            self.become(source, State(value, True, True))
+        else:
+            self.put(source, value, True)
+        state = self.outcome_of_copy(source, target, True)[1]
+        words = self.move_command(source, target)
+        killed = self.test.tool("strace", "-f", "-o", "/dev/null", "-e", f"inject=sendto:signal=KILL:when={sends}", *words)
+        self.counts["killed move"] += killed.returncode < 0
+        self.test.eventually(lambda: self.test.tool(*words).returncode in (0, 1), "the move is finished")
+        self.become(target, state)
+        self.become(source, State())
+
+    @stateful.rule(pair=pairs, value=numbers)
+    def move_beside_a_writer(self, pair, value):
+        source, target = pair
+        self.heal()
+        self.put(source, value, True)
+        words = self.move_command(source, target)
+        with subprocess.Popen(words, env=self.test.environment, stderr=subprocess.DEVNULL) as move:
+            self.put(source, value + 1, True)
+        assert move.returncode in (0, 3), move.returncode
+        moved = int(self.run(0, "dyn-get", self.keys[target]))
+        assert moved in (value, value + 1)
+        self.become(target, State(moved, False, True))
+        if moved == value + 1 and move.returncode == 0:
+            self.become(source, State())
+        self.counts["move beside a writer"] += 1
 
     @stateful.rule()
     def lock(self):

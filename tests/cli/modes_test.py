@@ -19,7 +19,8 @@ GOLDEN = pathlib.Path(__file__).parent / "golden/modes.txt"
 MODES = re.findall(r"^\$ (.*)", GOLDEN.read_text(), re.M)
 # A tool reads its key, and dyn-cluster its directory, after the options. So none of them runs.
 STOPPED = Programs(BIN, "/", DYN_KEY="/dev/null/stop", DYN_DAEMON_KEYS="none", DYN_CLUSTER_DIR="/dev/null/stop")
-SAMPLES = {"--theta": "0.5", "--at": "2026-01-01", "--slo": "p99<1s", "--pause-if": "p99>1s", "--window": "01:00-02:00",
+SAMPLES = {"--theta": "0.5", "--at": "2026-01-01", "--expire-at": "2126-01-01",
+           "--slo": "p99<1s", "--pause-if": "p99>1s", "--window": "01:00-02:00",
            "--dir": "/dev/null/stop", "--rate": "10000", "--key-encoding": "hex"}
 # A second value would be refused.
 SINGLE = ("--batch", "--since", "--from-dir", "--with-cluster")
@@ -94,7 +95,8 @@ class DryRuns(Tools):
     LINES = ("dyn-del --prefix k", "dyn-del --batch @list", "dyn-del --batch @list --key-column 1",
              "dyn-load other.dump", "dyn-load dumps", "dyn-load dumps --restore deleted", "dyn-load dumps --restore all",
              "dyn-load dumps --to-prefix new/", "dyn-load dumps --restore all --keys-from @list",
-             "dyn-load --from-dir files", "dyn-repair gc")
+             "dyn-load --from-dir files", "dyn-load --from-dir files --prefix k --delete", "dyn-copy --move k1 new",
+             "dyn-copy --prefix --move k new/", "dyn-repair gc")
     REPAIRS = ("--scope all", "--scope node=n3", "--scope range=0..3", "--scope prefix=late", "--scope key=late",
                "--keys-from @late")
 

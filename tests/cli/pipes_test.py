@@ -191,20 +191,38 @@ class AmbiguousLines(Values):
         self.assertEqual(len(self.stored()), 3)
 
 
-class FailedLookups(Values):
-    """Reads miss their quorum, but a delete with W = 1 would succeed."""
+class SmallQuorums(Values):
+    """Reads miss the cluster's R, but -r 1 and -w 1 succeed."""
     nodes = 3
 
-    def test_nothing_is_guessed(self):
+    def test_lookups_follow_the_caller_and_nothing_is_guessed(self):
         self.fill({"meter7": "owner", AmbiguousLines.DAY: "41", "key,value": "1", "meter7,2026": "2"})
+        self.fill(dict.fromkeys(("tsv/1", "csv/1", "prefix/1", "site/gone"), "v"))
+        lists = [self.ok("dyn-keys", "--prefix", name, "--format", name) for name in ("tsv", "csv")]
+        self.ok("dyn-incr", "count", "5")
+        counter = self.ok("dyn-get", "--batch", "-", stdin="count")
+        self.ok("dyn-dump", "-o", "dump")
         self.ok("dyn-repair", "run")
         for node in ("n2", "n3"):
             self.ok("dyn-cluster", "kill", node)
-        for lines in (AmbiguousLines.DAY, "key,value\nmeter7,2026\n"):
+        for lines, code in ((AmbiguousLines.DAY, 7), ("key,value\nmeter7,2026\n", 2)):
             done = self.tool(*"dyn-del -w 1 --batch -".split(), stdin=lines)
             self.assertEqual(self.ok("dyn-get", "-r", "1", "meter7"), b"owner")
-            self.assertIn(done.returncode, (4, 5, 7), done)
+            self.assertEqual(done.returncode, code, done)
             self.assertIn(b"--key-column", done.stdout + done.stderr)
+        for listed in lists:
+            self.assertIn(self.tool("dyn-del", "--batch", "-", stdin=listed).returncode, (4, 5, 7))
+            self.assertEqual(json.loads(self.ok("dyn-get", "-r", "1", "--batch", "-", stdin=listed))["value"], "v")
+            self.ok("dyn-merge", "-r", "1", "--with", "cat", "--batch", "-", stdin=listed)
+            self.says(0, "1 deleted", "dyn-del -w 1 --batch -", listed)
+        self.ok("dyn-put", "-w", "1", "--batch", "-", stdin=counter)
+        self.says(7, "1 deleted", "dyn-del -w 1 --prefix prefix/ --yes")
+        pathlib.Path(self.scratch, "list").write_bytes(lists[0])
+        self.ok("sh", "-c", "cat dump | dyn-load -w 1 --restore deleted --keys-from @list")
+        self.ok("sh", "-c", "mkdir site; echo new >site/new")
+        self.says(7, "1 key deleted", "dyn-load -w 1 --from-dir site --prefix site/ --delete")
+        self.ok("dyn-copy", "-r", "1", "-w", "1", "--move", "site/new", "moved")
+        self.assertEqual(self.ok("dyn-get", "-r", "1", "tsv/1", "moved"), b"vnew\n")
 
 
 class Quiet(Values):
@@ -220,6 +238,15 @@ class Quiet(Values):
                 self.says(0, advice, line, stdin)
                 done = self.tool(*line.replace(" ", " -q ", 1).split(), stdin=stdin)
                 self.assertEqual((done.returncode, done.stderr), (0, b""))
+
+    def test_does_not_hide_that_a_table_was_read_as_keys(self):
+        self.fill({"user:1": "a", "user:2": "b"})
+        for table, code in (("key;siblings\nuser:1;1\n", 2), ("Key,note\nuser:1,x\n", 2),
+                            ("Users\n\nnote, key\nx, user:1\n", 2), ("Name,Team\nuser:1,x\n", 0)):
+            for tool in ("dyn-del", "dyn-get", "dyn-merge --with cat"):
+                self.says(code, "--key-column", f"{tool} -q --batch -", table)
+        self.says(0, "taken for keys", "dyn-repair -q run --keys-from -", "key;siblings\nuser:1;1\n")
+        self.assertEqual(len(self.stored()), 2)
 
     def test_does_not_hide_why_a_backup_is_empty(self):
         self.says(0, "literally", "dyn-dump -q --prefix a* -o dump", "")
@@ -244,6 +271,15 @@ class Tables(Values):
         self.ok("dyn-del", "--batch", "-", stdin=self.ok("dyn-keys", "--prefix=\ufeff", "--format=csv"))
         self.assertEqual(self.stored(), {"a": "1"})
 
+    def test_a_key_and_its_amount_make_no_counter(self):
+        for table in ("home,5\n", "page;count\nhome;5\n", "home, -5,note\r\n"):
+            self.says(2, "--format csv", "dyn-incr -q --batch -", table)
+        self.assertIn(b"--format tsv", self.exits(7, "dyn-incr", "--batch", "-", stdin="about\nhome,5\nBerg, Anna\n"))
+        self.ok("dyn-incr", "--batch", "-", "--format", "csv", stdin="home,5\n")
+        self.ok("dyn-incr", "--batch", "-", "--format", "tsv", stdin="tile,7\n")
+        self.ok("dyn-incr", "--batch", "-", stdin='tile,7\t2\n{"key":"tile,7","value":4,"ttl":60}\n')
+        self.assertEqual(self.stored(), {"about": "1", "Berg, Anna": "1", "home": "5", "tile,7": "7"})
+
     def test_the_whole_row(self):
         self.says(0, "not unique", "dyn-put -q --batch - --key-column 1 --row-json", self.STAFF + "Bob,Desk\n")
         self.assertEqual(self.stored(), {"Jörg": '{"Name":"Jörg","Team":"Sales, north","_3":"4411","Team_4":"x"}',
@@ -260,6 +296,27 @@ class Tables(Values):
             self.says(2, reason, f"dyn-put --batch @table {options}")
         self.says(2, "'amount'", "dyn-incr --batch - --format csv", "key,amount\na,5\n")
         self.assertEqual(self.stored(), {})
+
+
+class Assignments(Values):
+    def test_any_value_stays_text(self):
+        values = {"EMPTY": "", "_plain9": "a:/b", "QUOTES": "it's \"$(touch ran)\" `touch ran` \\", "HOME_DIR": "~:~",
+                  "LINES_": "\none\r\n\n", "GLOB": "* ;touch ran", "Umlaut": "Grüße"}
+        self.fill({f"app/{name}": value for name, value in values.items()})
+        script = 'eval "$(dyn-get --prefix app/ --format env)"; printf "%s\\0" ' + " ".join(f'"${name}"' for name in values)
+        for shell in ("dash", "bash", "zsh"):
+            self.assertEqual(self.ok(shell, "-c", script).decode().split("\0")[:-1], list(values.values()))
+        self.assertFalse(pathlib.Path(self.scratch, "ran").exists())
+
+    def test_after_an_error_nothing_is_printed(self):
+        for key, value, code in (("app/a-b", "v", 2), ("app/9", "v", 2), ("app/", "v", 2), ("app/x;y", "v", 2),
+                                 ("app/OPTIND", "a[$(touch ran)]", 2), ("app/NUL", "\0", 2), ("app/GOOD", "sibling", 3)):
+            self.setUp()
+            self.fill({"app/GOOD": "v", "app/OTHER": "v"})
+            self.fill({key: value}, "--blind")
+            done = self.tool("dyn-get", "-q", "--prefix", "app/", "--format", "env")
+            self.assertEqual((done.returncode, done.stdout, key.encode() in done.stderr), (code, b"", True), done)
+        self.says(2, "one --prefix", "dyn-get --prefix a --prefix b --format env")
 
 
 if __name__ == "__main__":

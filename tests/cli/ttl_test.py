@@ -49,6 +49,19 @@ class Endings(Tools):
             self.assertEqual(done.returncode, 7, wrong)
         self.exits(1, "dyn-get", "d")
 
+    def test_a_put_keeps_or_names_the_expiry(self):
+        def expiry(key):
+            return self.versions(key)[0]["ends_ms"]
+
+        self.ok("dyn-put", "--expire-at", "2100-01-01T01:00:00.250+01:00", "dated", "milk")
+        self.assertEqual(expiry("dated"), 4102444800250)
+        self.ok("sh", "-c", "dyn-get -C ctx dated | sed s/milk/tea/ | dyn-put -C ctx --keep-ttl dated -")
+        self.assertEqual((self.ok("dyn-get", "dated"), expiry("dated")), (b"tea", 4102444800250))
+        self.exits(2, "dyn-put", "--expire-at", "2020-01-01", "dated", "would delete it")
+        self.ok("dyn-put", "--keep-ttl", "--batch", "-",
+                stdin='{"key":"dated","value":"5","is_counter":true}\n{"key":"undated","value":"v"}')
+        self.assertEqual((self.ok("dyn-incr", "dated"), expiry("dated"), expiry("undated")), (b"6\n", 4102444800250, 0))
+
     def test_a_change_keeps_the_end_unless_it_names_one(self):
         self.ok("dyn-put", "--ttl", "1h", "note", "milk")
         self.ok("dyn-update", "note", "--", "tr", "a-z", "A-Z")

@@ -18,7 +18,9 @@ BUSY = 33
 MANY_REFUSALS = 24
 
 
-class RefusedItems(unittest.TestCase):
+class BehindProxy(unittest.TestCase):
+    """One daemon, whose proxy refuses the chosen requests as overloaded."""
+
     def setUp(self):
         self.scratch = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         base = free_base_port(2)
@@ -33,6 +35,11 @@ class RefusedItems(unittest.TestCase):
         daemon.start()
         self.tools = Programs(BIN, self.scratch, DYN_SEEDS=public, DYN_TIMEOUT="4s")
         eventually(lambda: self.tools.run("dyn-ring", "check").returncode == 0, "it is healthy")
+
+
+class RefusedItems(BehindProxy):
+    def setUp(self):
+        super().setUp()
         self.tools.ok("dyn-put", "k", "v")
 
     def outlasts(self, op, *words, stdin=b""):

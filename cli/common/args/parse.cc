@@ -28,7 +28,12 @@ std::vector<std::string> names_of_options(const App& app) {
 }
 
 std::unexpected<Error> unknown_option(const App& app, const std::string& written) {
-    const std::string near = nearest(written, names_of_options(app));
+    // Other programs have --json for our --format json.
+    const Option* const format = app.find_option("--format");
+    const bool is_format = format != nullptr && written.starts_with("--") &&
+                           std::ranges::count(format->text.choices, written.substr(2)) > 0;
+    const std::string near =
+        is_format ? "--format " + written.substr(2) : nearest(written, names_of_options(app));
     if (near.empty()) {
         // A key or value can begin with a dash, for example a negative number.
         const std::string hint =

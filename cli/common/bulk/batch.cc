@@ -19,9 +19,12 @@ constexpr std::size_t longest_line = 16u << 20;
 
 /// Fails if the line that was taken for the titles of a CSV file is a key too. For a tool that
 /// changes data, it also fails if that cannot be found out.
-Result<void> check_titles(Client& client, const std::string& titles, bool is_read_only) {
-    const auto got = client.get(titles);
-    if (!got && !is_read_only && !rules_out_key(got.error())) {
+Result<void> check_titles(Client& client, const std::string& titles,
+                          const Batch::Settings& settings) {
+    Result<Got> got;
+    look_up(client, titles, settings.quorums, [&got](const Result<Got>& answer) { got = answer; });
+    client.run();
+    if (!got && !settings.is_read_only && !rules_out_key(got.error())) {
         Error error = got.error();
         error.message = fmt::format(
             "cannot tell if the first line, '{}', is a key: {}; for a table, give --key-column key",
@@ -142,14 +145,15 @@ void Batch::begin(Client& client, Line& line, const Start& start) {
         start(client, line, std::move(finish));
         return;
     }
-    resolve_line(client, *ambiguous, [&client, line, start, finish](Result<std::string> key) {
+    const auto on_key = [&client, line, start, finish](Result<std::string> key) {
         if (!key) {
             key.error().message += "; for the first cells, give --key-column 1";
             finish(failed_item(line, "", key.error()));
             return;
         }
         start(client, {.number = line.number, .text = std::move(*key), .is_key = true}, finish);
-    });
+    };
+    resolve_line(client, *ambiguous, settings_.quorums, on_key);
 }
 
 void Batch::count(const Outcome& outcome) {
@@ -183,7 +187,7 @@ Result<Feed> Batch::feed(Client& client, LineReader& reader, const Start& start)
     }
     auto line = reader.next();
     if (const auto titles = reader.take_guessed_titles()) {
-        if (auto checked = check_titles(client, *titles, settings_.is_read_only); !checked) {
+        if (auto checked = check_titles(client, *titles, settings_); !checked) {
             return std::unexpected(checked.error());
         }
     }

@@ -13,6 +13,7 @@
 #include <string>
 
 #include "cli/common/bulk/bulk_client.h"
+#include "cli/common/bulk/lookup.h"
 #include "cli/common/io/progress.h"
 #include "cli/common/kv/list_audit.h"
 #include "cli/common/lists/lines.h"
@@ -54,6 +55,7 @@ class Batch {
         /// --format is that of the output, which has no line for an absent key.
         bool omits_absent = false;
         bool is_read_only = false;
+        CallerQuorums quorums = {};  ///< for the reads that tell what a line means
     };
     using Finish = Pipeline<Outcome>::Finish;
     /// Starts an item; `finish` is called once, now or later by the client.

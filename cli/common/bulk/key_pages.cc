@@ -17,6 +17,16 @@ Result<KeyPage> next_at_rate(KeyPager& pager, Client& client, RateLimit& rate,
     return page;
 }
 
+std::vector<std::string> live_keys(const KeyPage& page) {
+    std::vector<std::string> keys;
+    for (const KeyInfo& info : page.keys) {
+        if (info.values > 0) {
+            keys.push_back(info.key);
+        }
+    }
+    return keys;
+}
+
 int conclude_listing(const KeyPager& pager, const Reporter& reporter, int exit) {
     if (pager.is_partial()) {
         reporter.partial(few_owners_error().message);

@@ -6,7 +6,7 @@ bool rules_out_key(const Error& error) {
     return error.code == Code::too_large || error.code == Code::not_permitted;
 }
 
-void resolve_line(Client& client, const AmbiguousLine& line,
+void resolve_line(Client& client, const AmbiguousLine& line, CallerQuorums quorums,
                   const std::function<void(Result<std::string>)>& done) {
     const auto on_first_cell = [line, done](const Result<Got>& got) {
         if (!got) {
@@ -18,16 +18,17 @@ void resolve_line(Client& client, const AmbiguousLine& line,
             line.is_valid_row() ? !got->versions.empty() : !got->values().empty();
         done(line.choose(true, may_be_meant));
     };
-    client.get_async(line.whole, {}, [&client, line, done, on_first_cell](const Result<Got>& got) {
+    const auto on_whole = [&client, line, quorums, done, on_first_cell](const Result<Got>& got) {
         // A tombstone counts, so that the second run of a delete does not turn to the other key.
         if (got && !got->versions.empty()) {
-            client.get_async(line.first_cell, {}, on_first_cell);
+            look_up(client, line.first_cell, quorums, on_first_cell);
         } else if (got || rules_out_key(got.error())) {
             done(line.choose(false, false));
         } else {
             done(std::unexpected(got.error()));
         }
-    });
+    };
+    look_up(client, line.whole, quorums, on_whole);
 }
 
 }  // namespace dynamo::cli

@@ -6,6 +6,7 @@
 #include <functional>
 #include <string>
 
+#include "cli/common/bulk/lookup.h"
 #include "cli/common/kv/ambiguous_line.h"
 #include "dynamo/client.h"
 
@@ -16,7 +17,7 @@ namespace dynamo::cli {
 
 /// Calls `done` once, from the client's poll(). It gets an error if both keys exist, or if that
 /// cannot be found out.
-void resolve_line(Client& client, const AmbiguousLine& line,
+void resolve_line(Client& client, const AmbiguousLine& line, CallerQuorums quorums,
                   const std::function<void(Result<std::string>)>& done);
 
 }  // namespace dynamo::cli

@@ -86,7 +86,11 @@ int WriteOptions::finish(const CommonOptions& common, const std::string& key,
 }
 
 Batch::Settings WriteOptions::batch_settings(const std::string& verb) const {
-    return {.source = *batch_, .in_flight = in_flight_, .verb = verb, .columns = columns_};
+    return {.source = *batch_,
+            .in_flight = in_flight_,
+            .verb = verb,
+            .columns = columns_,
+            .quorums = {.w = w_}};
 }
 
 }  // namespace dynamo::cli

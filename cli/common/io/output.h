@@ -21,7 +21,7 @@
 
 namespace dynamo::cli {
 
-enum class Format : std::uint8_t { human, json, ndjson, tsv, csv, prom };
+enum class Format : std::uint8_t { human, json, ndjson, tsv, csv, prom, env };
 
 /// Writes everything to stdout, without a buffer.
 bool write_out(std::string_view bytes);

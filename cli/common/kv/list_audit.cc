@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "cli/common/io/output.h"
+#include "cli/common/lists/printed_lists.h"
 
 namespace dynamo::cli {
 
@@ -10,6 +11,8 @@ void ListAudit::note(const Line& line) {
     note_unknown(line.unknown_fields);
     if (lines_++ == 0) first_ = shortened(line.text);
     const std::string_view text = line.is_key || line.is_row ? std::string_view() : line.text;
+    constexpr std::uint64_t max_lines_above_titles = 10;
+    has_titles_ = has_titles_ || (lines_ <= max_lines_above_titles && has_key_title(text));
     all_have_tab_ = all_have_tab_ && text.contains('\t');
     ends_in_separator_ = text.ends_with('\0') || (lines_ == 1 && text.ends_with('\n'));
     all_look_like_rows_ =
@@ -46,14 +49,19 @@ Result<void> ListAudit::conclude(const Reporter& reporter, bool found_none) cons
     if (all_have_tab_)
         return fail(Code::bad_request,
                     none + "if it is a table, name the column of the keys, such as --key-column 1");
-    if (all_look_like_rows_) reporter.advise(none + "if that is no key, see --key-column");
+    if (has_titles_)
+        return fail(Code::bad_request, none + "it looks like a table, so give --key-column key");
+    if (!all_look_like_rows_) return {};
+    // One line is more likely a key with a comma than a table.
+    const std::string advice = none + "if that is no key, see --key-column";
+    lines_ > 1 ? reporter.warn(advice) : reporter.advise(advice);
     return {};
 }
 
 void ListAudit::conclude(const Reporter& reporter) const {
     static_cast<void>(conclude(reporter, false));
-    if (lines_ > 0 && (all_have_tab_ || ends_in_separator_))
-        reporter.advise(fmt::format(
+    if (lines_ > 0 && (all_have_tab_ || ends_in_separator_ || has_titles_))
+        reporter.warn(fmt::format(
             "whole lines such as '{}' were taken for keys; see -0, or choose a column with cut(1)",
             first_));
 }

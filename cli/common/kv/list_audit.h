@@ -37,6 +37,7 @@ class ListAudit {
     bool all_have_tab_;
     bool ends_in_separator_ = false;  ///< the last item ends in that of the other kind of list
     bool all_look_like_rows_ = true;
+    bool has_titles_ = false;  ///< one of the first lines has several cells, and one is "key"
     std::set<std::string> unknown_fields_;
     std::unordered_set<std::size_t> key_hashes_;
     std::uint64_t repeats_ = 0;

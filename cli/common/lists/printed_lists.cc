@@ -1,8 +1,29 @@
 #include "cli/common/lists/printed_lists.h"
 
 #include <algorithm>
+#include <string>
+#include <vector>
+
+#include "cli/common/lists/table_layout.h"
 
 namespace dynamo::cli {
+namespace {
+
+/// Splits at every comma and semicolon, and drops quotes. Returns none for a line without them.
+std::vector<std::string> guessed_cells(std::string_view line) {
+    if (line.find_first_of(",;") == std::string_view::npos) return {};
+    std::vector<std::string> cells(1);
+    for (const char byte : line) {
+        if (byte == ',' || byte == ';')
+            cells.emplace_back();
+        else if (byte != '"')
+            cells.back() += byte;
+    }
+    std::ranges::transform(cells, cells.begin(), folded_title);
+    return cells;
+}
+
+}  // namespace
 
 std::optional<bool> has_printed_titles(std::string_view text, bool is_last) {
     const std::string_view line = text.substr(0, text.find_first_of("\r\n"));
@@ -31,6 +52,18 @@ std::string_view without_listing_tail(std::string_view line) {
 bool opens_quoted_cell(std::string_view line) {
     const auto quote = line.find("\t\"");
     return quote != std::string_view::npos && std::ranges::count(line.substr(quote), '"') % 2 == 1;
+}
+
+bool has_key_title(std::string_view line) {
+    return std::ranges::count(guessed_cells(line), "key") > 0;
+}
+
+bool has_amount_cell(std::string_view line) {
+    const std::vector<std::string> cells = guessed_cells(line);
+    return !cells.empty() && std::any_of(cells.begin() + 1, cells.end(), [](std::string_view cell) {
+        cell.remove_prefix(cell.starts_with('-') || cell.starts_with('+') ? 1 : 0);
+        return !cell.empty() && cell.find_first_not_of("0123456789") == std::string_view::npos;
+    });
 }
 
 }  // namespace dynamo::cli

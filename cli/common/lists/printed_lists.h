@@ -21,4 +21,9 @@ namespace dynamo::cli {
 /// lines are then a part of that value, and no keys.
 [[nodiscard]] bool opens_quoted_cell(std::string_view line);
 
+/// Whether the line has several cells between commas or semicolons, of which one is "key".
+[[nodiscard]] bool has_key_title(std::string_view line);
+/// Whether a whole number follows one of its commas or semicolons, as a cell of its own.
+[[nodiscard]] bool has_amount_cell(std::string_view line);
+
 }  // namespace dynamo::cli

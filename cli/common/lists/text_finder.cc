@@ -117,6 +117,28 @@ bool TextFinder::is_ambiguous_row(std::string_view line) {
     return !is_pair || (items_ == 0 && line.find_first_not_of("0123456789") == tab);
 }
 
+bool TextFinder::check_amount(std::string_view text, Line& line) {
+    if (!may_be_csv_ || skipping_ || is_blank(text)) {
+        return true;
+    }
+    const bool is_plain = !text.contains('\t') && !text.starts_with("{\"");
+    all_have_commas_ =
+        all_have_commas_ && is_plain && text.find_first_of(",;") != std::string_view::npos;
+    if (!is_plain || !has_amount_cell(text)) {
+        return true;
+    }
+    const std::string doubt = fmt::format(
+        "may be a key and an amount: '{}'; for a table give --format csv, for whole lines "
+        "--format tsv",
+        shortened(std::string(text)));
+    // One odd key must not end a stream of plain ones.
+    if (all_have_commas_) {
+        refuse(doubt);
+    }
+    line.wrong = Error{Code::bad_request, "the line " + doubt};
+    return !failure_;
+}
+
 std::optional<TextFinder::Item> TextFinder::item_at(std::string_view here, bool last) {
     if (here.front() == '"' && !skipping_) {
         return quoted_key(here, last);
@@ -143,6 +165,9 @@ std::optional<TextFinder::Item> TextFinder::item_at(std::string_view here, bool 
     }
     Item item{{.text = std::string(is_listing_ ? without_listing_tail(line) : line.substr(0, tab))},
               *end};
+    if (!check_amount(line, item.line)) {
+        return std::nullopt;
+    }
     if (is_listing_ && !pairs_) {
         item.line.whole_line = line;
     }

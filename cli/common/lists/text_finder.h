@@ -25,7 +25,10 @@ class TextFinder {
   public:
     /// `has_cells`: a TAB ends the key, also in a list of keys.
     TextFinder(ListKind kind, bool has_cells, std::size_t longest)
-        : pairs_(has_cells || kind != ListKind::keys), kind_(kind), longest_(longest) {}
+        : pairs_(has_cells || kind != ListKind::keys),
+          may_be_csv_(!has_cells && kind == ListKind::amounts),
+          kind_(kind),
+          longest_(longest) {}
 
     /// Returns the next item of `here`, which begins where `taken` of the last call ended. None:
     /// more text is needed or there is a failure, or, if `last` is true, nothing is left.
@@ -67,6 +70,8 @@ class TextFinder {
     [[nodiscard]] std::optional<Item> unclosed(std::string_view here, bool last);
     /// Returns whether the line is a row in which the key may be another cell than it would seem.
     [[nodiscard]] bool is_ambiguous_row(std::string_view line);
+    /// Marks a line that may be a key and its amount. Returns false if the whole list may be CSV.
+    [[nodiscard]] bool check_amount(std::string_view text, Line& line);
     [[nodiscard]] bool agrees(const Item& item);
     /// Returns why titles of columns show that this is another kind of list; usually empty.
     [[nodiscard]] std::string wrong_titles(const Line& line) const;
@@ -77,6 +82,7 @@ class TextFinder {
     std::optional<Item> refuse(const std::string& what);
 
     bool pairs_;
+    bool may_be_csv_;  ///< a line without a TAB may be a key, a comma and an amount
     ListKind kind_;
     std::size_t longest_;
     std::uint64_t line_ = 1;  ///< line of the next byte
@@ -87,7 +93,8 @@ class TextFinder {
     bool in_quotes_ = false;
     bool all_are_listed_ = true;
     bool all_have_tabs_ = true;
-    bool is_listing_ = false;  ///< the first line is one of dyn-keys --format tsv
+    bool all_have_commas_ = true;  ///< or semicolons
+    bool is_listing_ = false;      ///< the first line is one of dyn-keys --format tsv
     bool had_header_ = false;
     bool had_value_ = false;  ///< whether an item had a value that is not empty
     std::optional<Error> failure_;

@@ -20,6 +20,7 @@ Format format_of(const std::string& name) {
            : name == "ndjson" ? Format::ndjson
            : name == "tsv"    ? Format::tsv
            : name == "csv"    ? Format::csv
+           : name == "env"    ? Format::env
            : name == "prom"   ? Format::prom
                               : Format::human;
 }

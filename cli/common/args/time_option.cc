@@ -1,4 +1,4 @@
-#include "cli/load/time_option.h"
+#include "cli/common/args/time_option.h"
 
 #include <algorithm>
 #include <chrono>

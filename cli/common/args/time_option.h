@@ -1,4 +1,4 @@
-// Reads the time of dyn-load --at.
+// Reads a date in an option, such as dyn-load --at.
 #pragma once
 
 #include <cstdint>
