@@ -10,7 +10,7 @@ import signal
 import subprocess
 import unittest
 
-from cookbook_test import RECIPES
+from cookbook_test import RECIPES, start_redis
 from harness import BIN, Tools
 
 # Runs the real program, and kills the whole script if that was its last step.
@@ -144,6 +144,13 @@ class CookbookKills(Tools):
         for _ in self.kills("copy", "cart:", seed):
             self.ok("./copy", "cart:", seed)
             self.assertEqual(self.ok("dyn-get", "cart:total"), b"5")
+
+    def test_migrate(self):
+        url, source = start_redis(self)
+        source.set("login", "anna", ex=3600)
+        for _ in self.kills("migrate", url, "app:"):
+            self.ok("./migrate", url, "app:")
+            self.assertEqual((self.ok("dyn-get", "app:login"), self.expires("app:login")), (b"anna", True))
 
     def test_standby(self):
         self.path("chain").mkdir()

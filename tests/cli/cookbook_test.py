@@ -13,6 +13,8 @@ import subprocess
 import time
 import unittest
 
+import redis
+
 from harness import Tools
 
 PAGE = pathlib.Path(__file__).resolve().parents[2] / "man" / "dynamo-cookbook.7"
@@ -31,6 +33,16 @@ def recipes_of_page():
 
 
 RECIPES = recipes_of_page()
+
+
+def start_redis(test):
+    """Returns the URL of a new server, and a client."""
+    place = f"{test.scratch}/redis.sock"
+    server = test.enterContext(subprocess.Popen(["redis-server", "--port", "0", "--unixsocket", place, "--save", ""],
+                                                cwd=test.scratch, stdout=subprocess.DEVNULL))
+    test.addCleanup(server.kill)
+    test.eventually(lambda: test.tool("redis-cli", "-s", place, "ping").returncode == 0, "redis listens")
+    return f"unix://{place}", test.enterContext(redis.Redis(unix_socket_path=place))
 
 
 class Cookbook(Tools):
@@ -349,6 +361,21 @@ class Cookbook(Tools):
         self.ok("copy", "cart:", self.other)
         with self.another_cluster():
             self.exits(1, "dyn-get", "cart:3")
+
+    def test_migrate(self):
+        """Any bytes arrive with their TTL, and what is left out fails the script."""
+        url, source = start_redis(self)
+        source.set(ODD, bytes(range(256)), ex=3600)
+        source.mset({"visits": 41, "empty": ""})
+        self.types("dyn-ring prefix app: --consistent")
+        with self.a_node_dies("app:visits"):
+            self.ok("migrate", url, "app:")
+        self.assertEqual(self.ok("dyn-get", "app:empty", "app:" + ODD), bytes(range(256)))
+        self.assertTrue(3600 - 120 < int(self.ok("dyn-get", "--ttl", "app:" + ODD)) <= 3601)
+        self.assertEqual(self.ok("dyn-get", "--ttl", "app:visits") + self.ok("dyn-incr", "app:visits"), b"-1\n42\n")
+        source.lpush("queue", "job")
+        done = self.tool("migrate", url, "app:")
+        self.assertEqual((done.returncode, b"left out: b'queue'" in done.stderr), (1, True), done)
 
     def test_standby(self):
         self.path("chain").mkdir()
