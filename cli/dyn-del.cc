@@ -12,6 +12,7 @@
 #include "cli/common/bulk/bulk_client.h"
 #include "cli/common/bulk/each_key.h"
 #include "cli/common/bulk/key_pages.h"
+#include "cli/common/bulk/lookup.h"
 #include "cli/common/bulk/write_options.h"
 #include "cli/common/io/interrupt.h"
 #include "cli/common/io/terminal.h"
@@ -292,9 +293,9 @@ int DelTool::delete_prefix() {
 int DelTool::delete_pages(Client& client, const KeyScope& scope) {
     const Reporter reporter = common_.reporter();
     catch_interrupt();
-    KeyPager pager({.prefix = scope.common_prefix(), .allow_lost = true, .r = write_.w()});
+    KeyPager pager({.prefix = scope.common_prefix(), .allow_lost = true});
     while (!pager.at_end() && !interrupted()) {
-        auto page = pager.next(client);
+        auto page = look_up_page(client, pager, write_.w());
         if (!page) {
             reporter.error(
                 page.error(), join_texts(prefixes_, " "),

@@ -62,7 +62,7 @@ class Load {
     /// For --delete: the keys of all files, and of what was left out.
     std::unordered_set<std::string> found_;
     std::unordered_set<std::string> left_out_keys_;
-    KeyPager pager_{{.prefix = wanted_.prefix, .allow_lost = true, .r = wanted_.w}};
+    KeyPager pager_{{.prefix = wanted_.prefix, .allow_lost = true}};
     bool at_end_ = false;
     std::uint64_t changed_ = 0;
     std::uint64_t same_ = 0;
@@ -229,7 +229,7 @@ void Load::delete_others(Client& client) {
         return;
     }
     while (!pager_.at_end() && !stopped_ && !interrupted()) {
-        const auto page = pager_.next(client);
+        const auto page = look_up_page(client, pager_, wanted_.w);
         if (page) {
             delete_page(client, *page);
         } else {

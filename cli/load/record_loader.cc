@@ -87,17 +87,19 @@ LoadTarget RecordLoader::target(const std::string& key, KeyState held) const {
             cluster_now_ms()};
 }
 
-void RecordLoader::read(const std::string& key,
+void RecordLoader::read(const std::string& key, unsigned r,
                         std::function<void(const Result<LoadTarget>&)> then) {
     ++reads_;
-    client_.state_async(key, settings_.r,
-                        [this, key, then = std::move(then)](Result<KeyState> held) {
-                            --reads_;
-                            // The cluster holds nothing of a lost key.
-                            held || held.error().code == Code::lost
-                                ? then(target(key, std::move(held).value_or(KeyState{})))
-                                : then(std::unexpected(held.error()));
-                        });
+    client_.state_async(key, r, [this, key, r, then = std::move(then)](Result<KeyState> held) {
+        --reads_;
+        if (!held && is_retryable(held.error().code) && r != settings_.r) {
+            return read(key, settings_.r, then);
+        }
+        // The cluster holds nothing of a lost key.
+        held || held.error().code == Code::lost
+            ? then(target(key, std::move(held).value_or(KeyState{})))
+            : then(std::unexpected(held.error()));
+    });
 }
 
 void RecordLoader::read_and_merge(const std::string& key, const KeyState& state, bool has_value,
@@ -113,7 +115,7 @@ void RecordLoader::read_and_merge(const std::string& key, const KeyState& state,
         can_read_ = false;
         merge_unread(key, state, has_value, true, done);
     };
-    read(key, merge);
+    read(key, settings_.r, merge);
 }
 
 void RecordLoader::merge_after_read(const std::string& key, const LoadTarget& held,
@@ -167,7 +169,7 @@ void RecordLoader::restore(const std::string& key, const Got& dumped, const Done
     if (ring_.is_consistent(key)) {
         return restore_consistent(key, dumped, done);
     }
-    read(key, [this, key, dumped, done](const Result<LoadTarget>& held) {
+    read(key, 0, [this, key, dumped, done](const Result<LoadTarget>& held) {
         if (!held) {
             return done(std::unexpected(held.error()));
         }

@@ -79,7 +79,9 @@ class RecordLoader {
     [[nodiscard]] const KeyState& plain_state(const DumpRecord& record) const {
         return settings_.takes_sources ? record.as_read() : record.state;
     }
-    void read(const std::string& key, std::function<void(const Result<LoadTarget>&)> then);
+    /// Falls back to Settings::r if too few nodes answer for `r`.
+    void read(const std::string& key, unsigned r,
+              std::function<void(const Result<LoadTarget>&)> then);
     [[nodiscard]] bool was_partition_empty(const std::string& key) const;
     void read_and_merge(const std::string& key, const KeyState& state, bool has_value,
                         const Done& done);

@@ -109,6 +109,7 @@ async::Task<Result<Copied>> KeyCopier::copy(std::string from, std::string to, Ke
     const auto storing =
         is_one_put ? put_at_once(std::move(to), source->got) : store(std::move(to), source->got);
     Result<Copied> stored = co_await storing;
+    if (!stored) stored.error().message.insert(0, "its target: ");
     if (!stored || *stored == Copied::kept || !settings_.move || settings_.dry_run)
         co_return stored;
     const auto deleting =

@@ -176,8 +176,9 @@ class Machine(stateful.RuleBasedStateMachine):
         versions = json.loads(self.run(0, "dyn-get", "--stat", "--format", "json", self.keys[kind]))["versions"]
         return max(version.get("ends_ms") or 0 for version in versions if not version["tombstone"])
 
-    @stateful.rule(source=kinds, target=kinds, moves=strategies.booleans(), overwrites=strategies.booleans())
-    def copy(self, source, target, moves, overwrites):
+    @stateful.rule(pair=strategies.tuples(kinds, kinds), moves=strategies.booleans(), overwrites=strategies.booleans())
+    def copy(self, pair, moves, overwrites):
+        source, target = pair
         code, state = self.outcome_of_copy(source, target, overwrites)
         self.write(code, "dyn-copy", source, self.keys[target], *("--move",) * moves, *("--overwrite",) * overwrites)
         if code == 0:

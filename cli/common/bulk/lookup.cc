@@ -17,4 +17,15 @@ void look_up(Client& client, const std::string& key, CallerQuorums quorums,
         });
 }
 
+Result<KeyPage> look_up_page(Client& client, KeyPager& pager, unsigned w) {
+    auto page = pager.next(client);
+    if (page || !is_retryable(page.error().code) || pager.query().r == w) {
+        return page;
+    }
+    KeyQuery query = pager.query();
+    query.r = w;
+    pager.restart(std::move(query));
+    return pager.next(client);
+}
+
 }  // namespace dynamo::cli

@@ -1,4 +1,4 @@
-// A read that a tool makes for itself. It needs no more nodes than the caller has asked for.
+// The reads that a tool makes for itself. They need no more nodes than the caller has asked for.
 //
 // Threads: that of the client
 #pragma once
@@ -7,6 +7,7 @@
 #include <string>
 
 #include "dynamo/client.h"
+#include "libdynamo/bulk/key_pager.h"
 
 namespace dynamo::cli {
 
@@ -20,5 +21,8 @@ struct CallerQuorums {
 /// small -w is no wish for stale reads in a healthy cluster.
 void look_up(Client& client, const std::string& key, CallerQuorums quorums,
              std::function<void(const Result<Got>&)> done);
+
+/// The same for the next page of a listing; after a step down to -w, the pager stays there.
+[[nodiscard]] Result<KeyPage> look_up_page(Client& client, KeyPager& pager, unsigned w);
 
 }  // namespace dynamo::cli
