@@ -49,6 +49,8 @@ long_gate() {
         say "The tests of $commit"
         may_skip tests/release/gate.py build/bin "$commit" || status=1
     done
+    say "The manual of $commit"
+    may_skip tests/release/compare.py build/bin "$commit" || status=1
     return "$status"
 }
 

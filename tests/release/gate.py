@@ -48,6 +48,7 @@ class Difference:
     kind: str
     reason: str
     sometimes: bool = False
+    listed: str = ""  # words of dynamo-upgrade(7) that tell users of it
 
     def __post_init__(self):
         if self.kind not in ("wording", "corrected", "added") or not self.now or not self.reason:
@@ -55,6 +56,16 @@ class Difference:
 
     def explains(self, failure):
         return self.at in failure.places and self.now in failure.message
+
+
+def differences_of(table):
+    entries = tomllib.loads((HERE / "differences.toml").read_text()).get(table, [])
+    differences = [Difference(**entry) for entry in entries]
+    page = " ".join((ROOT / "man/markdown/upgrade.md").read_text().split())
+    for one in differences:
+        if one.listed not in page or (table.startswith("manual-") and one.kind == "corrected" and not one.listed):
+            raise ValueError(f"{one.at}: `listed` must quote what dynamo-upgrade(7) says of it")
+    return differences
 
 
 def tests_of(sources, programs):
@@ -148,8 +159,7 @@ def main():
     given = parser.parse_args()
     # A background job ignores SIGINT, and the tools that the tests interrupt would inherit that.
     signal.signal(signal.SIGINT, signal.default_int_handler)
-    listed = tomllib.loads((HERE / "differences.toml").read_text())
-    differences = [Difference(**entry) for entry in listed.get(given.commit, [])]
+    differences = differences_of(given.commit)
     with tempfile.TemporaryDirectory(prefix="dyn-gate-") as scratch:
         sources = pathlib.Path(scratch).resolve()
         try:
