@@ -272,7 +272,7 @@ class Tables(Values):
         self.assertEqual(self.stored(), {"a": "1"})
 
     def test_a_key_and_its_amount_make_no_counter(self):
-        for table in ("home,5\n", "page;count\nhome;5\n", "home, -5,note\r\n"):
+        for table in ("home,5\n", "page;count\nhome;5\n", "home, -5,note\r\n", "value,key\n5,home\n"):
             self.says(2, "--format csv", "dyn-incr -q --batch -", table)
         self.assertIn(b"--format tsv", self.exits(7, "dyn-incr", "--batch", "-", stdin="about\nhome,5\nBerg, Anna\n"))
         self.ok("dyn-incr", "--batch", "-", "--format", "csv", stdin="home,5\n")

@@ -59,8 +59,7 @@ bool has_key_title(std::string_view line) {
 }
 
 bool has_amount_cell(std::string_view line) {
-    const std::vector<std::string> cells = guessed_cells(line);
-    return !cells.empty() && std::any_of(cells.begin() + 1, cells.end(), [](std::string_view cell) {
+    return std::ranges::any_of(guessed_cells(line), [](std::string_view cell) {
         cell.remove_prefix(cell.starts_with('-') || cell.starts_with('+') ? 1 : 0);
         return !cell.empty() && cell.find_first_not_of("0123456789") == std::string_view::npos;
     });

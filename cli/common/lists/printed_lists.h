@@ -23,7 +23,7 @@ namespace dynamo::cli {
 
 /// Whether the line has several cells between commas or semicolons, of which one is "key".
 [[nodiscard]] bool has_key_title(std::string_view line);
-/// Whether a whole number follows one of its commas or semicolons, as a cell of its own.
+/// Whether one of such cells is a whole number.
 [[nodiscard]] bool has_amount_cell(std::string_view line);
 
 }  // namespace dynamo::cli
