@@ -9,7 +9,6 @@ import argparse
 import pathlib
 import re
 import shutil
-import subprocess
 import sys
 import tempfile
 from typing import NamedTuple
