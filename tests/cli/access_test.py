@@ -105,6 +105,7 @@ class ClusterWithKeys(Keys):
     def test_a_limited_client_sees_and_changes_only_its_keys(self):
         for key in ("cart/1", "catalog/1", "user/1"):
             self.ok("dyn-put", key, "old")
+        self.ok("dyn-ring", "prefix", "cart/last/", "--last-write-wins", "--commit")
         self.access.write_text(
             self.access.read_text() +
             f"limited {self.key('carts')} carts keys=cart/ reads=catalog/\n")
@@ -125,7 +126,11 @@ class ClusterWithKeys(Keys):
         self.ok("dyn-copy", "--move", "cart/copy/1", "cart/3")
         self.fails(7, "source is not deleted", "dyn-copy", "--move", "catalog/1", "cart/3")
         self.fails(9, mine, "dyn-copy", "--prefix", "cart/", "catalog/copy/")
-        self.ok("dyn-del", "cart/3")
+        self.ok("dyn-copy", "--move", "cart/3", "cart/last/1")
+        self.fails(7, "needs the role admin", "dyn-copy", "--move", "cart/last/1", "cart/3")
+        for key in ("cart/3", "cart/last/1"):
+            self.assertEqual(self.ok("dyn-get", key), b"old")
+            self.ok("dyn-del", key)
         self.fails(9, mine, "dyn-get", "user/1")
         self.fails(9, mine, "dyn-put", "catalog/1", "new")
         self.fails(9, mine, "dyn-del", "user/1")
