@@ -50,7 +50,7 @@ LOOKS = """dyn-ring status; dyn-ring check; dyn-ring probe {address}; dyn-ring c
     dyn-ring throttle; dyn-ring apply --dry-run --wait-for 1s {address}; dyn-top --once --interval 10ms
     dyn-top --keys --once --interval 10ms; dyn-stats --all; dyn-stats --all --format prom; dyn-keys; dyn-keys --by-prefix
     dyn-get k1 --replicas; dyn-get k1 --where; dyn-put other v; dyn-del gone; dyn-incr other-count; dyn-merge k1 --with cat
-    dyn-update k2 -- cat; dyn-lock --show lock; dyn-dump -o now.dump; dyn-load --dry-run first.dump
+    dyn-update k2 -- cat; dyn-copy k1 k1-copy; dyn-lock --show lock; dyn-dump -o now.dump; dyn-load --dry-run first.dump
     dyn-merkle-diff @first.dump; dyn-repair status; dyn-repair list; dyn-repair hints list; dyn-repair lost
     dyn-repair throttle; dyn-repair gc --dry-run; dyn-repair show 0; dyn-repair pause x; dyn-repair resume x
     dyn-repair cancel x; dyn-repair wait x; dyn-repair salvage {node} -o salvaged.dump; dyn-keys --sorted
