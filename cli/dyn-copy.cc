@@ -91,7 +91,10 @@ void CopyTool::build(App& app) {
               .name = "--move",
               .help = "delete the copied versions of the source, after they are stored"},
              settings_.move);
-    app.flag({.letter = "", .name = "--overwrite", .help = "replace other values of the target"},
+    app.flag({.letter = "",
+              .name = "--overwrite",
+              .help = "replace other values of the target; a move of a prefix replaces no counter "
+                      "by another"},
              settings_.overwrite);
     app.flag(
         {.letter = "",
@@ -215,6 +218,16 @@ int CopyTool::take(const std::string& from, const std::string& to,
         return common_.reporter().error(
             {Code::exists, "the target has another value or expiry, and is left alone"},
             common_.key_text(to), "--overwrite replaces it");
+    }
+    if (*copied == recipes::Copied::kept_total) {
+        ++conflicts_;
+        progress_.clear();
+        return common_.reporter().error(
+            {Code::exists,
+             "the target is a counter with another total or expiry, and is left alone"},
+            common_.key_text(to),
+            "the source may have only what was added since an earlier move, so see 'Move counters' "
+            "in dyn-copy(1)");
     }
     if (*copied == recipes::Copied::same) {
         ++unchanged_;

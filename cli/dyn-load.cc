@@ -64,6 +64,7 @@ class LoadTool {
         return outcomes_.contains(outcome) ? outcomes_.at(outcome) : 0;
     }
     [[nodiscard]] std::string summary_text(const ChainInput& input) const;
+    [[nodiscard]] std::string restore_summary_text() const;
     [[nodiscard]] int run_directory() const;
     [[nodiscard]] Result<void> verify_first(const ChainInput& input);
     [[nodiscard]] Result<void> load(Client& client, ChainInput& input, ResumeNote& note);
@@ -95,6 +96,7 @@ class LoadTool {
     std::uint64_t passed_ = 0;  ///< loaded by an earlier run
     std::uint64_t merged_ = 0;
     std::map<Loaded, std::uint64_t> outcomes_;
+    std::string first_expired_;  ///< its key
     std::uint64_t failed_ = 0;
     std::uint64_t done_ = 0;        ///< all records up to this one are finished
     std::string done_root_;         ///< root hash after record `done_`
@@ -244,7 +246,9 @@ Result<void> LoadTool::end(const LoadedRecord& record) {
                                  fmt::format("record {}, {}", number, common_.key_text(key)));
     } else {
         ++merged_;
-        ++outcomes_[*answer];
+        if (++outcomes_[*answer] == 1 && *answer == Loaded::expired) {
+            first_expired_ = key;
+        }
         if (reports_kept_ && *answer == Loaded::kept) {
             progress_.clear();
             common_.reporter().error(
@@ -291,6 +295,24 @@ Result<void> LoadTool::load(Client& client, ChainInput& input, ResumeNote& note)
     return went ? noted : went;
 }
 
+std::string LoadTool::restore_summary_text() const {
+    const std::uint64_t changed = count_of(Loaded::changed);
+    std::string text =
+        fmt::format("{} of {} {}, {} failed", changed, count_text(merged_ + failed_, "key"),
+                    args_.dry_run ? "would be restored" : "restored", failed_);
+    const auto add = [&](Loaded outcome, const std::string& what) {
+        text += count_of(outcome) > 0 ? fmt::format(", {} {}", count_of(outcome), what) : "";
+    };
+    add(Loaded::kept, "kept other values (--restore all replaces them)");
+    add(Loaded::expired, fmt::format("expired (such as '{}')",
+                                     printable(shortened(common_.key_text(first_expired_)))));
+    if (changed == 0) {
+        add(Loaded::same, "unchanged");
+        add(Loaded::deleted, "deleted in the dump (an older dump may have them)");
+    }
+    return text;
+}
+
 std::string LoadTool::summary_text(const ChainInput& input) const {
     const std::uint64_t changed = count_of(Loaded::changed);
     if (args_.verify) {
@@ -301,14 +323,7 @@ std::string LoadTool::summary_text(const ChainInput& input) const {
                 : "sound");
     }
     if (args_.restore != Restore::none) {
-        const std::uint64_t kept = count_of(Loaded::kept);
-        return fmt::format(
-            "{} of {} {}, {} failed{}", changed, count_text(merged_ + failed_, "key"),
-            args_.dry_run ? "would be restored" : "restored", failed_,
-            kept > 0 ? fmt::format(", {} kept other values (--restore all replaces them)", kept)
-            : changed == 0 && failed_ == 0 && merged_ > 0
-                ? " (keys that the dump has as deleted need an older one)"
-                : "");
+        return restore_summary_text();
     }
     const std::uint64_t away = count_of(Loaded::kept_away);
     return (args_.dry_run ? fmt::format("{} of {} records would change something", changed, merged_)

@@ -11,6 +11,28 @@
 #include "libdynamo/recipes/copy_checks.h"
 
 namespace dynamo::cli {
+namespace {
+
+/// Returns the versions that dyn-copy would write. Of equal siblings, a target with one value might
+/// otherwise show the one that expires first.
+Got as_copied(Got dumped) {
+    std::vector<Version> live;
+    for (const Version* version : recipes::live_versions(dumped.versions, 0)) {
+        live.push_back(*version);
+    }
+    dumped.versions = std::move(live);
+    return dumped;
+}
+
+Loaded why_not_restored(const Got& dumped) {
+    if (!dumped.values().empty()) {
+        return Loaded::same;
+    }
+    const auto has_expired = [](const Version& version) { return version.ends_ms != 0; };
+    return std::ranges::any_of(dumped.versions, has_expired) ? Loaded::expired : Loaded::deleted;
+}
+
+}  // namespace
 
 RecordLoader::RecordLoader(Client& client, const RingView& ring, const DumpHead& head,
                            Settings settings)
@@ -47,7 +69,10 @@ void RecordLoader::start(const std::string& key, const DumpRecord& record, const
         }
     }
     if (settings_.restore != Restore::none) {
-        return has_value ? restore(key, *dumped, done) : done(Loaded::same);
+        if (!has_value) {
+            return done(why_not_restored(*dumped));
+        }
+        return is_copy ? restore(key, as_copied(*dumped), done) : restore(key, *dumped, done);
     }
     const KeyState state = state_of(record);
     if (settings_.reads_first || settings_.dry_run) {

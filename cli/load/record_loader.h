@@ -32,6 +32,8 @@ enum class Loaded : std::uint8_t {
     same,
     kept_away,  ///< by a newer delete
     kept,       ///< the key has other values, which stay
+    expired,    ///< nothing to restore: the values of the dump have expired
+    deleted,    ///< nothing to restore: the dump has the key as deleted
 };
 
 class RecordLoader {

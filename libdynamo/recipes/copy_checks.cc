@@ -84,6 +84,15 @@ TargetState compare_target(const RingView& ring, std::string_view to, const Got&
     return std::ranges::includes(wanted, held) ? TargetState::partial : TargetState::other;
 }
 
+bool is_total(const RingView& ring, std::string_view key, const Got& got) {
+    if (got.is_counter || !ring.is_consistent(key)) return got.is_counter;
+    const Values values = got.values();
+    if (values.empty()) return false;
+    std::string_view digits = values.front()->value;
+    digits.remove_prefix(digits.starts_with('-') ? 1 : 0);
+    return !digits.empty() && digits.find_first_not_of("0123456789") == std::string_view::npos;
+}
+
 Result<void> check_target_kind(const RingView& ring, std::string_view to, const Got& source) {
     if (!has_one_value(ring, to)) return {};
     const bool is_consistent = ring.is_consistent(to);
@@ -91,7 +100,7 @@ Result<void> check_target_kind(const RingView& ring, std::string_view to, const 
         return fail(Code::refused,
                     concat("the source has ", siblings, " siblings, but '", printable(to), "' is ",
                            is_consistent ? "strongly consistent" : "last-write-wins",
-                           " and holds one value; merge them first with dyn-merge"));
+                           " and holds one value; choose a target without that rule"));
     if (source.is_counter && !is_consistent)
         return fail(Code::refused, "the source is a counter, but '" + printable(to) +
                                        "' is last-write-wins; choose a target without that rule");
@@ -116,7 +125,9 @@ Result<void> check_copy(const RingView& ring, std::string_view from, std::string
                     "the source never expires, but the rule for '" + printable(to) +
                         "' gives every value a TTL; give the source one with dyn-update --ttl, or "
                         "choose another target");
-    return check_target_kind(ring, to, source);
+    Result<void> fits = check_target_kind(ring, to, source);
+    if (!fits && !source.is_counter) fits.error().message += ", or merge them with dyn-merge";
+    return fits;
 }
 
 bool may_refuse_keys(const RingView& ring, const std::string& from, const std::string& to) {

@@ -32,6 +32,10 @@ enum class TargetState : std::uint8_t {
 [[nodiscard]] TargetState compare_target(const RingView& ring, std::string_view to,
                                          const Got& source, const Got& target);
 
+/// Returns whether additions may have made the value: it is a counter, or a whole number in a
+/// strongly consistent key, which has no mark for counters.
+[[nodiscard]] bool is_total(const RingView& ring, std::string_view key, const Got& got);
+
 /// Refuses siblings and counters for a kind of key that has none.
 [[nodiscard]] Result<void> check_target_kind(const RingView& ring, std::string_view to,
                                              const Got& source);

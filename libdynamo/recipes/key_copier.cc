@@ -41,7 +41,8 @@ std::unexpected<Error> after_write(Error error, std::string_view before, std::st
 
 std::unexpected<Error> not_deleted(Error error, bool is_last_write_wins) {
     std::string_view advice = "; run the command again";
-    if (error.code == Code::conflict) advice = "; --overwrite moves its new value";
+    if (error.code == Code::conflict)
+        advice = "; a move of this key alone, with --overwrite, takes its new value";
     if (error.code == Code::not_permitted)
         advice = is_last_write_wins ? "; moving a last-write-wins key needs the role admin"
                                     : "; a move needs the right to write the source";
@@ -104,13 +105,15 @@ async::Task<Result<Copied>> KeyCopier::copy(std::string from, std::string to, Ke
     const Result<void> fits = check_copy(ring_, from, to, source->got);
     if (!fits) co_return std::unexpected(fits.error());
 
-    const bool is_one_put =
-        !settings_.dry_run && !source->got.is_counter && source->got.versions.size() == 1;
-    const auto storing =
-        is_one_put ? put_at_once(std::move(to), source->got) : store(std::move(to), source->got);
+    const bool moves_total = settings_.move && is_total(ring_, from, source->got);
+    const bool is_one_put = !settings_.dry_run && !source->got.is_counter && !moves_total &&
+                            source->got.versions.size() == 1;
+    const auto storing = is_one_put ? put_at_once(std::move(to), source->got)
+                                    : store(std::move(to), source->got, moves_total);
     Result<Copied> stored = co_await storing;
     if (!stored) stored.error().message.insert(0, "its target: ");
-    if (!stored || *stored == Copied::kept || !settings_.move || settings_.dry_run)
+    if (!stored || *stored == Copied::kept || *stored == Copied::kept_total || !settings_.move ||
+        settings_.dry_run)
         co_return stored;
     const auto deleting =
         source->got.is_counter ? delete_counter(from, *source) : delete_versions(from, *source);
@@ -139,12 +142,15 @@ async::Task<Result<Copied>> KeyCopier::put_at_once(std::string to, Got source) {
     co_return co_await store(std::move(to), std::move(source));
 }
 
-async::Task<Result<Copied>> KeyCopier::store(std::string to, Got source) {
+async::Task<Result<Copied>> KeyCopier::store(std::string to, Got source, bool moves_total) {
     Result<Got> target = co_await get(to);
     // The cluster holds nothing of a lost key.
     if (!target && target.error().code == Code::lost) target = Got();
     if (!target) co_return std::unexpected(target.error());
     const TargetState state = compare_target(ring_, to, source, *target);
+    if (state == TargetState::other && moves_total && is_total(ring_, to, *target) &&
+        (copies_prefix_ || !settings_.overwrite))
+        co_return Copied::kept_total;
     if (state == TargetState::other && !settings_.overwrite) co_return Copied::kept;
     // A move writes an equal target again. The read does not show that W nodes have it, and a move
     // in the other direction may be about to delete it.
@@ -273,6 +279,7 @@ Result<void> KeyCopier::copy_prefix(KeyPager& pager, const std::string& to,
         return fail(Code::refused, "the prefixes '" + printable(from) + "' and '" + printable(to) +
                                        "' overlap, so a copy could become a source; go by a third "
                                        "prefix; nothing was written");
+    copies_prefix_ = true;
     KeyQuery query = pager.query();
     query.states = !settings_.move;  // they have no context to delete with
     pager.restart(std::move(query));

@@ -32,9 +32,10 @@ struct CopySettings {
 
 enum class Copied : std::uint8_t {
     written,
-    same,       ///< the target had the values already; a move writes them again
-    kept,       ///< the target has other values, and nothing was written
-    no_source,  ///< the source has no value
+    same,        ///< the target had the values already; a move writes them again
+    kept,        ///< the target has other values, and nothing was written
+    kept_total,  ///< as `kept`, but of a move of one counter onto another
+    no_source,   ///< the source has no value
 };
 
 class KeyCopier {
@@ -51,10 +52,12 @@ class KeyCopier {
     /// its source; not for a move.
     async::Task<Result<Copied>> copy(std::string from, std::string to, KeyState listed = {});
     /// The steps for the target, for a source that was read elsewhere and has a value.
-    async::Task<Result<Copied>> store(std::string to, Got source);
+    /// `moves_total`: is_total() holds for the source, which will be deleted.
+    async::Task<Result<Copied>> store(std::string to, Got source, bool moves_total = false);
 
     /// Copies the keys of the listing, with `to` in the place of its prefix. Returns refused before
-    /// any write if the prefixes overlap, or if check_copy() refuses a key.
+    /// any write if the prefixes overlap, or if check_copy() refuses a key. A move replaces no
+    /// counter by another: its source may have only what was added since an earlier move.
     [[nodiscard]] Result<void> copy_prefix(KeyPager& pager, const std::string& to,
                                            const std::function<bool()>& is_cancelled,
                                            const Report& report);
@@ -83,6 +86,7 @@ class KeyCopier {
     Client& client_;
     const RingView& ring_;
     CopySettings settings_;
+    bool copies_prefix_ = false;
 };
 
 }  // namespace dynamo::recipes

@@ -99,8 +99,19 @@ class KeyCopies(Tools):
         self.assertEqual(self.summary(7, "--prefix --move a/ b/"), [1, 0, 5, 0])
         self.assertEqual(contents(self.ok, "b/"), target | {"empty": source["empty"]})
         self.assertEqual(contents(self.ok, "a/").keys(), target.keys())
-        self.assertEqual(self.summary(0, "--prefix --move --overwrite a/ b/"), [5, 0, 0, 0])
+        self.assertEqual(self.summary(7, "--prefix --move --overwrite a/ b/"), [4, 0, 1, 0])
+        self.assertEqual(self.summary(0, "--move --overwrite a/counter b/counter"), [1, 0, 0, 0])
         self.assertEqual(contents(self.ok, "b/"), source)
+
+    def test_a_repeated_move_replaces_no_total_by_later_additions(self):
+        for source, target in (("a/", "b/"), ("strong/a/", "strong/b/"), ("c/", "strong/c/")):
+            self.ok("dyn-incr", f"{source}n", "100")
+            self.ok("dyn-copy", "--prefix", "--move", source, target)
+            self.ok("dyn-incr", f"{source}n")
+            for options in ("", "--overwrite", "--overwrite --dry-run"):
+                self.says(7, "^(?!.*--overwrite).*Move counters", f"dyn-copy -q --prefix --move {options} {source} {target}")
+            self.says(3, "^(?!.*--overwrite).*Move counters", f"dyn-copy --move {source}n {target}n")
+            self.assertEqual(self.ok("dyn-get", f"{source}n", f"{target}n"), b"1100")
 
     def test_a_prefix_that_is_listed_with_its_values(self):
         """Its keys are too many for a listing from the index."""
@@ -157,8 +168,30 @@ class KeyCopies(Tools):
         self.assertEqual(contents(self.ok, "b/"), contents(self.ok, "a/"))
         self.ok("dyn-put", "strong/plain", "older")
         self.says(7, "4 of 6 keys restored, 1 failed, 1 kept", f"{load} strong/")
-        self.says(7, "siblings", f"{load} lww/")
+        self.says(7, "siblings.*without that rule\n", f"{load} lww/")
         self.assertEqual(contents(self.ok, "lww/").keys(), {"plain", "empty", "expiring"})
+
+    def test_of_equal_siblings_the_last_expiry_arrives(self):
+        for number, ttls in enumerate(((None, "1h"), ("1h", None), ("2h", "1h"), ("1h", "2h"))):
+            for ttl in ttls:
+                self.ok("dyn-put", "--blind", *(("--ttl", ttl) if ttl else ()), f"equal/{number}", "v")
+        self.ok("dyn-dump", "--prefix", "equal/", "-o", "dump")
+        for kind in ("lww/", "strong/", "b/"):
+            self.ok("dyn-copy", "--prefix", "equal/", f"{kind}copied/")
+            load = f"dyn-load dump --prefix equal/ --to-prefix {kind}loaded/"
+            self.says(0, "4 of 4 keys restored", load)
+            self.says(0, "0 of 4 keys restored, 0 failed, 4 unchanged, in", load)
+            self.assertEqual(contents(self.ok, f"{kind}loaded/"), contents(self.ok, f"{kind}copied/"))
+        self.assertEqual(self.ok("dyn-get", "--ttl", "lww/loaded/0", "lww/loaded/1"), b"-1\n-1\n")
+
+    def test_a_load_says_why_it_has_restored_nothing(self):
+        self.ok("dyn-put", "old/deleted", "v")
+        self.ok("dyn-del", "old/deleted")
+        self.ok("dyn-put", "--ttl", "5s", "old/short", "v")
+        self.ok("dyn-dump", "--prefix", "old/", "-o", "dump")
+        self.eventually(lambda: self.tool("dyn-get", "old/short").returncode == 1, "the value expires")
+        self.says(0, r"1 expired \(such as 'new/short'\), 1 deleted in the dump",
+                  "dyn-load dump --prefix old/ --to-prefix new/")
 
 
 class HeldCopies(BehindProxy):
