@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cctype>
 #include <chrono>
 #include <nlohmann/json.hpp>
 #include <optional>
@@ -22,6 +23,7 @@
 #include "cli/common/kv/key_list.h"
 #include "cli/common/kv/siblings_advice.h"
 #include "cli/load/file_walk.h"
+#include "dynamo/admin.h"
 
 namespace dynamo::cli {
 namespace {
@@ -46,6 +48,7 @@ class Load {
     /// Answers requests until --max-rate allows the next file; returns false to leave it out.
     [[nodiscard]] bool await_turn(Client& client) const;
     void store(Client& client, const std::string& key, std::function<void(Result<Fate>)> done);
+    [[nodiscard]] std::string dry_run_line(const std::string& key, Fate fate) const;
     void take(const std::string& key, const Result<Fate>& fate);
     void report_left_out();
     [[nodiscard]] bool has_file(const std::string& key) const;
@@ -63,6 +66,7 @@ class Load {
     std::unordered_set<std::string> found_;
     std::unordered_set<std::string> left_out_keys_;
     KeyPager pager_{{.prefix = wanted_.prefix, .allow_lost = true}};
+    std::uint64_t max_value_bytes_ = 0;  ///< of the cluster; only a dry run has to know it
     bool at_end_ = false;
     std::uint64_t changed_ = 0;
     std::uint64_t same_ = 0;
@@ -143,6 +147,12 @@ void Load::store(Client& client, const std::string& key, std::function<void(Resu
                                      siblings_advice(common_, key)));
             }
             const bool is_same = values.size() == 1 && values.front()->value == value;
+            if (!is_same && max_value_bytes_ != 0 && value.size() > max_value_bytes_) {
+                return done(
+                    fail(Code::too_large, fmt::format("the value has {} bytes, the limit is {}; "
+                                                      "split it, or see --max-value in dynamod(8)",
+                                                      value.size(), max_value_bytes_)));
+            }
             if (is_same || wanted_.dry_run) {
                 return done(is_same ? Fate::same : Fate::changed);
             }
@@ -157,6 +167,21 @@ void Load::store(Client& client, const std::string& key, std::function<void(Resu
                     done(stored ? Result<Fate>(Fate::changed) : std::unexpected(stored.error()));
                 });
         });
+}
+
+std::string Load::dry_run_line(const std::string& key, Fate fate) const {
+    if (!wanted_.deletes) {
+        return key_line(common_, key);
+    }
+    const std::string action = fate == Fate::deleted ? "delete" : "write";
+    if (common_.json()) {
+        nlohmann::ordered_json object;
+        put_bytes(object, "key", key);
+        object["action"] = action;
+        return dumped(object) + "\n";
+    }
+    const std::string line = key_line(common_, key);
+    return line.empty() ? line : action + "\t" + line;
 }
 
 void Load::take(const std::string& key, const Result<Fate>& fate) {
@@ -175,12 +200,9 @@ void Load::take(const std::string& key, const Result<Fate>& fate) {
         ++same_;
     } else if (fate) {
         ++(*fate == Fate::deleted ? deleted_ : changed_);
-        if (wanted_.dry_run && *fate == Fate::deleted) {
-            progress_.clear();
-            common_.reporter().remark("would delete " + printable(common_.key_text(key)));
-        }
         if (wanted_.dry_run) {
-            static_cast<void>(write_data(key_line(common_, key)));
+            progress_.clear();
+            static_cast<void>(write_data(dry_run_line(key, *fate)));
         }
     }
     progress_.show(changed_ + same_, failed_, std::nullopt);
@@ -276,6 +298,12 @@ int Load::run() {
     if (!client) {
         return common_.reporter().error(client.error());
     }
+    if (wanted_.dry_run) {
+        // If no node answers, the read of the first key reports it.
+        auto admin = common_.open_admin();
+        const auto hello = admin ? admin->hello() : std::unexpected(admin.error());
+        max_value_bytes_ = hello ? hello->max_value : 0;
+    }
     catch_interrupt();
     while (!at_end_ && !stopped_ && !interrupted()) {
         const auto keys = next_keys();
@@ -309,6 +337,13 @@ int load_directory(const CommonOptions& common, const FromDirectory& wanted) {
     if (wanted.deletes && wanted.prefix.empty()) {
         return common.reporter().usage(
             Error{Code::bad_request, "--delete needs --prefix, or it would delete all other keys"});
+    }
+    if (wanted.deletes && std::ispunct(static_cast<unsigned char>(wanted.prefix.back())) == 0) {
+        return common.reporter().usage(Error{
+            Code::bad_request,
+            fmt::format("--delete needs a --prefix that ends in a separator such as / or :, or it "
+                        "would also delete keys such as '{}2/a'",
+                        printable(wanted.prefix))});
     }
     return Load(common, wanted).run();
 }

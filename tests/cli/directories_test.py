@@ -82,12 +82,17 @@ class Directories(Tools):
         (self.source / "goes").unlink()
         (self.source / "linked").rename(f"{self.scratch}/elsewhere")
         (self.source / "linked").symlink_to(f"{self.scratch}/elsewhere")
-        self.assertEqual(self.load("--delete", "--dry-run", code=1), b"site/goes\n")
+        self.fill({b"stays": b"changed"})
+        self.assertEqual(self.load("--delete", "--dry-run", code=1), b"write\tsite/stays\ndelete\tsite/goes\n")
+        self.assertEqual(list(map(json.loads, self.load("--delete", "--dry-run", "--format", "json", code=1).splitlines())),
+                         [{"key": "site/stays", "action": "write"}, {"key": "site/goes", "action": "delete"}])
         (self.source / "renamed").unlink()
         self.fill({b"too large": bytes(2 << 20)})
+        self.assertEqual(self.load("--delete", "--dry-run", code=7), b"write\tsite/stays\n")
         self.load("--delete", code=7)
         os.makedirs(f"{self.scratch}/empty/below")
-        for folder, prefix, code in (("empty", "site/", 6), ("missing", "site/", 2), (self.source, "", 2)):
+        for folder, prefix, code in (("empty", "site/", 6), ("missing", "site/", 2), (self.source, "", 2),
+                                     (self.source, "site", 2)):
             self.exits(code, "dyn-load", "--from-dir", folder, "--prefix", prefix, "--delete")
         self.assertEqual(keys(), before)
         (self.source / "too large").unlink()

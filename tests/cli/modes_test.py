@@ -95,7 +95,7 @@ class DryRuns(Tools):
     LINES = ("dyn-del --prefix k", "dyn-del --batch @list", "dyn-del --batch @list --key-column 1",
              "dyn-load other.dump", "dyn-load dumps", "dyn-load dumps --restore deleted", "dyn-load dumps --restore all",
              "dyn-load dumps --to-prefix new/", "dyn-load dumps --restore all --keys-from @list",
-             "dyn-load --from-dir files", "dyn-load --from-dir files --prefix k --delete", "dyn-copy --move k1 new",
+             "dyn-load --from-dir files", "dyn-load --from-dir files --prefix k/ --delete", "dyn-copy --move k1 new",
              "dyn-copy --prefix --move k new/", "dyn-repair gc")
     REPAIRS = ("--scope all", "--scope node=n3", "--scope range=0..3", "--scope prefix=late", "--scope key=late",
                "--keys-from @late")
@@ -129,7 +129,7 @@ class DryRuns(Tools):
             dyn-cluster --dir other start --nodes 1 --base-port {self.base + 30} -- --partitions 4
             (eval "$(dyn-cluster --dir other env)"; dyn-ring prefix t/ --ttl 1h; dyn-ring commit
              dyn-put k1 a; dyn-put k2 a; dyn-incr k3; dyn-put t/1 a; dyn-dump -o other.dump; dyn-dump --into dumps)
-            dyn-put -w 3 k1 b; dyn-put -w 3 k2 b; dyn-del -w 3 k2
+            dyn-put -w 3 k1 b; dyn-put -w 3 k2 b; dyn-del -w 3 k2; dyn-put -w 3 k/gone b
             mkdir files; echo k1 >list; echo late >late; cp list files""")
         self.changes_nothing((*self.LINES, apply))
         self.ok("bash", "-ec", """dyn-cluster stop; cp -a cluster/n3 old; dyn-cluster start; dyn-put -w 3 late v
