@@ -255,6 +255,11 @@ Result<void> PutTool::check_expiry() const {
     if (const auto with = common_.open_with_ring(); !with) {
         return std::unexpected(with.error());
     }
+    if (std::chrono::milliseconds(*expiry_ms_ - cluster_now_ms()) > std::chrono::years(100)) {
+        return fail(Code::bad_request,
+                    "--expire-at: that time is more than 100 years away; name an earlier one, or "
+                    "leave the option out; nothing was written");
+    }
     if (*expiry_ms_ > cluster_now_ms()) {
         return {};
     }

@@ -65,7 +65,14 @@ Values Got::values() const {
         const auto is_same = [&version](const Version* other) {
             return other->value == version.value;
         };
-        if (!version.tombstone && std::ranges::none_of(live, is_same)) live.push_back(&version);
+        if (version.tombstone) continue;
+        // Readers get a value until the last of its equal siblings expires.
+        const auto same = std::ranges::find_if(live, is_same);
+        if (same == live.end())
+            live.push_back(&version);
+        else if ((*same)->ends_ms != 0 &&
+                 (version.ends_ms == 0 || version.ends_ms > (*same)->ends_ms))
+            *same = &version;
     }
     if (!live.empty()) live.kept_ = legacy.heir();
     return live;

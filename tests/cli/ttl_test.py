@@ -58,9 +58,19 @@ class Endings(Tools):
         self.ok("sh", "-c", "dyn-get -C ctx dated | sed s/milk/tea/ | dyn-put -C ctx --keep-ttl dated -")
         self.assertEqual((self.ok("dyn-get", "dated"), expiry("dated")), (b"tea", 4102444800250))
         self.exits(2, "dyn-put", "--expire-at", "2020-01-01", "dated", "would delete it")
+        self.exits(2, "dyn-put", "--expire-at", "9999-12-31", "dated", "beyond the limit")
         self.ok("dyn-put", "--keep-ttl", "--batch", "-",
                 stdin='{"key":"dated","value":"5","is_counter":true}\n{"key":"undated","value":"v"}')
         self.assertEqual((self.ok("dyn-incr", "dated"), expiry("dated"), expiry("undated")), (b"6\n", 4102444800250, 0))
+
+    def test_equal_siblings_expire_with_the_last(self):
+        for key, ttls in (("rising", ("1h", "2h")), ("falling", ("2h", "1h"))):
+            for ttl in ttls:
+                self.ok("dyn-put", "--blind", "--ttl", ttl, key, "v")
+            self.assertGreater(int(self.ok("dyn-get", "--ttl", key)), 3700)
+            self.assertGreater(json.loads(self.ok("dyn-get", "--format", "json", key))["ttl"], 3700)
+            self.ok("dyn-put", "--blind", key, "v")
+            self.assertEqual(self.ok("dyn-get", "--ttl", key), b"-1\n")
 
     def test_a_change_keeps_the_end_unless_it_names_one(self):
         self.ok("dyn-put", "--ttl", "1h", "note", "milk")
