@@ -366,13 +366,14 @@ class Cookbook(Tools):
         """Any bytes arrive with their TTL, and what is left out fails the script."""
         url, source = start_redis(self)
         source.set(ODD, bytes(range(256)), ex=3600)
-        source.mset({"visits": 41, "empty": ""})
+        source.mset({"visits": 41, "empty": "", ".redis-db/3/x": "of 0"})
         self.types("dyn-ring prefix app: --consistent")
         with self.a_node_dies("app:visits"):
             self.ok("migrate", url, "app:")
         self.assertEqual(self.ok("dyn-get", "app:empty", "app:" + ODD), bytes(range(256)))
         self.assertTrue(3600 - 120 < int(self.ok("dyn-get", "--ttl", "app:" + ODD)) <= 3601)
         self.assertEqual(self.ok("dyn-get", "--ttl", "app:visits") + self.ok("dyn-incr", "app:visits"), b"-1\n42\n")
+        self.assertEqual(self.ok("dyn-get", "app:.redis-db/0/.redis-db/3/x"), b"of 0")
         source.lpush("queue", "job")
         done = self.tool("migrate", url, "app:")
         self.assertEqual((done.returncode, b"left out: b'queue'" in done.stderr), (1, True), done)
