@@ -127,18 +127,35 @@ struct ForeignWord {
     std::string_view word;
     std::string_view command;
     std::string_view option = {};  ///< takes the first argument, unless that is an option
+    bool has_prefix = false;       ///< --prefix stands for its -r
 };
 
 constexpr std::array foreign_words = {
     ForeignWord{"set", "put"},
-    ForeignWord{"ls", "keys", "--prefix"},
-    ForeignWord{"rm", "del"},
-    ForeignWord{"delete", "del"},
-    ForeignWord{"cp", "copy"},
-    ForeignWord{"mv", "copy --move"},
+    ForeignWord{"ls", "keys", "--prefix", true},
+    ForeignWord{"rm", "del", "", true},
+    ForeignWord{"delete", "del", "", true},
+    ForeignWord{"cp", "copy", "", true},
+    ForeignWord{"mv", "copy --move", "", true},
+    ForeignWord{"rename", "copy --move", "", true},
     ForeignWord{"backup", "dump", "-o"},
+    ForeignWord{"restore", "load"},
     ForeignWord{"status", "ring status"},
 };
+
+/// Removes the -r of rm(1) and cp(1), and returns whether it was there. Ours has a number after it.
+bool take_recursive(std::vector<std::string>& words) {
+    constexpr auto flags =
+        std::to_array<std::string_view>({"-r", "-R", "-rf", "-fr", "--recursive"});
+    const auto end = std::ranges::find(words, "--");
+    const auto flag = std::find_first_of(words.begin(), end, flags.begin(), flags.end());
+    if (flag == end) return false;
+    if (*flag == "-r" && flag + 1 != end &&
+        flag[1].find_first_not_of("0123456789") == std::string::npos)
+        return false;
+    words.erase(flag);
+    return true;
+}
 
 /// Returns the command line in our words, or else the nearest tool. Foreign words go by their
 /// meaning: by spelling, "set" would lead to "get".
@@ -153,7 +170,10 @@ std::string meant_by(std::span<char*> arguments, const std::vector<std::string>&
     if (!is_foreign && std::ranges::count(names, words[0]) == 0) return nearest(words[0], names);
     std::string line = "dyn " + (is_foreign ? std::string(foreign->command) : words[0]);
     if (wants_json) line += " --format json";
-    if (is_foreign && !foreign->option.empty() && words.size() > 1 && !words[1].starts_with('-'))
+    if (is_foreign && foreign->has_prefix && take_recursive(words))
+        line += " --prefix";
+    else if (is_foreign && !foreign->option.empty() && words.size() > 1 &&
+             !words[1].starts_with('-'))
         line += " " + std::string(foreign->option);
     for (const std::string& word : std::span(words).subspan(1))
         line += " " + shell_word(word, "ARGUMENT");

@@ -315,7 +315,12 @@ Result<void> set_options(const App& command, const Given& given) {
 Result<void> set_operands(App& command, Given& given) {
     const OperandText text = command.operand_text().value_or(OperandText());
     if (given.operands.size() < text.least) {
-        return fail(Code::bad_request, fmt::format("{} is missing", text.name));
+        // The name has a word for each operand; those that were given are not missing.
+        std::string_view name = text.name;
+        for (std::size_t left = given.operands.size(); left > 0; --left) {
+            name.remove_prefix(name.find(' ') + 1);
+        }
+        return fail(Code::bad_request, fmt::format("{} is missing", name));
     }
     if (given.operands.size() > text.most) {
         return fail(Code::bad_request,
