@@ -124,8 +124,7 @@ void DelTool::build(App& app) {
     app.modes().only_with({"KEY"}, Elsewhere::warned, {"--if-present"});
     app.modes().only_with({"--batch"}, Elsewhere::refused, {"--format tsv", "--format csv"});
     app.modes().only_with({"--batch", "--dry-run"}, Elsewhere::refused, {"-0"});
-    app.modes().not_with({"--dry-run"}, Elsewhere::warned,
-                         {"-w", "--no-resend", "--resend-unknown"});
+    app.modes().not_with({"--dry-run"}, Elsewhere::warned, {"--no-resend", "--resend-unknown"});
     explain_only_seed(app, common_, [this] { return !prefixes_.empty(); });
     app.action([this] { return run(); });
 }
@@ -244,7 +243,7 @@ int DelTool::run_batch() {
 }
 
 void DelTool::list_key(Client& client, const std::string& key, const Batch::Finish& finish) const {
-    client.get_async(key, {}, [this, key, finish](const Result<Got>& got) {
+    look_up(client, key, {.w = write_.w()}, [this, key, finish](const Result<Got>& got) {
         if (!got) {
             finish(failed_item({}, key, got.error()));
         } else if (got->values().empty()) {

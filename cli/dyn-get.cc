@@ -105,13 +105,14 @@ Spec GetTool::spec() {
                      {"dyn-get --replicas cart:7", "Show what each replica holds."},
                      {"dyn-get --wait-until present --wait-for 10s cart:7",
                       "Wait for a value and print it."}},
-        .exits =
-            with_failures({{exits::done, "the value was printed"},
-                           {exits::no, "the key has no value, or --wait-for has expired"},
-                           {exits::conflict, "the key has several siblings; nothing was printed"},
-                           {exits::partial,
-                            "some keys of a batch or a prefix could not be read or may be lost, or "
-                            "some nodes did not answer --replicas"}}),
+        .exits = with_failures(
+            {{exits::done, "the value was printed"},
+             {exits::no,
+              "the key has no value, --format env has found no key, or --wait-for has expired"},
+             {exits::conflict, "the key has several siblings; nothing was printed"},
+             {exits::partial,
+              "some keys of a batch or a prefix could not be read or may be lost, or "
+              "some nodes did not answer --replicas"}}),
     };
 }
 
@@ -143,7 +144,8 @@ void GetTool::build(App& app) {
                           .bom = true});
     app.modes().define("KEY", [this] { return !batch_ && prefixes_.empty(); });
     app.modes().define("JSON output", [this] {
-        return (!batch_ && common_.json()) || (!prefixes_.empty() && !common_.in_cells());
+        return (!batch_ && common_.json()) ||
+               (!prefixes_.empty() && !common_.in_cells() && common_.format() != Format::env);
     });
     app.modes().only_with({"KEY"}, Elsewhere::refused,
                           {"--context", "--all", "--sibling-dir", "--resolve", "--stat", "--ttl",
@@ -157,8 +159,9 @@ void GetTool::build(App& app) {
     app.modes().not_with({"--stat"}, Elsewhere::warned, {"--all"});
     app.modes().not_with({"--replicas", "--where", "--wait-until"}, Elsewhere::warned,
                          {"--in-flight"});
-    app.modes().not_with({"--stat", "--replicas", "--where", "--to-dir", "JSON output"},
-                         Elsewhere::warned, {"-0"});
+    app.modes().not_with(
+        {"--stat", "--replicas", "--where", "--to-dir", "--format env", "JSON output"},
+        Elsewhere::warned, {"-0"});
     explain_only_seed(app, common_, [this] { return !prefixes_.empty() || replicas_; });
     app.action([this] {
         const int exit = run();
@@ -530,7 +533,10 @@ int GetTool::print_assignments(Client& client, KeyPager& pager) {
     for (const auto& [key, line] : lines) {
         out += line;
     }
-    return conclude_listing(pager, reporter, print(out));
+    exit = out.empty() ? reporter.no(fmt::format("no key has the prefix '{}'",
+                                                 printable(common_.key_text(pager.query().prefix))))
+                       : print(out);
+    return conclude_listing(pager, reporter, exit);
 }
 
 Outcome GetTool::outcome_of(const std::string& key, const Got& got) {

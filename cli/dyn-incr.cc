@@ -15,6 +15,7 @@
 #include "cli/common/kv/pair_line.h"
 #include "cli/common/kv/ttl.h"
 #include "cli/common/lists/json_item.h"
+#include "cli/common/lists/printed_lists.h"
 #include "cli/common/tool/options.h"
 #include "cli/common/tool/spec.h"
 #include "dynamo/admin.h"
@@ -39,7 +40,11 @@ Result<std::int64_t> amount_of(const Line& line, const nlohmann::json& object) {
     return whole_number(line.value.value_or("1"));
 }
 
-Result<Addition> addition_of(const Line& line) {
+Result<Addition> addition_of(const Line& line, bool is_exact) {
+    if (!is_exact && !line.is_key && !line.value && is_comment(line.text)) {
+        return fail(Code::bad_request,
+                    "the line looks like a comment; to count it as a key, give it an amount");
+    }
     // As a key, damaged JSON would count somewhere else, without a word.
     if (line.object.empty() && line.text.starts_with("{\"key")) {
         return fail(
@@ -214,7 +219,7 @@ int IncrTool::run_batch() {
     return batch.run([&](Client& client, const Line& line, const Batch::Finish& finish) {
         const Line pair = as_pair(common_, line);
         const auto key = key_of(common_, pair);
-        const auto addition = addition_of(pair);
+        const auto addition = addition_of(pair, common_.nul());
         if (!key || !addition) {
             finish(failed_item(line, "", key ? addition.error() : key.error()));
             return;

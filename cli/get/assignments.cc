@@ -16,6 +16,12 @@ constexpr auto evaluated_variables = std::to_array<std::string_view>(
     {"BASHPID", "HISTCMD", "LINENO", "MAILCHECK", "OPTIND", "PROMPT_COMMAND", "PS0", "PS1", "PS2",
      "PS4", "RANDOM", "SECONDS", "SRANDOM"});
 
+/// In bash, an assignment to one of these fails or is ignored.
+constexpr auto read_only_variables = std::to_array<std::string_view>(
+    {"BASHOPTS", "BASH_ARGC", "BASH_ARGV", "BASH_COMMAND", "BASH_LINENO", "BASH_SOURCE",
+     "BASH_SUBSHELL", "BASH_VERSINFO", "DIRSTACK", "EPOCHREALTIME", "EPOCHSECONDS", "EUID",
+     "FUNCNAME", "GROUPS", "PIPESTATUS", "PPID", "SHELLOPTS", "UID", "_"});
+
 bool is_variable_name(std::string_view name) {
     constexpr std::string_view digits = "0123456789";
     const auto is_allowed = [digits](char byte) {
@@ -38,6 +44,10 @@ Result<std::string> assignment_of(std::string_view name, std::string_view value)
     if (std::ranges::count(evaluated_variables, name) > 0) {
         return fail(Code::bad_request,
                     fmt::format("a shell would evaluate the value of {}; rename the key", name));
+    }
+    if (std::ranges::count(read_only_variables, name) > 0) {
+        return fail(Code::bad_request,
+                    fmt::format("{} is read-only in bash; rename the key", name));
     }
     if (value.contains('\0')) {
         return fail(Code::bad_request,

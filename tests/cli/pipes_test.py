@@ -211,11 +211,15 @@ class SmallQuorums(Values):
             self.assertEqual(done.returncode, code, done)
             self.assertIn(b"--key-column", done.stdout + done.stderr)
         for listed in lists:
+            self.assertNotIn(b"no effect", self.tool(*"dyn-del -w 1 --dry-run --batch -".split(), stdin=listed).stderr)
+            self.says(0, "1 would be deleted", "dyn-del -w 1 --dry-run --batch -", listed)
             self.assertIn(self.tool("dyn-del", "--batch", "-", stdin=listed).returncode, (4, 5, 7))
             self.assertEqual(json.loads(self.ok("dyn-get", "-r", "1", "--batch", "-", stdin=listed))["value"], "v")
             self.ok("dyn-merge", "-r", "1", "--with", "cat", "--batch", "-", stdin=listed)
             self.says(0, "1 deleted", "dyn-del -w 1 --batch -", listed)
         self.ok("dyn-put", "-w", "1", "--batch", "-", stdin=counter)
+        done = self.tool(*"dyn-del -w 1 --prefix prefix/ --dry-run".split())
+        self.assertEqual((done.stdout, b"no effect" in done.stderr), (b"prefix/1\n", False), done)
         self.says(7, "1 deleted", "dyn-del -w 1 --prefix prefix/ --yes")
         pathlib.Path(self.scratch, "list").write_bytes(lists[0])
         self.ok("sh", "-c", "cat dump | dyn-load -w 1 --restore deleted --keys-from @list")
@@ -242,11 +246,22 @@ class Quiet(Values):
     def test_does_not_hide_that_a_table_was_read_as_keys(self):
         self.fill({"user:1": "a", "user:2": "b"})
         for table, code in (("key;siblings\nuser:1;1\n", 2), ("Key,note\nuser:1,x\n", 2),
-                            ("Users\n\nnote, key\nx, user:1\n", 2), ("Name,Team\nuser:1,x\n", 0)):
+                            ("Users\n\nnote, key\nx, user:1\n", 2), ("Name,Team\nuser:1,x\n", 0),
+                            ("Report\nkey\tvalue\nuser:1\t5\n", 2), ("# Exported: today\nPage\tHits\nuser:1\t5\n", 0),
+                            ("Report\n\nPage,Hits\nuser:1,5\nEnd\n", 0), ("user:1,5\n", 0)):
             for tool in ("dyn-del", "dyn-get", "dyn-merge --with cat"):
                 self.says(code, "--key-column", f"{tool} -q --batch -", table)
         self.says(0, "taken for keys", "dyn-repair -q run --keys-from -", "key;siblings\nuser:1;1\n")
         self.assertEqual(len(self.stored()), 2)
+
+    def test_does_not_hide_damaged_json(self):
+        damaged = '{"key":"x","value":"1200",}'
+        self.fill({"good": "v", "x": "v"})
+        lines = f'{{"key":"good"}}\n{damaged}\n'
+        self.assertEqual(json.loads(self.exits(7, "dyn-del", "-q", "--batch", "-", stdin=lines))["line"], 2)
+        self.fill({damaged: "a key after all"})
+        self.ok("dyn-del", "-q", "--batch", "-", stdin=lines)
+        self.assertEqual(self.stored(), {"x": "v"})
 
     def test_does_not_hide_why_a_backup_is_empty(self):
         self.says(0, "literally", "dyn-dump -q --prefix a* -o dump", "")
@@ -272,13 +287,24 @@ class Tables(Values):
         self.assertEqual(self.stored(), {"a": "1"})
 
     def test_a_key_and_its_amount_make_no_counter(self):
-        for table in ("home,5\n", "page;count\nhome;5\n", "home, -5,note\r\n", "value,key\n5,home\n"):
+        for table in ("home,5\n", "page;count\nhome;5\n", "home, -5,note\r\n", "value,key\n5,home\n",
+                      "home,5.0\nabout,7.0", "home;1.200\nabout;2.300", "home,\nabout,", "key\nhome\n",
+                      "# Exported\nKey\nhome\n", "# Exported\nPage,Hits\nhome,5\n", '"home","5"\n'):
             self.says(2, "--format csv", "dyn-incr -q --batch -", table)
         self.assertIn(b"--format tsv", self.exits(7, "dyn-incr", "--batch", "-", stdin="about\nhome,5\nBerg, Anna\n"))
         self.ok("dyn-incr", "--batch", "-", "--format", "csv", stdin="home,5\n")
         self.ok("dyn-incr", "--batch", "-", "--format", "tsv", stdin="tile,7\n")
         self.ok("dyn-incr", "--batch", "-", stdin='tile,7\t2\n{"key":"tile,7","value":4,"ttl":60}\n')
         self.assertEqual(self.stored(), {"about": "1", "Berg, Anna": "1", "home": "5", "tile,7": "7"})
+
+    def test_a_comment_makes_no_counter(self):
+        for name, row in (("human", "home\t5"), ("tsv", "home\t5"), ("csv", "home,5")):
+            said = self.exits(7, "dyn-incr", "-q", "--batch", "-", "--format", name, stdin=f"# Exported: today\n{row}\n")
+            self.assertIn(b"comment", said)
+        for lines in ("key\n", "#tag\nkey\n# one\t1\nGET,10.0.0.1\n", '"home"\t"5"\n'):
+            done = self.tool("dyn-incr", "-q", "--batch", "-", stdin=lines)
+            self.assertEqual((done.returncode, done.stderr), (0, b""), done)
+        self.assertEqual(self.stored(), {"home": "20", "key": "2", "#tag": "1", "# one": "1", "GET,10.0.0.1": "1"})
 
     def test_the_whole_row(self):
         self.says(0, "not unique", "dyn-put -q --batch - --key-column 1 --row-json", self.STAFF + "Bob,Desk\n")
@@ -310,13 +336,16 @@ class Assignments(Values):
 
     def test_after_an_error_nothing_is_printed(self):
         for key, value, code in (("app/a-b", "v", 2), ("app/9", "v", 2), ("app/", "v", 2), ("app/x;y", "v", 2),
-                                 ("app/OPTIND", "a[$(touch ran)]", 2), ("app/NUL", "\0", 2), ("app/GOOD", "sibling", 3)):
+                                 ("app/OPTIND", "a[$(touch ran)]", 2), ("app/NUL", "\0", 2), ("app/UID", "7", 2),
+                                 ("app/GOOD", "sibling", 3)):
             self.setUp()
             self.fill({"app/GOOD": "v", "app/OTHER": "v"})
             self.fill({key: value}, "--blind")
             done = self.tool("dyn-get", "-q", "--prefix", "app/", "--format", "env")
             self.assertEqual((done.returncode, done.stdout, key.encode() in done.stderr), (code, b"", True), done)
         self.says(2, "one --prefix", "dyn-get --prefix a --prefix b --format env")
+        self.says(1, "no key has the prefix", "dyn-get --prefix typo/ --format env")
+        self.says(1, "no effect with --format env", "dyn-get --prefix typo/ --format env -0")
 
 
 if __name__ == "__main__":

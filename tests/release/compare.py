@@ -34,7 +34,7 @@ MORE = ("dyn-get -r 1 cart:7", "dyn-put -w 1 cart:7 tea", "dyn-incr -w 1 hits", 
         "dyn-get -r 1 --batch @keys.tsv", "dyn-del -w 1 --batch @keys.tsv", "dyn-del -w 1 --batch @keys.csv",
         "dyn-del -w 1 --prefix cart: --yes", "dyn-del -q --batch @saved.csv", "echo home,5 | dyn-incr --batch -",
         "dyn-load -w 1 --from-dir site --prefix site/", "dyn-load --prefix cart: --to-prefix log/ monday.dump",
-        "dyn-stats errors.lost")
+        "dyn-stats errors.lost", "echo home,5 | dyn-del -q --batch -", "echo '# Exported' | dyn-incr --batch -")
 FIXTURE = r"""
     printf '%s\tmilk\n' cart:7 cart:8 note log/7 log/2026-03-01 log/a/1 site/a | dyn-put -w 3 --batch - --format tsv
     dyn-put -w 3 log/8 tea; dyn-put -w 3 --blind torn a; dyn-put -w 3 --blind torn b

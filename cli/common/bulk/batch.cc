@@ -9,6 +9,7 @@
 #include "cli/common/bulk/resolve_line.h"
 #include "cli/common/io/interrupt.h"
 #include "cli/common/io/terminal.h"
+#include "cli/common/lists/json_item.h"
 #include "cli/common/lists/printed_lists.h"
 
 namespace dynamo::cli {
@@ -39,6 +40,24 @@ Result<void> check_titles(Client& client, const std::string& titles,
                             "whole lines, end them in NUL and give -0; for a table, give "
                             "--key-column key",
                             titles));
+}
+
+/// A key may look like damaged JSON, so such a line fails only if no key has that name.
+Batch::Finish failing_damaged_json(const Line& line, Batch::Finish finish) {
+    if (line.is_key || line.is_row || !line.text.starts_with('{') || !line.text.contains("\"key")) {
+        return finish;
+    }
+    const auto object = object_from(line.text);
+    if (object) {
+        return finish;
+    }
+    return [failed = failed_item(line, "", object.error()),
+            finish = std::move(finish)](Outcome outcome) {
+        if (outcome.absent) {
+            outcome = failed;
+        }
+        finish(std::move(outcome));
+    };
 }
 
 }  // namespace
@@ -141,6 +160,10 @@ void Batch::begin(Client& client, Line& line, const Start& start) {
     }
     last_line_ = line.number;
     Finish finish = pipeline_->begin(line.text.size() + (line.value ? line.value->size() : 0));
+    // TSV and CSV output has no place for a failed item, and warns of absent keys.
+    if (settings_.list == ListKind::keys && !common_.nul() && !settings_.omits_absent) {
+        finish = failing_damaged_json(line, std::move(finish));
+    }
     if (!ambiguous) {
         start(client, line, std::move(finish));
         return;

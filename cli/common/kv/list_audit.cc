@@ -2,22 +2,31 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "cli/common/io/output.h"
 #include "cli/common/lists/printed_lists.h"
 
 namespace dynamo::cli {
+namespace {
+
+/// A heading, remarks of the export, a total.
+constexpr std::uint64_t max_lines_around_table = 10;
+
+}  // namespace
 
 void ListAudit::note(const Line& line) {
     note_unknown(line.unknown_fields);
     if (lines_++ == 0) first_ = shortened(line.text);
     const std::string_view text = line.is_key || line.is_row ? std::string_view() : line.text;
-    constexpr std::uint64_t max_lines_above_titles = 10;
-    has_titles_ = has_titles_ || (lines_ <= max_lines_above_titles && has_key_title(text));
+    has_titles_ = has_titles_ || (lines_ <= max_lines_around_table && has_key_title(text));
     all_have_tab_ = all_have_tab_ && text.contains('\t');
     ends_in_separator_ = text.ends_with('\0') || (lines_ == 1 && text.ends_with('\n'));
-    all_look_like_rows_ =
-        all_look_like_rows_ && ((line.value && !line.is_row) || text.contains("  ") ||
-                                text.find_first_of(",;\t") != std::string_view::npos);
+    if ((line.value && !line.is_row) || text.contains("  ") ||
+        text.find_first_of(",;\t") != std::string_view::npos) {
+        ++rows_;
+        has_amount_ = has_amount_ || (rows_ <= max_lines_around_table && has_amount_cell(text));
+    }
 }
 
 void ListAudit::note_key(const std::string& key) {
@@ -50,11 +59,13 @@ Result<void> ListAudit::conclude(const Reporter& reporter, bool found_none) cons
         return fail(Code::bad_request,
                     none + "if it is a table, name the column of the keys, such as --key-column 1");
     if (has_titles_)
-        return fail(Code::bad_request, none + "it looks like a table, so give --key-column key");
-    if (!all_look_like_rows_) return {};
-    // One line is more likely a key with a comma than a table.
+        return fail(Code::bad_request, none +
+                                           "it looks like a table, so give --key-column key, and "
+                                           "remove any lines above its titles");
+    if (rows_ == 0 || lines_ - rows_ > std::max(rows_, max_lines_around_table)) return {};
+    // One line without a number is more likely a key with a comma than a table.
     const std::string advice = none + "if that is no key, see --key-column";
-    lines_ > 1 ? reporter.warn(advice) : reporter.advise(advice);
+    rows_ > 1 || has_amount_ ? reporter.warn(advice) : reporter.advise(advice);
     return {};
 }
 

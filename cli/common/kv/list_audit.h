@@ -36,7 +36,8 @@ class ListAudit {
     std::string first_;
     bool all_have_tab_;
     bool ends_in_separator_ = false;  ///< the last item ends in that of the other kind of list
-    bool all_look_like_rows_ = true;
+    std::uint64_t rows_ = 0;          ///< lines that may have several cells
+    bool has_amount_ = false;         ///< in one of the first rows
     bool has_titles_ = false;  ///< one of the first lines has several cells, and one is "key"
     std::set<std::string> unknown_fields_;
     std::unordered_set<std::size_t> key_hashes_;

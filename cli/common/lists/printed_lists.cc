@@ -9,18 +9,29 @@
 namespace dynamo::cli {
 namespace {
 
-/// Splits at every comma and semicolon, and drops quotes. Returns none for a line without them.
+/// Splits at every comma, semicolon and TAB, and drops quotes. Returns none for a line without
+/// them.
 std::vector<std::string> guessed_cells(std::string_view line) {
-    if (line.find_first_of(",;") == std::string_view::npos) return {};
+    if (line.find_first_of(",;\t") == std::string_view::npos) return {};
     std::vector<std::string> cells(1);
     for (const char byte : line) {
-        if (byte == ',' || byte == ';')
+        if (byte == ',' || byte == ';' || byte == '\t')
             cells.emplace_back();
         else if (byte != '"')
             cells.back() += byte;
     }
     std::ranges::transform(cells, cells.begin(), folded_title);
     return cells;
+}
+
+/// A number as a spreadsheet may show it: 5, -5.0, 1.200, 1 200, 5% or 1E+06.
+bool is_amount(std::string_view cell) {
+    cell.remove_prefix(cell.starts_with('-') || cell.starts_with('+') ? 1 : 0);
+    cell = cell.substr(0, cell.find("e+"));
+    constexpr int dots_of_address = 3;
+    return cell.find_first_of("0123456789") != std::string_view::npos &&
+           cell.find_first_not_of("0123456789. '%") == std::string_view::npos &&
+           std::ranges::count(cell, '.') < dots_of_address;
 }
 
 }  // namespace
@@ -59,10 +70,12 @@ bool has_key_title(std::string_view line) {
 }
 
 bool has_amount_cell(std::string_view line) {
-    return std::ranges::any_of(guessed_cells(line), [](std::string_view cell) {
-        cell.remove_prefix(cell.starts_with('-') || cell.starts_with('+') ? 1 : 0);
-        return !cell.empty() && cell.find_first_not_of("0123456789") == std::string_view::npos;
-    });
+    const std::vector<std::string> cells = guessed_cells(line);
+    return !cells.empty() && (cells.back().empty() || std::ranges::any_of(cells, is_amount));
+}
+
+bool is_comment(std::string_view line) {
+    return line == "#" || (line.starts_with('#') && line.contains(' '));
 }
 
 }  // namespace dynamo::cli

@@ -21,9 +21,11 @@ namespace dynamo::cli {
 /// lines are then a part of that value, and no keys.
 [[nodiscard]] bool opens_quoted_cell(std::string_view line);
 
-/// Whether the line has several cells between commas or semicolons, of which one is "key".
+/// Whether the line has several cells between commas, semicolons or TABs, of which one is "key".
 [[nodiscard]] bool has_key_title(std::string_view line);
-/// Whether one of such cells is a whole number.
+/// Whether one of such cells is a number, or the last one is empty.
 [[nodiscard]] bool has_amount_cell(std::string_view line);
+/// Whether the line looks like a remark of an export. A single word, such as #tag, does not.
+[[nodiscard]] bool is_comment(std::string_view line);
 
 }  // namespace dynamo::cli

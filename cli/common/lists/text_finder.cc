@@ -118,7 +118,7 @@ bool TextFinder::is_ambiguous_row(std::string_view line) {
 }
 
 bool TextFinder::check_amount(std::string_view text, Line& line) {
-    if (!may_be_csv_ || skipping_ || is_blank(text)) {
+    if (!may_be_csv_ || skipping_ || is_blank(text) || is_comment(text)) {
         return true;
     }
     const bool is_plain = !text.contains('\t') && !text.starts_with("{\"");
@@ -205,8 +205,14 @@ std::optional<TextFinder::Item> TextFinder::quoted_key(std::string_view here, bo
             exact_ways));
     }
     Item item{{.text = std::move(cell->text)}, *end, true};
+    all_are_listed_ = all_are_listed_ && without_listing_tail(line) != line;
     if (is_line_end(here, cell->end)) {
         return item;
+    }
+    if (here[cell->end] == ',' || here[cell->end] == ';') {
+        return refuse(fmt::format(
+            "has text after a closing double quote; for a table give --format csv{}; {}",
+            kind_ == ListKind::keys ? " and --key-column" : "", exact_ways));
     }
     if (!pairs_ || here[cell->end] != '\t') {
         return refuse(fmt::format("has text after a closing double quote; {}", exact_ways));
@@ -296,6 +302,19 @@ std::string TextFinder::wrong_titles(const Line& line) const {
                : "";
 }
 
+bool TextFinder::check_key_title(const Line& line, std::string_view after, bool last) {
+    if (!may_be_csv_ || had_key_ || line.value || !is_word(line.text, "key")) {
+        return true;
+    }
+    if (after.find_first_not_of(" \r\n\t") == std::string_view::npos) {
+        return last;
+    }
+    refuse(
+        "may be a key or the title of a column; for a table give --format csv, for whole lines "
+        "--format tsv");
+    return false;
+}
+
 bool TextFinder::settle_header(const Item& item, std::string_view after, bool last,
                                bool& header) const {
     const Line& line = item.line;
@@ -338,7 +357,8 @@ std::optional<Line> TextFinder::next(std::string_view here, bool last, std::size
             refuse(wrong);
             return std::nullopt;
         }
-        if (!settle_header(*item, rest.substr(past), last, is_header)) {
+        if (!check_key_title(line, rest.substr(past), last) ||
+            !settle_header(*item, rest.substr(past), last, is_header)) {
             return std::nullopt;
         }
         had_header_ = had_header_ || is_header;
@@ -353,6 +373,7 @@ std::optional<Line> TextFinder::next(std::string_view here, bool last, std::size
             continue;
         }
         ++items_;
+        had_key_ = had_key_ || !is_comment(line.text);
         had_value_ = had_value_ || (line.value && !line.value->empty());
         in_quotes_ = false;
         if (item->quoted && ending_ != Ending::lf && ending_ != Ending::none) {

@@ -75,6 +75,9 @@ class TextFinder {
     [[nodiscard]] bool agrees(const Item& item);
     /// Returns why titles of columns show that this is another kind of list; usually empty.
     [[nodiscard]] std::string wrong_titles(const Line& line) const;
+    /// Refuses a list of amounts whose first line is "key". Also returns false until it is known
+    /// whether lines follow.
+    [[nodiscard]] bool check_key_title(const Line& line, std::string_view after, bool last);
     /// Returns false if more text is needed to decide.
     [[nodiscard]] bool settle_header(const Item& item, std::string_view after, bool last,
                                      bool& header) const;
@@ -96,6 +99,7 @@ class TextFinder {
     bool all_have_commas_ = true;  ///< or semicolons
     bool is_listing_ = false;      ///< the first line is one of dyn-keys --format tsv
     bool had_header_ = false;
+    bool had_key_ = false;    ///< an item that is no comment
     bool had_value_ = false;  ///< whether an item had a value that is not empty
     std::optional<Error> failure_;
 };
