@@ -2,6 +2,6 @@
 dynamo_layer(dynamo_node FOLDERS . admission answers anti_entropy backlog comparison coordination
                                  downgrade expiry gc hints index intent local membership moves
                                  recovery registers runs runtime services shards watches
-             LINKS dynamo_wire dynamo_storage_memory)
+             LINKS dynamo_loss dynamo_wire dynamo_storage_memory)
 # Every file of the node includes the runtime, which takes a compiler longer than all that is left.
 target_precompile_headers(dynamo_node PRIVATE <daemon/node/runtime/runtime.h>)

@@ -42,6 +42,7 @@ Result<StopVerdict> ok_to_stop(Admin& admin, const std::vector<std::string>& nam
     const RingView& ring = survey->ring;
     StopVerdict verdict;
     std::set<unsigned> members;
+    bool has_lost_node = false;
     for (const std::string& name : names) {
         const auto member = std::ranges::find(ring.nodes, name, &NodeInfo::name);
         const StagedChange* const removal = removal_of(ring, name);
@@ -51,16 +52,19 @@ Result<StopVerdict> ok_to_stop(Admin& admin, const std::vector<std::string>& nam
             verdict.reasons.push_back(name + " has not handed over all its data yet");
         } else if (removal == nullptr) {
             return std::unexpected(find_member(ring, name).error());
-        } else if (std::string obstacle = former_wipe_obstacle(name, *removal);
-                   options.wipe && !obstacle.empty()) {
-            verdict.reasons.push_back(std::move(obstacle));
+        } else if (options.wipe && removal->without_majority) {
+            verdict.reasons.push_back(name +
+                                      " was removed without a majority, and may hold writes that "
+                                      "no member has; see dyn-repair salvage");
+        } else if (removal->kind == "lost") {
+            // Unlike a node that has left, it has handed nothing over.
+            has_lost_node = true;
         }
     }
-    if (members.empty()) {
-        return verdict;
+    if (!members.empty()) {
+        std::ranges::move(stop_obstacles(*survey, members), std::back_inserter(verdict.reasons));
     }
-    std::ranges::move(stop_obstacles(*survey, members), std::back_inserter(verdict.reasons));
-    if (options.wipe) {
+    if (options.wipe && (has_lost_node || !members.empty())) {
         std::ranges::move(wipe_obstacles(admin, *survey, members),
                           std::back_inserter(verdict.reasons));
     }

@@ -10,7 +10,7 @@ dynamo_test(cli_directory_test get/directory_test.cc LINKS cli_bulk_tools)
 dynamo_test(cli_unpacker_test common/dumps/unpacker_test.cc LINKS cli_common)
 dynamo_test(cli_lists_test common/lists/lists_test.cc common/lists/csv_test.cc LINKS cli_common)
 dynamo_test(cli_survey_test common/cluster/cluster_health_test.cc ring/down_receivers_test.cc
-            ring/estimate_test.cc LINKS cli_other_tools)
+            ring/estimate_test.cc ring/wipe_test.cc LINKS cli_other_tools)
 dynamo_test(cli_show_test ring/report_test.cc ring/show_test.cc LINKS cli_other_tools)
 dynamo_test(cli_stats_test stats/stats_test.cc LINKS cli_other_tools)
 dynamo_test(cli_bench_test bench/ledger_test.cc bench/parts_test.cc LINKS cli_bench)

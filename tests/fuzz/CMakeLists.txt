@@ -28,7 +28,7 @@ if(DYNAMO_FUZZ)
         set(checks -fsanitize=address,undefined -fno-sanitize-recover=all)
     endif()
     add_library(dynamo_fuzzed STATIC EXCLUDE_FROM_ALL ../libdynamo/wire/samples.cc ${entries})
-    foreach(layer dynamo_base dynamo_version dynamo_ring dynamo_wire dynamo_storage_memory
+    foreach(layer dynamo_base dynamo_version dynamo_ring dynamo_wire dynamo_loss dynamo_storage_memory
                   dynamo_storage_salvage dynamo_node dynamo_config)
         get_target_property(folder ${layer} SOURCE_DIR)
         get_target_property(sources ${layer} SOURCES)

@@ -30,6 +30,7 @@ endfunction()
 
 get_target_property(node_files dynamo_node SOURCES)
 list(TRANSFORM node_files PREPEND ${PROJECT_SOURCE_DIR}/daemon/node/)
+list(APPEND node_files ${PROJECT_SOURCE_DIR}/libdynamo/loss/rule.cc)
 dynamo_with_bugs(dynamo_node_planted ${node_files} LINKS dynamo_wire dynamo_storage_memory)
 target_precompile_headers(dynamo_node_planted REUSE_FROM dynamo_node)
 

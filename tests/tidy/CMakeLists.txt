@@ -22,7 +22,7 @@ dynamo_add_test(NAME tidy_fortified_clang
 
 # The node core and all of ours that it links.
 set(core)
-foreach(target dynamo_node dynamo_storage_memory dynamo_wire dynamo_ring dynamo_version dynamo_base)
+foreach(target dynamo_node dynamo_storage_memory dynamo_loss dynamo_wire dynamo_ring dynamo_version dynamo_base)
     if(TARGET ${target})
         list(APPEND core $<TARGET_FILE:${target}>)
     endif()

@@ -28,6 +28,7 @@ LAYERS = {
     "libdynamo/ring": ["libdynamo/base"],
     "libdynamo/keys": ["libdynamo/base", "libdynamo/os"],
     "libdynamo/wire": ["libdynamo/version", "libdynamo/ring"],
+    "libdynamo/loss": ["libdynamo/wire"],
     "libdynamo/watch": ["libdynamo/wire"],
     "libdynamo/archive": ["libdynamo/wire"],
     "libdynamo/client/session": ["libdynamo/wire"],
@@ -53,7 +54,7 @@ LAYERS = {
     "daemon/storage/rocks/files": ["daemon/storage/salvage"],
     "daemon/storage/rocks": ["daemon/storage/rocks/files"],
     "daemon/storage/rocks/salvage": ["daemon/storage/rocks"],
-    "daemon/node/runtime": ["daemon/storage", "libdynamo/wire"],
+    "daemon/node/runtime": ["daemon/storage", "libdynamo/loss"],
     "daemon/node/index": ["daemon/node/runtime"],
     "daemon/node/expiry": ["daemon/node/runtime"],
     "daemon/node/local": ["daemon/node/index", "daemon/node/expiry"],
@@ -121,6 +122,7 @@ DOORS |= {f"cli/load/{name}": ["libdynamo/archive/load_*.h"]
           for name in ("earlier_loads.h", "fencing_tokens.cc", "record_loader.h", "settings.cc")}
 DOORS["cli/load/record_loader.h"].append("libdynamo/admin/run_merger.h")
 DOORS["libdynamo/recipes/key_copier.cc"] = ["libdynamo/archive/load_step.h"]
+DOORS["libdynamo/stop/wipe.cc"] = ["libdynamo/loss/rule.h"]
 DOORS["cli/dyn-dump.cc"] = ["libdynamo/admin/run_reader.h"]
 DOORS["cli/dyn-keys.cc"] = ["libdynamo/admin/run_listing.h"]
 DOORS |= {name: ["libdynamo/ring/rules.h"]
@@ -164,7 +166,7 @@ LIBRARIES = {
 
 # Files that know no header that reaches the outside world.
 PURE = ["daemon/node/*", *(f"libdynamo/{name}/*" for name in
-                           "include text base bulk version ring wire watch client/session".split())]
+                           "include text base bulk version ring wire loss watch client/session".split())]
 # The core sees the interface of storage, and no engine.
 ENGINES = ["daemon/storage/memory.*", "daemon/storage/open.*"]
 IMPURE = {"atomic", "barrier", "condition_variable", "ctime", "filesystem", "fstream", "future",

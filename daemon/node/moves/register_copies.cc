@@ -5,6 +5,7 @@
 #include "daemon/node/local/record.h"
 #include "libdynamo/base/check.h"
 #include "libdynamo/base/hash.h"
+#include "libdynamo/loss/rule.h"
 
 namespace dynamo {
 namespace {
@@ -216,7 +217,7 @@ bool RegisterCopies::has_each_value(std::span<const NodeId> owners, const Job& j
         whole += done && source->second.whole ? 1 : 0;
         left = left || (!done && !runtime_.routes.is_lost(owner));
     }
-    return (or_all_asked && !left) || whole >= owners.size() - owners.size() / 2;
+    return (or_all_asked && !left) || covers_registers(whole, owners.size());
 }
 
 Instant RegisterCopies::wake_at() const {

@@ -9,6 +9,7 @@
 #include <span>
 
 #include "daemon/node/runtime/runtime.h"
+#include "libdynamo/loss/rule.h"
 #include "libdynamo/ring/transition.h"
 
 namespace dynamo {
@@ -57,7 +58,7 @@ enum class OwnCopy : std::uint8_t { lost, kept };
             static_cast<std::size_t>(std::ranges::count_if(owners, [&](const NodeId& owner) {
                 return owner != runtime.self() && has_copied(owner);
             }));
-        return whole >= owners_that_meet(list.replication.write_quorum, owners.size());
+        return covers_writes(whole, owners.size(), list.replication.write_quorum);
     });
 }
 

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "libdynamo/base/hash.h"
+#include "libdynamo/loss/rule.h"
 #include "libdynamo/ring/partition_set.h"
 #include "libdynamo/wire/struct_codec.h"
 
@@ -13,9 +14,6 @@ namespace dynamo {
 namespace {
 
 constexpr std::string_view losses_row = "losses";
-/// The remainder of `hints_ms` by this number names the fallback, so that one fallback that reports
-/// twice is not taken for two.
-constexpr WallMs fallback_tags = 256;
 /// A set of partitions is shorter than their entries if it has one in so many.
 constexpr std::size_t min_group_share = 256;
 
@@ -63,17 +61,11 @@ bool Losses::lose(std::uint16_t partition, WallMs now) {
 }
 
 void Losses::lose_hints(std::uint16_t partition, WallMs now, std::size_t member) {
-    const wire::Loss known = find(partition);
-    const WallMs after =
-        std::max({now, known.hints_ms, known.copy_ms, known.lost_ms, known.accepted_ms});
-    const WallMs tag = static_cast<WallMs>(member) % fallback_tags;
-    merge({.partition = partition, .hints_ms = (after / fallback_tags + 1) * fallback_tags + tag});
+    merge(lost_hints(find(partition), now, member));
 }
 
 void Losses::lose_copy(std::uint16_t partition, WallMs now) {
-    const wire::Loss known = find(partition);
-    merge({.partition = partition,
-           .copy_ms = std::max({now, known.copy_ms + 1, known.hints_ms + 1})});
+    merge(lost_copy(find(partition), now));
 }
 
 WallMs Losses::unhealed_since(std::uint16_t partition) const {
@@ -90,25 +82,7 @@ void Losses::accept(const wire::LostPartition& loss, WallMs now) {
 void Losses::merge(const wire::Loss& other) {
     const wire::Loss before = find(other.partition);
     if (other == before) return;
-    const auto later = [&](WallMs wire::Loss::* field) {
-        constexpr auto max_ms = static_cast<WallMs>(wire::max_client_number);
-        return std::max(before.*field, std::min(other.*field, max_ms));
-    };
-    wire::Loss after{other.partition,
-                     later(&wire::Loss::lost_ms),
-                     later(&wire::Loss::accepted_ms),
-                     later(&wire::Loss::copy_ms),
-                     later(&wire::Loss::hints_ms),
-                     later(&wire::Loss::healed_ms)};
-    const auto is_same_incident = [&](WallMs one, WallMs another) {
-        return std::min(one, another) > after.healed_ms;
-    };
-    // Hints on two fallbacks are two copies.
-    if (before.hints_ms % fallback_tags != other.hints_ms % fallback_tags &&
-        is_same_incident(before.hints_ms, other.hints_ms))
-        after.copy_ms = std::max(after.copy_ms, std::min(before.hints_ms, other.hints_ms));
-    if (is_same_incident(after.copy_ms, after.hints_ms) && after.hints_ms > after.accepted_ms)
-        after.lost_ms = std::max({after.lost_ms, after.copy_ms, after.hints_ms});
+    const wire::Loss after = merged_loss(before, other);
     if (after == before) return;
     if ((after.lost_ms > after.accepted_ms) != is_lost(other.partition))
         news_.push_back(other.partition);

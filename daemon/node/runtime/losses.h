@@ -6,10 +6,8 @@
 // Every member stores the table, so it outlives the owners and follows ring changes. Tables merge
 // field by field, to the later time. A partition is lost while lost_ms > accepted_ms.
 //
-// An owner that lost records can count the whole copies of the other owners. But a hint may have
-// been one of the W copies of a write, and nobody can count those. So lost hints and another lost
-// copy of their partition are a loss too, unless the partition was *healed* in between
-// (LossKeeper).
+// libdynamo/loss/rule.h says which faults are a loss. Two faults count together unless the
+// partition was *healed* in between (LossKeeper).
 //
 // Threads: changed in steps of the whole node only
 // Errors:  those of storage; call rolled_back() after a failed commit

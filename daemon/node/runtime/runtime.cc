@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "libdynamo/base/overload.h"
+#include "libdynamo/loss/rule.h"
 #include "libdynamo/wire/state_codec.h"
 
 namespace dynamo {
@@ -121,15 +122,15 @@ void NodeRuntime::note_releases() {
 
 void NodeRuntime::note_restored(std::uint16_t partition, bool is_covered) {
     if (!options.reports_losses) return;
-    // Without fallbacks no hint counts towards W. A node that is leaving may have been one.
-    if (routes.peers().size() > routes.least().copies) losses.lose_copy(partition, time());
+    if (has_fallbacks(routes.peers().size(), routes.least().copies))
+        losses.lose_copy(partition, time());
     if (!is_covered && losses.lose(partition, time())) counters.add("storage.lost_partitions");
 }
 
 void NodeRuntime::note_lost_hints(std::uint16_t partition) {
     // An owner's hints do not count towards W.
     if (!options.reports_losses || routes.serves(self(), partition)) return;
-    if (routes.least().write_quorum == 1) return note_restored(partition, false);
+    if (hint_may_be_only_copy(routes.least().write_quorum)) return note_restored(partition, false);
     const auto& peers = routes.peers();
     const auto place = std::ranges::find(peers, self(), &Member::id) - peers.begin();
     losses.lose_hints(partition, time(), static_cast<std::size_t>(place));
