@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "daemon/node/local/notes.h"
+#include "libdynamo/loss/rule.h"
 #include "libdynamo/ring/partition_set.h"
 
 namespace dynamo {
@@ -16,6 +17,22 @@ constexpr std::size_t news_fanout = 12;
 /// It grows, because a member can be down for days.
 constexpr Duration first_heal_interval = std::chrono::milliseconds(20);
 constexpr Duration max_heal_interval = std::chrono::seconds(10);
+
+/// Returns when a node that may have held hints was last removed as lost; 0 if the ring has no such
+/// removal.
+WallMs last_lost_fallback_ms(const RingState& ring) {
+    for (std::size_t at = ring.epochs.size() - 1; at > 0; --at) {
+        const Epoch& before = ring.epochs[at - 1];
+        for (const NodeId& node : ring.epochs[at].lost) {
+            if (std::ranges::binary_search(before.lost, node)) continue;
+            const bool was_leaving =
+                !std::ranges::binary_search(before.members, node, {}, &Member::id);
+            if (has_fallbacks(before.members.size() + (was_leaving ? 1 : 0), before.copies))
+                return ring.epochs[at].issued.wall_ms;
+        }
+    }
+    return 0;
+}
 
 }  // namespace
 
@@ -53,6 +70,11 @@ void LossKeeper::on_new_ring() {
         for (std::uint16_t partition = 0; partition < epoch.partitions; ++partition)
             if (is_in(lacking, partition)) runtime_.losses.merge({partition, epoch.issued.wall_ms});
     }
+    // A healing that is dated in the future would hide all faults until then.
+    const WallMs removed_ms = last_lost_fallback_ms(*ring);
+    const bool is_ahead = removed_ms > runtime_.time() + ClusterTime::tolerance_ms;
+    runtime_.losses.lose_member(runtime_.routes.owned_by(runtime_.self()),
+                                is_ahead ? runtime_.time() : removed_ms);
 }
 
 Instant LossKeeper::wake_at() const {

@@ -12,6 +12,9 @@
 // second time the answers bring the faults of the meantime, which the comparison may have hidden.
 // All steps are hurried, because a second fault before their end is reported as a loss.
 //
+// A node that is removed as lost takes its hints with it, also those of partitions that do not
+// move. So all partitions are healed then, and ok-to-stop waits for that.
+//
 // Threads: event loop only
 // Errors:  storage; tried again later
 #pragma once

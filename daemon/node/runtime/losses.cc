@@ -19,6 +19,11 @@ constexpr std::size_t min_group_share = 256;
 
 bool has_history(const wire::Loss& loss) { return loss != wire::Loss{loss.partition}; }
 
+WallMs unhealed_fault_ms(const wire::Loss& loss) {
+    const WallMs last = std::max(loss.copy_ms, loss.hints_ms);
+    return last > loss.healed_ms ? last : 0;
+}
+
 std::uint64_t checksum_of_faults(const wire::Loss& loss) {
     std::uint64_t sum = 0;
     for (const WallMs time : {loss.lost_ms, loss.accepted_ms, loss.copy_ms, loss.hints_ms})
@@ -61,17 +66,32 @@ bool Losses::lose(std::uint16_t partition, WallMs now) {
 }
 
 void Losses::lose_hints(std::uint16_t partition, WallMs now, std::size_t member) {
-    merge(lost_hints(find(partition), now, member));
+    merge(lost_hints(find(partition), std::max(now, removed_ms_), member));
 }
 
 void Losses::lose_copy(std::uint16_t partition, WallMs now) {
-    merge(lost_copy(find(partition), now));
+    // With a clock that is behind, the healing after a removal would pass for that of this fault.
+    merge(lost_copy(find(partition), std::max(now, removed_ms_ + 1)));
+}
+
+void Losses::lose_member(const std::vector<std::uint16_t>& partitions, WallMs removed_ms) {
+    removed_ms_ = removed_ms;
+    unhealed_removal_.clear();
+    for (const std::uint16_t partition : partitions)
+        if (find(partition).healed_ms < removed_ms) unhealed_removal_.insert(partition);
 }
 
 WallMs Losses::unhealed_since(std::uint16_t partition) const {
-    const wire::Loss loss = find(partition);
-    const WallMs last = std::max(loss.copy_ms, loss.hints_ms);
-    return last > loss.healed_ms ? last : 0;
+    return std::max(unhealed_fault_ms(find(partition)),
+                    unhealed_removal_.contains(partition) ? removed_ms_ : 0);
+}
+
+std::size_t Losses::unhealed() const {
+    const auto has_no_fault = [this](std::uint16_t partition) {
+        return unhealed_fault_ms(find(partition)) == 0;
+    };
+    return unhealed_ +
+           static_cast<std::size_t>(std::ranges::count_if(unhealed_removal_, has_no_fault));
 }
 
 void Losses::accept(const wire::LostPartition& loss, WallMs now) {
@@ -88,9 +108,10 @@ void Losses::merge(const wire::Loss& other) {
         news_.push_back(other.partition);
     while (partitions_.size() <= other.partition)
         partitions_.push_back({static_cast<std::uint16_t>(partitions_.size())});
-    unhealed_ -= unhealed_since(other.partition) == 0 ? 0 : 1;
+    unhealed_ -= unhealed_fault_ms(before) == 0 ? 0 : 1;
     partitions_[other.partition] = after;
-    unhealed_ += unhealed_since(other.partition) == 0 ? 0 : 1;
+    unhealed_ += unhealed_fault_ms(after) == 0 ? 0 : 1;
+    if (after.healed_ms >= removed_ms_) unhealed_removal_.erase(other.partition);
     size_ += has_history(before) ? 0 : 1;
     faults_ += checksum_of_faults(after) - checksum_of_faults(before);
     fingerprint_.reset();

@@ -14,6 +14,7 @@
 #pragma once
 
 #include <optional>
+#include <set>
 #include <vector>
 
 #include "daemon/storage/storage.h"
@@ -40,10 +41,13 @@ class Losses {
     void lose_hints(std::uint16_t partition, WallMs now, std::size_t member);
     /// An owner has lost records.
     void lose_copy(std::uint16_t partition, WallMs now);
+    /// A node that may have held hints was removed as lost at that time. These partitions have to
+    /// be healed after it. That is not stored, and makes no loss together with another fault.
+    void lose_member(const std::vector<std::uint16_t>& partitions, WallMs removed_ms);
     /// Returns when the partition last lost a copy or hints; 0 if it is healed.
     [[nodiscard]] WallMs unhealed_since(std::uint16_t partition) const;
     /// Returns how many partitions are not healed.
-    [[nodiscard]] std::size_t unhealed() const { return unhealed_; }
+    [[nodiscard]] std::size_t unhealed() const;
     /// Accepts the loss, and none that is found later.
     void accept(const wire::LostPartition& loss, WallMs now);
     void merge(const wire::Loss& other);
@@ -78,6 +82,8 @@ class Losses {
     std::vector<wire::Loss> partitions_;  ///< by number, up to the last one with a history
     std::size_t size_ = 0;                ///< of those with a history
     std::size_t unhealed_ = 0;
+    WallMs removed_ms_ = 0;                     ///< of lose_member()
+    std::set<std::uint16_t> unhealed_removal_;  ///< its partitions that are not healed since
     std::uint64_t faults_ = 0;
     std::optional<std::uint64_t> fingerprint_;
     bool is_read_ = false;

@@ -43,6 +43,19 @@ TEST(losses, members_agree_in_any_order_of_merging) {
     EXPECT_EQ(fingerprints.size(), 1u);
 }
 
+TEST(losses, a_removed_member_needs_healing_but_makes_no_loss) {
+    Losses losses;
+    losses.lose_hints(1, today, 0);
+    losses.lose_member({1, 2}, today + day_ms);
+    EXPECT_EQ(losses.unhealed(), 2U);
+    EXPECT_TRUE(losses.lost().empty());
+    losses.merge({.partition = 2, .healed_ms = losses.unhealed_since(2)});
+    losses.lose_member({1, 2}, today + day_ms);
+    EXPECT_EQ(losses.unhealed(), 1U) << "the next ring names the same removal";
+    losses.lose_copy(2, today);
+    EXPECT_EQ(losses.unhealed(), 2U) << "a clock that is behind";
+}
+
 TEST(losses, accepting_a_loss_accepts_no_later_one) {
     Losses losses;
     EXPECT_TRUE(losses.lose(1, today));
