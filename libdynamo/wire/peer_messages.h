@@ -284,11 +284,13 @@ struct TreeReply {
     std::uint8_t depth = 0;                      ///< of the sender's tree
     std::vector<std::uint32_t> nodes;            ///< nodes of the offer that differ
     std::int64_t lost_ms = 0;  ///< Loss::lost_ms of the partition, unless it was accepted
+    bool is_building = false;  ///< with not_ready: it will have a tree, so ask again
     static constexpr Traits traits{.shows_records = true, .is_answer = true};
     static constexpr auto fields(auto&& use) {
         return use(field("id", &TreeReply::id), field("status", &TreeReply::status),
                    field("depth", &TreeReply::depth), field("nodes", &TreeReply::nodes),
-                   field("lost_ms", &TreeReply::lost_ms));
+                   field("lost_ms", &TreeReply::lost_ms),
+                   field("is_building", &TreeReply::is_building));
     }
 };
 

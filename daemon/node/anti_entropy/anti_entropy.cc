@@ -77,6 +77,8 @@ void AntiEntropy::on(const NodeId& from, wire::ExchangeReply reply) {
 void AntiEntropy::on(const NodeId& from, const wire::TreeReply& reply) {
     Running* const one = answered(from, reply.id);
     if (one == nullptr) return;
+    if (reply.is_building && one->pass.turn().purpose == Purpose::job)
+        one->rests_until = one->pass.next_look_for_tree();
     one->pass.on(reply);
     follow_reply();
 }
@@ -176,6 +178,7 @@ void AntiEntropy::send_offers() {
             }
             one->rests_until = std::max(one->rests_until, job_rests);
         }
+        if (!one->pass.look_for_tree()) one->rests_until = one->pass.next_look_for_tree();
         if (one->rests_until > now || !has_credit(one->pass)) continue;
 
         one->pass.offer();
@@ -210,7 +213,7 @@ bool AntiEntropy::begin(const std::optional<Turn>& turn) {
         pass.rebuild_from(std::move(first));
     else if (keys)
         pass.limit_to(*keys);
-    else if (store.trees().want(turn->partition) && !is_scrub(*turn))
+    else if (!store.trees().want(turn->partition) || !is_scrub(*turn))
         pass.use_tree();
     // Equal trees cost nothing, so a pause would not hold a change that needs no new copy.
     if (turn->is_move() && runtime_.throttle.is_paused())

@@ -17,7 +17,8 @@
 // so that an abandoned one gets another chance. They start at least every
 // options.exchange_interval, because equal trees cost one small message. Trees cannot show records
 // that were damaged on disk. So one out of options.scrub_every reads all records instead, and so
-// does any comparison for which either end has no tree.
+// does any comparison for which either end has no tree. Only a job waits until the trees are
+// built, as they are after a start.
 //
 // Threads: event loop only
 #pragma once

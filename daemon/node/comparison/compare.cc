@@ -292,8 +292,11 @@ void answer_offer(NodeRuntime& runtime, LocalStore& store, const Offerer& from,
     const Tree* tree = nullptr;
     reply.status = takes_part(runtime, from, offer.partition);
     // The other end then offers rows, and the reply to those says why.
-    if (reply.status == wire::PeerStatusCode::ok && store.may(CopyUse::be_source, offer.partition))
+    if (reply.status == wire::PeerStatusCode::ok &&
+        store.may(CopyUse::be_source, offer.partition)) {
         tree = store.trees().want(offer.partition);
+        reply.is_building = store.trees().is_building(offer.partition);
+    }
     if (tree && offer.level <= tree->depth()) {
         reply.depth = static_cast<std::uint8_t>(tree->depth());
         reply.nodes = different_nodes(*tree, offer);

@@ -21,6 +21,8 @@ constexpr std::size_t max_nodes_offered = 2048;
 /// Up to this many equal leaves between two differing ones are read as well: this costs less than
 /// another offer and its reply. They have 2 to 8 records each.
 constexpr std::uint32_t leaves_read_over = 8;
+constexpr Duration min_tree_pause = std::chrono::milliseconds(5);
+constexpr Duration max_tree_pause = std::chrono::seconds(1);
 
 BackgroundThrottle::Kind kind_of(const NodeRuntime& runtime, const Turn& turn) {
     // The limit of moves must not keep a copy missing.
@@ -74,11 +76,23 @@ void Pass::limit_to(const KeyScope& keys) {
 
 void Pass::use_tree() {
     const Tree* const tree = store_.trees().want(turn_.partition);
+    awaits_own_tree_ = waits_for_trees() && store_.trees().is_building(turn_.partition);
     if (tree == nullptr) return;
     // An empty copy lacks whatever the partner has, so the root says all.
     level_ =
         store_.trees().records(turn_.partition) == 0 ? 0 : std::min(levels_at_once, tree->depth());
     for (std::uint32_t node = 0; node < std::uint32_t{1} << level_; ++node) nodes_.push_back(node);
+}
+
+bool Pass::look_for_tree() {
+    if (awaits_own_tree_) use_tree();
+    return !awaits_own_tree_;
+}
+
+/// The pause grows, so a small tree delays the job little and a large one costs few messages.
+Instant Pass::next_look_for_tree() const {
+    const Instant now = runtime_.now.instant;
+    return now + std::clamp((now - began_at_) / 4, min_tree_pause, max_tree_pause);
 }
 
 void Pass::offer() {
@@ -138,6 +152,7 @@ void Pass::on(const wire::TreeReply& reply) {
     if (!std::ranges::includes(nodes_, reply.nodes)) return runtime_.counters.add("exchange.odd");
     state_ = State::ready;
     const Tree* tree = store_.trees().want(turn_.partition);
+    if (tree && reply.is_building && waits_for_trees()) return;
     // Then all rows are compared.
     if (!tree || reply.status != wire::PeerStatusCode::ok) return nodes_.clear();
     runtime_.losses.merge({turn_.partition, reply.lost_ms});

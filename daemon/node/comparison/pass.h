@@ -51,8 +51,12 @@ class Pass {
     void rebuild_from(Bytes first);
     /// For a job about keys.
     void limit_to(const KeyScope& keys);
-    /// Begins with the trees, if this node has one.
+    /// Begins with the trees, if this node has one. A job waits for trees that are being built.
     void use_tree();
+    /// Returns false while it waits for this node's tree. Call it before each offer.
+    [[nodiscard]] bool look_for_tree();
+    /// Returns when to look again for a tree that is being built.
+    [[nodiscard]] Instant next_look_for_tree() const;
 
     /// Sends the next offer, or the last one again. Requires `ready` or `waiting`.
     void offer();
@@ -94,6 +98,8 @@ class Pass {
 
   private:
     [[nodiscard]] bool fills_copy() const { return rebuilds_ || turn_.purpose == Purpose::gain; }
+    /// A job covers many partitions at once, and their trees serve all later comparisons too.
+    [[nodiscard]] bool waits_for_trees() const { return turn_.purpose == Purpose::job; }
     void send(wire::PeerMessage offer);
     void offer_nodes(const Tree& tree);
     /// Continues with the children of nodes that differ, or with the rows under them.
@@ -121,6 +127,7 @@ class Pass {
     Turn turn_;
     Progress::Mark began_;
     WallMs began_ms_ = runtime_.time();
+    Instant began_at_ = runtime_.now.instant;
     BackgroundThrottle::Kind kind_;
     State state_ = State::ready;
     bool rebuilds_ = false;
@@ -129,6 +136,7 @@ class Pass {
     std::uint64_t differences_ = 0;
     std::set<std::uint64_t> unconfirmed_;  ///< request ids of states that were handed over
     // Tree nodes that are compared; none while rows are compared.
+    bool awaits_own_tree_ = false;
     unsigned level_ = 0;
     std::vector<std::uint32_t> nodes_;
     // Rows that are compared.

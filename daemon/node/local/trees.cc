@@ -358,13 +358,17 @@ std::size_t Trees::build(std::uint16_t partition, Growing& growing, std::size_t 
     // Comparing records will find and repair what cannot be read or is damaged.
     if (!limit || (!growing.complete && cost < left &&
                    !read_into(partition, growing, *limit, left - cost, cost))) {
+        failed_.insert(partition);
         forget(partition);
         return cost;
     }
     const unsigned depth = growing.tree.depth();
     if (growing.records > records_a_leaf << depth && depth < most_depth())
         growing = growing_of(std::min(depth + deeper_by, most_depth()));
-    if (growing.complete) unfinished_.erase(partition);
+    if (growing.complete) {
+        unfinished_.erase(partition);
+        failed_.erase(partition);
+    }
     return cost;
 }
 

@@ -37,6 +37,11 @@ class Trees final : public BackgroundPart {
     [[nodiscard]] const Tree* want(std::uint16_t partition);
     /// The same for a client that waits: while it keeps asking, the rate limit does not apply.
     [[nodiscard]] const Tree* want_now(std::uint16_t partition);
+    /// Returns whether the tree is worth waiting for: it is being built, and the last attempt has
+    /// not met a record that cannot be read.
+    [[nodiscard]] bool is_building(std::uint16_t partition) const {
+        return unfinished_.contains(partition) && !failed_.contains(partition);
+    }
     /// Call it before a record is changed in the present transaction. If it fails, the record must
     /// not be written.
     [[nodiscard]] Result<void> changes(std::uint16_t partition, BytesView row);
@@ -142,6 +147,7 @@ class Trees final : public BackgroundPart {
     StoredTrees kept_;
     std::map<std::uint16_t, Growing> trees_;
     std::set<std::uint16_t> unfinished_;       ///< partitions whose trees are not complete
+    std::set<std::uint16_t> failed_;           ///< partitions whose last build has failed
     std::map<std::uint16_t, Growing> checks_;  ///< second trees, built for check()
     std::map<std::uint16_t, Checked> checked_;
     std::map<std::uint16_t, Growing> deeper_;  ///< second trees, which replace the first

@@ -6,6 +6,7 @@
 #include <set>
 #include <vector>
 
+#include "daemon/node/local/local_store.h"
 #include "tests/daemon/node/test_cluster.h"
 
 namespace dynamo::test {
@@ -296,6 +297,39 @@ std::set<Bytes> keys(int count) {
 
 /// Nodes that compare nothing unless they are asked to.
 const TestCluster::Settings unhurried{.exchange_pass = 10'000h, .exchange_interval = 1h};
+
+TEST(jobs, wait_for_the_trees_of_a_node_that_has_just_started) {
+    for (const std::size_t restarted : {0U, 1U}) {
+        TestCluster rig(unhurried);
+        for (int i = 0; i < 200; ++i) (void)rig.put(0, "key:" + std::to_string(i), "v");
+        rig.pass(1s);
+        rig.restart(restarted);
+        unsigned offers_of_rows = 0;
+        rig.filter = [&](std::size_t, std::size_t, const wire::PeerMessage& message) {
+            offers_of_rows += std::holds_alternative<wire::ExchangeOffer>(message) ? 1 : 0;
+            return true;
+        };
+        EXPECT_EQ(told(rig, 0, begin("one")), "one");
+        rig.pass(3s);
+        EXPECT_EQ(share(rig, 0, "one").state, JobState::done);
+        EXPECT_EQ(offers_of_rows, 0U) << restarted;
+    }
+}
+
+TEST(jobs, do_not_wait_for_a_tree_that_a_damaged_record_prevents) {
+    for (const std::size_t damaged : {0U, 1U}) {
+        TestCluster rig(unhurried);
+        (void)rig.put(0, "key", "v");
+        rig.pass(1s);
+        const RecordLocation slot = RecordLocation::of(rig.routes(), "key");
+        ASSERT_TRUE(rig.storage(damaged).put(Table::objects(slot.partition), slot.row, "rubbish"));
+        ASSERT_TRUE(rig.storage(damaged).commit(Durability::sync));
+        rig.restart(damaged);
+        EXPECT_EQ(told(rig, 0, begin("one")), "one");
+        rig.pass(3s);
+        EXPECT_EQ(share(rig, 0, "one").state, JobState::done) << damaged;
+    }
+}
 
 TEST(key_jobs, name_what_differs_in_a_dry_run_and_change_nothing) {
     TestCluster rig(unhurried);
