@@ -20,6 +20,11 @@ bool is_silence(const Error& error) {
     return error.code == Code::unreachable || error.code == Code::timed_out;
 }
 
+/// Only the nodes can keep to these terms.
+bool has_pauses(const JobTerms& terms) {
+    return terms.pause_us > 0 || terms.from_minute != terms.to_minute;
+}
+
 }  // namespace
 
 std::vector<KeyRun::Part> KeyRun::parts_of(const KeyJob& job) const {
@@ -57,15 +62,42 @@ const NodeInfo* KeyRun::too_old(std::vector<Part>& parts, std::set<std::string>&
     return found;
 }
 
-Result<std::set<std::string>> KeyRun::run_from_here(const KeyJob& job, const NodeInfo& too_old,
-                                                    std::set<std::string> absent) {
-    const JobTerms& terms = job.terms;
-    if (terms.rate > 0 || terms.pause_us > 0 || terms.from_minute != terms.to_minute) {
-        return std::unexpected(Error{Code::unknown_op,
-                                     "this daemon is too old for limits of such a repair; upgrade "
-                                     "it, or repair without limits",
-                                     too_old.name});
+std::set<std::string> KeyRun::full_owners(const std::vector<Part>& parts,
+                                          const std::set<std::string>& absent) {
+    std::vector<std::string> addresses;
+    for (const Part& part : parts) {
+        if (!absent.contains(part.node->id)) {
+            addresses.push_back(part.node->client_address);
+        }
     }
+    std::set<std::string> full;
+    for (const Result<NodeStatus>& status : admin_.statuses_at(addresses)) {
+        if (status && status->writes_refused) {
+            full.insert(status->node.id);
+        }
+    }
+    return full;
+}
+
+std::set<std::string> KeyRun::filling_owners(const KeyJob& job) const {
+    const std::set<unsigned> partitions(job.partitions.begin(), job.partitions.end());
+    std::set<std::string> filling;
+    for (const MovingPartition& moving : ring_.moving) {
+        if (!partitions.contains(moving.partition)) {
+            continue;
+        }
+        for (const unsigned owner : ring_.owners.at(moving.partition)) {
+            const NodeInfo& node = ring_.nodes[owner];
+            if (std::ranges::count(moving.waiting, node.name) > 0) {
+                filling.insert(node.id);
+            }
+        }
+    }
+    return filling;
+}
+
+Result<std::set<std::string>> KeyRun::run_from_here(const KeyJob& job,
+                                                    std::set<std::string> absent) {
     KeyByKey keys(client_, admin_, ring_, absent);
     const auto done =
         keys.run(job, [this](const std::string& key, const Result<std::uint64_t>& bytes) {
@@ -94,6 +126,10 @@ void KeyRun::leave_out_if_full(const KeyJob& job, Part& part, std::set<std::stri
 }
 
 Error KeyRun::why_absent(const std::string& id) const {
+    if (filling_.contains(id)) {
+        return {Code::busy, "data still moves to it; its copies were not compared",
+                ring_.name_by_id(id)};
+    }
     return full_.contains(id)
                ? Error{Code::storage_full, "its disk is full; its copies were not compared",
                        ring_.name_by_id(id)}
@@ -146,8 +182,41 @@ Result<std::set<std::string>> KeyRun::run(KeyJob job, Progress& progress) {
     std::set<std::string> absent;
     std::vector<Part> parts = parts_of(job);
     if (const NodeInfo* node = too_old(parts, absent)) {
-        return run_from_here(job, *node, std::move(absent));
+        if (job.terms.rate > 0 || has_pauses(job.terms)) {
+            return std::unexpected(Error{Code::unknown_op,
+                                         "this daemon is too old for limits of such a repair; "
+                                         "upgrade it, or repair without limits",
+                                         node->name});
+        }
+        return run_from_here(job, std::move(absent));
     }
+    if (!job.dry_run) {
+        return run_on_nodes(job, parts, std::move(absent), progress);
+    }
+    const std::set<std::string> filling = filling_owners(job);
+    if (!has_pauses(job.terms) && (!filling.empty() || !full_owners(parts, absent).empty())) {
+        return run_from_here(job, std::move(absent));
+    }
+    auto left_out = run_on_nodes(job, parts, std::move(absent), progress);
+    if (!left_out) {
+        return left_out;
+    }
+    // Asked again, because a disk may have become full meanwhile.
+    for (const std::string& id : full_owners(parts, *left_out)) {
+        full_.insert(id);
+        left_out->insert(id);
+    }
+    for (const std::string& id : filling) {
+        if (left_out->insert(id).second) {
+            filling_.insert(id);
+        }
+    }
+    return left_out;
+}
+
+Result<std::set<std::string>> KeyRun::run_on_nodes(const KeyJob& job, std::vector<Part>& parts,
+                                                   std::set<std::string> absent,
+                                                   Progress& progress) {
     auto pause = shortest_wait;
     for (;;) {
         std::uint64_t pairs = 0;

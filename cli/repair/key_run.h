@@ -4,6 +4,10 @@
 // collects what the nodes find, and asks until all of them are done. Where a node is too old for
 // that, it compares and repairs the keys from here.
 //
+// A node learns what another one lacks from the records that this one asks for. An owner with a
+// full disk asks for none, and neither may one that a move is filling. So a dry run with such an
+// owner compares from here too.
+//
 // Threads: one owner
 // Errors:  nodes that do not answer are part of the result; everything else ends the run
 #pragma once
@@ -54,8 +58,16 @@ class KeyRun {
     /// answer are done.
     [[nodiscard]] const NodeInfo* too_old(std::vector<Part>& parts, std::set<std::string>& absent);
     [[nodiscard]] Result<std::set<std::string>> run_from_here(const KeyJob& job,
-                                                              const NodeInfo& too_old,
                                                               std::set<std::string> absent);
+    [[nodiscard]] Result<std::set<std::string>> run_on_nodes(const KeyJob& job,
+                                                             std::vector<Part>& parts,
+                                                             std::set<std::string> absent,
+                                                             Progress& progress);
+    /// Returns the ids of the owners, other than the absent ones, that refuse writes.
+    [[nodiscard]] std::set<std::string> full_owners(const std::vector<Part>& parts,
+                                                    const std::set<std::string>& absent);
+    /// Returns the ids of the owners that are still receiving one of the job's partitions.
+    [[nodiscard]] std::set<std::string> filling_owners(const KeyJob& job) const;
     void leave_out_if_full(const KeyJob& job, Part& part, std::set<std::string>& absent);
     void take(const std::string& key);
     [[nodiscard]] Result<void> ask(const KeyJob& job, Part& part, std::set<std::string>& absent);
@@ -65,9 +77,10 @@ class KeyRun {
     const RingView& ring_;
     Told told_;
     Failed failed_;
-    std::set<std::string> full_;  ///< ids
-    std::set<std::string> able_;  ///< ids of the nodes that know jobs about keys
-    std::set<std::string> seen_;  ///< several pairs of owners differ in the same key
+    std::set<std::string> full_;     ///< ids
+    std::set<std::string> filling_;  ///< ids
+    std::set<std::string> able_;     ///< ids of the nodes that know jobs about keys
+    std::set<std::string> seen_;     ///< several pairs of owners differ in the same key
     std::uint64_t bytes_ = 0;
 };
 

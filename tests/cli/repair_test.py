@@ -4,10 +4,11 @@
     usage: repair_test.py BIN [TEST...]
 """
 import json
+import pathlib
 import time
 import unittest
 
-from harness import Tools
+from harness import BIN, Daemon, Tools
 
 
 class WithJobs(Tools):
@@ -209,6 +210,31 @@ class WaitingJob(WithJobs):
         """An hour of the day that is not now, nor soon."""
         hour = (time.localtime().tm_hour + 12) % 24
         return f"{hour:02}:00-{(hour + 1) % 24:02}:00"
+
+
+class DryRunWithFullDisk(Tools):
+    daemon_options = ("--partitions", "16", "--durability", "os")
+
+    def test_it_finds_what_the_full_node_lacks_or_names_the_node(self):
+        self.ok("dyn-put", "-w", "3", "equal", "v")
+        self.ok("dyn-cluster", "kill", "n3")
+        full = Daemon("n3", pathlib.Path(self.scratch, "full.log"), [
+            BIN / "dynamod", "--data-dir", f"{self.directory}/n3", "--name", "n3",
+            "--listen", f"127.0.0.1:{self.base + 20}", "--min-free", "1000TiB"])
+        self.addCleanup(full.kill)
+        full.start()
+        self.eventually(lambda: b"n3 refuses writes" in self.tool("dyn-ring", "status").stdout, "a full disk")
+        keys = [f"k{number}" for number in range(12)]
+        self.ok("dyn-put", "--batch", "-", "--format", "tsv", stdin="".join(f"{key}\tv\n" for key in keys))
+        dry_run = ("dyn-repair", "run", "--dry-run")
+        for scope in ("all", "prefix=k"):
+            self.assertCountEqual(self.exits(1, *dry_run, "--scope", scope).decode().split(), keys)
+        for key in keys:
+            self.assertEqual(self.exits(1, *dry_run, "--scope", f"key={key}").decode(), key + "\n")
+            done = self.tool(*dry_run, "--scope", f"key={key}", "--pause-if", "p99>1h")
+            self.assertEqual(done.returncode, 7, done.stderr)
+            self.assertIn(b"its disk is full", done.stderr)
+        self.ok(*dry_run, "--scope", "key=equal")
 
 
 if __name__ == "__main__":
