@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "cli/common/cluster/data_nodes.h"
 #include "cli/common/cluster/prometheus.h"
 #include "cli/common/io/interrupt.h"
 #include "cli/common/tool/only_seed.h"
@@ -182,17 +183,23 @@ Result<std::vector<NodeStats>> StatsTool::ask(Admin& admin) {
     if (!ring) {
         return std::unexpected(ring.error());
     }
+    const std::vector<NodeInfo> known = data_nodes(*ring);
+    // One at a time, because the rates of --delta need the time of each answer.
+    const auto add = [&](const NodeInfo& node) {
+        nodes.push_back(std::move(stats_of_nodes(admin, *ring, {node}).front()));
+    };
     if (all_) {
-        for (const NodeInfo& node : ring->nodes) {
-            nodes.push_back(stats_of(admin, node.name, node.client_address));
-        }
+        std::ranges::for_each(known, add);
     }
     for (const std::string& name : nodes_) {
-        const auto node = std::ranges::find(ring->nodes, name, &NodeInfo::name);
-        if (!is_address(name) && node == ring->nodes.end()) {
+        if (is_address(name)) {
+            nodes.push_back(stats_of(admin, name, name));
+        } else if (const auto node = std::ranges::find(known, name, &NodeInfo::name);
+                   node != known.end()) {
+            add(*node);
+        } else {
             return fail(Code::bad_request, fmt::format("the ring has no node '{}'", name));
         }
-        nodes.push_back(stats_of(admin, name, is_address(name) ? name : node->client_address));
     }
     return nodes;
 }

@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "cli/common/cluster/data_nodes.h"
 #include "cli/common/cluster/print.h"
 #include "cli/common/cluster/sample.h"
 #include "cli/common/io/interrupt.h"
@@ -25,6 +26,7 @@ namespace {
 
 struct Look {
     ClusterHealth health;
+    std::vector<MemberReport> nodes;  ///< one for each row
     Sample sample;
     std::vector<RequestSample> requests = {};
 };
@@ -84,20 +86,35 @@ void TopTool::build(App& app) {
     app.action([this] { return run(); });
 }
 
+/// Returns the members and the leaving nodes.
+std::vector<MemberReport> reports_of_data_nodes(const ClusterHealth& health) {
+    const std::vector<NodeInfo> named = data_nodes(health.ring);
+    std::vector<MemberReport> reports = health.members;
+    for (MemberReport former : health.leaving) {
+        if (former.is_stranger()) {
+            former.status = fail(Code::unreachable, "another daemon answers at its address");
+        }
+        former.node = named.at(reports.size());
+        reports.push_back(std::move(former));
+    }
+    return reports;
+}
+
 Result<Look> TopTool::look(Admin& admin) const {
     auto health = admin.health();
     if (!health) {
         return std::unexpected(health.error());
     }
+    std::vector<MemberReport> nodes = reports_of_data_nodes(*health);
     std::vector<std::string> addresses;
-    for (const MemberReport& member : health->members) {
+    for (const MemberReport& member : nodes) {
         if (member.status) {
             addresses.push_back(health->only_seed.empty() ? member.node.client_address
                                                           : health->only_seed);
         }
     }
     auto stats = admin.all_stats_at(addresses);
-    Look seen{std::move(*health), {}};
+    Look seen{std::move(*health), std::move(nodes), {}};
     seen.sample.wall_ms = cluster_now_ms();
     if (keys_) {
         for (auto& sample : admin.samples_at(addresses, 2 * interval_ + std::chrono::seconds(5))) {
@@ -108,7 +125,7 @@ Result<Look> TopTool::look(Admin& admin) const {
         }
     }
     auto next = stats.begin();
-    for (const MemberReport& member : seen.health.members) {
+    for (const MemberReport& member : seen.nodes) {
         if (member.status) {
             seen.sample.nodes.push_back(
                 {member.node.name, std::move(*next++), std::chrono::steady_clock::now()});
@@ -142,7 +159,7 @@ std::string work_text(const MemberReport& member, const NodeChanges& changes) {
 
 std::vector<TopRow> TopTool::rows_of(const Look& before, const Look& now) {
     std::vector<TopRow> rows;
-    for (const MemberReport& member : now.health.members) {
+    for (const MemberReport& member : now.nodes) {
         TopRow& row = rows.emplace_back();
         row.node = member.node.name;
         row.zone = member.node.zone;
@@ -267,9 +284,9 @@ int TopTool::run() {
             const int shown = keys_ ? show_hot(*now) : show(*before, *now);
             const auto sampled = std::ranges::count_if(
                 now->requests, [](const RequestSample& one) { return one.seconds > 0; });
-            if (keys_ && sampled < std::ssize(now->health.members)) {
+            if (keys_ && sampled < std::ssize(now->nodes)) {
                 reporter.warn(fmt::format("only {} of {} nodes were sampled; see dyn-ring check",
-                                          sampled, now->health.members.size()));
+                                          sampled, now->nodes.size()));
             }
             if (once_ || shown != exits::done) {
                 return shown;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "cli/common/cluster/data_nodes.h"
 #include "cli/common/cluster/print.h"
 #include "cli/common/kv/key_io.h"
 
@@ -58,6 +59,10 @@ std::vector<Replica> replicas_of(Admin& admin, const RingView& ring, const std::
     }
     for (const unsigned other : ring.fallbacks(partition)) {
         add_node(replicas, admin, ring.nodes[other], false, key);
+    }
+    const std::vector<NodeInfo> nodes = addressable_data_nodes(ring);
+    for (std::size_t leaving = ring.nodes.size(); leaving < nodes.size(); ++leaving) {
+        add_node(replicas, admin, nodes[leaving], false, key);
     }
     return replicas;
 }

@@ -1,6 +1,7 @@
 // The paths of dyn-http that show the cluster.
 #include <nlohmann/json.hpp>
 
+#include "cli/common/cluster/data_nodes.h"
 #include "cli/common/cluster/print.h"
 #include "cli/common/cluster/prometheus.h"
 #include "cli/common/io/output.h"
@@ -58,14 +59,7 @@ void show_metrics(Call& call) {
     with_admin(call, [seeds = call.client.options().seeds](Admin& admin) {
         Sample sample{cluster_now_ms(), {}};
         if (const auto ring = admin.ring()) {
-            std::vector<std::string> addresses;
-            for (const NodeInfo& node : ring->nodes) {
-                addresses.push_back(node.client_address);
-            }
-            for (auto& stats : admin.all_stats_at(addresses)) {
-                sample.nodes.push_back(
-                    {ring->nodes[sample.nodes.size()].name, std::move(stats), {}});
-            }
+            sample.nodes = stats_of_nodes(admin, *ring, data_nodes(*ring));
         } else {
             for (const std::string& seed : seeds) {
                 sample.nodes.push_back({seed, std::unexpected(ring.error()), {}});

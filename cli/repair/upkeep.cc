@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "cli/common/cluster/data_nodes.h"
 #include "cli/common/cluster/pace.h"
 #include "cli/common/cluster/pairs.h"
 #include "cli/common/io/interrupt.h"
@@ -50,6 +51,14 @@ std::optional<std::int64_t> compared_as_of(const CommonOptions& common) {
     return age_ms ? std::optional(asked_ms - static_cast<std::int64_t>(*age_ms)) : std::nullopt;
 }
 
+/// A leaving node still holds hints, and compares its copies.
+Result<std::vector<NodeInfo>> data_nodes_chosen(const RingView& ring,
+                                                const std::vector<std::string>& names) {
+    RingView with_leaving;
+    with_leaving.nodes = addressable_data_nodes(ring);
+    return nodes_chosen(with_leaving, names);
+}
+
 }  // namespace
 
 Result<std::vector<NodeInfo>> nodes_chosen(const RingView& ring,
@@ -76,10 +85,7 @@ void declare_node(App& app, std::vector<std::string>& names, const std::string& 
                names);
 }
 
-std::string name_of(const RingView& ring, const std::string& id) {
-    const auto at = std::ranges::find(ring.nodes, id, &NodeInfo::id);
-    return at == ring.nodes.end() ? id.substr(0, 8) : at->name;
-}
+std::string name_of(const RingView& ring, const std::string& id) { return ring.name_by_id(id); }
 
 void Upkeep::build(App& app) {
     App& status = app.verb("status", "print how up to date the background repair of each node is");
@@ -131,7 +137,7 @@ int Upkeep::hints() {
 
 Result<bool> Upkeep::gather(Admin& admin, const RingView& ring, bool pairs,
                             std::vector<NodeReport>& reports) const {
-    const auto nodes = nodes_chosen(ring, nodes_);
+    const auto nodes = data_nodes_chosen(ring, nodes_);
     if (!nodes) {
         return std::unexpected(nodes.error());
     }
@@ -397,7 +403,7 @@ int Upkeep::flush_hints() {
     if (!with) {
         return common_.reporter().error(with.error());
     }
-    const auto nodes = nodes_chosen(with->ring, nodes_);
+    const auto nodes = data_nodes_chosen(with->ring, nodes_);
     if (!nodes) {
         return common_.reporter().error(nodes.error());
     }

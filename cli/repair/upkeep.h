@@ -18,7 +18,7 @@ namespace dynamo::cli {
                                                          const std::vector<std::string>& names);
 /// Declares --node.
 void declare_node(App& app, std::vector<std::string>& names, const std::string& help);
-/// Returns the name of the member with this id, or the first digits of the id.
+/// Returns the name of the node with this id, or the first digits of the id.
 [[nodiscard]] std::string name_of(const RingView& ring, const std::string& id);
 
 class Upkeep {

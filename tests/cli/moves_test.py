@@ -47,6 +47,33 @@ class MoveLimits(Loaded):
         self.ok("dyn-merkle-diff", "--all-replicas")
 
 
+class LeavingNodes(Loaded):
+    nodes = 4
+
+    def names(self, *words, code=0):
+        return [line.split()[0] for line in self.exits(code, *words, "--format", "tsv").decode().splitlines()]
+
+    def test_they_are_shown_until_they_have_handed_over(self):
+        self.ok("dyn-put", "-w", "3", "--batch", "-", "--format", "tsv",
+                stdin="".join(f"k{number}\t{'v' * 1000}\n" for number in range(2000)))
+        key = next(key for key in map("k{}".format, range(100))
+                   if "n4" in self.ok("dyn-ring", "where", key, "--format", "tsv").decode().split()[3])
+        self.ok("bash", "-ec", "dyn-ring throttle --moves pause; dyn-ring leave n4; dyn-ring commit")
+        views = [("dyn-top", "--once"), ("dyn-stats", "--all", "hints.held"), ("dyn-repair", "status")]
+        for view in views:
+            self.assertEqual(self.names(*view), ["n1", "n2", "n3", "n4"], view)
+        self.assertIn("n4", self.names("dyn-get", key, "--replicas", code=self.tool("dyn-get", key, "--replicas").returncode))
+        self.ok("dyn-stats", "--node", "n4")
+        self.ok("dyn-repair", "hints", "flush", "--node", "n4")
+
+        self.ok("dyn-cluster", "kill", "n4")
+        self.assertIn(b'dynamo_up{node="n4"} 0', self.exits(7, "dyn-stats", "--all", "--format", "prom"))
+        self.assertIn(b"n4\tgone", self.ok("dyn-top", "--once", "--format", "tsv"))
+        self.ok("bash", "-ec", "dyn-cluster restart n4; dyn-ring throttle --moves auto; dyn-ring wait")
+        for view in views:
+            self.eventually(lambda view=view: self.names(*view) == ["n1", "n2", "n3"], view)
+
+
 class Pauses(Loaded):
     def test_they_hold_up_no_listing_no_diff_and_no_single_key(self):
         self.load(20000, 1)

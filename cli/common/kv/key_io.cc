@@ -57,11 +57,13 @@ std::vector<TraceStep> named_trace(const CommonOptions& common, std::vector<Trac
     if (!ring) {
         return trace;
     }
+    std::vector<NodeInfo> nodes = ring->nodes;
+    nodes.insert(nodes.end(), ring->leaving.begin(), ring->leaving.end());
     for (TraceStep& step : trace) {
-        const auto node = std::ranges::find_if(ring->nodes, [&step](const NodeInfo& info) {
+        const auto node = std::ranges::find_if(nodes, [&step](const NodeInfo& info) {
             return step.node.size() == 8 && info.id.starts_with(step.node);
         });
-        step.node = node == ring->nodes.end() ? step.node : node->name;
+        step.node = node == nodes.end() ? step.node : node->name;
     }
     return trace;
 }

@@ -232,8 +232,10 @@ Candidates CommonOptions::live_nodes() {
         return {};
     }
     Candidates candidates;
-    for (const NodeInfo& node : with->ring.nodes) {
-        candidates.push_back({node.name, node.client_address});
+    for (const auto* nodes : {&with->ring.nodes, &with->ring.leaving}) {
+        for (const NodeInfo& node : *nodes) {
+            candidates.push_back({node.name, node.client_address});
+        }
     }
     return candidates;
 }

@@ -3,6 +3,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "cli/common/cluster/data_nodes.h"
 #include "cli/common/cluster/print.h"
 #include "cli/common/cluster/transfers.h"
 #include "cli/ring/view/difference.h"
@@ -501,6 +502,15 @@ TEST(waiting, names_what_holds_a_change_up_or_else_what_moves) {
     reports.push_back(fail(Code::unreachable, "nobody there"));
     EXPECT_THAT(obstacles(assess_health(moving_ring(), reports)),
                 ElementsAre("n3 cannot take over: n3 does not answer"));
+}
+
+TEST(data_nodes, keep_a_leaving_node_apart_from_the_member_with_its_name_or_address) {
+    RingView ring = three_nodes();
+    ring.leaving = {node("n4"), node("n5")};
+    ring.leaving[0].name = "n1";
+    ring.leaving[1].client_address = ring.nodes[1].client_address;
+    EXPECT_EQ(data_nodes(ring).size(), 5U);
+    EXPECT_EQ(addressable_data_nodes(ring).back().name, "n1.00000000");
 }
 
 TEST(difference, names_who_came_and_went_and_what_moved) {
