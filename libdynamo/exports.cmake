@@ -3,7 +3,8 @@
 # names begin with a capital, stay inside unless they are listed here.
 file(GLOB headers CONFIGURE_DEPENDS include/dynamo/*.h)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${headers})
-set(patterns "dynamo::Scan::Iterator::*" "dynamo::PlanEstimate::Node::[!A-Z]*")
+set(patterns "dynamo::Scan::Iterator::*" "dynamo::PlanEstimate::Node::[!A-Z]*"
+             "dynamo::ClusterHealth::Progress::[!A-Z]*")
 foreach(header ${headers})
     file(READ ${header} text)
     string(REGEX REPLACE "//[^\n]*|\\[\\[nodiscard\\]\\]" "" text "${text}")

@@ -124,7 +124,7 @@ void RingCommit::build_plan(App& app) {
     plan.option({.letter = "",
                  .name = "--rate",
                  .help = "bytes per second that each node can move, for the estimated time; "
-                         "default: the limits of throttle, at most 16MiB",
+                         "default: as in the last move, within the limits of throttle",
                  .value = "RATE"},
                 [this](const std::string& text) -> Result<void> {
                     const auto rate = rate_from_text(text);

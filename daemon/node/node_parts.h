@@ -22,6 +22,7 @@
 #include "daemon/node/membership/ring_waiters.h"
 #include "daemon/node/membership/vote.h"
 #include "daemon/node/moves/move_limit.h"
+#include "daemon/node/moves/move_meter.h"
 #include "daemon/node/moves/transfer.h"
 #include "daemon/node/node.h"
 #include "daemon/node/recovery/loss_keeper.h"
@@ -78,7 +79,8 @@ struct Node::Parts {
           commit_replies(runtime, failure_detector),
           announcer(runtime, membership, failure_detector),
           ring_waiters(membership),
-          token_lead(runtime) {
+          token_lead(runtime),
+          move_meter(runtime, [this] { return registers_left(); }) {
         list_background();
         runtime.report(fence_keeper.start());
         for (const auto& shard : shards) runtime.report(shard->store.count_hints());
@@ -93,6 +95,7 @@ struct Node::Parts {
         salvages.tick();
         for (const auto& shard : shards) shard->register_copies.on_ring();
         transfer.on_ring();
+        move_meter.start();
         known_ring = runtime.routes.number();
         known_revision = membership.revision();
         membership.call_before_save([this] { before_ring_save(); });
@@ -118,6 +121,7 @@ struct Node::Parts {
             add(name, *shard, shard->removals);
         }
         add("moves", transfer);
+        add("moves", move_meter);
         add("comparisons of partitions", anti_entropy);
         add("comparisons of partitions", stored_progress);
         for (const auto& shard : shards) add("repairs of records", *shard, shard->record_repair);
@@ -201,6 +205,12 @@ struct Node::Parts {
             transfer.on_registers(partition, version);
     }
 
+    [[nodiscard]] double registers_left() const {
+        double partitions = 0;
+        for (const auto& shard : shards) partitions += shard->register_copies.partitions_left();
+        return partitions;
+    }
+
     /// Notes in the ring which partitions became complete here, and that this node has handed over
     /// all of its data.
     void follow_transfer() {
@@ -245,9 +255,9 @@ struct Node::Parts {
             services.answer(origin, result.error());
     }
     [[nodiscard]] NodeView view() {
-        return {runtime,      started,    shards,   stores,         failure_detector, membership,
-                vote,         announcer,  progress, anti_entropy,   transfer,         jobs,
-                fence_keeper, tombstones, scrubber, tombstone_count};
+        return {runtime,      started,    shards,   stores,          failure_detector, membership,
+                vote,         announcer,  progress, anti_entropy,    transfer,         jobs,
+                fence_keeper, tombstones, scrubber, tombstone_count, move_meter};
     }
     void serve(ClientHandle client, wire::Request&& request);
     void answer_scrub(const Origin& origin, Result<wire::ScrubReply> reply);
@@ -327,6 +337,7 @@ struct Node::Parts {
     Announcer announcer;
     RingWaiters ring_waiters;
     TokenLead token_lead;
+    MoveMeter move_meter;
     std::deque<Relay> relays;
     std::vector<BackgroundPart*> background;
     std::vector<std::string_view> background_names;  ///< for operators, in the same order

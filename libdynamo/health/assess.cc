@@ -5,7 +5,6 @@
 #include <map>
 #include <utility>
 
-#include "libdynamo/os/cluster_clock.h"
 #include "libdynamo/text/phrases.h"
 
 namespace dynamo {
@@ -146,48 +145,6 @@ std::string ClusterHealth::verdict() const {
     }
     parts.insert(parts.end(), notes.begin(), notes.end());
     return concat(state(), ": ", join_texts(parts, "; "));
-}
-
-std::optional<ClusterHealth::Progress> ClusterHealth::progress(std::int64_t now_ms) const {
-    const RingEpoch* const change = ring.last_change();
-    if (ring.moving.empty() || change == nullptr) {
-        return std::nullopt;
-    }
-    unsigned left = 0;
-    for (const auto& [partition, of_partition] : lists) {
-        const auto& waiting =
-            std::ranges::lower_bound(ring.moving, partition, {}, &MovingPartition::partition)
-                ->waiting;
-        left += static_cast<unsigned>(std::ranges::count_if(
-            ring.owners[partition], [&, &oldest = of_partition.front()](unsigned owner) {
-                return std::ranges::count(waiting, ring.nodes[owner].name) > 0 &&
-                       std::ranges::count(oldest.owners, ring.nodes[owner].id) == 0;
-            }));
-    }
-    const unsigned total = std::max(left, change->moves);
-    Progress made{total - left, total, {}};
-    const std::int64_t elapsed_ms = now_ms - change->wall_ms;
-    const bool goes_on = std::ranges::all_of(members, [](const MemberReport& member) {
-        constexpr std::uint64_t paused = 1024;
-        return member.answers() && !member.status->writes_refused &&
-               (member.work.fixed_rate == 0 || member.work.fixed_rate > paused) &&
-               member.work.move_limit != paused;
-    });
-    if (made.done > 0 && left > 0 && elapsed_ms > 0 && goes_on) {
-        made.left_ms = elapsed_ms * left / made.done;
-    }
-    return total > 0 ? std::optional(made) : std::nullopt;
-}
-
-std::string ClusterHealth::progress_text() const {
-    const auto made = progress(cluster_now_ms());
-    return !made ? ""
-                 : concat(made->done, " of ", made->total, " copies have moved (",
-                          100 * made->done / made->total, "%)",
-                          made->left_ms
-                              ? ", about " +
-                                    age_text(std::max<std::int64_t>(*made->left_ms, 1000)) + " left"
-                              : "");
 }
 
 /// Keys are spread evenly, so the partitions that were counted stand for the others.

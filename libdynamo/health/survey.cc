@@ -4,6 +4,7 @@
 #include <tuple>
 
 #include "libdynamo/health/assess.h"
+#include "libdynamo/health/progress.h"
 
 namespace dynamo {
 namespace {
@@ -132,6 +133,7 @@ ClusterHealth survey_of(Admin& admin, RingWithLists view) {
     CountedRecords counted;
     std::vector<DiskUse> disks;
     std::map<std::string, std::uint64_t> skews_ms;
+    std::map<std::string, Admin::Stats> stats_by_id;
     auto next = stats.begin();
     for (const auto& report : reports) {
         const Result<Admin::Stats> told = report ? *next++ : Admin::Stats();
@@ -140,6 +142,7 @@ ClusterHealth survey_of(Admin& admin, RingWithLists view) {
         if (!told && told.error().code != Code::unknown_op)
             work.back().error = told.error().message;
         if (work.size() > view.ring.nodes.size()) continue;
+        if (!view.ring.moving.empty()) stats_by_id[view.ring.nodes[work.size() - 1].id] = known;
         counted.partitions += number_in(known, "trees.complete");
         counted.records += number_in(known, "trees.records");
         disks.push_back({view.ring.nodes[work.size() - 1].name,
@@ -151,6 +154,7 @@ ClusterHealth survey_of(Admin& admin, RingWithLists view) {
     auto health = assess_health(std::move(view.ring), std::move(reports), work,
                                 std::move(view.lists), places.only_seed);
     estimate_keys(health, counted);
+    note_incoming_bytes(health, ask_incoming_bytes(admin, health, stats_by_id));
     note_growth(health, disks);
     for (const auto& [node, skew_ms] : skews_ms) note_skew(health, node, skew_ms);
     for (const Result<Hello>& hello : admin.hellos_at(told_stats))

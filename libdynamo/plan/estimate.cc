@@ -12,7 +12,7 @@
 namespace dynamo {
 namespace {
 
-/// Bytes per second and node; see dyn-ring(1), plan.
+/// Bytes per second and node, until a move was measured; see dyn-ring(1), plan.
 constexpr std::uint64_t usual_rate = 16u << 20;
 /// What the limit of all background work adds for each record; see dyn-repair(1), throttle.
 constexpr double throttle_record_bytes = 1024;
@@ -35,33 +35,48 @@ std::optional<double> stored_size(const Plan& plan, const std::vector<Result<Nod
     return owned == 0 ? std::nullopt : std::optional(stored / owned);
 }
 
-/// Sets the time of the node that takes longest by a limit that an operator has set.
-void apply_limits(Admin& admin, const Plan& plan, const std::vector<Result<NodeStatus>>& statuses,
-                  const PartitionSize& size, PlanEstimate& costs) {
-    std::vector<std::size_t> rows;
+/// Returns the statistics of each row's node; none of one that does not answer.
+std::vector<Admin::Stats> stats_of_rows(Admin& admin, const Plan& plan,
+                                        const std::vector<Result<NodeStatus>>& statuses) {
     std::vector<std::string> addresses;
     for (std::size_t at = 0; at < plan.rows.size(); ++at) {
-        if (statuses[at] && (plan.rows[at].gains > 0 || plan.rows[at].gives > 0)) {
-            rows.push_back(at);
+        if (statuses[at]) {
             addresses.push_back(plan.rows[at].node.client_address);
         }
     }
     const auto answers = admin.all_stats_at(addresses);
+    auto next = answers.begin();
+    std::vector<Admin::Stats> stats(plan.rows.size());
+    for (std::size_t at = 0; at < stats.size(); ++at) {
+        if (statuses[at]) {
+            stats[at] = (next++)->value_or(Admin::Stats());
+        }
+    }
+    return stats;
+}
+
+/// Sets the time of the node that takes longest by a limit that an operator has set.
+void apply_limits(const Plan& plan, std::vector<Admin::Stats> all_stats, const PartitionSize& size,
+                  PlanEstimate& costs) {
+    const auto free_rate = static_cast<double>(costs.rate);
     double longest = -1;
     const auto limit = [&](double bytes, double rate, const char* cause) {
         // A limit may be above what the nodes can do.
         const bool is_slower =
-            rate < usual_rate || bytes / rate > static_cast<double>(costs.seconds.value_or(0));
+            rate < free_rate || bytes / rate > static_cast<double>(costs.seconds.value_or(0));
         if (rate > 0 && is_slower && bytes / rate > longest) {
             longest = bytes / rate;
             costs.rate = static_cast<std::uint64_t>(rate);
             costs.rate_limit = cause;
         }
     };
-    for (std::size_t i = 0; i < rows.size(); ++i) {
-        Admin::Stats stats = answers[i].value_or(Admin::Stats());
-        const double gains = costs.nodes[rows[i]].partitions_gained;
-        const double gives = costs.nodes[rows[i]].partitions_sent;
+    for (std::size_t at = 0; at < plan.rows.size(); ++at) {
+        if (plan.rows[at].gains == 0 && plan.rows[at].gives == 0) {
+            continue;
+        }
+        Admin::Stats& stats = all_stats[at];
+        const double gains = costs.nodes[at].partitions_gained;
+        const double gives = costs.nodes[at].partitions_sent;
         limit(std::max(gains, gives) * size.bytes, stats["moves.limit"],
               "dyn-ring throttle --moves");
         limit((gains + gives) * (size.bytes + size.records * throttle_record_bytes),
@@ -74,6 +89,22 @@ void apply_limits(Admin& admin, const Plan& plan, const std::vector<Result<NodeS
 }
 
 }  // namespace
+
+std::uint64_t last_move_rate(std::vector<Admin::Stats> stats) {
+    double last_ring = 0;
+    for (Admin::Stats& node : stats) {
+        last_ring = std::max(last_ring, node["moves.last.ring"]);
+    }
+    double sum = 0;
+    unsigned receivers = 0;
+    for (Admin::Stats& node : stats) {
+        if (node["moves.last.ring"] == last_ring) {
+            sum += node["moves.last.rate"];
+            ++receivers;
+        }
+    }
+    return receivers == 0 ? 0 : static_cast<std::uint64_t>(sum / receivers);
+}
 
 PlanEstimate estimate_costs(const Plan& plan, const std::vector<Result<NodeStatus>>& statuses,
                             std::uint64_t rate, const std::optional<PartitionSize>& content,
@@ -168,9 +199,11 @@ PlanEstimate estimate_plan(Admin& admin, const Plan& plan, const EstimateOptions
     const auto ring = seen ? seen->ring : admin.ring();
     const MoveSizes sizes = ring ? ask_move_sizes(admin, *ring, plan, silent) : MoveSizes{};
     const std::optional<PartitionSize>& size = sizes.average;
-    PlanEstimate costs = estimate_costs(plan, statuses, options.rate, size, sizes.gains);
+    const auto stats = stats_of_rows(admin, plan, statuses);
+    const std::uint64_t rate = options.rate > 0 ? options.rate : last_move_rate(stats);
+    PlanEstimate costs = estimate_costs(plan, statuses, rate, size, sizes.gains);
     if (options.rate == 0 && costs.known) {
-        apply_limits(admin, plan, statuses,
+        apply_limits(plan, stats,
                      size.value_or(PartitionSize{.bytes = stored_size(plan, statuses).value_or(0)}),
                      costs);
     }

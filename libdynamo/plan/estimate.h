@@ -12,6 +12,10 @@
 
 namespace dynamo {
 
+/// Returns the average rate of the nodes that have received data in the last change that was
+/// measured; 0 if none was. `stats`: of each node.
+[[nodiscard]] std::uint64_t last_move_rate(std::vector<Admin::Stats> stats);
+
 /// `rate`: bytes per second; 0: the default. `content`: of an average partition. `gains`: what each
 /// row of the plan gains, in such partitions; empty: all have that size.
 [[nodiscard]] PlanEstimate estimate_costs(const Plan& plan,

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <thread>
+#include <utility>
 
 #include "libdynamo/os/bounded_wait.h"
 #include "libdynamo/text/phrases.h"
@@ -11,6 +12,10 @@ namespace dynamo {
 namespace {
 
 using Clock = std::chrono::steady_clock;
+
+struct WaitOptionsFields {
+    WaitOptions::OnSurvey on_survey;
+};
 
 /// Whether a transfer makes progress. A large partition can take longer than the timeout. A node of
 /// an older release counts no steps; it then keeps sending offers without finishing a comparison,
@@ -45,6 +50,14 @@ Error not_at_rest(Admin& admin, const Result<ClusterHealth>& seen, std::uint64_t
 }
 
 }  // namespace
+
+const WaitOptions::OnSurvey& WaitOptions::on_survey() const {
+    return extension.get<WaitOptionsFields>().on_survey;
+}
+
+void WaitOptions::set_on_survey(OnSurvey callback) {
+    extension.edit<WaitOptionsFields>().on_survey = std::move(callback);
+}
 
 bool Headway::is_made_in(const ClusterHealth& survey) {
     // The node that was asked does not know the ring yet.
@@ -147,6 +160,9 @@ Result<std::uint64_t> wait_until_at_rest(Admin& admin, std::uint64_t ring,
                 left += row.left.value_or(0);
             }
             most = std::max(most, left);
+            if (options.on_survey()) {
+                options.on_survey()(*seen);
+            }
             if (most > 0 && options.on_progress) {
                 options.on_progress(most - left, most);
             }

@@ -47,6 +47,50 @@ class MoveLimits(Loaded):
         self.ok("dyn-merkle-diff", "--all-replicas")
 
 
+class MovedBytes(Loaded):
+    """A fourth node gains three partitions, which move side by side."""
+    daemon_options = ("--partitions", "4", "--durability", "os")
+    copies_of_value = 1
+
+    def progress(self):
+        return self.json("dyn-ring", "transfers").get("progress", {})
+
+    def stat(self, name):
+        return float(self.ok("dyn-stats", "--node", "n4", "--format", "tsv", name).split()[-1])
+
+    def join(self):
+        address = self.ok("dyn-cluster", "add").decode().strip()
+        self.eventually(lambda: self.tool("dyn-ring", "join", address).returncode == 0, "a join")
+
+    def test_progress_follows_the_bytes_and_a_plan_the_last_rate(self):
+        self.load(8000, 1000)
+        self.join()
+        self.assertEqual(self.json("dyn-ring", "plan")["eta_rate"], 16 << 20)
+        self.ok("bash", "-ec", "dyn-ring throttle --moves 512KiB; dyn-ring commit")
+        expected = self.copies_of_value * 6000 * 1070
+        self.eventually(lambda: self.stat("moves.bytes") + self.stat("registers.moved_bytes") > expected / 5, "a fifth")
+        self.ok("dyn-ring", "throttle", "--moves", "32KiB")
+        made = self.eventually(lambda: (made := self.progress())["left_ms"] and made, "a time")
+        self.assertEqual(made["done"], 0)
+        self.assertAlmostEqual(made["total_bytes"], expected, delta=expected / 5)
+        self.assertTrue(15 <= made["percent"] <= 75, made)
+        # Not the pace since the commit, which is many times higher.
+        self.assertGreaterEqual(made["left_ms"] + 1, (made["total_bytes"] - made["done_bytes"]) * 1000 / 32768)
+
+        self.ok("bash", "-ec", "dyn-ring throttle --moves auto; dyn-ring wait; dyn-cluster restart n4")
+        self.join()
+        self.assertEqual(self.json("dyn-ring", "plan")["eta_rate"], self.stat("moves.last.rate"))
+
+
+class MovedRegisters(MovedBytes):
+    copies_of_value = 2
+
+    def load(self, keys, size):
+        self.ok("dyn-ring", "prefix", "k", "--consistent")
+        self.ok("dyn-put", "--batch", "-", "--format", "tsv",
+                stdin="".join(f"k{number}\t{'v' * size}\n" for number in range(keys)))
+
+
 class LeavingNodes(Loaded):
     nodes = 4
 

@@ -229,7 +229,12 @@ void put_verdict(nlohmann::ordered_json& object, const ClusterHealth& survey) {
     object["notes"] = survey.notes;
     object["degraded_partitions"] = survey.degraded_partitions();
     if (const auto made = survey.progress(cluster_now_ms())) {
-        object["progress"] = {{"done", made->done}, {"total", made->total}, {"left_ms", nullptr}};
+        object["progress"] = {{"done", made->done},
+                              {"total", made->total},
+                              {"left_ms", nullptr},
+                              {"done_bytes", made->done_bytes()},
+                              {"total_bytes", made->total_bytes()},
+                              {"percent", made->percent()}};
         if (made->left_ms) {
             object["progress"]["left_ms"] = *made->left_ms;
         }

@@ -6,6 +6,7 @@
 
 #include "cli/common/cluster/pace.h"
 #include "cli/common/io/progress.h"
+#include "libdynamo/os/cluster_clock.h"
 
 namespace dynamo::cli {
 namespace {
@@ -30,6 +31,11 @@ std::string state_text(const NodeTransfer& row) {
         text += ", measured " + bytes_text(row.work.move_rate) + "/s";
     }
     return text;
+}
+
+std::string bytes_and_time_text(const ClusterHealth::Progress& made) {
+    const std::string left = made.left_ms ? "  " + age_text(*made.left_ms) + " left" : "";
+    return bytes_text(made.done_bytes()) + " of " + bytes_text(made.total_bytes()) + left;
 }
 
 }  // namespace
@@ -88,11 +94,18 @@ nlohmann::ordered_json transfers_json(const RingView& ring, const std::vector<No
 Result<std::uint64_t> wait_with_progress(Admin& admin, std::uint64_t ring,
                                          std::chrono::milliseconds idle_timeout) {
     Progress progress("partition copies");
-    const auto show = [&progress](unsigned done, unsigned total) {
-        progress.show(done, 0, static_cast<double>(done) / total);
+    std::optional<ClusterHealth::Progress> made;
+    const auto show = [&](unsigned done, unsigned total) {
+        if (made && made->total_bytes() > 0) {
+            progress.show(made->percent() / 100.0, bytes_and_time_text(*made));
+        } else {
+            progress.show(done, 0, static_cast<double>(done) / total);
+        }
     };
-    auto at_rest =
-        wait_until_at_rest(admin, ring, {.idle_timeout = idle_timeout, .on_progress = show});
+    WaitOptions options{.idle_timeout = idle_timeout, .on_progress = show};
+    options.set_on_survey(
+        [&made](const ClusterHealth& survey) { made = survey.progress(cluster_now_ms()); });
+    auto at_rest = wait_until_at_rest(admin, ring, options);
     progress.clear();
     return at_rest;
 }

@@ -19,10 +19,15 @@ class Progress {
     void count(std::string unit) { unit_ = std::move(unit); }
     /// Draws the line, at most five times per second. `share` is from 0 to 1 if the end is known.
     void show(std::uint64_t done, std::uint64_t failed, std::optional<double> share);
+    /// The same with a text after the bar, for a caller that knows more than a count.
+    void show(double share, std::string_view text);
     /// Removes the line.
     void clear();
 
   private:
+    [[nodiscard]] bool is_due() const;
+    void draw(const std::string& line);
+
     std::string unit_;
     bool wanted_;
     bool drawn_ = false;

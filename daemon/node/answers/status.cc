@@ -12,6 +12,7 @@
 #include "daemon/node/membership/announcer.h"
 #include "daemon/node/membership/membership.h"
 #include "daemon/node/membership/vote.h"
+#include "daemon/node/moves/move_meter.h"
 #include "daemon/node/moves/transfer.h"
 #include "daemon/node/recovery/scrubber.h"
 #include "daemon/node/shards/all_shards.h"
@@ -72,6 +73,16 @@ Compared compared_so_far(const NodeView& node) {
             compared.age_ms = std::max(compared.age_ms, now - entry.as_of_ms);
     }
     return compared;
+}
+
+void add_move_stats(const MoveMeter& meter, std::vector<wire::Stat>& stats) {
+    for (const auto& [name, value] :
+         {std::pair("moves.incoming.rate", meter.recent_rate()),
+          std::pair("moves.registers.done_bytes", meter.register_bytes_done()),
+          std::pair("moves.registers.left_bytes", meter.register_bytes_left()),
+          std::pair("moves.last.rate", meter.last_move().rate),
+          std::pair("moves.last.ring", meter.last_move().ring)})
+        stats.push_back({name, static_cast<double>(value)});
 }
 
 /// Replicas that cannot exchange a key stay different, and its partition cannot move.
@@ -213,6 +224,7 @@ Result<wire::StatsReply> answer(const NodeView& node, const wire::StatsRequest&)
     add("background.fixed", pace.fixed ? pace.rate : 0);
     add("moves.limit", node.runtime.throttle.move_limit());
     add("moves.rate", node.runtime.throttle.move_rate(node.runtime.now.instant));
+    add_move_stats(node.move_meter, stats);
     add("requests.recent_p99", pace.p99_us);
     for (const auto& [name, value] : node.runtime.load.gauges) stats.push_back({name, value});
     add_unused_counters(stats);

@@ -22,6 +22,7 @@ class FenceKeeper;
 class Jobs;
 class LocalStores;
 class Membership;
+class MoveMeter;
 class Progress;
 class Scrubber;
 class TombstoneCollector;
@@ -46,6 +47,7 @@ struct NodeView {
     TombstoneCollector& tombstones;
     Scrubber& scrubber;
     TombstoneCount& tombstone_count;
+    const MoveMeter& move_meter;
 };
 
 }  // namespace dynamo

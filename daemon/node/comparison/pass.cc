@@ -362,7 +362,10 @@ Result<bool> Pass::merge(const std::vector<wire::ExchangeState>& states,
         if (!merged) return std::unexpected(merged.error());
         if (!*merged) continue;
         runtime_.counters.add("exchange.states_taken");
-        if (kind_ == BackgroundThrottle::Kind::moves) runtime_.counters.add("moves.records");
+        if (kind_ != BackgroundThrottle::Kind::moves) continue;
+        runtime_.counters.add("moves.records");
+        runtime_.counters.add(
+            "moves.bytes", states[i].key.size() + states[i].object.size() + states[i].calls.size());
     }
     return true;
 }

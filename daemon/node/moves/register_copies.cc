@@ -220,6 +220,17 @@ bool RegisterCopies::has_each_value(std::span<const NodeId> owners, const Job& j
     return (or_all_asked && !left) || covers_registers(whole, owners.size());
 }
 
+double RegisterCopies::partitions_left() const {
+    double left = 0;
+    for (const auto& [partition, job] : jobs_) {
+        const auto& lists = runtime_.routes.lists(partition);
+        if (job.move && !lists.empty() &&
+            std::ranges::count(lists.front().owners, runtime_.self()) == 0)
+            left += job.move->share_left();
+    }
+    return left;
+}
+
 Instant RegisterCopies::wake_at() const {
     if (!carried_.empty() || turns_.has_carried() || followed_ != lost_.noted())
         return runtime_.now.instant;

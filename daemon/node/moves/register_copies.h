@@ -45,6 +45,9 @@ class RegisterCopies final : public BackgroundPart {
     void tick() override;
     [[nodiscard]] Instant wake_at() const override;
 
+    /// Returns how many partitions' registers this node has yet to receive for a ring change; one
+    /// that is under way counts in part.
+    [[nodiscard]] double partitions_left() const;
     /// Returns registers that are to be written anew.
     [[nodiscard]] std::vector<Bytes> take_keys() { return std::exchange(keys_, {}); }
     /// Returns partitions whose registers all lists have, and the version of the newest list.

@@ -1,10 +1,12 @@
 #include "daemon/node/moves/register_move.h"
 
 #include <algorithm>
+#include <cmath>
 #include <utility>
 
 #include "daemon/node/local/record.h"
 #include "libdynamo/base/check.h"
+#include "libdynamo/base/numbers.h"
 
 namespace dynamo {
 namespace {
@@ -45,6 +47,16 @@ void RegisterMove::advance(std::vector<Bytes>& rounds) {
     if (stage_ == Stage::reading) read();
     if (stage_ == Stage::throttled) wait_for_throttle();
     if (stage_ == Stage::storing) store(rounds);
+}
+
+/// A row begins with the hash of its key, and a partition is an equal range of hashes.
+double RegisterMove::share_left() const {
+    if (is_done()) return 0;
+    if (first_.size() < position_bytes) return 1;
+    constexpr int hash_bits = 64;
+    const double reached = std::ldexp(static_cast<double>(big_endian_at(first_, 0)), -hash_bits) *
+                           runtime_.routes.partitions();
+    return std::clamp(partition_ + 1 - reached, 0.0, 1.0);
 }
 
 void RegisterMove::read() {

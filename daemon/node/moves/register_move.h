@@ -37,6 +37,8 @@ class RegisterMove {
     /// Adds the registers that need a round of their own to `rounds`.
     void advance(std::vector<Bytes>& rounds);
     [[nodiscard]] bool is_done() const { return stage_ == Stage::done; }
+    /// Returns the share of the partition's registers that has not moved yet, from 0 to 1.
+    [[nodiscard]] double share_left() const;
     [[nodiscard]] Instant wake_at() const { return wake_at_; }
 
     /// Returns false if it answers another question.

@@ -455,6 +455,7 @@ Result<void> RegisterVoter::store_chosen(const wire::RegisterRowsAsk& ask) {
             if (runtime_.load.refuse_writes && has_value(row.value))
                 return fail(Code::storage_full, "the disk is full");
             unpublished_.check(ask.partition);
+            runtime_.counters.add("registers.moved_bytes", row.value.object.size());
         }
         const Register moved{std::max(held->promised, row.accepted), row.accepted, row.value};
         if (auto stored = store(ask.partition, row.row, moved); !stored) return stored;

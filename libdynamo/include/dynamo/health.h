@@ -102,8 +102,16 @@ struct ClusterHealth {
     struct Progress {
         unsigned done = 0;
         unsigned total = 0;
-        std::optional<std::int64_t> left_ms;  ///< at the pace so far; none while it may be blocked
+        /// At the rate of the last seconds; none while it may be blocked, or nothing arrives.
+        std::optional<std::int64_t> left_ms;
         Extension extension = {};
+
+        /// Of records and registers, also in copies that are not complete. Both are 0 if no node
+        /// tells a size; `left_ms` then goes by the copies since the commit.
+        [[nodiscard]] std::uint64_t done_bytes() const;
+        [[nodiscard]] std::uint64_t total_bytes() const;
+        /// Of the bytes, or else of the copies; 100 only when all copies are complete.
+        [[nodiscard]] unsigned percent() const;
     };
 
     std::vector<Reason> reasons;  ///< why it is not healthy
@@ -151,7 +159,8 @@ struct ClusterHealth {
     }
     /// Returns none if nothing moves. `now_ms`: since 1970.
     [[nodiscard]] std::optional<Progress> progress(std::int64_t now_ms) const;
-    /// Returns "12 of 48 copies have moved (25%), about 3m00s left"; empty if nothing moves.
+    /// Returns "12 of 48 copies have moved, and 1.2 GiB of 4.0 GiB (30%), about 3m00s left";
+    /// empty if nothing moves.
     [[nodiscard]] std::string progress_text() const;
 };
 

@@ -87,7 +87,8 @@ struct PlanEstimate {
 };
 
 struct EstimateOptions {
-    /// Bytes per second that each node can move; 0: the limits of the nodes, at most 16 MiB.
+    /// Bytes per second that each node can move; 0: as in the last move, within the limits of the
+    /// nodes. Before the first move that is 16 MiB.
     std::uint64_t rate = 0;
     Extension extension = {};
 };

@@ -45,6 +45,11 @@ struct WaitOptions {
     /// Called up to ten times a second, with partition copies. `total` is never 0, and may grow.
     std::function<void(unsigned done, unsigned total)> on_progress = {};
     Extension extension = {};
+
+    /// Called before each on_progress, for ClusterHealth::progress() with its bytes and time left.
+    using OnSurvey = std::function<void(const ClusterHealth& survey)>;
+    [[nodiscard]] const OnSurvey& on_survey() const;
+    void set_on_survey(OnSurvey callback);
 };
 
 /// Waits until all nodes that answer know version `ring`, and all data has moved. Returns the ring

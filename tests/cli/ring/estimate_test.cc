@@ -47,6 +47,14 @@ TEST(plan, says_when_partitions_are_too_few_for_the_nodes) {
     EXPECT_THAT(estimate_simulated_plan(plan).notes, testing::IsEmpty());
 }
 
+TEST(plan, takes_the_rate_of_the_receivers_of_the_last_move) {
+    const auto told = [](double ring, double rate) {
+        return Admin::Stats{{"moves.last.ring", ring}, {"moves.last.rate", rate}};
+    };
+    EXPECT_EQ(last_move_rate({told(3, 9000), told(5, 100), told(5, 300), told(0, 0), {}}), 200U);
+    EXPECT_EQ(last_move_rate({told(0, 0), {}}), 0U);
+}
+
 TEST(plan, is_not_checked_with_the_estimate_of_another_plan) {
     Plan plan = two_more();
     const PlanEstimate costs = estimate_simulated_plan(plan);

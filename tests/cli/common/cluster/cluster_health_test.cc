@@ -7,6 +7,7 @@
 #include "cli/common/cluster/print.h"
 #include "cli/common/cluster/transfers.h"
 #include "cli/ring/view/difference.h"
+#include "libdynamo/health/progress.h"
 #include "libdynamo/stop/absence.h"
 #include "libdynamo/stop/drain.h"
 #include "libdynamo/transfers/transfers.h"
@@ -544,6 +545,24 @@ TEST(progress, has_the_time_left_at_the_pace_so_far_unless_a_node_is_paused) {
     EXPECT_EQ(std::tuple(made->done, made->total, made->left_ms), std::tuple(3U, 4U, 2000));
     EXPECT_EQ(assess_health(ring, reports, {{.fixed_rate = 1024}}, lists).progress_text(),
               "3 of 4 copies have moved (75%)");
+}
+
+TEST(progress, goes_by_bytes_and_by_the_recent_rate_of_the_slowest_receiver) {
+    RingView ring = three_nodes();
+    ring.moving = {{0, {"n1"}, {"n2", "n3"}, {}, 1}};
+    ring.history = {{.wall_ms = 1000, .moves = 2}};
+    const QuorumLists lists = {{0, {{{ring.nodes[0].id}, {3, 2, 2}}}}};
+    ClusterHealth survey = assess_health(ring, std::vector<Result<NodeStatus>>(3), {}, lists);
+    const auto text_with = [&survey](IncomingBytes first, IncomingBytes second) {
+        note_incoming_bytes(survey, {{"first", first}, {"second", second}});
+        return survey.progress_text();
+    };
+    EXPECT_EQ(text_with({.done = 3072, .left = 1024, .rate = 128}, {.left = 4096, .rate = 1024}),
+              "0 of 2 copies have moved, and 3.0 KiB of 8.0 KiB (37%), about 8s left");
+    EXPECT_EQ(text_with({.done = 3072, .left = 1024, .rate = 128}, {.left = 4096}),
+              "0 of 2 copies have moved, and 3.0 KiB of 8.0 KiB (37%)");
+    EXPECT_EQ(text_with({.done = 4096}, {.done = 4096}),
+              "0 of 2 copies have moved, and 8.0 KiB of 8.0 KiB (99%)");
 }
 
 }  // namespace
