@@ -30,9 +30,16 @@ std::size_t bytes_in(const HeldCopy& copy) {
     return octets;
 }
 
-void add_node(std::vector<Replica>& replicas, Admin& admin, const NodeInfo& node, bool owner,
+enum class Role : std::uint8_t { owner, fallback, leaving };
+
+void add_node(std::vector<Replica>& replicas, Admin& admin, const NodeInfo& node, Role role,
               const std::string& key) {
+    const bool owner = role == Role::owner;
     const auto held = admin.peek_at(node.client_address, key);
+    // A leaving node has just finished, or runs a release that shows no copies.
+    if (!held && held.error().code == Code::not_joined && role == Role::leaving) {
+        return;
+    }
     if (!held) {
         replicas.push_back({node, owner, "down", {}, held.error()});
         return;
@@ -55,14 +62,14 @@ std::vector<Replica> replicas_of(Admin& admin, const RingView& ring, const std::
     std::vector<Replica> replicas;
     const unsigned partition = ring.partition_of(key);
     for (const unsigned owner : ring.owners.at(partition)) {
-        add_node(replicas, admin, ring.nodes[owner], true, key);
+        add_node(replicas, admin, ring.nodes[owner], Role::owner, key);
     }
     for (const unsigned other : ring.fallbacks(partition)) {
-        add_node(replicas, admin, ring.nodes[other], false, key);
+        add_node(replicas, admin, ring.nodes[other], Role::fallback, key);
     }
     const std::vector<NodeInfo> nodes = addressable_data_nodes(ring);
     for (std::size_t leaving = ring.nodes.size(); leaving < nodes.size(); ++leaving) {
-        add_node(replicas, admin, nodes[leaving], false, key);
+        add_node(replicas, admin, nodes[leaving], Role::leaving, key);
     }
     return replicas;
 }

@@ -387,7 +387,14 @@ int Upkeep::list_hints() {
 std::optional<std::uint64_t> Upkeep::flush(Admin& admin, const std::vector<NodeInfo>& nodes) const {
     std::uint64_t held = 0;
     for (const NodeInfo& node : nodes) {
-        const auto hints = admin.flush_hints_at(node.client_address);
+        auto hints = admin.flush_hints_at(node.client_address);
+        // A leaving node has just finished, or runs a release that delivers only by itself.
+        if (!hints && hints.error().code == Code::not_joined) {
+            if (const auto status = admin.status_at(node.client_address);
+                status && status->node.id == node.id) {
+                hints = status->hints_held;
+            }
+        }
         if (!hints) {
             static_cast<void>(common_.reporter().error(hints.error(), node.name));
             return std::nullopt;

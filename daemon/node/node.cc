@@ -28,6 +28,14 @@ bool is_gossip(const wire::PeerMessage& message) {
     return std::visit([]<typename Message>(const Message&) { return Gossip<Message>; }, message);
 }
 
+/// A leaving node answers these until it has handed over its copies and hints.
+bool is_about_held_data(const wire::ClientRequest& request) {
+    return std::holds_alternative<wire::PeekRequest>(request) ||
+           std::holds_alternative<wire::RootsRequest>(request) ||
+           std::holds_alternative<wire::ScrubRequest>(request) ||
+           std::holds_alternative<wire::FlushRequest>(request);
+}
+
 }  // namespace
 
 // ------------------------------------------------------------------------------------ from clients
@@ -56,6 +64,7 @@ bool Node::Parts::admits(const Origin& origin, const wire::Request& request) {
     // may also be the only one that can tell of the last changes and keys it stored.
     if (membership.joined() || ((asks_ring || asks_own_data) && membership.ring()) || for_any_node)
         return true;
+    if (runtime.is_in_ring && is_about_held_data(request.body)) return true;
     if (membership.ring()) {
         services.answer(origin, Error{Code::not_joined, membership.removal_text()});
         return false;

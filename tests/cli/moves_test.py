@@ -106,7 +106,7 @@ class LeavingNodes(Loaded):
         views = [("dyn-top", "--once"), ("dyn-stats", "--all", "hints.held"), ("dyn-repair", "status")]
         for view in views:
             self.assertEqual(self.names(*view), ["n1", "n2", "n3", "n4"], view)
-        self.assertIn("n4", self.names("dyn-get", key, "--replicas", code=self.tool("dyn-get", key, "--replicas").returncode))
+        self.assertIn(b"n4\tother\tvalue", self.ok("dyn-get", key, "--replicas", "--format", "tsv"))
         self.ok("dyn-stats", "--node", "n4")
         self.ok("dyn-repair", "hints", "flush", "--node", "n4")
 
