@@ -206,7 +206,7 @@ class Interface(unittest.TestCase):
         headers = re.sub(r"//.*", "", "".join(path.read_text() for path in INCLUDE.glob("dynamo/*.h")))
         types = "|".join(re.findall(r"^(?:class|struct) (\w+) ", headers, re.M))
         functions = "|".join(re.findall(r"^[\w\[][^\n(;]* (\w+)\(", headers, re.M))
-        public = re.compile(rf"dynamo::(?:({types})::(?:[~a-z]\w*|\1\(|Iterator::|Node::)|(?:{functions})[(\[])")
+        public = re.compile(rf"dynamo::(?:({types})::(?:[~a-z]\w*|\1\(|Iterator::|Node::|Progress::)|(?:{functions})[(\[])")
         exported = {name.partition("@")[0] for name in self.symbols("-D", LIBRARY)}
         inner = [name for name in exported if not public.match(name)
                  and not re.match(r"dynamo_|(typeinfo|vtable).* for dynamo::\w+$", name)]
