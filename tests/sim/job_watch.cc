@@ -155,8 +155,9 @@ void JobWatch::judge(unsigned node, const std::string& id, Job& job) {
             if (!is_in(job.partitions, partition) || !std::ranges::count(owners, node) ||
                 !std::ranges::count(owners, other))
                 continue;
-            // It was damaged after the job, and answers no reads until it is repaired.
-            if (!is_first && cluster_.is_unsound(node, key)) continue;
+            // It was damaged at a restart, perhaps after the job had compared it, and answers no
+            // reads until it is repaired.
+            if ((!is_first || job.began.at(node) != run) && cluster_.is_unsound(node, key)) continue;
             const Object has = cluster_.stored(node, key).value_or(Object{});
             Object both = has;
             merge(both, object);
