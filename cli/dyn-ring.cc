@@ -15,6 +15,7 @@
 #include "cli/ring/apply.h"
 #include "cli/ring/commit.h"
 #include "cli/ring/drain.h"
+#include "cli/ring/heal.h"
 #include "cli/ring/ok_to_stop.h"
 #include "cli/ring/prefix.h"
 #include "cli/ring/probe.h"
@@ -46,6 +47,7 @@ class RingTool {
     RingStaging staging_{common_};
     RingCommit commit_{common_};
     RingApply apply_{common_};
+    RingHeal heal_{common_};
     RingProbe probe_{common_};
     RingOkToStop ok_to_stop_{common_};
     RingDrain drain_{common_};
@@ -77,6 +79,10 @@ Spec RingTool::spec() {
                       "Move all data off a node, and remove it."},
                      {"dyn-ring replace n2 127.0.0.1:7140 --lost && dyn-ring plan --rate 40MiB",
                       "Replace a node whose disk is lost."},
+                     {"dyn-ring out n2 && dyn-ring commit --wait",
+                      "Make the copies of a node that is down again on the others."},
+                     {"dyn-ring heal --after 10m --dry-run",
+                      "Show which node a timer would take out or in."},
                      {"dyn-ring replication --copies 5 && dyn-ring commit --wait",
                       "Keep five copies of each key."},
                      {"dyn-ring remove n2 n3 --lost --without-majority && dyn-ring plan",
@@ -113,8 +119,8 @@ Spec RingTool::spec() {
               "too few nodes answered in time, and a change may have been made; wait: data is "
               "still moving; drain: the nodes are drained, but still busy"},
              {exits::refused,
-              "copies would be lost, requests would fail, a node cannot take its part, or another "
-              "change is under way; the message says what to do"},
+              "copies would be lost, requests would fail, a node cannot take its part, or too many "
+              "changes are under way; the message says what to do"},
              {exits::partial,
               "throttle: some nodes did not answer; the others have the new rate; show --sizes: "
               "some sizes are unknown"}}),
@@ -142,13 +148,15 @@ void RingTool::build(App& app) {
     prefix_.build(app);
     commit_.build(app);
     apply_.build(app);
+    heal_.build(app);
     drain_.build(app);
     throttle_.build(app);
     common_.declare(app, {.formats = {"human", "json", "tsv"}, .keys = true});
     app.modes().only_with({"where", "prefix"}, Elsewhere::warned, {"--key-encoding"});
-    app.modes().not_with({"check", "join", "leave", "remove", "replace", "set", "rebalance",
-                          "discard", "save", "wait", "drain", "undrain", "report", "ok-to-stop"},
-                         Elsewhere::warned, {"--format tsv"});
+    app.modes().not_with(
+        {"check", "join", "leave", "remove", "replace", "set", "rebalance", "discard", "save",
+         "wait", "drain", "undrain", "report", "ok-to-stop", "out", "in", "heal"},
+        Elsewhere::warned, {"--format tsv"});
     app.modes().not_with({"apply"}, Elsewhere::warned, {"--seed"});
     explain_only_seed(app, common_);
 }

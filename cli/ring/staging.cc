@@ -100,6 +100,17 @@ void RingStaging::build(App& app) {
     declare_note(replace);
     replace.action([this] { return this->replace(); });
 
+    App& out = app.verb(
+        "out", "stage that members hold no partitions, and stay members; they may be down");
+    declare_nodes(out);
+    declare_note(out);
+    out.action(connected(common_, this, &RingStaging::take_out));
+
+    App& in = app.verb("in", "stage that members that are out get their shares back");
+    declare_nodes(in);
+    declare_note(in);
+    in.action(connected(common_, this, &RingStaging::take_in));
+
     App& set = app.verb("set", "stage another weight, zone, name or address of members");
     declare_nodes(set);
     declare_attributes(set, "as it is when not given");
@@ -428,6 +439,28 @@ int RingStaging::set() {
             "say what is to change: --weight, --zone, --name, --client-address, --peer-address");
     }
     return stage(*with, steps);
+}
+
+int RingStaging::take_out(CommonOptions::Operator& with) {
+    return stage_each(with, &Admin::stage_out);
+}
+
+int RingStaging::take_in(CommonOptions::Operator& with) {
+    return stage_each(with, &Admin::stage_in);
+}
+
+int RingStaging::stage_each(CommonOptions::Operator& with, StageOne stage_one) {
+    std::vector<Step> steps;
+    for (const Operand& name : operands_) {
+        const auto node = find_member(with.ring, name.text);
+        if (!node) {
+            return common_.reporter().usage(node.error());
+        }
+        steps.push_back({node->name, [&with, stage_one, node = *node, this] {
+                             return (with.admin.*stage_one)(node, note_);
+                         }});
+    }
+    return stage(with, steps);
 }
 
 int RingStaging::rebalance(Admin& admin) {

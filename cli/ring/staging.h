@@ -1,5 +1,5 @@
-// The verbs of dyn-ring that stage changes: join, leave, remove, replace, set, rebalance,
-// replication, discard.
+// The verbs of dyn-ring that stage changes: join, leave, remove, replace, out, in, set,
+// rebalance, replication, discard.
 //
 // Nothing happens before a commit (commit.h). A command that names several nodes stages the change
 // of all of them, or none.
@@ -37,6 +37,10 @@ class RingStaging {
     int remove(CommonOptions::Operator& with);
     int replace();
     int set();
+    int take_out(CommonOptions::Operator& with);
+    int take_in(CommonOptions::Operator& with);
+    using StageOne = Result<unsigned> (Admin::*)(const NodeInfo& node, const std::string& note);
+    int stage_each(CommonOptions::Operator& with, StageOne stage_one);
     int rebalance(Admin& admin);
     int replication(CommonOptions::Operator& with);
     int discard(Admin& admin);

@@ -118,7 +118,9 @@ void Node::Parts::serve(ClientHandle client, wire::Request&& request) {
             else if constexpr (std::is_same_v<Request, wire::CommitRequest>)
                 vote.commit({client, request.id}, body, timeout);
             else if constexpr (std::is_same_v<Request, wire::CommitRuleRequest>)
-                vote.commit({client, request.id, true}, body, timeout);
+                vote.commit({client, request.id, Vote::Commits::rule}, body, timeout);
+            else if constexpr (std::is_same_v<Request, wire::CommitOutRequest>)
+                vote.commit({client, request.id, Vote::Commits::out}, body, timeout);
             else if constexpr (std::is_same_v<Request, wire::JobRequest>)
                 answer(origin, jobs.on(body), true);
             else if constexpr (std::is_same_v<Request, wire::ScrubRequest>)
@@ -219,8 +221,12 @@ void Node::Parts::dispatch(const wire::PeerEnvelope& envelope, wire::PeerMessage
                 DYN_CHECK(!"a shard has taken it");
             } else if constexpr (Gossip<Message>) {
                 membership.on(envelope, body);
-                if constexpr (std::is_same_v<Message, wire::GossipDigest>)
+                if constexpr (std::is_same_v<Message, wire::GossipDigest>) {
                     loss_keeper.on(from, body);
+                    failure_detector.set_stop_announced(from, body.drained);
+                }
+            } else if constexpr (std::is_same_v<Message, wire::CopiesMade>) {
+                if (envelope.ring == runtime.routes.number()) transfer.on(from, body);
             } else if constexpr (std::is_same_v<Message, wire::LossTable> ||
                                  std::is_same_v<Message, wire::LossGroups>) {
                 loss_keeper.on(from, body);

@@ -235,9 +235,11 @@ struct Node::Parts {
         for (Vote::Outcome& outcome : vote.take_outcomes()) commit_replies.add(std::move(outcome));
         for (Vote::Outcome& outcome : commit_replies.take_due()) {
             const Origin origin{outcome.who.client, outcome.who.request, {}};
-            if (outcome.reply && outcome.who.commits_rule)
+            if (outcome.reply && outcome.who.commits == Vote::Commits::rule)
                 answer(origin,
                        Result<wire::CommitRuleReply>(wire::CommitRuleReply{*outcome.reply}));
+            else if (outcome.reply && outcome.who.commits == Vote::Commits::out)
+                answer(origin, Result<wire::CommitOutReply>(wire::CommitOutReply{*outcome.reply}));
             else
                 answer(origin, std::move(outcome.reply));
         }

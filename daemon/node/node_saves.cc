@@ -40,7 +40,7 @@ RingAhead Node::Parts::ring_ahead() const {
 bool Node::Parts::waits_for_ring(ClientHandle client, wire::Request& request) {
     if (!membership.is_saving_change()) return false;
     const bool changes = is_any_of<wire::StageRequest, wire::CreateRequest, wire::CommitRequest,
-                                   wire::CommitRuleRequest>(request.body);
+                                   wire::CommitRuleRequest, wire::CommitOutRequest>(request.body);
     if (!changes &&
         !is_any_of<wire::RingRequest, wire::StatusRequest, wire::PlanRequest>(request.body))
         return false;

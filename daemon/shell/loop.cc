@@ -474,6 +474,7 @@ void Loop::serve(const Received& from, std::variant<wire::Request, wire::Rejecte
         return reject(from.sender, *rejected);
     auto& asked = std::get<wire::Request>(request);
     if (!admits(from, asked)) return;
+    if (role_for(asked.body) == Role::admin) commands_.note(from, asked.body);
     if (std::holds_alternative<wire::StatsRequest>(asked.body)) sample_load(now.instant);
     if (const auto* scrub = std::get_if<wire::ScrubRequest>(&asked.body);
         scrub != nullptr && scrub->partition == 0 && scrub->first.empty()) {

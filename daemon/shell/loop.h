@@ -34,6 +34,7 @@
 #include "daemon/node/local/shard_set.h"
 #include "daemon/node/round.h"
 #include "daemon/shell/activities.h"
+#include "daemon/shell/command_log.h"
 #include "daemon/shell/data_dir/data_directory.h"
 #include "daemon/shell/growth.h"
 #include "daemon/shell/hold_up.h"
@@ -163,6 +164,7 @@ class Loop final : private NodeRoundIo {
     LoopOptions options_;
     LoopStats stats_;
     RequestSampler sampler_;
+    CommandLog commands_{transport_, log_};
     Stalls stalls_;
     HoldUp hold_up_;
     Instant clients_left_at_;  // when their sockets were last read

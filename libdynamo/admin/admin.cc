@@ -3,11 +3,13 @@
 #include <algorithm>
 
 #include "libdynamo/admin/cached_ring.h"
+#include "libdynamo/admin/out.h"
 #include "libdynamo/admin/ring_view.h"
 #include "libdynamo/admin/upkeep_ask.h"
 #include "libdynamo/base/address.h"
 #include "libdynamo/client/channel/clock.h"
 #include "libdynamo/client/parts.h"
+#include "libdynamo/os/process_identity.h"
 #include "libdynamo/ring/placement.h"
 #include "libdynamo/wire/state_codec.h"
 
@@ -71,9 +73,12 @@ NodeStatus to_status(const wire::StatusReply& reply, const RingState* ring) {
     status.uptime_ms = reply.uptime_ms;
     status.durability = reply.durability;
     status.writes_refused = reply.writes_refused;
-    for (const auto& peer : reply.peers)
+    for (const auto& peer : reply.peers) {
         status.peers.push_back({to_hex(peer.node_id), peer.suspected, peer.silent_ms, peer.hints,
                                 peer.client_address, peer.refuses_key});
+        status.peers.back().set_drained(peer.drained);
+        status.peers.back().set_healthy_ms(peer.healthy_ms);
+    }
     status.drained = reply.drained;
     status.vote_open = reply.vote_open;
     for (const auto& warning : reply.warnings)
@@ -144,6 +149,7 @@ Result<void> may_join(const Hello& hello, const std::string& address, const Node
                                        "rules for prefixes; upgrade it first");
     if (needs_replication(ring) && !has_feature(hello, "replication"))
         return lacks_replication(who);
+    if (!ring.out().empty() && !has_feature(hello, "out")) return lacks_out(who);
     // The name of a node that is staged to leave is free.
     const auto goes = [&ring](const NodeInfo& node) {
         return std::ranges::any_of(ring.staged, [&node](const StagedChange& change) {
@@ -161,6 +167,22 @@ Result<void> may_join(const Hello& hello, const std::string& address, const Node
                                        ring.cluster + "'; give " + address +
                                        " another with --name");
     return {};
+}
+
+/// Gives a joining node the limit of moves that was set for all nodes. One of its own stays.
+Result<void> pass_on_move_limit(Admin& admin, auto& parts, const std::string& address) {
+    const auto stats = reply_as<wire::StatsReply>(parts.ask(wire::StatsRequest{}));
+    if (!stats) return std::unexpected(stats.error());
+    const auto for_all = std::ranges::find(stats->stats, "moves.limit_for_all", &wire::Stat::name);
+    if (for_all == stats->stats.end() || for_all->value == 0) return {};
+    auto own = admin.stats_at(address);
+    if (!own) return std::unexpected(own.error());
+    const auto own_rate = static_cast<std::uint64_t>((*own)["moves.limit"]);
+    const bool is_its_own = own_rate != 0 && (*own)["moves.limit"] != (*own)["moves.limit_for_all"];
+    auto done = admin.limit_all_moves_at(address, static_cast<std::uint64_t>(for_all->value));
+    if (done && is_its_own) done = admin.limit_moves_at(address, own_rate);
+    // A release before 0.16 has no such limit.
+    return !done && done.error().code == Code::unknown_op ? Result<void>() : done;
 }
 
 /// Returns a member for a node that need not exist: its id is made from its name.
@@ -248,8 +270,8 @@ Result<RingView> Admin::ring() {
 Result<RingView> Admin::ring_at(const std::string& address) {
     const auto exact = canonical(address);
     if (!exact) return std::unexpected(exact.error());
-    const auto state = to_state(
-        client_.parts()->ask(wire::RingRequest{.rules = true, .replication = true}, *exact));
+    const auto state = to_state(client_.parts()->ask(
+        wire::RingRequest{.rules = true, .replication = true, .tags = true}, *exact));
     if (!state) return std::unexpected(state.error());
     return view_of(*state);
 }
@@ -260,7 +282,8 @@ Result<RingWithLists> Admin::ring_with_lists(const std::string& address) {
     const auto state = to_state(
         address.empty()
             ? client_.parts()->ask_for_ring()
-            : client_.parts()->ask(wire::RingRequest{.rules = true, .replication = true}, *exact));
+            : client_.parts()->ask(
+                  wire::RingRequest{.rules = true, .replication = true, .tags = true}, *exact));
     if (!state) return std::unexpected(state.error());
     RingWithLists found{view_of(*state), {}};
     for (const MovingPartition& moving : found.ring.moving)
@@ -376,6 +399,8 @@ Result<unsigned> Admin::stage_join(const std::string& address, const JoinOptions
     if (options.weight) joining.weight = *options.weight;
     if (const auto good = may_join(*hello, *exact, joining, *view); !good)
         return std::unexpected(good.error());
+    if (const auto limited = pass_on_move_limit(*this, *client_.parts(), *exact); !limited)
+        return std::unexpected(limited.error());
 
     wire::StageRequest request;
     request.kind = static_cast<std::uint8_t>(MemberOp::Kind::add);
@@ -424,7 +449,8 @@ Result<unsigned> Admin::stage_rebalance(const std::string& note) {
     const auto state = to_state(client_.parts()->ask_for_ring());
     if (!state) return std::unexpected(state.error());
     const Epoch& head = state->head();
-    if (place(head.members, head.partitions, head.copies, &head) == head.table) return 0;
+    const PlacementOptions options{ids_of_out(*state, head)};
+    if (place(head.members, head.partitions, head.copies, &head, options) == head.table) return 0;
     // Every change computes the placement again. This one alters no member, nor what is staged for
     // it.
     const std::vector<Member> members = members_to_be(*state);
@@ -462,8 +488,8 @@ Result<Plan> Admin::plan() {
     const auto epoch = wire::decode_epoch(reply->epoch);
     if (!epoch) return std::unexpected(unreadable_ring(address, epoch.error()));
     // From the same node, because another one's ring may be older.
-    const auto state = to_state(
-        client_.parts()->ask(wire::RingRequest{.rules = true, .replication = true}, address));
+    const auto state = to_state(client_.parts()->ask(
+        wire::RingRequest{.rules = true, .replication = true, .tags = true}, address));
     if (!state) return std::unexpected(state.error());
     if (epoch->parent != wire::digest_of(state->head()))
         return std::unexpected(Error{
@@ -484,7 +510,7 @@ Result<Plan> Admin::plan_cancel() {
 
 Result<std::uint64_t> Admin::commit(const std::string& plan_id, std::uint64_t accept_loss) {
     const auto reply = reply_as<wire::CommitReply>(
-        client_.parts()->ask(wire::CommitRequest{plan_id, accept_loss}));
+        client_.parts()->ask(wire::CommitRequest{plan_id, accept_loss, process_identity().user}));
     if (!reply) return std::unexpected(reply.error());
     return reply->ring;
 }

@@ -60,12 +60,17 @@ StagedChange change_of(const MemberOp& operation, const Epoch& head) {
     change.node = info_of(operation.subject);
     change.wall_ms = operation.issued.wall_ms;
     change.note = operation.note;
+    change.set_caller(operation.caller);
     switch (operation.kind) {
         case MemberOp::Kind::add:
             change.kind = "add";
             break;
         case MemberOp::Kind::set:
             change.kind = "set";
+            break;
+        case MemberOp::Kind::out:
+        case MemberOp::Kind::in:
+            change.kind = operation.kind == MemberOp::Kind::out ? "out" : "in";
             break;
         case MemberOp::Kind::discard:
             change.kind = "discard";
@@ -91,6 +96,15 @@ StagedChange change_of(const MemberOp& operation, const Epoch& head) {
             break;
     }
     return change;
+}
+
+std::vector<StagedChange> out_changes(const RingState& state, const Epoch& epoch) {
+    std::vector<StagedChange> changes;
+    for (const auto& [id, operation] : out_members(state, epoch)) {
+        changes.push_back(change_of(operation, epoch));
+        changes.back().node = info_of(*std::ranges::find(epoch.members, id, &Member::id));
+    }
+    return changes;
 }
 
 /// Returns the latest name of a node in the epochs up to this one.
@@ -174,10 +188,12 @@ Plan::Losses losses_of(const Casualties& found) {
     return losses;
 }
 
-/// Counts the copies that each node receives and sends.
-void count_moves(const Epoch& before, const Epoch& after, std::map<NodeId, Plan::Row>& rows) {
+/// Counts the copies that each node still has to receive and to send.
+void count_moves(const RingState& state, const Epoch& after, std::map<NodeId, Plan::Row>& rows) {
     for (std::uint16_t p = 0; p < after.partitions; ++p) {
-        const auto had = owners_in(before, p);
+        auto had = complete_owners(state, p);
+        // Nodes that an earlier change has removed have no row.
+        std::erase_if(had, [&](const NodeId& node) { return !rows.contains(node); });
         for (const NodeId& owner : owners_in(after, p)) {
             if (std::ranges::find(had, owner) != had.end()) continue;
             ++rows[owner].gains;
@@ -185,6 +201,20 @@ void count_moves(const Epoch& before, const Epoch& after, std::map<NodeId, Plan:
                 rows[source].gives += 1.0 / static_cast<double>(had.size());
         }
     }
+}
+
+/// `rows` have the loads of the plan.
+std::size_t fewest_moves_of(const RingState& state, const Epoch& planned,
+                            const std::map<NodeId, Plan::Row>& rows) {
+    if (!is_moving(state))
+        return fewest_moves(members_in(state, planned), state.head(), planned.copies);
+    std::map<NodeId, unsigned> complete;
+    for (std::uint16_t p = 0; p < planned.partitions; ++p)
+        for (const NodeId& node : complete_owners(state, p)) ++complete[node];
+    std::size_t moves = 0;
+    for (const auto& [node, row] : rows)
+        moves += row.owns_after - std::min(row.owns_after, complete[node]);
+    return moves;
 }
 
 }  // namespace
@@ -201,6 +231,7 @@ RingView view_of(const RingState& state, const Epoch& epoch) {
 
     view.last_write_wins = state.settings.last_write_wins;
     show_epoch(state.settings, epoch, view);
+    view.set_out(out_changes(state, epoch));
     return view;
 }
 
@@ -226,6 +257,7 @@ Plan plan_of(const RingState& state, const Epoch& planned, std::string id) {
     plan.after = view_of(state);
     plan.after.staged.clear();
     show_epoch(state.settings, planned, plan.after);
+    plan.after.set_out(out_changes(state, planned));
 
     std::map<NodeId, Plan::Row> rows;
     const auto loads_before = loads_of(head);
@@ -239,12 +271,14 @@ Plan plan_of(const RingState& state, const Epoch& planned, std::string id) {
         row.owns_after = loads_after[i];
         plan.replicas += loads_after[i];
     }
-    count_moves(head, planned, rows);
-    for (auto& [node, row] : rows) plan.rows.push_back(std::move(row));
+    count_moves(state, planned, rows);
+    plan.moves_minimum = static_cast<unsigned>(fewest_moves_of(state, planned, rows));
+    for (auto& [node, row] : rows) {
+        plan.moves += row.gains;
+        plan.rows.push_back(std::move(row));
+    }
     std::ranges::stable_sort(plan.rows, is_named_before,
                              [](const Plan::Row& row) { return std::string_view(row.node.name); });
-    plan.moves = static_cast<unsigned>(copies_moved(head, planned));
-    plan.moves_minimum = static_cast<unsigned>(fewest_moves(planned.members, head, planned.copies));
     plan.zones_distinct = spans_zones(plan.after);
     for (const std::uint16_t partition : short_partitions(state, planned))
         plan.short_partitions.push_back(partition);

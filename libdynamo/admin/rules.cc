@@ -2,6 +2,7 @@
 #include <utility>
 
 #include "libdynamo/admin/upkeep_ask.h"
+#include "libdynamo/os/process_identity.h"
 #include "libdynamo/ring/ring.h"
 
 namespace dynamo {
@@ -33,7 +34,8 @@ Result<std::uint64_t> Admin::commit_rule(std::uint64_t ring, const PrefixRule& r
                                           rule.last_write_wins,
                                           std::to_underlying(rule.consistency),
                                           removes,
-                                          note};
+                                          note,
+                                          process_identity().user};
     const auto reply = address.empty()
                            ? reply_as<wire::CommitRuleReply>(client_.parts()->ask(request))
                            : Upkeep::ask<wire::CommitRuleReply>(*this, address, request);

@@ -73,6 +73,13 @@ Result<void> Admin::limit_moves_at(const std::string& address, std::uint64_t rat
     return {};
 }
 
+Result<void> Admin::limit_all_moves_at(const std::string& address, std::uint64_t rate) {
+    const auto reply =
+        Upkeep::ask<wire::LimitMovesReply>(*this, address, wire::LimitMovesRequest{rate, true});
+    if (!reply) return std::unexpected(reply.error());
+    return {};
+}
+
 Result<std::uint64_t> Admin::flush_hints_at(const std::string& address) {
     const auto reply = Upkeep::ask<wire::FlushReply>(*this, address, wire::FlushRequest{});
     if (!reply) return std::unexpected(reply.error());

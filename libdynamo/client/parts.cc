@@ -278,9 +278,10 @@ Session::Completion Client::Parts::ask(wire::ClientRequest request, const std::s
 }
 
 Session::Completion Client::Parts::ask_for_ring() {
-    auto answer = ask(wire::RingRequest{.rules = true, .current = true, .replication = true});
+    auto answer =
+        ask(wire::RingRequest{.rules = true, .current = true, .replication = true, .tags = true});
     if (answer.result || answer.result.error().code != Code::not_joined) return answer;
-    return ask(wire::RingRequest{.rules = true, .replication = true});
+    return ask(wire::RingRequest{.rules = true, .replication = true, .tags = true});
 }
 
 std::vector<Session::Completion> Client::Parts::ask_enough(

@@ -4,10 +4,12 @@
 
 #include "libdynamo/client/channel/clock.h"
 #include "libdynamo/client/parts.h"
+#include "libdynamo/os/process_identity.h"
 
 namespace dynamo {
 
 Result<unsigned> Client::Parts::stage(wire::StageRequest request) {
+    request.caller = process_identity().user;
     Completion answer = ask(std::move(request));
     const std::string address = answer.address;
     const auto reply = reply_as<wire::StageReply>(std::move(answer));

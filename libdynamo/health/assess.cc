@@ -72,13 +72,14 @@ std::uint64_t open_vote_of(const ClusterHealth& survey) {
     return is_open ? survey.newest_ring + 1 : 0;
 }
 
-std::string state_of(const MemberReport& member, std::uint64_t ring) {
-    return !member.status                  ? "down"
-           : member.is_stranger()          ? "stranger"
-           : member.status->writes_refused ? "full"
-           : member.status->drained        ? "drained"
-           : member.status->ring == ring   ? "up"
-                                           : "behind";
+std::string state_of(const MemberReport& member, const ClusterHealth& survey) {
+    return !member.status                              ? "down"
+           : member.is_stranger()                      ? "stranger"
+           : member.status->writes_refused             ? "full"
+           : member.status->drained                    ? "drained"
+           : member.status->ring != survey.newest_ring ? "behind"
+           : survey.ring.is_out(member.node.id)        ? "out"
+                                                       : "up";
 }
 
 }  // namespace
@@ -188,7 +189,7 @@ ClusterHealth assess_health(RingView ring, std::vector<Result<NodeStatus>> repor
         survey.leaving.back().state = survey.leaving.back().answers() ? "leaving" : "gone";
     }
     for (MemberReport& member : survey.members) {
-        member.state = state_of(member, survey.newest_ring);
+        member.state = state_of(member, survey);
         survey.data.bytes += member.status ? member.status->stored_bytes : 0;
     }
     survey.open_vote = open_vote_of(survey);

@@ -141,7 +141,8 @@ unsigned ClusterHealth::degraded_partitions() const { return count_short(*this, 
 unsigned partitions_awaiting_copies(const ClusterHealth& survey) {
     if (survey.lists.empty()) return 0;
     NodeIds nodes = up_nodes(survey);
-    for (const MemberReport& member : survey.members) nodes.insert(member.node.id);
+    for (const MemberReport& member : survey.members)
+        if (!survey.ring.is_out(member.node.id)) nodes.insert(member.node.id);
     return count_short(survey, nodes);
 }
 

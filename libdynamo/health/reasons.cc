@@ -86,11 +86,16 @@ std::string step_for_silent(const ClusterHealth& survey, const Members& silent) 
 
 void add_silent(ClusterHealth& survey) {
     std::map<std::string, Members> zones;
+    Members others;
     for (const MemberReport& member : survey.members) {
+        if (survey.ring.is_out(member.node.id)) {
+            continue;
+        }
         zones[member.node.zone].push_back(&member);
+        if (!member.status) {
+            others.push_back(&member);
+        }
     }
-    Members others =
-        members_that(survey, [](const MemberReport& member) { return !member.status; });
     for (const auto& zone : zones) {
         const Members& nodes = zone.second;
         const bool is_down = std::ranges::none_of(
@@ -160,8 +165,24 @@ void add_lost_majority(ClusterHealth& survey) {
                       join_texts(gone, " "), " --lost --without-majority, then dyn-ring plan"));
 }
 
+/// It holds no partition, but it is still a member.
+void add_silent_out(ClusterHealth& survey, const NodeInfo& node) {
+    add_reason(survey,
+               concat(node.name,
+                      " is out and does not answer; until it is back, no tombstone is removed, and "
+                      "it cannot vote"),
+               concat("start it, then dyn-ring in ", node.name,
+                      ", then dyn-ring commit; if its data is gone for good, dyn-ring remove ",
+                      node.name, " --lost, then dyn-ring commit"));
+}
+
 void add_missing(ClusterHealth& survey) {
     add_silent(survey);
+    for (const MemberReport& member : survey.members) {
+        if (!member.status && survey.ring.is_out(member.node.id)) {
+            add_silent_out(survey, member.node);
+        }
+    }
     for (const MemberReport* const member : members_that(survey, &MemberReport::is_stranger)) {
         add_stranger(survey, *member);
     }
@@ -199,18 +220,16 @@ bool can_cancel(const RingView& ring) {
            });
 }
 
-/// A weight cannot change while data moves, and has no effect if each node holds everything.
+/// A weight has no effect if each node holds everything.
 std::string step_for_full(const ClusterHealth& survey, const NodeInfo& node) {
-    if (survey.moving > 0) {
-        const bool receives = std::ranges::any_of(survey.ring.moving, [&](const auto& moving) {
-            return std::ranges::count(moving.waiting, node.name) > 0 &&
-                   std::ranges::count(moving.from, node.name) == 0;
-        });
-        return receives && can_cancel(survey.ring)
-                   ? "make room there, or take back the change that gives it more: dyn-ring cancel"
-                   : "make room there; its share cannot change while data moves";
+    const bool receives = std::ranges::any_of(survey.ring.moving, [&](const auto& moving) {
+        return std::ranges::count(moving.waiting, node.name) > 0 &&
+               std::ranges::count(moving.from, node.name) == 0;
+    });
+    if (receives && can_cancel(survey.ring)) {
+        return "make room there, or take back the change that gives it more: dyn-ring cancel";
     }
-    if (survey.members.size() <= survey.ring.copies) {
+    if (survey.members.size() - survey.ring.out().size() <= survey.ring.copies) {
         return "make room there; each node holds all keys, so it can hold less only after a join";
     }
     return concat("make room there, or have it hold less: dyn-ring set ", node.name, " --weight ",
@@ -316,6 +335,41 @@ void add_slow_disks(ClusterHealth& survey) {
         concat(slow.size() == 1 ? "the disk of " : "the disks of ", names_text(names_of(slow)),
                slow.size() == 1 ? " is slow: a sync takes " : " are slow: a sync takes up to ",
                longest, " ms"));
+}
+
+void add_out_members(ClusterHealth& survey) {
+    for (const MemberReport* const member : members_that(survey, &MemberReport::answers)) {
+        const std::string& name = member->node.name;
+        if (!survey.ring.is_out(member->node.id)) {
+            continue;
+        }
+        if (member->work.leaving > 0) {
+            add_reason(survey,
+                       concat(name, " is out and hands over ",
+                              count_text(member->work.leaving, "partition")),
+                       "it does that by itself: dyn-ring cleanup", Cause::planned);
+        } else {
+            survey.notes.push_back(
+                concat(name, " is out, and gets its share back with dyn-ring in ", name));
+        }
+    }
+}
+
+/// A pause is a fault, and has its reason.
+void add_move_limits(ClusterHealth& survey) {
+    std::map<std::uint64_t, Names> by_limit;
+    for (const auto* reports : {&survey.members, &survey.leaving}) {
+        for (const MemberReport& report : *reports) {
+            if (report.answers() && report.work.move_limit > paused_moves) {
+                by_limit[report.work.move_limit].push_back(report.node.name);
+            }
+        }
+    }
+    for (const auto& [limit, names] : by_limit) {
+        const bool is_of_all = names.size() == survey.members.size() + survey.leaving.size();
+        survey.notes.push_back(concat("moves are limited to ", bytes_text(limit), "/s on ",
+                                      is_of_all ? "each node" : names_text(names)));
+    }
 }
 
 /// Names, addresses and identities that do not fit. Several nodes report the same.
@@ -529,6 +583,8 @@ void add_reasons(ClusterHealth& survey) {
     survey.only_seed.empty() ? add_missing(survey) : add_unreached(survey);
     add_states(survey);
     add_slow_disks(survey);
+    add_out_members(survey);
+    add_move_limits(survey);
     add_unheard(survey);
     for (const MemberReport* const member : members_that(survey, &MemberReport::answers)) {
         add_warnings(survey, *member->status);
@@ -551,7 +607,8 @@ void add_reasons(ClusterHealth& survey) {
     if (const unsigned lacking = partitions_awaiting_copies(survey); lacking > 0) {
         add_reason(survey,
                    concat(lacking, lacking == 1 ? " partition lacks" : " partitions lack",
-                          " the copy of a removed node"),
+                          survey.ring.out().empty() ? " the copy of a removed node"
+                                                    : " the copy of a node that is out or removed"),
                    "stop or wipe no other node until the new copies are made: dyn-ring wait");
     }
     if (survey.moving > 0) {

@@ -197,7 +197,9 @@ PlanEstimate estimate_plan(Admin& admin, const Plan& plan, const EstimateOptions
         }
     }
     const auto ring = seen ? seen->ring : admin.ring();
-    const MoveSizes sizes = ring ? ask_move_sizes(admin, *ring, plan, silent) : MoveSizes{};
+    const MoveSizes sizes =
+        ring ? ask_move_sizes(admin, *ring, seen ? seen->lists : QuorumLists(), plan, silent)
+             : MoveSizes{};
     const std::optional<PartitionSize>& size = sizes.average;
     const auto stats = stats_of_rows(admin, plan, statuses);
     const std::uint64_t rate = options.rate > 0 ? options.rate : last_move_rate(stats);

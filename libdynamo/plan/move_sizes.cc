@@ -5,8 +5,25 @@
 
 namespace dynamo {
 
-MoveSizes ask_move_sizes(Admin& admin, const RingView& before, const Plan& plan,
-                         const std::vector<std::string>& silent) {
+namespace {
+
+/// Returns whether the node has a complete copy.
+bool has_copy(const RingView& ring, const QuorumLists& lists, unsigned partition,
+              const NodeInfo& node) {
+    const auto moving =
+        std::ranges::lower_bound(ring.moving, partition, {}, &MovingPartition::partition);
+    if (moving != ring.moving.end() && lists.contains(partition)) {
+        return std::ranges::count(lists.at(partition).front().owners, node.id) > 0 ||
+               std::ranges::count(moving->complete, node.name) > 0;
+    }
+    return std::ranges::any_of(ring.owners[partition],
+                               [&](unsigned owner) { return ring.nodes[owner].id == node.id; });
+}
+
+}  // namespace
+
+MoveSizes ask_move_sizes(Admin& admin, const RingView& before, const QuorumLists& lists,
+                         const Plan& plan, const std::vector<std::string>& silent) {
     if (plan.moves == 0) {
         return {PartitionSize{}, {}};
     }
@@ -25,10 +42,9 @@ MoveSizes ask_move_sizes(Admin& admin, const RingView& before, const Plan& plan,
     std::map<std::string, double> gained;  // by the node's id
     for (std::size_t partition = 0; partition < sizes.size(); ++partition) {
         for (const unsigned owner : plan.after.owners[partition]) {
-            const std::string& id = plan.after.nodes[owner].id;
-            const auto is_same = [&](unsigned old) { return before.nodes[old].id == id; };
-            if (std::ranges::none_of(before.owners[partition], is_same)) {
-                gained[id] +=
+            const NodeInfo& node = plan.after.nodes[owner];
+            if (!has_copy(before, lists, static_cast<unsigned>(partition), node)) {
+                gained[node.id] +=
                     sizes[partition].value_or(*moved.average).bytes / moved.average->bytes;
             }
         }

@@ -19,7 +19,8 @@ struct MoveSizes {
 };
 
 /// `before`: the current ring. `silent`: addresses that are not asked.
-[[nodiscard]] MoveSizes ask_move_sizes(Admin& admin, const RingView& before, const Plan& plan,
+[[nodiscard]] MoveSizes ask_move_sizes(Admin& admin, const RingView& before,
+                                       const QuorumLists& lists, const Plan& plan,
                                        const std::vector<std::string>& silent);
 
 }  // namespace dynamo

@@ -38,8 +38,9 @@ void note_weights(const RingView& before, const Plan& plan, Notes& notes) {
                          " nodes has to hold a copy; add a node")
             : holds_all && zones.size() > 1 && zones.at(row.node.zone) == 1
                 ? "its zone has to hold a copy, and has no other node; add one there"
-            : holds_all ? "no node can hold more"
-                        : "its share comes out the same";
+            : holds_all                      ? "no node can hold more"
+            : plan.after.is_out(row.node.id) ? "it is out"
+                                             : "its share comes out the same";
         notes.push_back(concat("the weight of ", row.node.name, " has no effect: it keeps ",
                                row.owns_after, " partitions, because ", why));
     }
@@ -194,6 +195,11 @@ std::vector<std::string> plan_notes(const ClusterHealth& before, const Plan& pla
             notes.emplace_back(
                 "R + W is not more than N, so a read may miss an acknowledged write");
         }
+    }
+    if (!before.ring.moving.empty()) {
+        notes.push_back(concat(
+            moving_text(before.ring.moving.size()),
+            "; these figures include what is left of that, and copies that have arrived are kept"));
     }
     note_voters(before, plan, notes);
     note_weights(before.ring, plan, notes);

@@ -4,58 +4,83 @@
 #include <set>
 
 namespace dynamo {
+namespace {
+
+using Ids = std::set<std::string>;
+
+Ids owner_ids(const RingView& view, unsigned partition) {
+    Ids ids;
+    for (const unsigned owner : view.owners[partition]) {
+        ids.insert(view.nodes[owner].id);
+    }
+    return ids;
+}
+
+/// The nodes that are not lost, after the commit.
+struct Holders {
+    Ids up;
+    Ids away;
+};
+
+Holders holders_in(const ClusterHealth& before) {
+    Holders holders;
+    for (const auto* reports : {&before.members, &before.leaving}) {
+        for (const MemberReport& report : *reports) {
+            (report.lives() ? holders.up : holders.away).insert(report.node.id);
+        }
+    }
+    for (const StagedChange& change : before.ring.staged) {
+        if (change.kind == "lost") {
+            holders.up.erase(change.node.id);
+            holders.away.erase(change.node.id);
+        }
+    }
+    return holders;
+}
+
+std::size_t count_among(const auto& ids, const Ids& among) {
+    return static_cast<std::size_t>(
+        std::ranges::count_if(ids, [&](const std::string& id) { return among.contains(id); }));
+}
+
+/// Returns whether enough owners of a list are up to copy from.
+bool can_be_copied(const QuorumList& list, const Holders& holders) {
+    const std::size_t quorum = std::min(list.quorums.read_quorum, list.quorums.write_quorum);
+    return count_among(list.owners, holders.away) == 0 ||
+           count_among(list.owners, holders.up) + std::min(quorum, list.owners.size()) >
+               list.owners.size();
+}
+
+}  // namespace
 
 void find_stuck(const ClusterHealth& before, const Plan& plan, PlanEstimate& costs) {
     const RingView& ring = before.ring;
-    // Lost nodes are not waited for.
-    std::set<std::string> lost;
-    for (const StagedChange& change : ring.staged) {
-        if (change.kind == "lost") {
-            lost.insert(change.node.id);
-        }
-    }
-    std::set<std::string> away;
-    for (const MemberReport& member : before.members) {
-        if (!member.lives() && !lost.contains(member.node.id)) {
-            away.insert(member.node.id);
-        }
-    }
+    const Holders holders = holders_in(before);
     // A simulated plan may be for a cluster with another number of partitions.
-    if (away.empty() || plan.after.owners.size() != ring.partitions) {
+    if (holders.away.empty() || plan.after.owners.size() != ring.partitions) {
         return;
     }
     std::set<std::string> names;
     for (unsigned p = 0; p < ring.partitions; ++p) {
-        const auto ids_of = [&](const RingView& view) {
-            std::set<std::string> ids;
-            for (const unsigned owner : view.owners[p]) {
-                ids.insert(view.nodes[owner].id);
-            }
-            return ids;
-        };
-        const auto had = ids_of(ring);
-        const auto will = ids_of(plan.after);
-        if (had == will && ring.quorums() == plan.after.quorums()) {
+        Ids nodes = owner_ids(plan.after, p);
+        if (nodes == owner_ids(ring, p) && ring.quorums() == plan.after.quorums()) {
             continue;
         }
-        // A partition can move if enough old owners to copy from and W of its new owners are up.
-        const std::size_t sources = ring.sources(p);
-        const auto there = [&](const std::set<std::string>& ids) {
-            return static_cast<std::size_t>(std::ranges::count_if(
-                ids, [&](const auto& id) { return !away.contains(id) && !lost.contains(id); }));
-        };
-        const auto not_lost = static_cast<std::size_t>(
-            std::ranges::count_if(had, [&](const auto& id) { return !lost.contains(id); }));
-        if (there(had) >= std::min(sources, not_lost) &&
-            there(will) >= std::min<std::size_t>(plan.after.write_quorum, will.size())) {
+        const std::vector<QuorumList> lists = before.lists_of(p);
+        const bool has_new_owners = nodes.size() - count_among(nodes, holders.away) >=
+                                    std::min<std::size_t>(plan.after.write_quorum, nodes.size());
+        if (has_new_owners && std::ranges::all_of(lists, [&](const QuorumList& list) {
+                return can_be_copied(list, holders);
+            })) {
             continue;
         }
         ++costs.stuck;
-        for (const auto* ids : {&had, &will}) {
-            for (const std::string& id : *ids) {
-                if (away.contains(id)) {
-                    names.insert(ring.name_by_id(id));
-                }
+        for (const QuorumList& list : lists) {
+            nodes.insert(list.owners.begin(), list.owners.end());
+        }
+        for (const std::string& id : nodes) {
+            if (holders.away.contains(id)) {
+                names.insert(ring.name_by_id(id));
             }
         }
     }

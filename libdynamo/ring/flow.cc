@@ -22,8 +22,8 @@ void Flow::push(ArcId arc) {
 }
 
 // The primal-dual method: every phase computes the distances under reduced costs, adjusts the
-// potentials by them, and then sends all that fits over arcs of reduced cost 0. With costs of 0 and
-// 1 there are only a few phases, one for each length of a cheapest path.
+// potentials by them, and then sends all that fits over arcs of reduced cost 0. With such small
+// costs there are only a few phases, one for each length of a cheapest path.
 std::int64_t Flow::run(Vertex source, Vertex sink) {
     potential_.assign(leaving_.size(), 0);
     std::int64_t added = 0;

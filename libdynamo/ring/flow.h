@@ -1,7 +1,7 @@
-// Finds the largest flow of least cost in a network whose arcs cost 0 or 1.
+// Finds the largest flow of least cost in a network whose arcs cost 0, 1 or 2.
 //
 // Placement uses it to assign partitions to nodes (placement.cc): a copy that stays costs 0, one
-// that moves 1.
+// that moves more.
 //
 // Threads: one owner at a time
 // Errors:  none

@@ -71,6 +71,12 @@ std::vector<std::int64_t> loads_of(const Rows& rows, std::size_t nodes) {
     return loads;
 }
 
+/// Who has a copy of each row. Either may be empty.
+struct Held {
+    Rows before;
+    Rows origin;  ///< see PlacementOptions
+};
+
 /// Which nodes a row is offered to.
 enum class Offer : std::uint8_t {
     to_all,
@@ -86,14 +92,16 @@ enum class Offer : std::uint8_t {
 //
 // An arc from row to node costs 1 unless the node holds the row already, so the cheapest flow moves
 // the fewest copies possible with these loads. The flow is the sum of all loads, which forces each
-// load between the floor and the ceiling of its exact share.
+// load between the floor and the ceiling of its exact share. While data moves, the arc costs 2
+// unless the node was an owner before that.
 class Holders {
   public:
     Holders(const std::vector<Member>& members, const std::vector<Weighted>& nodes,
-            const Demand& demand, const Rows& before, Offer offer)
+            const Demand& demand, const Held& held, Offer offer)
         : members_(members),
           nodes_(nodes),
-          before_(before),
+          before_(held.before),
+          origin_(held.origin),
           partitions_(static_cast<std::size_t>(demand.partitions)),
           copies_(demand.copies),
           zones_(demand.zones),
@@ -103,7 +111,7 @@ class Holders {
           rows_(partitions_) {
         const std::vector<Share> shares = fair_shares(nodes, demand);
         add_sinks(shares);
-        const auto had = loads_of(before, nodes.size());
+        const auto had = loads_of(before_, nodes.size());
         std::vector<std::uint16_t> lacking;
         std::vector<std::uint16_t> with_fraction;
         for (std::uint16_t node = 0; node < nodes.size(); ++node) {
@@ -192,9 +200,19 @@ class Holders {
             for (const std::uint16_t node : in_order(p, nodes, candidates_per_row))
                 if (std::ranges::find(few, node) == few.end()) few.push_back(node);
         };
+        if (!origin_.empty()) {
+            std::vector<std::uint16_t> former = origin_[p];
+            std::erase(former, Epoch::nobody);
+            add_some_of(former);
+        }
         add_some_of(lacking);
         if (has_vacancy) add_some_of(with_fraction);
         return few;
+    }
+
+    [[nodiscard]] int cost_of(std::size_t p, std::uint16_t node) const {
+        if (!before_.empty() && std::ranges::count(before_[p], node) > 0) return 0;
+        return origin_.empty() || std::ranges::count(origin_[p], node) > 0 ? 1 : 2;
     }
 
     void add_row(std::size_t p, const std::vector<std::uint16_t>& candidates) {
@@ -214,9 +232,8 @@ class Holders {
         }
         for (const std::uint16_t node : candidates) {
             const std::size_t part = zone_count_ == 0 ? 0 : 2 + nodes_[node].zone;
-            const bool holds = !before_.empty() && std::ranges::count(before_[p], node) > 0;
             row.to_node.emplace_back(
-                node, flow_.add_arc(row_vertex(p, part), node_vertex(node), 1, holds ? 0 : 1));
+                node, flow_.add_arc(row_vertex(p, part), node_vertex(node), 1, cost_of(p, node)));
         }
     }
 
@@ -261,6 +278,7 @@ class Holders {
     const std::vector<Member>& members_;
     const std::vector<Weighted>& nodes_;
     const Rows& before_;
+    const Rows& origin_;
     std::size_t partitions_;
     std::int64_t copies_;
     std::int64_t zones_;
@@ -288,6 +306,36 @@ std::size_t moves_between(const Rows& before, const Rows& after) {
     return moves;
 }
 
+std::vector<std::uint16_t> place_on_all(const std::vector<Member>& members,
+                                        std::uint16_t partitions, std::uint16_t copies,
+                                        const Epoch* before, const Epoch* origin) {
+    DYN_CHECK(!members.empty() && partitions > 0);
+    const std::vector<Weighted> nodes = weighted(members);
+    const Demand demand = demand_of(nodes, partitions, copies);
+    const bool follows = before && before->partitions == partitions;
+    const Held held{follows ? rows_of(*before, members) : Rows{},
+                    origin != nullptr ? rows_of(*origin, members) : Rows{}};
+    const Rows& old_rows = held.before;
+    Rows holders;
+    // The short search counts only if the full one could not do better.
+    if (members.size() * partitions > max_full_arcs) {
+        holders = Holders(members, nodes, demand, held, Offer::to_few).run();
+        if (follows && moves_between(old_rows, holders) > fewest_moves(members, *before, copies))
+            holders.clear();
+    }
+    if (holders.empty()) holders = Holders(members, nodes, demand, held, Offer::to_all).run();
+    DYN_CHECK(!holders.empty());
+    const Rows ranked = rank_holders(holders, members.size(), old_rows,
+                                     [&](std::size_t partition, std::uint16_t node) {
+                                         return order_of(members[node].id, partition, rank_seed);
+                                     });
+
+    std::vector<std::uint16_t> table(std::size_t{partitions} * copies, Epoch::nobody);
+    for (std::size_t p = 0; p < ranked.size(); ++p)
+        std::ranges::copy(ranked[p], table.begin() + static_cast<std::ptrdiff_t>(p * copies));
+    return table;
+}
+
 }  // namespace
 
 std::size_t fewest_moves(const std::vector<Member>& members, const Epoch& before,
@@ -309,29 +357,18 @@ std::size_t fewest_moves(const std::vector<Member>& members, const Epoch& before
 }
 
 std::vector<std::uint16_t> place(const std::vector<Member>& members, std::uint16_t partitions,
-                                 std::uint16_t copies, const Epoch* before) {
-    DYN_CHECK(!members.empty() && partitions > 0);
-    const std::vector<Weighted> nodes = weighted(members);
-    const Demand demand = demand_of(nodes, partitions, copies);
-    const bool follows = before && before->partitions == partitions;
-    const Rows old_rows = follows ? rows_of(*before, members) : Rows{};
-    Rows holders;
-    // The short search counts only if the full one could not do better.
-    if (members.size() * partitions > max_full_arcs) {
-        holders = Holders(members, nodes, demand, old_rows, Offer::to_few).run();
-        if (follows && moves_between(old_rows, holders) > fewest_moves(members, *before, copies))
-            holders.clear();
+                                 std::uint16_t copies, const Epoch* before,
+                                 const PlacementOptions& options) {
+    std::vector<Member> holders;
+    std::vector<std::uint16_t> index_of_holder;
+    for (std::size_t i = 0; i < members.size(); ++i) {
+        if (options.out.contains(members[i].id)) continue;
+        holders.push_back(members[i]);
+        index_of_holder.push_back(static_cast<std::uint16_t>(i));
     }
-    if (holders.empty()) holders = Holders(members, nodes, demand, old_rows, Offer::to_all).run();
-    DYN_CHECK(!holders.empty());
-    const Rows ranked = rank_holders(holders, members.size(), old_rows,
-                                     [&](std::size_t partition, std::uint16_t node) {
-                                         return order_of(members[node].id, partition, rank_seed);
-                                     });
-
-    std::vector<std::uint16_t> table(std::size_t{partitions} * copies, Epoch::nobody);
-    for (std::size_t p = 0; p < ranked.size(); ++p)
-        std::ranges::copy(ranked[p], table.begin() + static_cast<std::ptrdiff_t>(p * copies));
+    auto table = place_on_all(holders, partitions, copies, before, options.origin);
+    for (std::uint16_t& index : table)
+        if (index != Epoch::nobody) index = index_of_holder[index];
     return table;
 }
 

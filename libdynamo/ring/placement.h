@@ -3,11 +3,19 @@
 // Threads: thread-safe
 #pragma once
 
+#include <set>
 #include <vector>
 
 #include "libdynamo/ring/ring.h"
 
 namespace dynamo {
+
+struct PlacementOptions {
+    std::set<NodeId> out;  ///< members that get no row; at least N others must be left
+    /// While data moves: the epoch whose owners still have it. A copy that cannot stay where
+    /// `before` has it goes back to them, where the balance allows it.
+    const Epoch* origin = nullptr;
+};
 
 /// Returns Q rows of N member indexes, with these properties:
 /// - every node's share follows its weight (within one partition for equal weights);
@@ -19,7 +27,8 @@ namespace dynamo {
 /// (nothing is placed yet).
 [[nodiscard]] std::vector<std::uint16_t> place(const std::vector<Member>& members,
                                                std::uint16_t partitions, std::uint16_t copies,
-                                               const Epoch* before);
+                                               const Epoch* before,
+                                               const PlacementOptions& options = {});
 
 /// Returns how many copies any equally fair placement has to move: each node gets what it lacks of
 /// its share. In rare cases more moves are needed, because rows must span zones.

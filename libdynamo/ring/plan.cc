@@ -1,12 +1,10 @@
-// Plans changes of the ring: operators stage them, they are applied to the members, and the next
-// epoch gets a new placement.
+// Plans changes of the ring: staged operations are applied to the members, and the next epoch gets
+// a new placement.
 #include <algorithm>
-#include <array>
 #include <limits>
 #include <set>
-#include <span>
-#include <tuple>
 
+#include "libdynamo/ring/history.h"
 #include "libdynamo/ring/partition_set.h"
 #include "libdynamo/ring/placement.h"
 #include "libdynamo/ring/ring.h"
@@ -15,38 +13,9 @@
 namespace dynamo {
 namespace {
 
-/// The id of a rule issuer ends with these bytes.
-constexpr std::array<std::uint8_t, 4> rule_issuer_mark = {0xfc, 0xfc, 0xfc, 0xfc};
+constexpr IssuerMark rule_issuer_mark = {0xfc, 0xfc, 0xfc, 0xfc};
 
-bool is_rule_issuer(const NodeId& issuer) {
-    return std::ranges::equal(std::span(issuer.octets).last(rule_issuer_mark.size()),
-                              rule_issuer_mark);
-}
-
-/// Returns the sort key for the order in which operations take effect. It is the same on every
-/// node.
-auto issue_order(const MemberOp& operation) {
-    return std::tie(operation.issued, operation.issuer, operation.seq);
-}
-
-std::vector<MemberOp> in_order(std::vector<MemberOp> operations) {
-    std::ranges::sort(operations, {}, issue_order);
-    return operations;
-}
-
-/// Returns the last operation of `issuer` that is covered.
-std::uint64_t last_of(const std::map<NodeId, std::uint64_t>& covers, const NodeId& issuer) {
-    const auto covered = covers.find(issuer);
-    return covered == covers.end() ? 0 : covered->second;
-}
-
-/// For a discard: returns whether it voids more than what was staged when the head had these
-/// covers.
-bool reaches_below(const MemberOp& discard, const std::map<NodeId, std::uint64_t>& covers) {
-    return std::ranges::any_of(covers, [&](const auto& covered) {
-        return last_of(discard.kept, covered.first) < covered.second;
-    });
-}
+bool is_rule_issuer(const NodeId& issuer) { return has_mark(issuer, rule_issuer_mark); }
 
 /// The result of applying all operations.
 struct Folded {
@@ -56,27 +25,6 @@ struct Folded {
     RuleChanges rules;
     Replication replication;
 };
-
-/// Returns all operations that were not discarded, oldest first.
-std::vector<MemberOp> in_effect(const RingState& state) {
-    std::vector<MemberOp> operations;
-    for (const auto& [issuer, issued] : state.history)
-        operations.insert(operations.end(), issued.begin(), issued.end());
-    operations = in_order(std::move(operations));
-    // The latest discard first, because a discarded discard has no effect.
-    for (std::size_t i = operations.size(); i-- > 0;) {
-        if (operations[i].kind != MemberOp::Kind::discard) continue;
-        const MemberOp discard = operations[i];
-        const auto earlier = operations.begin() + static_cast<std::ptrdiff_t>(i);
-        const auto kept =
-            std::stable_partition(operations.begin(), earlier, [&](const MemberOp& operation) {
-                return operation.seq <= last_of(discard.kept, operation.issuer);
-            });
-        i = static_cast<std::size_t>(kept - operations.begin());
-        operations.erase(kept, earlier);
-    }
-    return operations;
-}
 
 Replication first_replication(const ClusterSettings& settings) {
     return {settings.copies, settings.read_quorum, settings.write_quorum};
@@ -88,7 +36,7 @@ Folded fold(const RingState& state) {
     Folded folded;
     folded.replication = first_replication(state.settings);
     folded.forced = state.head().forced;
-    for (MemberOp& operation : in_effect(state)) {
+    for (MemberOp& operation : in_effect(state.history)) {
         const NodeId subject = operation.subject.id;
         switch (operation.kind) {
             case MemberOp::Kind::add:
@@ -113,6 +61,8 @@ Folded fold(const RingState& state) {
                     folded.members[subject] = std::move(operation.subject);
                 break;
             case MemberOp::Kind::discard:
+            case MemberOp::Kind::out:
+            case MemberOp::Kind::in:
                 break;
             case MemberOp::Kind::set_rule:
                 folded.rules.set(operation.rule);
@@ -194,7 +144,18 @@ const Epoch& before_change(const RingState& state) {
     return before == state.epochs.rend() ? state.epochs.front() : *before;
 }
 
-/// Returns whether `next` undoes the change that is under way.
+/// Returns the epoch before the oldest change that is under way; null if nothing moves. It is the
+/// same for all partitions, or a plan would be stale each time that one of them has moved.
+const Epoch* before_all_changes(const RingState& state) {
+    const std::uint64_t first = state.epochs.front().number;
+    std::uint64_t oldest = state.head().number;
+    for (std::uint16_t p = 0; p < state.head().partitions; ++p)
+        if (const auto lists = live_lists(state, p); lists.size() > 1)
+            oldest = std::min(oldest, lists[1].version - 1);
+    return oldest == state.head().number ? nullptr : &state.epochs[oldest - first];
+}
+
+/// Returns whether `next` undoes the last change that is under way.
 bool is_cancel(const RingState& state, const Epoch& next) {
     if (state.epochs.size() < 2 || !is_moving(state)) return false;
     const Epoch& head = state.head();
@@ -206,9 +167,13 @@ bool is_cancel(const RingState& state, const Epoch& next) {
     std::erase_if(previous, [&](const Member& member) {
         return std::ranges::binary_search(next.lost, member.id);
     });
+    std::set<NodeId> was_out = ids_of_out(state, before);
+    std::erase_if(was_out, [&](const NodeId& node) { return !is_member(next, node); });
+    if (ids_of_out(state, next) != was_out) return false;
     // Changed weights and zones move copies, too, not only nodes that join or leave.
     if (next.members == previous)
-        return next.members != head.members || replication != replication_of(state.settings, head);
+        return next.members != head.members || was_out != ids_of_out(state, head) ||
+               replication != replication_of(state.settings, head);
     return same_nodes(next.members, previous) && !same_nodes(next.members, head.members);
 }
 
@@ -227,12 +192,6 @@ bool takes_back(const RingState& state) {
     });
 }
 
-RingState only_covered(RingState state, const std::map<NodeId, std::uint64_t>& covers) {
-    for (auto& [issuer, operations] : state.history) operations.resize(last_of(covers, issuer));
-    std::erase_if(state.history, [](const auto& issued) { return issued.second.empty(); });
-    return state;
-}
-
 /// Returns whether a staged operation has no effect once the later one is committed.
 bool is_replaced_by(const MemberOp& operation, const MemberOp& later) {
     const auto sets_ordinary = [](const MemberOp& one) {
@@ -246,7 +205,7 @@ bool is_replaced_by(const MemberOp& operation, const MemberOp& later) {
 
 /// Returns the operations of rule issuers that the head covers, and that are not discarded.
 std::vector<MemberOp> rules_committed_at_once(const RingState& state) {
-    std::vector<MemberOp> operations = in_effect(state);
+    std::vector<MemberOp> operations = in_effect(state.history);
     std::erase_if(operations, [&](const MemberOp& operation) {
         return !is_rule_issuer(operation.issuer) ||
                operation.seq > last_of(state.head().covers, operation.issuer);
@@ -256,22 +215,9 @@ std::vector<MemberOp> rules_committed_at_once(const RingState& state) {
 
 }  // namespace
 
-std::vector<MemberOp> staged(const RingState& state) {
-    const auto& covers = state.head().covers;
-    const auto has_no_effect = [&](const MemberOp& operation) {
-        if (operation.seq <= last_of(covers, operation.issuer)) return true;
-        // A discard that only affected staged changes has had its effect.
-        return operation.kind == MemberOp::Kind::discard && !reaches_below(operation, covers);
-    };
-    auto operations = in_effect(state);
-    std::erase_if(operations, has_no_effect);
-    return operations;
-}
-
 NodeId rule_issuer(const RingState& state, const NodeId& node) {
-    const std::vector<MemberOp> operations = in_effect(state);
-    NodeId issuer = node;
-    std::ranges::copy_backward(rule_issuer_mark, issuer.octets.end());
+    const std::vector<MemberOp> operations = in_effect(state.history);
+    NodeId issuer = with_mark(node, rule_issuer_mark);
     for (;;) {
         const auto issued = state.history.find(issuer);
         if (issued == state.history.end() ||
@@ -281,11 +227,6 @@ NodeId rule_issuer(const RingState& state, const NodeId& node) {
         auto byte = issuer.octets.rbegin() + rule_issuer_mark.size();
         while (++*byte == 0 && std::next(byte) != issuer.octets.rend()) ++byte;
     }
-}
-
-RingState without_staged(RingState state) {
-    const auto covers = state.head().covers;
-    return only_covered(std::move(state), covers);
 }
 
 Result<std::map<NodeId, std::uint64_t>> kept_by_cancel(const RingState& state) {
@@ -317,47 +258,55 @@ Result<std::uint64_t> next_ring_number(const Epoch& head) {
     return head.number + 1;
 }
 
-Issued just_after(const Issued& time) {
-    if (time.count < std::numeric_limits<std::uint32_t>::max())
-        return {time.wall_ms, time.count + 1};
-    if (time.wall_ms < std::numeric_limits<WallMs>::max()) return {time.wall_ms + 1, 0};
-    return time;
+/// Each list has N owners while the ring has N members, so out members cannot be done without then.
+Result<void> check_enough_in(const Epoch& next, const std::set<NodeId>& out) {
+    const std::size_t in = next.members.size() - out.size();
+    if (out.empty() || in >= next.copies) return {};
+    const Member& first = *std::ranges::lower_bound(next.members, *out.begin(), {}, &Member::id);
+    return fail(Code::refused, "with " + first.name + " out, only " + std::to_string(in) +
+                                   " members would hold partitions, and each key needs " +
+                                   std::to_string(next.copies) +
+                                   "; join another node, or see dyn-ring in " + first.name);
 }
 
-/// Uses a time later than everything that the issuer knows, even when its wall clock is behind.
-void append(RingState& state, MemberOp operation, WallMs wall_ms) {
-    operation.issued = {wall_ms, 0};
-    for (const auto& [other, operations] : state.history)
-        for (const MemberOp& known : operations)
-            if (known.issued >= operation.issued) operation.issued = just_after(known.issued);
-    auto& own = state.history[operation.issuer];
-    operation.seq = own.size() + 1;
-    own.push_back(std::move(operation));
+Result<void> check_live_lists(const RingState& state, const Epoch& next) {
+    std::size_t full = 0;
+    for (std::uint16_t p = 0; p < next.partitions; ++p)
+        if (next.version[p] == next.number && live_lists(state, p).size() >= max_live_lists) ++full;
+    if (full == 0) return {};
+    return fail(Code::refused,
+                std::to_string(max_live_lists - 1) + " changes are under way in " +
+                    std::to_string(full) + (full == 1 ? " partition" : " partitions") +
+                    ", and one more would slow requests down; commit when these have moved: see "
+                    "dyn-ring transfers and dyn-ring wait");
+}
+
+bool have_same_shares(const std::vector<Member>& left, const std::vector<Member>& right) {
+    return std::ranges::equal(left, right, [](const Member& one, const Member& other) {
+        return one.id == other.id && one.zone == other.zone && one.weight == other.weight;
+    });
+}
+
+/// `next` lacks only its table and versions.
+std::vector<std::uint16_t> table_of(const RingState& state, const Epoch& next,
+                                    const std::set<NodeId>& out) {
+    const Epoch& head = state.head();
+    const auto keeps_owners = [](MemberOp::Kind kind) {
+        return is_about_rule(kind) || kind == MemberOp::Kind::replicate;
+    };
+    if (next.copies == head.copies &&
+        std::ranges::all_of(staged(state), keeps_owners, &MemberOp::kind))
+        return head.table;
+    if (is_cancel(state, next)) {
+        const Epoch& before = before_change(state);
+        if (before.lost == next.lost && have_same_shares(before.members, next.members))
+            return before.table;
+    }
+    return place(next.members, next.partitions, next.copies, &head,
+                 {out, before_all_changes(state)});
 }
 
 }  // namespace
-
-void stage(RingState& state, const NodeId& issuer, MemberOp::Kind kind, const Member& subject,
-           std::string note, WallMs wall_ms) {
-    append(state, {issuer, 0, {}, kind, subject, std::move(note)}, wall_ms);
-}
-
-void stage_discard(RingState& state, const NodeId& issuer,
-                   const std::map<NodeId, std::uint64_t>& kept, std::string note, WallMs wall_ms) {
-    append(state, {issuer, 0, {}, MemberOp::Kind::discard, {}, std::move(note), kept}, wall_ms);
-}
-
-void stage_rule(RingState& state, const NodeId& issuer, MemberOp::Kind kind, const PrefixRule& rule,
-                std::string note, WallMs wall_ms) {
-    append(state, {issuer, 0, {}, kind, {}, std::move(note), {}, rule}, wall_ms);
-}
-
-void stage_replication(RingState& state, const NodeId& issuer, const Replication& replication,
-                       std::string note, WallMs wall_ms) {
-    append(state,
-           {issuer, 0, {}, MemberOp::Kind::replicate, {}, std::move(note), {}, {}, replication},
-           wall_ms);
-}
 
 Replication replication_to_be(const RingState& state) { return fold(state).replication; }
 
@@ -404,36 +353,26 @@ Result<Epoch> plan(const RingState& state, const Sha256& parent) {
         next.lacking = casualties(state, next).as_set(next.partitions);
         next.lacking.resize(set_bytes(next.partitions), '\0');
     }
-    const bool cancels = is_cancel(state, next);
-    if (is_moving(state) && !cancels && next.lost == head.lost) {
-        const Epoch& before = before_change(state);
-        const bool has_only_lost =
-            before.lost != head.lost && std::ranges::all_of(head.members, [&](const Member& one) {
-                return is_member(before, one.id);
-            });
-        const bool is_final = discards || has_only_lost || takes_back(state);
+    for (const auto& [issuer, operations] : state.history) next.covers[issuer] = operations.size();
+    const std::set<NodeId> out = ids_of_out(state, next);
+    if (auto enough = check_enough_in(next, out); !enough) return std::unexpected(enough.error());
+    if (discards && is_new_target(state, next))
         return fail(Code::refused,
-                    is_final ? "a change is under way that cannot be taken back: wait for its end "
-                               "(dyn-ring wait)"
-                             : "a change is under way: wait for its end (dyn-ring wait), or take "
-                               "it back (dyn-ring cancel)");
-    }
-    const auto keeps_owners = [](MemberOp::Kind kind) {
-        return is_about_rule(kind) || kind == MemberOp::Kind::replicate;
-    };
-    const Epoch* const before = cancels ? &before_change(state) : nullptr;
-    if (next.copies == head.copies && std::ranges::all_of(changes, keeps_owners, &MemberOp::kind))
-        next.table = head.table;
-    else if (before && before->lost == next.lost)
-        next.table = before->table;
-    else
-        next.table = place(next.members, next.partitions, next.copies, &head);
+                    "a change is under way that cannot be taken back: wait for its end (dyn-ring "
+                    "wait), or stage another target after dyn-ring discard");
+    next.table = table_of(state, next, out);
     next.version = head.version;
     const bool is_other = folded.replication != replication_of(state.settings, head);
     for (std::uint16_t p = 0; p < next.partitions; ++p)
         if (is_other || list_of(next, p) != list_of(head, p)) next.version[p] = next.number;
-    for (const auto& [issuer, operations] : state.history) next.covers[issuer] = operations.size();
+    // These two are the ways out of a change that cannot end.
+    if (discards || next.lost != head.lost) return next;
+    if (auto few = check_live_lists(state, next); !few) return std::unexpected(few.error());
     return next;
+}
+
+bool is_new_target(const RingState& state, const Epoch& next) {
+    return is_moving(state) && next.lost == state.head().lost && !is_cancel(state, next);
 }
 
 Result<Epoch> plan_rules(const RingState& state, const Sha256& parent) {

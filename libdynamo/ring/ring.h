@@ -22,6 +22,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -38,6 +39,8 @@ inline constexpr std::uint32_t max_weight = 1'000'000;
 inline constexpr std::uint16_t max_copies = 16;
 inline constexpr std::uint16_t max_partitions = 16384;
 inline constexpr std::size_t max_members = 65'534;
+/// Of one partition. A request needs a quorum in each, so this allows three changes at a time.
+inline constexpr std::size_t max_live_lists = 4;
 
 /// What all nodes know of a node. Only `id` identifies it.
 struct Member {
@@ -78,6 +81,8 @@ struct MemberOp {
         remove_rule = 8,  ///< reads only the prefix of the rule
         replicate = 9,
         forced = 10,  ///< like `lost`, but the other members need not be a majority
+        out = 11,     ///< the member stays one, and holds no partitions
+        in = 12,      ///< the member holds its share again
     };
     NodeId issuer;          ///< the node that received it from the operator
     std::uint64_t seq = 0;  ///< dense per issuer, from 1
@@ -88,6 +93,7 @@ struct MemberOp {
     std::map<NodeId, std::uint64_t> kept{};  ///< for `discard`: like Epoch::covers
     PrefixRule rule{};                       ///< for `set_rule` and `remove_rule`
     Replication replication{};               ///< for `replicate`
+    std::string caller{};                    ///< who asked for it; empty: unknown
     bool operator==(const MemberOp&) const = default;
 };
 
@@ -194,7 +200,10 @@ enum class Precedence : std::uint8_t { neither, ours, theirs };
 /// first.
 [[nodiscard]] std::vector<MemberOp> staged(const RingState& state);
 
-/// Adds an operation of `issuer` to its history, with the next sequence number.
+/// Adds an operation to the history of its issuer, with the next sequence number and its time.
+void stage(RingState& state, MemberOp operation, WallMs wall_ms);
+
+/// The same for an operation about a member.
 void stage(RingState& state, const NodeId& issuer, MemberOp::Kind kind, const Member& subject,
            std::string note, WallMs wall_ms);
 
@@ -225,6 +234,20 @@ void stage_replication(RingState& state, const NodeId& issuer, const Replication
 /// Returns the members after a commit of all staged changes, sorted by id.
 [[nodiscard]] std::vector<Member> members_to_be(const RingState& state);
 
+[[nodiscard]] constexpr bool is_out_or_in(MemberOp::Kind kind) {
+    return kind == MemberOp::Kind::out || kind == MemberOp::Kind::in;
+}
+
+/// The members that are out, each with the operation that has taken it out.
+using OutMembers = std::map<NodeId, MemberOp>;
+/// `epoch` is one of the state, or is planned on it.
+[[nodiscard]] OutMembers out_members(const RingState& state, const Epoch& epoch);
+[[nodiscard]] std::set<NodeId> ids_of_out(const RingState& state, const Epoch& epoch);
+/// Returns the other members of that epoch.
+[[nodiscard]] std::vector<Member> members_in(const RingState& state, const Epoch& epoch);
+/// Returns the members that are out after a commit of all staged changes.
+[[nodiscard]] OutMembers out_members_to_be(const RingState& state);
+
 /// Returns the epoch that a commit of all staged operations would create: with the new members,
 /// lists placed so that few copies move (placement.h), and versions set where a list changed. The
 /// same state gives the same epoch on every node, so its digest identifies the plan. `parent` is
@@ -233,11 +256,25 @@ void stage_replication(RingState& state, const NodeId& issuer, const Replication
 /// - nothing is staged, or no member would be left;
 /// - two members would have one name, or a removed one would return;
 /// - rules would exclude each other (rules.h);
-/// - another change is in progress, and this one neither takes it back nor declares a node lost.
+/// - members are out, and fewer than N others would be left;
+/// - a partition would have more than max_live_lists, unless this is a cancel or declares a node
+///   lost.
 /// Taking the last change back restores every partition's previous list. Changes of rules alone
 /// leave all lists as they are. Another N, R or W makes a new list for every partition, even of the
 /// same owners.
 [[nodiscard]] Result<Epoch> plan(const RingState& state, const Sha256& parent);
+
+/// Returns whether `next` is planned while data moves, and neither takes that change back nor
+/// declares a node lost. Releases before 0.18 refuse that.
+[[nodiscard]] bool is_new_target(const RingState& state, const Epoch& next);
+
+/// Adds the operations by which plan_out() leaves exactly these members out. They get an issuer of
+/// their own, for the same reason as rules. `pattern` has their note and caller.
+void stage_out(RingState& state, const NodeId& node, const std::set<NodeId>& out,
+               const MemberOp& pattern, WallMs wall_ms);
+
+/// Like plan(), for the operations of stage_out() alone; other changes stay staged.
+[[nodiscard]] Result<Epoch> plan_out(const RingState& state, const Sha256& parent);
 
 /// Returns the issuer of the rules that a node commits at once. An epoch covers the first
 /// operations of each issuer, so these need a history apart from what the node has staged. After

@@ -154,6 +154,11 @@ bool Routes::is_synced(const NodeId& node, std::uint16_t partition) const {
            std::ranges::find(at->second.synced, node) != at->second.synced.end();
 }
 
+bool Routes::is_being_filled(const NodeId& node, std::uint16_t partition) const {
+    return !stable(partition) && serves(node, partition) && !is_synced(node, partition) &&
+           std::ranges::count(lists(partition).front().owners, node) == 0;
+}
+
 std::vector<NodeId> Routes::fallbacks(std::uint16_t partition, std::size_t limit) const {
     if (partition >= partitions_) return {};
     const auto in_lists = serving(partition);

@@ -91,6 +91,8 @@ class Routes {
     /// Returns whether the node, an owner in the newest list, is known to have a complete copy of a
     /// moving partition.
     [[nodiscard]] bool is_synced(const NodeId& node, std::uint16_t partition) const;
+    /// Returns whether the node is a new owner of a moving partition, and not known to be complete.
+    [[nodiscard]] bool is_being_filled(const NodeId& node, std::uint16_t partition) const;
     /// Returns the partitions with more than one live list.
     [[nodiscard]] std::vector<std::uint16_t> moving() const;
 

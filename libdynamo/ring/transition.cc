@@ -45,6 +45,17 @@ std::vector<OwnerList> live_lists(const RingState& state, std::uint16_t partitio
     return lists;
 }
 
+std::vector<NodeId> complete_owners(const RingState& state, std::uint16_t partition) {
+    const auto lists = live_lists(state, partition);
+    std::vector<NodeId> complete = lists.front().owners;
+    for (const OwnerList& list : lists)
+        for (const NodeId& owner : list.owners)
+            if (is_synced(state, list.version, owner, partition) &&
+                std::ranges::count(complete, owner) == 0)
+                complete.push_back(owner);
+    return complete;
+}
+
 bool is_moving(const RingState& state) {
     const Epoch& head = state.head();
     const std::uint64_t first = state.epochs.front().number;

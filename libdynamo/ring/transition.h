@@ -34,6 +34,10 @@ struct OwnerList {
 /// Returns the live lists of a partition, the oldest first; the last one is the head's.
 [[nodiscard]] std::vector<OwnerList> live_lists(const RingState& state, std::uint16_t partition);
 
+/// Returns the nodes with a complete copy of a partition: the owners of its oldest live list, and
+/// those of later ones that have copied it.
+[[nodiscard]] std::vector<NodeId> complete_owners(const RingState& state, std::uint16_t partition);
+
 /// Returns whether any partition has more than one live list.
 [[nodiscard]] bool is_moving(const RingState& state);
 

@@ -52,6 +52,8 @@ Result<void> check_history(const NodeId& issuer, const std::vector<MemberOp>& op
                 break;
             case MemberOp::Kind::add:
             case MemberOp::Kind::set:
+            case MemberOp::Kind::out:
+            case MemberOp::Kind::in:
                 if (auto valid = validate(operation.subject); !valid)
                     return bad(which + ": " + valid.error().message);
                 break;

@@ -36,17 +36,85 @@ std::string why_not(const ClusterHealth& survey, const std::string& name) {
     return status && status->writes_refused ? "the disk of " + name + " is full" : "";
 }
 
+/// Returns that a node's moves are paused; empty if they are not. They then go on very slowly.
+std::string pause_of(const ClusterHealth& survey, const std::string& name) {
+    constexpr std::uint64_t paused = 1024;
+    const MemberReport* const report = report_of(survey, name);
+    if (report != nullptr && report->work.move_limit == paused) {
+        return "the moves of " + name + " are paused";
+    }
+    return report != nullptr && report->work.fixed_rate == paused
+               ? "the background work of " + name + " is paused"
+               : "";
+}
+
+/// Returns the names of a list's owners, without those that are lost.
+std::vector<std::string> names_in(const ClusterHealth& survey, const QuorumList& list) {
+    std::vector<std::string> names;
+    for (const std::string& id : list.owners) {
+        if (std::string name = survey.ring.name_by_id(id); report_of(survey, name) != nullptr) {
+            names.push_back(std::move(name));
+        }
+    }
+    return names;
+}
+
+/// Returns the nodes that had the partition before it began to move.
+std::vector<std::string> old_owners(const ClusterHealth& survey, const MovingPartition& moving) {
+    const auto lists = survey.lists.find(moving.partition);
+    return lists == survey.lists.end() ? moving.from : names_in(survey, lists->second.front());
+}
+
+/// Returns the silent nodes of an older list that has too few others to copy from.
+std::vector<std::string> missing_sources(const ClusterHealth& survey,
+                                         const MovingPartition& moving) {
+    std::vector<std::vector<std::string>> older;
+    if (const auto lists = survey.lists.find(moving.partition); lists != survey.lists.end()) {
+        for (const QuorumList& list : lists->second) {
+            older.push_back(names_in(survey, list));
+        }
+        older.pop_back();
+    } else {
+        older.push_back(moving.from);
+    }
+    for (std::vector<std::string>& names : older) {
+        const std::size_t reached =
+            std::erase_if(names, [&](const std::string& name) { return answers(survey, name); });
+        if (reached < moving.sources && !names.empty()) {
+            std::ranges::sort(names, is_named_before);
+            return names;
+        }
+    }
+    return {};
+}
+
 std::string blocker_of_gain(const ClusterHealth& survey, const std::string& node,
                             const MovingPartition& moving) {
     if (std::string own = why_not(survey, node); !own.empty()) {
         return own;
     }
-    std::vector<std::string> silent;
-    unsigned reached = 0;
-    for (const std::string& source : moving.from) {
-        answers(survey, source) ? static_cast<void>(++reached) : silent.push_back(source);
+    const std::vector<std::string> silent = missing_sources(survey, moving);
+    return silent.empty() ? "" : concat("waits for ", join_texts(silent, ", "));
+}
+
+/// Returns what holds up a node that can copy the partition: a pause at either end, or another new
+/// owner without which the partition's move cannot end.
+std::string delay_of_gain(const ClusterHealth& survey, const std::string& node,
+                          const MovingPartition& moving, const std::vector<std::string>& takers) {
+    std::string delay = pause_of(survey, node);
+    for (const std::string& source : old_owners(survey, moving)) {
+        delay = delay.empty() ? pause_of(survey, source) : delay;
     }
-    return reached >= moving.sources ? "" : concat("waits for ", join_texts(silent, ", "));
+    if (!delay.empty() || takers.size() <= survey.ring.write_quorum) {
+        return delay;
+    }
+    for (const std::string& other : takers) {
+        if (const std::string why = why_not(survey, other);
+            !why.empty() || !pause_of(survey, other).empty()) {
+            return concat("waits for ", other, ": ", why.empty() ? pause_of(survey, other) : why);
+        }
+    }
+    return {};
 }
 
 std::string blocker_of_leave(const ClusterHealth& survey, const MemberReport& former) {
@@ -55,11 +123,12 @@ std::string blocker_of_leave(const ClusterHealth& survey, const MemberReport& fo
     }
     // Every new owner of its partitions has to confirm, and any member can be one.
     for (const MemberReport& member : survey.members) {
-        if (std::string other = why_not(survey, member.node.name); !other.empty()) {
+        if (std::string other = why_not(survey, member.node.name);
+            !other.empty() && !survey.ring.is_out(member.node.id)) {
             return "may wait: " + other;
         }
     }
-    return {};
+    return pause_of(survey, former.node.name);
 }
 
 NodeTransfer row_of_leave(const ClusterHealth& survey, const MemberReport& former) {
@@ -85,9 +154,10 @@ bool is_owner(const RingView& ring, unsigned partition, const std::string& id) {
 /// Returns the nodes that still need a partition. Its old owners become complete with the new ones,
 /// and do not wait for one that is down.
 std::vector<std::string> takers_of(const ClusterHealth& survey, const MovingPartition& moving) {
+    const std::vector<std::string> had = old_owners(survey, moving);
     std::vector<std::string> come;
     std::ranges::copy_if(moving.waiting, std::back_inserter(come), [&](const std::string& node) {
-        return std::ranges::find(moving.from, node) == moving.from.end() && answers(survey, node);
+        return std::ranges::count(had, node) == 0 && answers(survey, node);
     });
     return come.empty() ? moving.waiting : come;
 }
@@ -98,14 +168,17 @@ std::vector<NodeTransfer> transfers_of(const ClusterHealth& survey) {
     std::map<std::string, NodeTransfer> gains;
     std::map<std::string, std::set<std::string>> partners;
     for (const MovingPartition& moving : survey.ring.moving) {
-        for (const std::string& node : takers_of(survey, moving)) {
+        const std::vector<std::string> takers = takers_of(survey, moving);
+        const std::vector<std::string> sources = old_owners(survey, moving);
+        for (const std::string& node : takers) {
             NodeTransfer& row = gains[node];
             row.left = row.left.value_or(0) + 1;
-            partners[node].insert(moving.from.begin(), moving.from.end());
+            partners[node].insert(sources.begin(), sources.end());
             std::string blocker = blocker_of_gain(survey, node, moving);
             row.goes_on = row.goes_on || blocker.empty();
             if (row.blocker.empty()) {
-                row.blocker = std::move(blocker);
+                row.blocker = blocker.empty() ? delay_of_gain(survey, node, moving, takers)
+                                              : std::move(blocker);
             }
         }
     }

@@ -582,7 +582,7 @@ using ClientRequest =
           DrainRequest, KeyJobRequest, TimedPutRequest, AddRequest, WatchRequest, StoredKeysRequest,
           LostRequest, AcceptLossRequest, SetCounterRequest, RangeRequest, TouchRequest,
           ReverseRangeRequest, CreateRequest, CommitRuleRequest, LimitMovesRequest, MergeRunRequest,
-          KeyRunRequest>;
+          KeyRunRequest, CommitOutRequest>;
 using ClientReply =
     OneOf<ErrorReply, HelloReply, GetReply, PutReply, DelReply, RingReply, StatsReply, StatusReply,
           StageReply, PlanReply, CommitReply, PeekReply, KeysReply, TreeNodesReply, RootsReply,
@@ -590,6 +590,6 @@ using ClientReply =
           GcReply, JobReply, JobsReply, DrainReply, KeyJobReply, TimedPutReply, AddReply,
           WatchReply, StoredKeysReply, LostReply, AcceptLossReply, SetCounterReply, RangeReply,
           TouchReply, ReverseRangeReply, CreateReply, CommitRuleReply, LimitMovesReply,
-          MergeRunReply, KeyRunReply>;
+          MergeRunReply, KeyRunReply, CommitOutReply>;
 
 }  // namespace dynamo::wire

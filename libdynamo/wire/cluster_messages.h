@@ -22,11 +22,13 @@ struct RingRequest {
     bool current = false;
     /// Like `rules`, for changes of N, R and W, and for forced removals.
     bool replication = false;
+    bool tags = false;  ///< the client reads the tags of notes (state_codec.h)
     static constexpr Traits traits{.names_no_keys = true};
     static constexpr std::string_view op = "ring";
     static constexpr auto fields(auto&& use) {
         return use(field("rules", &RingRequest::rules), field("current", &RingRequest::current),
-                   field("replication", &RingRequest::replication));
+                   field("replication", &RingRequest::replication),
+                   field("tags", &RingRequest::tags));
     }
 };
 struct RingReply {
@@ -82,15 +84,19 @@ struct StatusRequest {
 struct PeerStatus {
     Bytes node_id;
     bool suspected = false;
-    std::int64_t silent_ms = 0;  ///< since its last message; -1: never heard
-    std::uint64_t hints = 0;     ///< number of hints stored here for it
-    std::string client_address;  ///< where it answers; empty: at the address in the ring
-    bool refuses_key = false;    ///< the two do not accept each other's key pairs
+    std::int64_t silent_ms = 0;    ///< since its last message; -1: never heard
+    std::uint64_t hints = 0;       ///< number of hints stored here for it
+    std::string client_address;    ///< where it answers; empty: at the address in the ring
+    bool refuses_key = false;      ///< the two do not accept each other's key pairs
+    bool drained = false;          ///< by an operator, when it was last heard
+    std::int64_t healthy_ms = -1;  ///< since it was last suspected; -1: it never was
     static constexpr auto fields(auto&& use) {
         return use(bin("node_id", &PeerStatus::node_id), field("suspected", &PeerStatus::suspected),
                    field("silent_ms", &PeerStatus::silent_ms), field("hints", &PeerStatus::hints),
                    str("client_address", &PeerStatus::client_address),
-                   field("refuses_key", &PeerStatus::refuses_key));
+                   field("refuses_key", &PeerStatus::refuses_key),
+                   field("drained", &PeerStatus::drained),
+                   field("healthy_ms", &PeerStatus::healthy_ms));
     }
 };
 /// A problem with names, addresses or ids that an operator has to solve.
@@ -158,6 +164,8 @@ struct StageRequest {
     std::uint16_t copies = 0;
     std::uint16_t read_quorum = 0;
     std::uint16_t write_quorum = 0;
+    /// The name of the client's user. The daemon adds the address and the key pair that it sees.
+    std::string caller = {};
     static constexpr Traits traits{.changes = Traits::Changes::ring, .repeatable = false};
     static constexpr std::string_view op = "stage";
     static constexpr auto fields(auto&& use) {
@@ -172,7 +180,8 @@ struct StageRequest {
                    field("consistency", &StageRequest::consistency),
                    field("copies", &StageRequest::copies),
                    field("read_quorum", &StageRequest::read_quorum),
-                   field("write_quorum", &StageRequest::write_quorum));
+                   field("write_quorum", &StageRequest::write_quorum),
+                   str("caller", &StageRequest::caller));
     }
 };
 /// How long members have to confirm a staged change. They need 2 s to accept a new address.
@@ -203,11 +212,13 @@ struct CommitRequest {
     std::string plan;  ///< must be the present plan's id, otherwise stale_plan
     /// The number of partitions that would have fewer than W copies left: refused unless exact.
     std::uint64_t accept_loss = 0;
+    std::string caller = {};  ///< as in StageRequest
     static constexpr Traits traits{.changes = Traits::Changes::ring, .repeatable = false};
     static constexpr std::string_view op = "commit";
     static constexpr auto fields(auto&& use) {
         return use(str("plan", &CommitRequest::plan),
-                   field("accept_loss", &CommitRequest::accept_loss));
+                   field("accept_loss", &CommitRequest::accept_loss),
+                   str("caller", &CommitRequest::caller));
     }
 };
 struct CommitReply {
@@ -224,6 +235,7 @@ struct CommitRuleRequest {
     std::uint8_t consistency = 0;
     bool remove = false;
     std::string note;
+    std::string caller = {};  ///< as in StageRequest
     static constexpr Traits traits{.changes = Traits::Changes::ring, .repeatable = false};
     static constexpr std::string_view op = "commit_rule";
     static constexpr auto fields(auto&& use) {
@@ -232,10 +244,26 @@ struct CommitRuleRequest {
             field("ttl_ms", &CommitRuleRequest::ttl_ms),
             field("last_write_wins", &CommitRuleRequest::last_write_wins),
             field("consistency", &CommitRuleRequest::consistency),
-            field("remove", &CommitRuleRequest::remove), str("note", &CommitRuleRequest::note));
+            field("remove", &CommitRuleRequest::remove), str("note", &CommitRuleRequest::note),
+            str("caller", &CommitRuleRequest::caller));
     }
 };
 struct CommitRuleReply : CommitReply {};
+
+/// Takes members out and in, and commits nothing that is staged.
+struct CommitOutRequest {
+    std::uint64_t ring = 0;  ///< must be the present version, otherwise stale_plan
+    std::vector<Bytes> out;  ///< ids of all members that are out afterwards
+    std::string note;
+    std::string caller = {};  ///< as in StageRequest
+    static constexpr Traits traits{.changes = Traits::Changes::ring, .repeatable = false};
+    static constexpr std::string_view op = "commit_out";
+    static constexpr auto fields(auto&& use) {
+        return use(field("ring", &CommitOutRequest::ring), bin("out", &CommitOutRequest::out),
+                   str("note", &CommitOutRequest::note), str("caller", &CommitOutRequest::caller));
+    }
+};
+struct CommitOutReply : CommitReply {};
 
 /// Makes a waiting daemon create a cluster. One that has a ring keeps it.
 struct CreateRequest {

@@ -26,19 +26,20 @@ template struct OneOf<
     CheckRequest, GcRequest, JobRequest, JobsRequest, DrainRequest, KeyJobRequest, TimedPutRequest,
     AddRequest, WatchRequest, StoredKeysRequest, LostRequest, AcceptLossRequest, SetCounterRequest,
     RangeRequest, TouchRequest, ReverseRangeRequest, CreateRequest, CommitRuleRequest,
-    LimitMovesRequest, MergeRunRequest, KeyRunRequest>;
+    LimitMovesRequest, MergeRunRequest, KeyRunRequest, CommitOutRequest>;
+template struct OneOf<ErrorReply, HelloReply, GetReply, PutReply, DelReply, RingReply, StatsReply,
+                      StatusReply, StageReply, PlanReply, CommitReply, PeekReply, KeysReply,
+                      TreeNodesReply, RootsReply, StateReply, MergeReply, RepairReply,
+                      ThrottleReply, FlushReply, ScrubReply, CheckReply, GcReply, JobReply,
+                      JobsReply, DrainReply, KeyJobReply, TimedPutReply, AddReply, WatchReply,
+                      StoredKeysReply, LostReply, AcceptLossReply, SetCounterReply, RangeReply,
+                      TouchReply, ReverseRangeReply, CreateReply, CommitRuleReply, LimitMovesReply,
+                      MergeRunReply, KeyRunReply, CommitOutReply>;
 template struct OneOf<
-    ErrorReply, HelloReply, GetReply, PutReply, DelReply, RingReply, StatsReply, StatusReply,
-    StageReply, PlanReply, CommitReply, PeekReply, KeysReply, TreeNodesReply, RootsReply,
-    StateReply, MergeReply, RepairReply, ThrottleReply, FlushReply, ScrubReply, CheckReply, GcReply,
-    JobReply, JobsReply, DrainReply, KeyJobReply, TimedPutReply, AddReply, WatchReply,
-    StoredKeysReply, LostReply, AcceptLossReply, SetCounterReply, RangeReply, TouchReply,
-    ReverseRangeReply, CreateReply, CommitRuleReply, LimitMovesReply, MergeRunReply, KeyRunReply>;
-template struct OneOf<ReadRequest, ReadReply, WriteRequest, WriteReply, ForwardRequest,
-                      ForwardReply, Ping, Pong, GossipDigest, GossipState, ExchangeOffer,
-                      ExchangeReply, TreeOffer, TreeReply, FenceAsk, FenceReply, PurgeOffer,
-                      PurgeReply, PurgeOrder, VoteAsk, VoteReply, IdentityNotice, Places,
-                      RegisterAsk, RegisterReply, RegisterRowsAsk, RegisterRowsReply, LossTable,
-                      ConditionalWrite, ConditionalReply, GossipSummary, GossipDelta, LossGroups>;
+    ReadRequest, ReadReply, WriteRequest, WriteReply, ForwardRequest, ForwardReply, Ping, Pong,
+    GossipDigest, GossipState, ExchangeOffer, ExchangeReply, TreeOffer, TreeReply, FenceAsk,
+    FenceReply, PurgeOffer, PurgeReply, PurgeOrder, VoteAsk, VoteReply, IdentityNotice, Places,
+    RegisterAsk, RegisterReply, RegisterRowsAsk, RegisterRowsReply, LossTable, ConditionalWrite,
+    ConditionalReply, GossipSummary, GossipDelta, LossGroups, CopiesMade>;
 
 }  // namespace dynamo::wire

@@ -183,6 +183,7 @@ struct GossipDigest {
     std::uint64_t echo_us = 0;
     std::int64_t passed_ms = 0;       ///< a time that the sender has seen most members' clocks pass
     std::uint64_t token_lead_ms = 0;  ///< daemon/node/registers/token_lead.h
+    bool drained = false;             ///< by an operator; that of the envelope has other causes too
     static constexpr Traits traits{.for_any_node = true, .leaves_early = true};
     static constexpr auto fields(auto&& use) {
         return use(bin("root", &GossipDigest::root), field("wall_ms", &GossipDigest::wall_ms),
@@ -190,7 +191,8 @@ struct GossipDigest {
                    field("steady_us", &GossipDigest::steady_us),
                    field("echo_us", &GossipDigest::echo_us),
                    field("passed_ms", &GossipDigest::passed_ms),
-                   field("token_lead_ms", &GossipDigest::token_lead_ms));
+                   field("token_lead_ms", &GossipDigest::token_lead_ms),
+                   field("drained", &GossipDigest::drained));
     }
 };
 struct GossipState {
@@ -220,13 +222,17 @@ struct ExchangeOffer {
     /// cannot store.
     bool hands_over = false;
     bool wants_run =
-        false;  ///< the sender lacks most of these rows, and is idle: send many at once
+        false;             ///< the sender lacks most of these rows, and is idle: send many at once
+    bool is_move = false;  ///< a change of the ring is its cause, so the limit of moves holds
+    std::uint64_t max_bytes = 0;  ///< of the states in the reply; 0: the receiver decides
     static constexpr auto fields(auto&& use) {
         return use(field("id", &ExchangeOffer::id), field("partition", &ExchangeOffer::partition),
                    bin("first", &ExchangeOffer::first), bin("last", &ExchangeOffer::last),
                    field("items", &ExchangeOffer::items),
                    field("hands_over", &ExchangeOffer::hands_over),
-                   field("wants_run", &ExchangeOffer::wants_run));
+                   field("wants_run", &ExchangeOffer::wants_run),
+                   field("is_move", &ExchangeOffer::is_move),
+                   field("max_bytes", &ExchangeOffer::max_bytes));
     }
 };
 /// The complete state of one key.
@@ -422,12 +428,22 @@ struct Places {
     static constexpr auto fields(auto&& use) { return use(field("places", &Places::places)); }
 };
 
+/// From one new owner to another: the sender has copied these partitions, but may not have noted
+/// that in the ring yet (daemon/node/moves/new_owners.h).
+struct CopiesMade {
+    Bytes partitions;  ///< a set of partitions (libdynamo/ring/partition_set.h)
+    static constexpr auto fields(auto&& use) {
+        return use(bin("partitions", &CopiesMade::partitions));
+    }
+};
+
 using PeerMessage =
     OneOf<ReadRequest, ReadReply, WriteRequest, WriteReply, ForwardRequest, ForwardReply, Ping,
           Pong, GossipDigest, GossipState, ExchangeOffer, ExchangeReply, TreeOffer, TreeReply,
           FenceAsk, FenceReply, PurgeOffer, PurgeReply, PurgeOrder, VoteAsk, VoteReply,
           IdentityNotice, Places, RegisterAsk, RegisterReply, RegisterRowsAsk, RegisterRowsReply,
-          LossTable, ConditionalWrite, ConditionalReply, GossipSummary, GossipDelta, LossGroups>;
+          LossTable, ConditionalWrite, ConditionalReply, GossipSummary, GossipDelta, LossGroups,
+          CopiesMade>;
 
 /// What makes a node answer late. A number that a later release adds counts as `none`.
 enum class Bottleneck : std::uint8_t { none = 0, disk = 1, link = 2, processor = 3 };

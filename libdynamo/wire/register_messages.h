@@ -154,6 +154,9 @@ struct RegisterRowsReply {
     std::int64_t forgotten_ms = 0;  ///< as in RegisterReply
     /// The question's `version` and `base` are the sender's. Only then has it stored `chosen`.
     bool has_same_lists = false;
+    // Only from a node with a limit of moves (daemon/node/registers/move_limits.h).
+    std::uint64_t max_bytes = 0;  ///< of the next page that it sends or stores
+    std::uint64_t rest_us = 0;    ///< it asks for a pause before that page
     static constexpr Traits traits{.shows_records = true, .is_answer = true};
     static constexpr auto fields(auto&& use) {
         return use(field("id", &RegisterRowsReply::id), field("status", &RegisterRowsReply::status),
@@ -161,7 +164,9 @@ struct RegisterRowsReply {
                    field("floor", &RegisterRowsReply::floor),
                    field("lost_ms", &RegisterRowsReply::lost_ms),
                    field("forgotten_ms", &RegisterRowsReply::forgotten_ms),
-                   field("has_same_lists", &RegisterRowsReply::has_same_lists));
+                   field("has_same_lists", &RegisterRowsReply::has_same_lists),
+                   field("max_bytes", &RegisterRowsReply::max_bytes),
+                   field("rest_us", &RegisterRowsReply::rest_us));
     }
 };
 

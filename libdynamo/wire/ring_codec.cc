@@ -1,5 +1,6 @@
 // Epochs, rings and their digests (state_codec.h).
 #include <algorithm>
+#include <utility>
 
 #include "libdynamo/wire/state_codec.h"
 #include "libdynamo/wire/state_parts.h"
@@ -189,13 +190,42 @@ void hide_operations(RingState& state, bool (*is_hidden)(MemberOp::Kind)) {
                              all};
 }
 
+/// What follows the last zero byte of a note. The caller comes after it.
+constexpr std::string_view caller_tag = "by ";
+constexpr std::string_view out_tag = "out ";
+constexpr std::string_view in_tag = "in ";
+
+std::string tagged_note(const MemberOp& operation) {
+    if (!is_out_or_in(operation.kind) && operation.caller.empty()) return operation.note;
+    const std::string_view tag = operation.kind == MemberOp::Kind::out  ? out_tag
+                                 : operation.kind == MemberOp::Kind::in ? in_tag
+                                                                        : caller_tag;
+    return operation.note + '\0' + std::string(tag) + operation.caller;
+}
+
+void split_note(MemberOp& operation) {
+    const std::size_t end = operation.note.rfind('\0');
+    if (end == std::string::npos) return;
+    const std::string_view rest = std::string_view(operation.note).substr(end + 1);
+    const bool is_set = operation.kind == MemberOp::Kind::set;
+    if (is_set && rest.starts_with(out_tag))
+        operation.kind = MemberOp::Kind::out;
+    else if (is_set && rest.starts_with(in_tag))
+        operation.kind = MemberOp::Kind::in;
+    else if (!rest.starts_with(caller_tag) || rest == caller_tag)
+        return;
+    operation.caller = rest.substr(rest.find(' ') + 1);
+    operation.note.resize(end);
+}
+
 void encode_operation(Writer& writer, const MemberOp& operation) {
     const bool discards = operation.kind == MemberOp::Kind::discard;
     writer.array(6);
     writer.number(operation.seq);
     writer.signed_number(operation.issued.wall_ms);
     writer.number(operation.issued.count);
-    writer.number(static_cast<std::uint64_t>(operation.kind));
+    writer.number(
+        std::to_underlying(is_out_or_in(operation.kind) ? MemberOp::Kind::set : operation.kind));
     if (discards)
         encode_covers(writer, operation.kept);
     else if (is_about_rule(operation.kind))
@@ -204,7 +234,7 @@ void encode_operation(Writer& writer, const MemberOp& operation) {
         encode_replication(writer, operation.replication);
     else
         encode_member(writer, operation.subject);
-    writer.str(operation.note);
+    writer.str(tagged_note(operation));
 }
 
 MemberOp decode_operation(Reader& reader, const NodeId& issuer) {
@@ -229,6 +259,7 @@ MemberOp decode_operation(Reader& reader, const NodeId& issuer) {
     else
         operation.subject = decode_member(reader);
     operation.note = reader.str();
+    split_note(operation);
     return operation;
 }
 
@@ -497,6 +528,15 @@ RingState without_replication(RingState state) {
         epoch.lacking.clear();
         if (i > 0) epoch.parent = digest_of(state.epochs[i - 1]);
     }
+    return state;
+}
+
+RingState without_tags(RingState state) {
+    for (auto& [issuer, operations] : state.history)
+        for (MemberOp& operation : operations) {
+            operation.caller.clear();
+            if (is_out_or_in(operation.kind)) operation.kind = MemberOp::Kind::set;
+        }
     return state;
 }
 

@@ -28,6 +28,10 @@
 //                                           discard has [[issuer, seq], ...] for the member, a
 //                                           change of a rule has the rule, one of
 //                                           replication [N, R, W]
+//     note      words(, byte 0, tag "by ", "out " or "in ", caller)
+//                                           with "out " and "in " the kind is that of `set`, so
+//                                           older releases read every ring, and pass it on
+//                                           unchanged
 //
 // The leading number is the version of the format. Ids, digests and values are bin, names are str.
 //
@@ -56,6 +60,7 @@ enum class Stores : std::uint32_t {
     dropped = 9,       ///< a tombstone with the dot of a value that has expired
     calls = 10,        ///< versions that name their call; writes that keep an expiry
     long_frames = 11,  ///< release 0.18: objects that are larger than max_frame_bytes (frames.h)
+    targets = 11,      ///< the same release: out members, a new target while data moves, CopiesMade
 };
 inline constexpr Stores newest_stored = Stores::long_frames;
 [[nodiscard]] Bytes encode(const Object& object);
@@ -96,6 +101,8 @@ inline constexpr Stores newest_stored = Stores::long_frames;
 /// The same two for changes of N, R and W, and for forced removals.
 [[nodiscard]] bool has_replication(const RingState& state);
 [[nodiscard]] RingState without_replication(RingState state);
+/// Returns the state for clients that would show the tags of notes. The digests of epochs stay.
+[[nodiscard]] RingState without_tags(RingState state);
 
 /// Returns the id of an epoch: the SHA-256 of its encoding.
 [[nodiscard]] Sha256 digest_of(const Epoch& epoch);

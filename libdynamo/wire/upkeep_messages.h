@@ -112,10 +112,12 @@ struct ThrottleReply {
 /// Sets the rate limit of this one node's moves. It is stored.
 struct LimitMovesRequest {
     std::uint64_t rate = 0;  ///< bytes of states per second; 0: none
+    bool for_all = false;    ///< all nodes get it; it is stored a second time, for nodes that join
     static constexpr Traits traits{.for_any_node = true, .by_admins = true};
     static constexpr std::string_view op = "limit_moves";
     static constexpr auto fields(auto&& use) {
-        return use(field("rate", &LimitMovesRequest::rate));
+        return use(field("rate", &LimitMovesRequest::rate),
+                   field("for_all", &LimitMovesRequest::for_all));
     }
 };
 struct LimitMovesReply {

@@ -153,7 +153,6 @@ class Joins(Changing):
         self.assertEqual(sum(one["left"] + one["done"] for one in takers), 24)
         self.assertTrue(all(one["pace"]["fixed"] for one in takers))
         self.assertIn("are moving", self.refused_check())
-        self.assertIn("under way", self.refused_join())
         self.assertIn(["n4", "leaving"], [line.split()[:4:3] for line in
                                           self.ok("dyn-ring", "status").decode().splitlines()])
         self.all_is_there()
@@ -167,12 +166,6 @@ class Joins(Changing):
 
     def refused_check(self):
         return self.exits(1, "dyn-ring", "check").decode()
-
-    def refused_join(self):
-        self.ok("dyn-ring", "set", "n1", "--weight", "300")
-        message = self.refused(6, "commit")
-        self.ok("dyn-ring", "discard")
-        return message
 
     def test_6_weights_and_names_are_set(self):
         self.ok("dyn-ring", "set", "n1", "--weight", "200", "--zone", "z9")

@@ -449,7 +449,7 @@ class Examples(Tools):
               # The examples before have deleted keys.
               "dyn-repair": "dyn-repair gc >/dev/null"}
     elsewhere = re.compile(r"^dyn-cluster|^dyn-bench|^dyn-http|^dyn-redis|dyn-watch|other:7100|/var/lib/dynamo|"
-                           r"^dyn-ring (join|leave|replace|cancel|diff|commit|plan|replication|remove)")
+                           r"^dyn-ring (join|leave|replace|cancel|diff|commit|plan|replication|remove|out)")
     # A node that was rebooted takes up its work again.
     ssh = 'ssh() { test "$2" = reboot && dyn-ring undrain "$1"; }; '
 

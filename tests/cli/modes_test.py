@@ -122,7 +122,8 @@ class DryRuns(Tools):
     def test_the_cluster_is_unchanged(self):
         repairs = [f"dyn-repair run {scope}" for scope in self.REPAIRS]
         apply = f"dyn-ring apply --remove-others 127.0.0.1:{self.base} 127.0.0.1:{self.base + 10}"
-        self.assertEqual({command_of(line) for line in (*self.LINES, *repairs, apply)},
+        heal = "dyn-ring heal"  # needs a dead node and more than N others, so heal_test.py has its dry run
+        self.assertEqual({command_of(line) for line in (*self.LINES, *repairs, apply, heal)},
                          {command for command in commands() if re.search(r"^ +--dry-run", help_of(command), re.M)})
         self.addCleanup(self.tool, "dyn-cluster", "--dir", "other", "clean")
         self.ok("bash", "-ec", f"""

@@ -41,12 +41,15 @@ CHANGES = {
     "fewer copies": "replication --copies 2",
     "quorums": "replication --read-quorum 1 --write-quorum 3",
     "cancelled join": "join {spare}",
+    "out": "out {first}",
+    "out stopped": "out {first}",
 }
-EVENTS = ("down", "full", "operator", "lost", "drained", "rule")
+EVENTS = ("down", "full", "operator", "lost", "drained", "rule", "stacked")
 LOOKS = """dyn-ring status; dyn-ring check; dyn-ring probe {address}; dyn-ring cleanup; dyn-ring where k1; dyn-ring show
     dyn-ring show --svg -; dyn-ring show --node {node}; dyn-ring members; dyn-ring rtt --count 1; dyn-ring history
     dyn-ring diff 2 3; dyn-ring report --html -; dyn-ring transfers; dyn-ring plan; dyn-ring save ring.saved
     dyn-ring ok-to-stop {node}; dyn-ring ok-to-stop {first} --wipe; dyn-ring prefix; dyn-ring replication
+    dyn-ring heal --after 2s --dry-run; dyn-ring heal --after 9h
     dyn-ring throttle; dyn-ring apply --dry-run --wait-for 1s {address}; dyn-top --once --interval 10ms
     dyn-top --keys --once --interval 10ms; dyn-stats --all; dyn-stats --all --format prom; dyn-keys; dyn-keys --by-prefix
     dyn-get k1 --replicas; dyn-get k1 --where; dyn-put other v; dyn-del gone; dyn-incr other-count; dyn-merge k1 --with cat
@@ -62,6 +65,7 @@ ATTEMPTS = {
     "dyn-ring join {address}": "", "dyn-ring leave {node}": "dyn-ring discard",
     "dyn-ring remove {node}": "dyn-ring discard", "dyn-ring replace {node} {address}": "",
     "dyn-ring set {node} --weight 70": "dyn-ring discard", "dyn-ring rebalance": "dyn-ring discard",
+    "dyn-ring out {node}": "dyn-ring discard", "dyn-ring in {first}": "dyn-ring discard",
     "dyn-ring commit": "", "dyn-ring discard": "", "dyn-ring cancel --accept-loss 9": "",
     "dyn-ring drain {node} --timeout 2s": "dyn-ring undrain {node}", "dyn-ring undrain {node}": "",
     "dyn-ring prefix k --consistent": "",
@@ -76,7 +80,7 @@ def lines_of(text):
 class Round:
     def __init__(self, test, seed, base):
         self.test, self.chance = test, random.Random(seed)
-        # Any 66 seeds in a row have all pairs.
+        # Any 91 seeds in a row have all pairs.
         self.change, self.event = list(CHANGES)[seed % len(CHANGES)], EVENTS[seed % len(EVENTS)]
         self.scratch = pathlib.Path(test.enterContext(tempfile.TemporaryDirectory()))
         self.base = base
@@ -185,10 +189,12 @@ class Round:
             self.do("dyn-ring throttle pause")
         elif self.event == "drained":
             self.run(f"dyn-ring drain {victim} --accept-outage --timeout 2s")
+        elif self.event == "stacked":
+            self.stack_changes()
         elif self.event == "rule":
             self.do("dyn-ring prefix new/ --ttl 1h --commit")
             done = self.run("dyn-ring prefix two/ --consistent")
-            self.expect(done.returncode == 0 or self.change == "remove stopped", f"{done}")
+            self.expect(done.returncode == 0 or "stopped" in self.change, f"{done}")
         else:
             with concurrent.futures.ThreadPoolExecutor() as pool:
                 cancels = list(pool.map(self.run, ["dyn-ring cancel"] * 2))
@@ -196,6 +202,25 @@ class Round:
             self.expect(any(done.returncode == 0 for done in cancels) != is_final, f"{cancels}")
             self.expect(all(b"dyn-ring cancel" not in done.stderr for done in cancels), f"{cancels}")
             self.expect(not self.json("dyn-ring status")["staged"], f"a cancel stays staged: {cancels}")
+
+    def stack_changes(self):
+        """Further targets while the first change is held, and perhaps a fault between them."""
+        targets = [f"out {self.second}", f"in {self.second}", f"set {self.third} --weight 250"]
+        del targets[self.chance.randrange(1, 3)]
+        for target in targets:
+            if self.run(f"dyn-ring {target}").returncode in REFUSALS:
+                continue  # too few members would hold partitions
+            self.story.append(f"dyn-ring {target}")
+            done = self.run("dyn-ring commit --accept-outage")
+            if done.returncode != 0:
+                self.expect(b"3 changes are under way" in done.stderr, f"{done}")
+                self.do("dyn-ring discard")
+            if self.chance.random() < 0.5:
+                victim = self.chance.choice([self.second, self.third])
+                self.story.append(f"kill and start {victim}")
+                self.nodes[victim].kill()
+                self.start(victim)
+                self.run(f"dyn-ring throttle pause --node {victim}")
 
     def interrupt(self, line):
         with subprocess.Popen(line.split(), env=self.tools.environment, cwd=self.scratch, stdout=subprocess.DEVNULL,

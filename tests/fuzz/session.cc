@@ -37,14 +37,15 @@ NodeId sender_of(std::uint8_t kind) {
 /// The operation whose reply that alternative is.
 std::string_view op_of_reply(const wire::ClientReply& reply) {
     // An error may be the reply to any operation.
-    constexpr std::array<std::string_view, 42> ops = {
+    constexpr std::array<std::string_view, 43> ops = {
         "get",           "hello",  "get",         "put",         "del",       "ring",
         "stats",         "status", "stage",       "plan",        "commit",    "peek",
         "keys",          "tree",   "roots",       "state",       "merge",     "repair",
         "throttle",      "flush",  "scrub",       "check",       "gc",        "job",
         "jobs",          "drain",  "key_job",     "put_ttl",     "add",       "watch",
         "stored_keys",   "lost",   "accept_loss", "set_counter", "range",     "touch",
-        "reverse_range", "create", "commit_rule", "limit_moves", "merge_run", "key_run"};
+        "reverse_range", "create", "commit_rule", "limit_moves", "merge_run", "key_run",
+        "commit_out"};
     static_assert(std::variant_size_v<wire::ClientReply> == ops.size());
     return ops[reply.index()];
 }

@@ -89,6 +89,11 @@ class Tools:
         self.expect([0], ["dyn-ring", "wait"])
         return prefix
 
+    def refuse_new_ring_commands(self, older):
+        """Each refusal names a member that could not follow."""
+        for command in ("out", "in"):
+            self.expect([6], ["dyn-ring", command, older.name], "runs an older release")
+
     def refuse_ttl(self):
         """An older node could not store the value, nor go on with a data directory that has one."""
         self.expect([2, 6], ["dyn-put", "--ttl", "1m", "session", "value"], "an older release")
@@ -133,6 +138,8 @@ class Upgrade:
         for programs in cls.releases:
             Tools(session, programs).work()
         earlier, today = cls.releases
+        for node in [node for node in session.nodes if node.daemon == str(earlier / "dynamod")][:1]:
+            Tools(session, today).refuse_new_ring_commands(node)
         if Tools(session, earlier).has_all_kinds():
             prefix = Tools(session, today).commit_rule()
             for programs in cls.releases:

@@ -40,7 +40,7 @@ file(GLOB library_files CONFIGURE_DEPENDS ${library}/client/session/*.cc ${libra
 foreach(name client/backlog client/client client/expiry client/listing client/parts client/types client/watch
              client/client_io client/listing_cursor client/listing_quorum client/split_state client/watcher
              recipes/key_kinds
-             admin/cached_ring admin/ring_view admin/run_merger admin/run_reader
+             admin/added_fields admin/cached_ring admin/ring_view admin/run_merger admin/run_reader
              os/cluster_clock os/poll_set os/threads recipes/client_base
              recipes/cluster_lock recipes/holder recipes/lease recipes/read_modify_write
              recipes/scan recipes/update)

@@ -40,6 +40,7 @@ enum class Stream : std::uint64_t {
     epilogue = 24,
     save = 25,
     overload = 26,
+    targets = 27,
 };
 
 class Chance {

@@ -106,6 +106,7 @@ struct Words {
     std::string operator()(const wire::LossTable& m) const {
         return "losses of " + number(m.losses.size());
     }
+    std::string operator()(const wire::CopiesMade& /*m*/) const { return "copies made"; }
     std::string operator()(const wire::LossGroups& m) const {
         return "losses in groups: " + number(m.groups.size());
     }

@@ -126,6 +126,7 @@ void fields(Setup& setup, const Visit& visit) {
     visit("slow_rings", setup.slow_rings), visit("kept_rings", setup.kept_rings);
     visit("tempts_voters", setup.tempts_voters);
     visit("replicates", setup.replicates), visit("splits", setup.splits);
+    visit("stacks", setup.stacks);
     visit("durability", setup.durability), visit("sessions", setup.sessions);
     visit("chaos", setup.chaos), visit("keys", setup.keys);
     visit("deltas", setup.deltas), visit("cold_keys", setup.cold_keys);

@@ -38,6 +38,14 @@ wire::StageRequest request_for(const Replication& replication) {
             .write_quorum = replication.write_quorum};
 }
 
+wire::CommitOutRequest toggle_out(const RingState& ring, const NodeId& node) {
+    std::set<NodeId> out = ids_of_out(ring, ring.head());
+    if (out.erase(node) == 0) out.insert(node);
+    wire::CommitOutRequest request{.ring = ring.head().number};
+    for (const NodeId& id : out) request.out.emplace_back(id.bytes());
+    return request;
+}
+
 std::optional<wire::CommitRequest> commit_at(const Process& process) {
     const RingState* ring = process.node() ? process.node()->ring() : nullptr;
     if (!ring) return std::nullopt;
@@ -53,6 +61,10 @@ void RingChanges::schedule() {
         const auto within = static_cast<std::uint64_t>(world_.setup.chaos.count());
         const auto at = Duration(static_cast<Duration::rep>(random.below(within)));
         world_.timeline.after(at, [this, random] { begin(random); });
+        if (world_.setup.stacks)
+            world_.timeline.after(at + milliseconds(100), [this, number] {
+                stack(5, world_.chance.at(Stream::targets, number));
+            });
         Random rules = world_.chance.at(Stream::rules, number);
         if (!rules.chance(0.3)) continue;
         const milliseconds later(rules.below(600));
@@ -137,6 +149,51 @@ void RingChanges::begin(Random random) {
         if (const auto other = member_up(random)) commit(*other);
     };
     world_.timeline.after(milliseconds(20 + random.below(1500)), commit_elsewhere);
+}
+
+void RingChanges::stack(unsigned changes, Random random) {
+    note_lists();
+    if (changes == 0) return;
+    if (const auto via = member_up(random)) stage_target(*via, random);
+    const milliseconds later(40 + random.below(random.chance(0.8) ? 60 : 3000));
+    world_.timeline.after(later, [this, changes, random] { stack(changes - 1, random); });
+}
+
+void RingChanges::stage_target(unsigned via, Random& random) {
+    const RingState& ring = *cluster_.process(via).node()->ring();
+    const auto& members = ring.head().members;
+    const Member member = members[random.below(members.size())];
+    const OutMembers out = out_members(ring, ring.head());
+    // The limit stays, so it must leave time for all keys.
+    if (world_.setup.cold_keys == 0 && random.chance(0.2))
+        cluster_.ask(operator_end, static_cast<unsigned>(random.below(cluster_.size())),
+                     {++asked_, seconds(2), {}, wire::LimitMovesRequest{16U << 10}});
+    const auto joiners = spares();
+    const std::uint64_t kind = random.below(8);
+    if (kind == 0 || kind > 5) {
+        const NodeId node = out.empty() ? member.id : out.begin()->first;
+        cluster_.ask(operator_end, via, {++asked_, seconds(5), {}, toggle_out(ring, node)});
+        return;
+    }
+    if (kind == 1 && !joiners.empty())
+        stage(via, request_for(self(joiners[random.below(joiners.size())]), MemberOp::Kind::add));
+    else if (kind == 2 && members.size() > 1)
+        stage(via, request_for(member, MemberOp::Kind::remove));
+    else if (kind == 3)
+        weigh(via, member, random);
+    else if (!out.empty() && random.chance(0.7))
+        stage(via, request_for(out.begin()->second.subject, MemberOp::Kind::in));
+    else
+        stage(via, request_for(member, MemberOp::Kind::out));
+    world_.timeline.after(milliseconds(20), [this, via] { commit(via); });
+}
+
+void RingChanges::note_lists() {
+    const Routes& routes = cluster_.routes();
+    if (std::ranges::any_of(routes.moving(), [&](std::uint16_t partition) {
+            return routes.lists(partition).size() >= max_live_lists;
+        }))
+        world_.marks.hit(Mark::three_changes_stacked);
 }
 
 void RingChanges::weigh(unsigned via, const Member& member, Random& random) {
@@ -231,6 +288,18 @@ void RingChanges::conclude() {
             if (one.prefix.starts_with("unused/") &&
                 std::ranges::count(known.head().rules, one) == 0)
                 world_.verdict.fail(rule::ring, {}, "a committed rule is gone: " + one.prefix);
+    std::set<NodeId> was_out;
+    for (const Epoch& epoch : known.epochs) {
+        const std::set<NodeId> out = ids_of_out(known, epoch);
+        for (const std::uint16_t index : epoch.table) {
+            if (index == Epoch::nobody) continue;
+            const Member& owner = epoch.members[index];
+            if (out.contains(owner.id))
+                world_.verdict.fail(rule::ring, {}, owner.name + " is out, and owns a partition");
+            if (was_out.erase(owner.id) > 0) world_.marks.hit(Mark::taken_out_and_in);
+        }
+        was_out.insert(out.begin(), out.end());
+    }
     const std::uint64_t last = cluster_.known_ring().head().number;
     for (const auto& [issuer, operations] : cluster_.known_ring().history)
         for (const MemberOp& operation : operations)

@@ -1,6 +1,7 @@
 // Changes of the ring while everything else goes on: an operator, or two at once, has nodes join
 // and leave, gives them other weights, changes N, R and W, and takes changes back in mid-flight.
-// Another one commits rules meanwhile.
+// Another one commits rules meanwhile. In some runs further changes follow while data moves,
+// members go out and in, and the moves of some nodes are limited.
 //
 // Requests go to whatever node is up and are not awaited: what becomes of them depends on the vote.
 //
@@ -31,6 +32,10 @@ class RingChanges {
   private:
     enum class Kind : std::uint8_t { join, leave, replace, cancel, weigh, replicate };
     void begin(Random random);
+    /// Commits so many further changes, each soon after the last.
+    void stack(unsigned changes, Random random);
+    void stage_target(unsigned via, Random& random);
+    void note_lists();
     /// Gives the member another weight, or the one that it has.
     void weigh(unsigned via, const Member& member, Random& random);
     /// Another change through another node than the `first`, committed about when that is, after
@@ -66,6 +71,8 @@ class RingChanges {
 
 [[nodiscard]] wire::StageRequest request_for(const Member& member, MemberOp::Kind kind);
 [[nodiscard]] wire::StageRequest request_for(const Replication& replication);
+/// Returns the request that takes a member out, or in if it is out, and commits nothing else.
+[[nodiscard]] wire::CommitOutRequest toggle_out(const RingState& ring, const NodeId& node);
 /// Returns the commit of what is staged at a node, with its losses accepted; none without a plan.
 [[nodiscard]] std::optional<wire::CommitRequest> commit_at(const Process& process);
 

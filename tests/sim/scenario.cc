@@ -399,6 +399,7 @@ std::optional<wire::ClientRequest> Story::ring_request(const std::string& verb, 
     if (verb == "rule")
         return wire::CommitRuleRequest{ring->head().number,
                                        "unused/" + std::to_string(ring->head().number)};
+    if (verb == "toggle") return toggle_out(*ring, subject->id());
     if (verb == "commit") {
         const auto planned = plan(*ring, wire::digest_of(ring->head()));
         if (!planned) return wire::CommitRequest{"p-none"};
@@ -409,6 +410,8 @@ std::optional<wire::ClientRequest> Story::ring_request(const std::string& verb, 
     static const std::map<std::string, std::uint8_t> kinds = {{"join", 1},
                                                               {"leave", 2},
                                                               {"lost", 4},
+                                                              {"out", 11},
+                                                              {"in", 12},
                                                               {"discard", wire::stage_discard},
                                                               {"cancel", wire::stage_cancel}};
     wire::StageRequest request;
@@ -435,7 +438,8 @@ std::string Story::ring(const LineWords& words, const LineWords& expected) {
             if (process(i).up() && process(i).node()->ring()) via = i;
     }
     if (!via) return "through which node?";
-    const bool has_subject = words[0] == "join" || words[0] == "leave" || words[0] == "lost";
+    const bool has_subject =
+        !std::set<std::string>{"discard", "cancel", "commit", "rule"}.contains(words[0]);
     const auto subject = has_subject && words.size() > 1 ? node(words[1]) : std::nullopt;
     if (has_subject && !subject) return "which node?";
     const auto request = ring_request(words[0], *via, subject ? &process(*subject) : nullptr);
@@ -675,7 +679,8 @@ std::string Story::line(const LineWords& words) {
     if (words[0] == "split") return split(words);
     if (words[0] == "epilogue") return epilogue(words);
     if (words[0] == "overload") return overload(words);
-    for (const char* known : {"join", "leave", "lost", "discard", "cancel", "commit", "rule"}) {
+    for (const char* known :
+         {"join", "leave", "lost", "discard", "cancel", "commit", "rule", "out", "in", "toggle"}) {
         if (words[0] != known) continue;
         const auto arrow = std::ranges::find(words, "->");
         return ring({words.begin(), arrow},

@@ -48,6 +48,7 @@
 //     cut o1 > c1                             a program's connection delivers after the healing
 //     join n4 | leave n2 | lost n2 | discard | cancel | commit      what an operator does; "via n1"
 //                                             else through the first that is up; "-> refused"
+//     out n2 | in n2 | toggle n2              the last commits one of the two at once
 //     rule                                    commits a new rule for unused keys at once
 //     replicate 3 1 3                         stages N, R and W at n1
 //     split 2 die                             two members force the others out (split.h), which

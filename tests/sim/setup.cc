@@ -116,7 +116,10 @@ bool Setup::keeps_all_copies() const {
            std::ranges::none_of(
                std::array{Fault::lose_shard, Fault::damage, Fault::bad_page, Fault::wreck},
                is_on) &&
-           (durability == Durability::sync || (!has(Fault::power) && !has(Fault::failed_sync)));
+           (durability == Durability::sync ||
+            // An ambush cuts the power too.
+            std::ranges::none_of(std::array{Fault::power, Fault::failed_sync, Fault::ambush},
+                                 is_on));
 }
 
 std::string_view durability_name(Durability durability) {
@@ -440,6 +443,14 @@ Setup draw_setup(std::uint64_t seed) {
     setup.replicates = later.chance(0.5) && setup.ring_changes > 0 && !setup.has(Fault::wreck) &&
                        !setup.has(Fault::ambush);
     if (setup.replicates) setup.vary_quorums = false;
+    // A split forces members out until too few could hold the share of one that is out.
+    setup.stacks = later.chance(0.5) && setup.ring_changes > 0 && setup.ring_changes < 6 &&
+                   !setup.has(Fault::wreck) && !setup.has(Fault::ambush) && !setup.splits;
+    if (setup.stacks) {
+        // With only N members, no other node could take a partition.
+        setup.nodes = std::max(setup.nodes, setup.copies + 2);
+        setup.first_members = std::max(setup.first_members, setup.copies + 1);
+    }
     setup.deltas = Chance(seed).at(Stream::setup, 16).chance(0.5);
     draw_size(setup, Chance(seed).at(Stream::setup, 17));
     draw_callers(setup, Chance(seed).at(Stream::setup, 18));
@@ -475,7 +486,7 @@ std::string describe(const Setup& setup) {
              ? " ring-changes=" + std::to_string(setup.ring_changes) + "/" +
                    std::to_string(setup.founders()) + (setup.slow_rings ? " slow-rings" : "") +
                    (setup.tempts_voters ? " tempts-voters" : "") +
-                   (setup.replicates ? " replicates" : "") +
+                   (setup.replicates ? " replicates" : "") + (setup.stacks ? " stacks" : "") +
                    (setup.kept_rings < 8 ? " kept=" + std::to_string(setup.kept_rings) : "")
              : "") +
         (setup.jobs > 0 ? " jobs=" + std::to_string(setup.jobs) : "") +

@@ -96,10 +96,11 @@ struct Setup {
     unsigned loops = 1;  ///< of two nodes in three; the third has one
     unsigned r = 2;
     unsigned w = 2;
-    unsigned ring_changes = 0;   ///< that an operator begins while clients work
-    bool replicates = false;     ///< some of them change N, R and W
-    bool splits = false;         ///< the run ends with a removal without a majority
-    bool slow_rings = false;     ///< some nodes hear late of what comes of them
+    unsigned ring_changes = 0;  ///< that an operator begins while clients work
+    bool replicates = false;    ///< some of them change N, R and W
+    bool stacks = false;        ///< further ones follow while data moves, and take nodes out and in
+    bool splits = false;        ///< the run ends with a removal without a majority
+    bool slow_rings = false;    ///< some nodes hear late of what comes of them
     bool tempts_voters = false;  ///< to vote for two rings with one number
     std::size_t kept_rings = 8;  ///< that nodes remember beyond those that they need
     unsigned first_members = 0;  ///< that form the ring, the others wait; 0: all

@@ -104,7 +104,8 @@ void Throttle::build(App& app) {
     verb.flag({.letter = "",
                .name = "--moves",
                .help = "limit only the data that moves for a change of the ring; this survives "
-                       "restarts, and auto removes it"},
+                       "restarts, and auto removes it. Without --node it also holds for nodes that "
+                       "join later"},
               is_of_moves_);
     verb.action([this] { return set(); });
 }
@@ -112,7 +113,8 @@ void Throttle::build(App& app) {
 Result<void> Throttle::set_at(Admin& admin, const NodeInfo& node, std::uint64_t rate, Table& table,
                               nlohmann::ordered_json& rows) const {
     if (is_of_moves_) {
-        auto done = admin.limit_moves_at(node.client_address, rate);
+        auto done = names_.empty() ? admin.limit_all_moves_at(node.client_address, rate)
+                                   : admin.limit_moves_at(node.client_address, rate);
         if (done) {
             table.add({node.name, rate == 0 ? "auto" : bytes_text(rate) + "/s"});
             rows.push_back({{"node", node.name}, {"move_limit", rate}});

@@ -7,6 +7,7 @@
 
 #include "cli/common/io/output.h"
 #include "libdynamo/os/cluster_clock.h"
+#include "libdynamo/text/phrases.h"
 
 namespace dynamo::cli {
 namespace {
@@ -62,6 +63,7 @@ nlohmann::ordered_json member_json(const MemberReport& member) {
         object["rebuilding"] = member.work.rebuilding;
         object["writes_refused"] = member.status->writes_refused;
         object["drained"] = member.status->drained;
+        object["move_limit"] = member.work.move_limit;
         object["release"] = as_utf8(member.status->release);
     } else {
         object["error"] = error_fields(member.status.error());
@@ -170,6 +172,7 @@ nlohmann::ordered_json change_json(const StagedChange& change) {
     object.update(node_json(change.node));
     object["wall_ms"] = change.wall_ms;
     object["note"] = as_utf8(change.note);
+    object["caller"] = as_utf8(change.caller());
     if (change.kind == "set-rule" || change.kind == "remove-rule") {
         object["rule"] = rule_json(change.rule);
     } else if (change.kind == "replication") {
@@ -267,6 +270,7 @@ nlohmann::ordered_json status_json(const ClusterHealth& survey) {
     auto nodes = nlohmann::ordered_json::array();
     for (const MemberReport& member : survey.members) {
         nodes.push_back(member_json(member));
+        nodes.back()["out"] = ring.is_out(member.node.id);
     }
     object["nodes"] = std::move(nodes);
     auto leaving = nlohmann::ordered_json::array();
@@ -311,10 +315,16 @@ Table history_table(const RingView& ring) {
                  {"BY"},
                  {"NODES", true},
                  {"MOVES", true},
-                 {"CHANGES"}});
+                 {"CHANGES"},
+                 {"ASKED BY"}});
     for (const RingEpoch& epoch : ring.history) {
         std::string changes;
+        std::vector<std::string> callers;
         for (const StagedChange& change : epoch.changes) {
+            const std::string caller = printable(change.caller());
+            if (!caller.empty() && std::ranges::count(callers, caller) == 0) {
+                callers.push_back(caller);
+            }
             changes += changes.empty() ? "" : ", ";
             changes +=
                 change.kind + " " +
@@ -326,7 +336,8 @@ Table history_table(const RingView& ring) {
         }
         table.add({fmt::format("v{}", epoch.number), epoch.digest.substr(0, 8),
                    time_text(epoch.wall_ms), printable(epoch.proposer),
-                   std::to_string(epoch.members), std::to_string(epoch.moves), or_dash(changes)});
+                   std::to_string(epoch.members), std::to_string(epoch.moves), or_dash(changes),
+                   or_dash(join_texts(callers, ", "))});
     }
     return table;
 }

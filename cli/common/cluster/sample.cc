@@ -11,16 +11,37 @@ namespace dynamo::cli {
 namespace {
 
 /// Gauges. All other statistics except percentiles are counters.
-constexpr std::array gauges = {"hints.held",       "*.in_progress",      "partitions.*",
-                               "storage.*_bytes",  "ring.number",        "*.connections",
-                               "process.*",        "*.active",           "*.queued",
-                               "*.waiting",        "*.in_flight",        "*.age_*",
-                               "*.rate",           "*.pending",          "purge.fence",
-                               "trees.complete",   "*.recent_p99",       "trees.records",
-                               "background.fixed", "storage.shards",     "storage.set_aside",
-                               "*_ratio",          "clock.skew_ms",      "moves.limit",
-                               "moves.last.ring",  "moves.registers.*",  "overload.disk",
-                               "overload.link",    "overload.processor", "registers.ahead_ms"};
+constexpr std::array gauges = {"hints.held",
+                               "*.in_progress",
+                               "partitions.*",
+                               "storage.*_bytes",
+                               "ring.number",
+                               "*.connections",
+                               "process.*",
+                               "*.active",
+                               "*.queued",
+                               "*.waiting",
+                               "*.in_flight",
+                               "*.age_*",
+                               "*.rate",
+                               "*.pending",
+                               "purge.fence",
+                               "trees.complete",
+                               "*.recent_p99",
+                               "trees.records",
+                               "background.fixed",
+                               "storage.shards",
+                               "storage.set_aside",
+                               "*_ratio",
+                               "clock.skew_ms",
+                               "moves.limit",
+                               "moves.limit_for_all",
+                               "moves.last.ring",
+                               "moves.registers.*",
+                               "overload.disk",
+                               "overload.link",
+                               "overload.processor",
+                               "registers.ahead_ms"};
 
 }  // namespace
 

@@ -116,10 +116,10 @@ Result<wire::HelloReply> answer(const NodeView& node, const wire::HelloRequest&)
     const Member& self = options.self;
     wire::HelloReply reply;
     reply.server = "dynamod " + options.version;
-    reply.features = {"batch",       "forward", "jobs",        "keys",          "lost",
-                      "merge",       "observe", "peek",        "range",         "repair",
-                      "replication", "rules",   "set_counter", "touch",         "trace",
-                      "tree",        "watch",   "create",      "reverse_range", "merge_run"};
+    reply.features = {"batch",         "forward",   "jobs",  "keys",   "lost",        "merge",
+                      "observe",       "peek",      "range", "repair", "replication", "rules",
+                      "set_counter",   "touch",     "trace", "tree",   "watch",       "create",
+                      "reverse_range", "merge_run", "out"};
     if (!node.runtime.who_lacks(wire::Stores::attempts))
         reply.features.emplace_back(wire::resend_feature);
     if (node.runtime.knows_resends()) reply.features.emplace_back(wire::calls_feature);
@@ -223,6 +223,7 @@ Result<wire::StatsReply> answer(const NodeView& node, const wire::StatsRequest&)
     add("background.rate", pace.rate);
     add("background.fixed", pace.fixed ? pace.rate : 0);
     add("moves.limit", node.runtime.throttle.move_limit());
+    add("moves.limit_for_all", node.runtime.move_limit_for_all);
     add("moves.rate", node.runtime.throttle.move_rate(node.runtime.now.instant));
     add_move_stats(node.move_meter, stats);
     add("requests.recent_p99", pace.p99_us);
@@ -250,6 +251,9 @@ Result<wire::StatusReply> answer(const NodeView& node, const wire::StatusRequest
             {Bytes(member.id.bytes()), !node.failure_detector.healthy(member.id),
              silence < 0 ? -1 : silence / 1000, node.stores.hints_held_for(member.id),
              moved == node.runtime.moved.end() ? "" : moved->second.client_address});
+        reply.peers.back().drained = node.failure_detector.is_stop_announced(member.id);
+        if (const auto healthy = node.failure_detector.healthy_for(member.id))
+            reply.peers.back().healthy_ms = healthy->count() / 1000;
     }
     reply.drained = node.runtime.drained;
     reply.vote_open = node.vote.open();
@@ -285,6 +289,7 @@ Result<wire::RingReply> answer(const NodeView& node, const wire::RingRequest& re
     if (!request.replication && wire::has_replication(ring))
         ring = wire::without_replication(std::move(ring));
     if (!request.rules && wire::has_rules(ring)) ring = wire::without_rules(std::move(ring));
+    if (!request.tags) ring = wire::without_tags(std::move(ring));
     return wire::RingReply{wire::encode(ring)};
 }
 
@@ -297,6 +302,9 @@ Result<wire::DrainReply> answer(const NodeView& node, const wire::DrainRequest& 
     if (request.step != wire::DrainStep::tell) {
         node.runtime.drain(request.step == wire::DrainStep::begin);
         if (node.runtime.drained) node.shards.flush_hints();
+        // The stop may follow sooner than gossip.
+        for (const Member& peer : node.runtime.routes.peers())
+            if (peer.id != node.runtime.self()) node.membership.greet(peer.id);
     }
     return wire::DrainReply{node.runtime.drained, node.shards.in_progress(),
                             static_cast<std::uint64_t>(node.shards.idle().count()) / 1000,

@@ -143,7 +143,7 @@ Result<wire::ThrottleReply> answer(const NodeView& node, const wire::ThrottleReq
 
 Result<wire::LimitMovesReply> answer(const NodeView& node, const wire::LimitMovesRequest& request) {
     auto done = check_rate(request.rate);
-    if (done) done = set_move_limit(node.runtime, request.rate);
+    if (done) done = set_move_limit(node.runtime, request);
     if (!done) return std::unexpected(done.error());
     return wire::LimitMovesReply{request.rate};
 }

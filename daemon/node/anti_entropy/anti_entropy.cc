@@ -288,10 +288,16 @@ std::optional<Turn> AntiEntropy::next_in_turn() {
         if (owner == runtime_.self() || !failure_detector_.healthy(owner) ||
             progress_.is_busy(partition))
             continue;
+        // A later change has taken the partition away again, so its copy need not become whole.
+        const auto is_abandoned = [&](const NodeId& node) {
+            return runtime_.routes.is_being_filled(node, partition) &&
+                   !runtime_.routes.is_owner(node, partition);
+        };
         // It would copy the partition at the limit of moves, and all other pairs would wait.
         const bool is_held =
             runtime_.throttle.move_limit() != 0 && moves_records(runtime_, partition, owner);
-        if (!is_held) return Turn{partition, owner};
+        if (!is_held && !is_abandoned(runtime_.self()) && !is_abandoned(owner))
+            return Turn{partition, owner};
     }
     return std::nullopt;
 }

@@ -30,19 +30,24 @@ std::size_t factor_of_run(const BackgroundThrottle& throttle, BackgroundThrottle
     return throttle.is_unlimited() ? run_factor : short_run_factor;
 }
 
-bool is_being_filled(const Routes& routes, const NodeId& node, std::uint16_t partition) {
-    return !routes.stable(partition) && routes.is_owner(node, partition) &&
-           !routes.is_synced(node, partition) &&
-           std::ranges::count(routes.lists(partition).front().owners, node) == 0;
+/// Returns whether a change of the ring is filling this node's copy.
+bool receives_copy(const NodeRuntime& runtime, std::uint16_t partition) {
+    return runtime.routes.is_being_filled(runtime.self(), partition) ||
+           runtime.catching_up.contains(partition);
 }
 
-/// A full disk asks for nothing. Nor does a copy that is filled at a limit, which would not hold
-/// for what others send; but somebody may wait for a single key.
-bool may_ask_for_rows(const NodeRuntime& runtime, const wire::ExchangeOffer& offer) {
-    if (runtime.load.refuse_writes) return false;
+/// A copy that a change fills asks its sources itself, at the limits of both. Rows that others send
+/// would pass those, unless the sender knows of the change. Somebody may wait for a single key.
+bool leaves_rows_to_move(const NodeRuntime& runtime, const wire::ExchangeOffer& offer) {
     const bool is_single_key = offer.last == offer.first + '\0';
-    return runtime.throttle.move_limit() == 0 || offer.hands_over || is_single_key ||
-           !is_being_filled(runtime.routes, runtime.self(), offer.partition);
+    if (offer.hands_over || is_single_key || !receives_copy(runtime, offer.partition)) return false;
+    return runtime.throttle.move_limit() != 0 || runtime.catching_up.contains(offer.partition) ||
+           !runtime.routes.is_owner(runtime.self(), offer.partition);
+}
+
+/// A full disk asks for nothing.
+bool may_ask_for_rows(const NodeRuntime& runtime, const wire::ExchangeOffer& offer) {
+    return !runtime.load.refuse_writes && !leaves_rows_to_move(runtime, offer);
 }
 
 /// Compares the rows that this node holds with those of the offer, side by side.
@@ -81,7 +86,8 @@ class Comparison {
     bool may_ask_ = may_ask_for_rows(runtime_, offer_);
     std::uint64_t step_bytes_ =
         runtime_.throttle.is_idle() ? max_bytes_given : max_bytes_beside_requests;
-    std::uint64_t max_bytes_ = std::min(step_bytes_, runtime_.throttle.burst_bytes(kind_));
+    std::uint64_t max_bytes_ = std::min({step_bytes_, runtime_.throttle.burst_bytes(kind_),
+                                         offer_.max_bytes == 0 ? UINT64_MAX : offer_.max_bytes});
     WallMs expired_by_ = runtime_.expired_by();
     std::size_t rows_ = 0;
     std::size_t bytes_ = 0;
@@ -242,10 +248,17 @@ std::size_t wire_bytes(const std::vector<wire::ExchangeState>& states) {
     return bytes;
 }
 
+std::size_t wire_bytes(const wire::ExchangeOffer& offer) {
+    std::size_t bytes = 0;
+    for (const wire::ExchangeItem& item : offer.items)
+        bytes += item.row.size() + item.digest.size();
+    return bytes;
+}
+
 bool moves_records(const NodeRuntime& runtime, std::uint16_t partition, const NodeId& partner) {
     const Routes& routes = runtime.routes;
-    return is_being_filled(routes, runtime.self(), partition) ||
-           is_being_filled(routes, partner, partition) || !routes.serves(partner, partition);
+    return receives_copy(runtime, partition) || routes.is_being_filled(partner, partition) ||
+           !routes.serves(partner, partition);
 }
 
 void answer_offer(NodeRuntime& runtime, LocalStore& store, const Offerer& from,
@@ -257,11 +270,16 @@ void answer_offer(NodeRuntime& runtime, LocalStore& store, const Offerer& from,
     reply.fence = runtime.fence.number();
     reply.status = takes_part(runtime, from, offer.partition);
     if (reply.status == wire::PeerStatusCode::ok &&
-        moves_records(runtime, offer.partition, from.node))
+        (offer.is_move || moves_records(runtime, offer.partition, from.node)))
         kind = BackgroundThrottle::Kind::serves_moves;
+    runtime.throttle.charge(kind, wire_bytes(offer), runtime.now.instant);
+    // The sender would fill this copy at its own rate. It tries again, and then finds little to
+    // send.
+    const bool hands_over_too_early = offer.hands_over && runtime.throttle.move_limit() != 0 &&
+                                      receives_copy(runtime, offer.partition);
     if (reply.status != wire::PeerStatusCode::ok) {
         // The reply below carries the status.
-    } else if (!knows_copies || !runtime.may(CopyUse::be_source)) {
+    } else if (!knows_copies || !runtime.may(CopyUse::be_source) || hands_over_too_early) {
         // It is unknown whether this copy counts. That ends soon, and must not be taken for a loss.
         reply.status = wire::PeerStatusCode::storage;
     } else if (offer.hands_over && runtime.load.refuse_writes) {

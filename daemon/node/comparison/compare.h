@@ -33,6 +33,7 @@ namespace dynamo {
 
 /// Returns the bytes that count for the limit of moves.
 [[nodiscard]] std::size_t wire_bytes(const std::vector<wire::ExchangeState>& states);
+[[nodiscard]] std::size_t wire_bytes(const wire::ExchangeOffer& offer);
 /// Returns whether one of the two nodes gains the partition, or the partner hands it over. Then
 /// a comparison moves its records, whatever it was begun for.
 [[nodiscard]] bool moves_records(const NodeRuntime& runtime, std::uint16_t partition,

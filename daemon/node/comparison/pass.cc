@@ -25,9 +25,10 @@ constexpr Duration min_tree_pause = std::chrono::milliseconds(5);
 constexpr Duration max_tree_pause = std::chrono::seconds(1);
 
 BackgroundThrottle::Kind kind_of(const NodeRuntime& runtime, const Turn& turn) {
-    // The limit of moves must not keep a copy missing.
-    const bool moves = turn.is_move() || (turn.purpose != Purpose::rebuild &&
-                                          moves_records(runtime, turn.partition, turn.partner));
+    // The limit of moves does not hold for a copy that this node has lost.
+    const bool moves =
+        turn.is_move() || runtime.catching_up.contains(turn.partition) ||
+        (turn.purpose != Purpose::rebuild && moves_records(runtime, turn.partition, turn.partner));
     return moves ? BackgroundThrottle::Kind::moves : BackgroundThrottle::Kind::exchange;
 }
 
@@ -231,6 +232,9 @@ Result<wire::ExchangeOffer> Pass::make_offer() {
     offer.first = first_;
     offer.hands_over = hands_over();
     offer.wants_run = fills_copy() && runtime_.throttle.is_free(kind_);
+    offer.is_move = kind_ == BackgroundThrottle::Kind::moves;
+    if (offer.is_move && runtime_.throttle.move_limit() != 0)
+        offer.max_bytes = runtime_.throttle.burst_bytes(kind_);
     const std::size_t factor =
         offer.wants_run && runtime_.throttle.is_unlimited() ? long_offer_factor : 1;
     const WallMs expired_by = runtime_.expired_by();
@@ -253,6 +257,7 @@ Result<wire::ExchangeOffer> Pass::make_offer() {
     const auto scanned = store_.scan_objects(offer.partition, offer.first, end_, visit);
     runtime_.throttle.spend(kind_, offer.items.size(), bytes, runtime_.now.instant);
     if (!scanned) return std::unexpected(scanned.error());
+    runtime_.throttle.charge(kind_, wire_bytes(offer), runtime_.now.instant);
     if (offer.last.empty()) offer.last = end_;
     return offer;
 }

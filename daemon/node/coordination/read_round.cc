@@ -240,6 +240,8 @@ void ReadRound::repair() {
         if (mark == joined_mark) continue;
         // The node's list may have ended since it answered: then it stores nothing for the key.
         if (!runtime.routes.serves(node, slot_.partition)) continue;
+        // Its move brings the key, within the limits that an operator has set.
+        if (runtime.routes.is_being_filled(node, slot_.partition)) continue;
         services_.runtime.counters.add("repairs.by_read");
         if (node == runtime.self())
             (void)services_.objects.merge_in(slot_, merged_, joined, stamp_);

@@ -140,8 +140,10 @@ bool Replica::on(const NodeId& from, std::uint64_t ring, const wire::RegisterRow
     NodeRuntime& runtime = services_.runtime;
     auto may = PeerStatusCode::not_owner;
     if (ask.partition < runtime.routes.partitions()) may = may_serve(ring, ask.partition, {});
-    runtime.send(from, may == PeerStatusCode::ok ? services_.registers.rows(ask)
-                                                 : wire::RegisterRowsReply{ask.id, may});
+    auto reply = may == PeerStatusCode::ok ? services_.registers.rows(ask)
+                                           : wire::RegisterRowsReply{ask.id, may};
+    services_.registers.move_limits().answering(ask, reply);
+    runtime.send(from, std::move(reply));
     return may != PeerStatusCode::not_owner;
 }
 

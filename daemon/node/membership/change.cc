@@ -114,8 +114,33 @@ std::optional<Member> former_member(const RingState& ring, const NodeId& id) {
     return {};
 }
 
+Result<void> check_note(const std::string& note) {
+    if (note.size() > max_note_octets)
+        return fail(Code::bad_request,
+                    "the note is longer than " + std::to_string(max_note_octets) + " bytes");
+    // What follows one would be read as a tag (libdynamo/wire/state_codec.h).
+    if (note.contains('\0')) return fail(Code::bad_request, "the note has a zero byte");
+    return {};
+}
+
+/// `out` may be repeated: the later note and caller count.
+Result<void> check_out_or_in(const RingState& ring, const MemberOp& change) {
+    const std::string& name = change.subject.name;
+    OutMembers out = out_members_to_be(ring);
+    if (change.kind == MemberOp::Kind::in && !out.contains(change.subject.id))
+        return fail(Code::refused, name + " is not out; see dyn-ring status");
+    if (change.kind == MemberOp::Kind::in) return {};
+    out[change.subject.id] = change;
+    const std::size_t left = members_to_be(ring).size() - out.size();
+    const std::size_t copies = replication_to_be(ring).copies;
+    if (left >= copies) return {};
+    return fail(Code::refused, "without " + name + ", only " + std::to_string(left) +
+                                   " members would hold partitions, and each key needs " +
+                                   std::to_string(copies) + "; join another node first");
+}
+
 /// Checks a discard of what is staged; `cancels`: of what the current ring has changed as well.
-Result<CheckedChange> check_discard(const RingState& ring, CheckedChange change, bool cancels) {
+Result<MemberOp> check_discard(const RingState& ring, MemberOp change, bool cancels) {
     change.kind = MemberOp::Kind::discard;
     if (!cancels) {
         if (staged(ring).empty()) return fail(Code::refused, "nothing is staged");
@@ -132,7 +157,7 @@ Replication replication_in(const wire::StageRequest& request) {
     return {request.copies, request.read_quorum, request.write_quorum};
 }
 
-Result<CheckedChange> check_replication(const RingState& ring, CheckedChange change) {
+Result<MemberOp> check_replication(const RingState& ring, MemberOp change) {
     if (auto valid = validate(change.replication); !valid) return std::unexpected(valid.error());
     if (change.replication == replication_to_be(ring))
         return fail(Code::refused, "the cluster has that N, R and W already");
@@ -155,16 +180,15 @@ bool is_staged(const RingState& ring, const wire::StageRequest& request) {
     if (last->kind == MemberOp::Kind::remove || last->kind == MemberOp::Kind::lost ||
         last->kind == MemberOp::Kind::forced)
         return true;
+    if (is_out_or_in(last->kind)) return last->note == request.note;
     const auto member = check_member(id, request);
     return member && *member == last->subject;
 }
 
-Result<CheckedChange> check_change(const RingState& ring, const wire::StageRequest& request) {
+Result<MemberOp> check_change(const RingState& ring, const wire::StageRequest& request) {
     const NodeId id = NodeId::from(request.node_id);
-    if (request.note.size() > max_note_octets)
-        return fail(Code::bad_request,
-                    "the note is longer than " + std::to_string(max_note_octets) + " bytes");
-    CheckedChange change{MemberOp::Kind{request.kind}, {}, request.note};
+    if (auto valid = check_note(request.note); !valid) return std::unexpected(valid.error());
+    MemberOp change{.kind = MemberOp::Kind{request.kind}, .note = request.note};
     if (request.kind == wire::stage_discard || request.kind == wire::stage_cancel)
         return check_discard(ring, std::move(change), request.kind == wire::stage_cancel);
     if (is_about_rule(change.kind)) {
@@ -195,6 +219,8 @@ Result<CheckedChange> check_change(const RingState& ring, const wire::StageReque
             [[fallthrough]];
         case MemberOp::Kind::remove:
         case MemberOp::Kind::set:
+        case MemberOp::Kind::out:
+        case MemberOp::Kind::in:
             if (!members.contains(id))
                 return fail(Code::refused,
                             "node " + id.brief() + " is no member, and not staged to join");
@@ -203,10 +229,13 @@ Result<CheckedChange> check_change(const RingState& ring, const wire::StageReque
             return fail(
                 Code::bad_request,
                 "kind must be 1 (add), 2 (remove), 3 (set), 4 (lost), 5 (discard), "
-                "6 (cancel), 7 (set a rule), 8 (remove a rule), 9 (replicate) or 10 (forced)");
+                "6 (cancel), 7 (set a rule), 8 (remove a rule), 9 (replicate), 10 (forced), "
+                "11 (out) or 12 (in)");
     }
     if (change.kind != MemberOp::Kind::add && change.kind != MemberOp::Kind::set) {
         change.subject = members.at(id);
+        if (!is_out_or_in(change.kind)) return change;
+        if (auto may = check_out_or_in(ring, change); !may) return std::unexpected(may.error());
         return change;
     }
     auto member = check_member(id, request);
@@ -216,6 +245,20 @@ Result<CheckedChange> check_change(const RingState& ring, const wire::StageReque
         return std::unexpected(unique.error());
     change.subject = std::move(*member);
     return change;
+}
+
+Result<std::set<NodeId>> check_out(const RingState& ring, const wire::CommitOutRequest& request) {
+    if (auto valid = check_note(request.note); !valid) return std::unexpected(valid.error());
+    std::set<NodeId> out;
+    for (const Bytes& bytes : request.out) {
+        const NodeId id = NodeId::from(bytes);
+        if (!std::ranges::binary_search(ring.head().members, id, {}, &Member::id))
+            return fail(Code::refused, "node " + id.brief() + " is no member");
+        out.insert(id);
+    }
+    if (out == ids_of_out(ring, ring.head()))
+        return fail(Code::refused, "exactly these members are out already");
+    return out;
 }
 
 }  // namespace dynamo

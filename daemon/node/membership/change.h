@@ -5,28 +5,23 @@
 // Errors:  bad_request: the request is not valid; refused: the ring does not allow it
 #pragma once
 
-#include <map>
-#include <string>
+#include <set>
 
 #include "libdynamo/ring/ring.h"
 #include "libdynamo/wire/client_messages.h"
 
 namespace dynamo {
 
-struct CheckedChange {
-    MemberOp::Kind kind = MemberOp::Kind::add;
-    Member subject;
-    std::string note;
-    std::map<NodeId, std::uint64_t> kept{};  ///< only for a discard
-    PrefixRule rule{};                       ///< only for a change of a rule
-    Replication replication{};               ///< only for a change of N, R and W
-};
-
 /// Returns whether exactly this change is staged already: a client that got no reply sends its
 /// request again.
 [[nodiscard]] bool is_staged(const RingState& ring, const wire::StageRequest& request);
 
-[[nodiscard]] Result<CheckedChange> check_change(const RingState& ring,
-                                                 const wire::StageRequest& request);
+/// Returns the operation, without its issuer, number, time and caller.
+[[nodiscard]] Result<MemberOp> check_change(const RingState& ring,
+                                            const wire::StageRequest& request);
+
+/// Returns the members that are to be out.
+[[nodiscard]] Result<std::set<NodeId>> check_out(const RingState& ring,
+                                                 const wire::CommitOutRequest& request);
 
 }  // namespace dynamo

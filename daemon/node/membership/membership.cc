@@ -22,6 +22,7 @@ constexpr std::size_t max_refusals_told = 64;
 /// Nodes that were forced out are looked for in one of so many rounds of gossip, for this long.
 constexpr unsigned rounds_per_look = 10;
 constexpr WallMs looks_for_ms = WallMs{30} * 24 * 3600 * 1000;
+constexpr const char* out_and_in = "out and in; upgrade it first";
 
 wire::Warning shut_out_warning() {
     return {
@@ -49,7 +50,7 @@ bool concerns(const RingState& ring, const NodeId& node) {
 }
 
 /// Returns whether the planned epoch has this change of a rule already.
-bool has_effect(const CheckedChange& change, const RingState& ring, const Epoch& planned) {
+bool has_effect(const MemberOp& change, const RingState& ring, const Epoch& planned) {
     const auto rule_in = [&](const Epoch& epoch) {
         const auto rule = std::ranges::find(epoch.rules, change.rule.prefix, &PrefixRule::prefix);
         return rule == epoch.rules.end() ? std::nullopt : std::optional(*rule);
@@ -398,7 +399,8 @@ wire::GossipDigest Membership::root_message(const NodeId& to) {
             microseconds_of(runtime_.now.instant),
             runtime_.cluster_time.echo_for(to, runtime_.now.instant),
             runtime_.passed_by_most(),
-            runtime_.token_lead_ms};
+            runtime_.token_lead_ms,
+            runtime_.drained};
 }
 
 // ---------------------------------------------------------------------------------------- adopting
@@ -497,33 +499,25 @@ Result<wire::StageReply> Membership::stage(const wire::StageRequest& request) {
     if (auto member = check_joined(); !member) return std::unexpected(member.error());
     DYN_CHECK(!is_saving_change());
     if (is_staged(*ring_, request)) return wire::StageReply{staged(*ring_).size()};
+    // Whatever else is wrong with it, the upgrade has to come first.
+    if (is_out_or_in(MemberOp::Kind{request.kind}))
+        if (auto all_follow = check_all_follow(out_and_in); !all_follow)
+            return std::unexpected(all_follow.error());
     auto change = check_change(*ring_, request);
     if (!change) return std::unexpected(change.error());
     if (auto all_read = check_releases(change->kind); !all_read)
         return std::unexpected(all_read.error());
     RingState next = *latest();
-    if (is_about_rule(change->kind))
-        stage_rule(next, runtime_.self(), change->kind, change->rule, std::move(change->note),
-                   runtime_.now.wall_ms);
-    else if (change->kind == MemberOp::Kind::replicate)
-        stage_replication(next, runtime_.self(), change->replication, std::move(change->note),
-                          runtime_.now.wall_ms);
-    else if (change->kind == MemberOp::Kind::discard)
-        stage_discard(next, runtime_.self(), change->kept, std::move(change->note),
-                      runtime_.now.wall_ms);
-    else
-        dynamo::stage(next, runtime_.self(), change->kind, change->subject, std::move(change->note),
-                      runtime_.now.wall_ms);
+    change->issuer = runtime_.self();
+    change->caller = caller_to_keep(request.caller);
+    dynamo::stage(next, std::move(*change), runtime_.now.wall_ms);
     adopt(std::move(next), Source::this_node);
     return wire::StageReply{staged(*latest()).size()};
 }
 
 Result<std::string> Membership::stage_at_once(const wire::CommitRuleRequest& request) {
-    if (auto member = check_joined(); !member) return std::unexpected(member.error());
-    if (request.ring != ring_->head().number)
-        return fail(Code::stale_plan, "the present ring is " +
-                                          std::to_string(ring_->head().number) + ", not " +
-                                          std::to_string(request.ring) + "; try again");
+    if (auto present = check_present(request.ring); !present)
+        return std::unexpected(present.error());
     const auto kind = request.remove ? MemberOp::Kind::remove_rule : MemberOp::Kind::set_rule;
     auto change = check_change(without_staged(*ring_), {.kind = std::to_underlying(kind),
                                                         .note = request.note,
@@ -538,14 +532,56 @@ Result<std::string> Membership::stage_at_once(const wire::CommitRuleRequest& req
         return wire::plan_id(*left);
     DYN_CHECK(!is_saving_change());
     RingState next = *latest();
-    stage_rule(next, rule_issuer(next, runtime_.self()), kind, change->rule,
-               std::move(change->note), runtime_.now.wall_ms);
+    change->issuer = rule_issuer(next, runtime_.self());
+    change->caller = caller_to_keep(request.caller);
+    dynamo::stage(next, std::move(*change), runtime_.now.wall_ms);
     const auto epoch = plan_rules(next, head_);
     if (!epoch) return std::unexpected(epoch.error());
     if (auto fits = check_nesting(rules_to_be(next)); !fits)
         return fail(Code::refused, "with what is staged, " + fits.error().message);
     adopt(std::move(next), Source::this_node);
     return wire::plan_id(*epoch);
+}
+
+Result<std::string> Membership::stage_at_once(const wire::CommitOutRequest& request) {
+    if (auto present = check_present(request.ring); !present)
+        return std::unexpected(present.error());
+    const auto out = check_out(*ring_, request);
+    if (!out) return std::unexpected(out.error());
+    if (auto all_follow = check_all_follow(out_and_in); !all_follow)
+        return std::unexpected(all_follow.error());
+    DYN_CHECK(!is_saving_change());
+    RingState next = *latest();
+    stage_out(next, runtime_.self(), *out,
+              {.note = request.note, .caller = caller_to_keep(request.caller)},
+              runtime_.now.wall_ms);
+    const auto epoch = plan_out(next, head_);
+    if (!epoch) return std::unexpected(epoch.error());
+    std::string id = wire::plan_id(*epoch);
+    if (next != *latest()) adopt(std::move(next), Source::this_node);
+    return id;
+}
+
+Result<void> Membership::check_present(std::uint64_t ring) const {
+    if (auto member = check_joined(); !member) return member;
+    if (ring == ring_->head().number) return {};
+    return fail(Code::stale_plan, "the present ring is " + std::to_string(ring_->head().number) +
+                                      ", not " + std::to_string(ring) + "; try again");
+}
+
+/// An older member would show it to its clients as a part of the note.
+std::string Membership::caller_to_keep(const std::string& caller) const {
+    const bool is_text = caller.find('\0') == std::string::npos;
+    return is_text && runtime_.who_lacks(wire::Stores::targets) == nullptr ? caller : "";
+}
+
+/// A member that was not heard may be the one that is to go out. If it is older, it can still read
+/// the ring.
+Result<void> Membership::check_all_follow(const std::string& what) const {
+    const NodeId* const behind = runtime_.who_lacks(wire::Stores::targets);
+    if (behind == nullptr) return {};
+    return fail(Code::refused,
+                runtime_.name_of(*behind) + " runs an older release, which cannot follow " + what);
 }
 
 Result<void> Membership::check_releases(MemberOp::Kind kind) {
@@ -582,7 +618,9 @@ Result<Epoch> Membership::proposed(const wire::CommitRequest& request) const {
         return fail(Code::stale_plan, "nothing is staged: plan " + quote(request.plan) +
                                           " was committed or discarded; see dyn-ring history");
     auto epoch = joined() ? plan_rules(*latest(), head_) : planned();
-    if (!epoch || wire::plan_id(*epoch) != request.plan) epoch = planned();
+    const auto is_meant = [&] { return epoch && wire::plan_id(*epoch) == request.plan; };
+    if (!is_meant() && joined()) epoch = plan_out(*latest(), head_);
+    if (!is_meant()) epoch = planned();
     if (!epoch) return epoch;
     if (const std::string present = wire::plan_id(*epoch); present != request.plan)
         return fail(Code::stale_plan, "the present plan is " + present + ", not " +
@@ -684,7 +722,12 @@ Result<Epoch> Membership::planned() const {
     if (staged(*latest()).empty())
         return fail(Code::refused,
                     "nothing is staged; stage a change first: dyn-ring join ADDRESS");
-    return dynamo::plan(*latest(), head_);
+    auto epoch = dynamo::plan(*latest(), head_);
+    if (!epoch || !is_new_target(*latest(), *epoch)) return epoch;
+    const auto all_follow = check_all_follow(
+        "a new target while a change is under way: wait for its end (dyn-ring wait), take it back "
+        "(dyn-ring cancel), or upgrade that node");
+    return all_follow ? epoch : std::unexpected(all_follow.error());
 }
 
 Result<void> Membership::check_joined() const {

@@ -106,6 +106,7 @@ class Membership final : public BackgroundPart {
     [[nodiscard]] Result<wire::StageReply> stage(const wire::StageRequest& request);
     /// Adds the rule to the history, and returns the id of the plan that commits it alone.
     [[nodiscard]] Result<std::string> stage_at_once(const wire::CommitRuleRequest& request);
+    [[nodiscard]] Result<std::string> stage_at_once(const wire::CommitOutRequest& request);
     [[nodiscard]] Result<wire::PlanReply> plan() const;
     /// Returns the complete ring that a commit asks for, based on the current ring.
     [[nodiscard]] Result<Epoch> proposed(const wire::CommitRequest& request) const;
@@ -167,6 +168,10 @@ class Membership final : public BackgroundPart {
     [[nodiscard]] Result<void> check_joined() const;
     /// Returns an error unless every member is known to read rings with such a change.
     [[nodiscard]] Result<void> check_releases(MemberOp::Kind kind);
+    /// Refuses with the name of a member before release 0.18, and `what` it cannot follow.
+    [[nodiscard]] Result<void> check_all_follow(const std::string& what) const;
+    [[nodiscard]] Result<void> check_present(std::uint64_t ring) const;
+    [[nodiscard]] std::string caller_to_keep(const std::string& caller) const;
     /// Returns whether a forced removal has decided between the two states.
     [[nodiscard]] bool settle_precedence(const wire::PeerEnvelope& from, RingState& theirs,
                                          bool answer_wanted);

@@ -77,6 +77,12 @@ void Vote::commit(const Operator& who, const wire::CommitRuleRequest& request, D
     commit(who, wire::CommitRequest{std::move(*plan)}, timeout);
 }
 
+void Vote::commit(const Operator& who, const wire::CommitOutRequest& request, Duration timeout) {
+    auto plan = proposal_ ? is_committing() : members_.stage_at_once(request);
+    if (!plan) return outcomes_.push_back({who, std::unexpected(plan.error())});
+    commit(who, wire::CommitRequest{std::move(*plan)}, timeout);
+}
+
 void Vote::propose(Bytes plan, std::optional<Operator> who, Instant deadline) {
     // Only the attempt to complete another vote gives way: an operator waits for the outcome.
     DYN_CHECK(!proposal_ || !proposal_->who);

@@ -52,11 +52,12 @@ class Vote final : public BackgroundPart {
     /// Restores what this node has promised and accepted.
     void recall(wire::Ballots ballots);
 
+    enum class Commits : std::uint8_t { staged, rule, out };
     /// The operator's request that waits for the outcome of a commit.
     struct Operator {
         ClientHandle client = 0;
         std::uint64_t request = 0;
-        bool commits_rule = false;
+        Commits commits = Commits::staged;
     };
     struct Outcome {
         Operator who;
@@ -65,6 +66,7 @@ class Vote final : public BackgroundPart {
     /// Commits a plan for an operator. The result is among the outcomes, at once or later.
     void commit(const Operator& who, const wire::CommitRequest& request, Duration timeout);
     void commit(const Operator& who, const wire::CommitRuleRequest& request, Duration timeout);
+    void commit(const Operator& who, const wire::CommitOutRequest& request, Duration timeout);
     [[nodiscard]] std::vector<Outcome> take_outcomes() { return std::exchange(outcomes_, {}); }
     void on(const wire::PeerEnvelope& from, const wire::VoteAsk& ask);
     void on(const NodeId& from, const wire::VoteReply& reply);

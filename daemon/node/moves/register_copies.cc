@@ -78,6 +78,7 @@ void RegisterCopies::follow() {
 // ------------------------------------------------------------------------------------------- work
 
 void RegisterCopies::tick() {
+    voter_.move_limits().pay();
     for (const auto& [key, done] : turns_.take_carried()) {
         const auto at = jobs_.find(runtime_.routes.partition_of(position_of(key)));
         if (at != jobs_.end() && at->second.move) at->second.move->on_round_ended(key, done);
@@ -166,6 +167,7 @@ void RegisterCopies::on(const NodeId& from, const wire::RegisterRowsAsk& ask) {
 }
 
 void RegisterCopies::on(const NodeId& from, const wire::RegisterRowsReply& reply) {
+    voter_.move_limits().heard(from, reply);
     for (auto& [partition, job] : jobs_) {
         if (job.move && job.move->on(from, reply)) return;
         const auto source = job.sources.find(from);
@@ -232,7 +234,8 @@ double RegisterCopies::partitions_left() const {
 }
 
 Instant RegisterCopies::wake_at() const {
-    if (!carried_.empty() || turns_.has_carried() || followed_ != lost_.noted())
+    if (!carried_.empty() || turns_.has_carried() || followed_ != lost_.noted() ||
+        voter_.move_limits().has_unpaid())
         return runtime_.now.instant;
     Instant wake = Instant::max();
     if (!runtime_.may(CopyUse::store) || runtime_.storage.is_incomplete(Table::notes()))

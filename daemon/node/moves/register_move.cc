@@ -1,7 +1,6 @@
 #include "daemon/node/moves/register_move.h"
 
 #include <algorithm>
-#include <cmath>
 #include <utility>
 
 #include "daemon/node/local/record.h"
@@ -53,9 +52,9 @@ void RegisterMove::advance(std::vector<Bytes>& rounds) {
 double RegisterMove::share_left() const {
     if (is_done()) return 0;
     if (first_.size() < position_bytes) return 1;
-    constexpr int hash_bits = 64;
-    const double reached = std::ldexp(static_cast<double>(big_endian_at(first_, 0)), -hash_bits) *
-                           runtime_.routes.partitions();
+    constexpr double hashes = 0x1p64;
+    const double reached =
+        static_cast<double>(big_endian_at(first_, 0)) / hashes * runtime_.routes.partitions();
     return std::clamp(partition_ + 1 - reached, 0.0, 1.0);
 }
 
@@ -75,7 +74,8 @@ void RegisterMove::read() {
 void RegisterMove::wait_for_throttle() {
     const Instant now = runtime_.now.instant;
     constexpr auto kind = BackgroundThrottle::Kind::moves;
-    wake_at_ = runtime_.throttle.ready(kind, now);
+    wake_at_ = std::max(runtime_.throttle.ready(kind, now),
+                        voter_.move_limits().ready_at(runtime_.routes.serving(partition_)));
     if (wake_at_ > now) return;
     std::size_t bytes = 0;
     for (const wire::RegisterRow& row : page_.chosen) bytes += row.value.object.size();
@@ -123,6 +123,8 @@ wire::RegisterRowsAsk RegisterMove::question() const {
     ask.base = runtime_.routes.base(partition_);
     const std::size_t room = runtime_.share_of(runtime_.options.max_register_bytes);
     ask.max_bytes = std::clamp<std::size_t>(room / pages_in_memory, 1, max_moved_page_bytes);
+    ask.max_bytes = std::min(ask.max_bytes,
+                             voter_.move_limits().page_bytes(runtime_.routes.serving(partition_)));
     ask.leads = has_rows_;
     ask.is_done = is_done();
     if (stage_ == Stage::storing) ask.chosen = page_.chosen;

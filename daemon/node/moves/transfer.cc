@@ -18,18 +18,6 @@ constexpr Duration gathers_for = std::chrono::milliseconds(50);
 /// How often to check whether the joining owners are complete.
 constexpr Duration looks_every = std::chrono::milliseconds(250);
 
-/// A joining owner that is not heard for this long is down; one that only answers late is still
-/// copying.
-constexpr Duration is_down_after = std::chrono::seconds(10);
-
-/// Returns whether the node had a copy before the partition began to move: owners in a later list
-/// may still be copying.
-bool was_owner(const Routes& routes, const NodeId& node, std::uint16_t partition) {
-    const auto& lists = routes.lists(partition);
-    return lists.size() > 1 &&
-           std::ranges::find(lists.front().owners, node) != lists.front().owners.end();
-}
-
 }  // namespace
 
 // ------------------------------------------------------------------------------ following the ring
@@ -65,9 +53,21 @@ void Transfer::follow_gains() {
                 .rests_until = runtime_.now.instant,
                 .comes = lacked || !was_owner(routes, runtime_.self(), partition)};
     }
+    has_urgent_gain_ = false;
+    for (auto& [partition, gain] : gains) {
+        gain.is_urgent = lacks_a_copy(partition);
+        has_urgent_gain_ = has_urgent_gain_ || gain.is_urgent;
+    }
     gains_.swap(gains);
     find_lacking(gains);
     for (auto& [partition, gain] : gains_) look_if_copied(partition, gain);
+}
+
+/// Returns whether an owner that had the partition is down or lost.
+bool Transfer::lacks_a_copy(std::uint16_t partition) const {
+    return !std::ranges::all_of(
+        runtime_.routes.lists(partition).front().owners,
+        [this](const NodeId& owner) { return failure_detector_.healthy(owner); });
 }
 
 /// Any stage may go back to `copying`. A report that the ring has not taken is made again.
@@ -86,6 +86,11 @@ void Transfer::look_if_copied(std::uint16_t partition, Gain& gain) {
         advance(gain, Stage::copied);
         seal_at_ = std::min(seal_at_, runtime_.now.instant + gathers_for);
     }
+}
+
+void Transfer::on(const NodeId& from, const wire::CopiesMade& message) {
+    if (new_owners_.on(from, message) && !gains_.empty())
+        seal_at_ = std::min(seal_at_, runtime_.now.instant);
 }
 
 void Transfer::on_registers(std::uint16_t partition, std::uint64_t version) {
@@ -201,6 +206,14 @@ std::vector<NodeId> Transfer::sources(std::uint16_t partition, const Gain& gain)
             if (owner != runtime_.self() && !progress_.has_copied(partition, owner, gain.mark) &&
                 !runtime_.routes.is_lost(owner) && std::ranges::find(nodes, owner) == nodes.end())
                 nodes.push_back(owner);
+    // The first one sends nearly all data, and traffic between zones is slow or costs money.
+    const Routes& routes = runtime_.routes;
+    const Member* const self = routes.find(runtime_.self());
+    std::ranges::stable_partition(nodes, [&](const NodeId& node) {
+        const Member* const source = routes.find(node);
+        return was_owner(routes, node, partition) && source != nullptr && self != nullptr &&
+               source->zone == self->zone;
+    });
     return nodes;
 }
 
@@ -215,8 +228,10 @@ std::vector<NodeId> Transfer::takers(std::uint16_t partition, const Leave& leave
 
 std::optional<Turn> Transfer::next() {
     // A full disk accepts no data. It still hands partitions over, because that makes room.
-    if (!runtime_.load.refuse_writes)
-        if (auto turn = next_gain()) return turn;
+    if (!runtime_.load.refuse_writes) {
+        if (auto turn = next_gain(true)) return turn;
+        if (auto turn = next_gain(false)) return turn;
+    }
     auto turn = next_leave();
     follow_handover(turn);
     return turn;
@@ -228,13 +243,14 @@ void Transfer::follow_handover(const std::optional<Turn>& next) {
     handover_ = runs ? Handover::running : Handover::stalled;
 }
 
-std::optional<Turn> Transfer::next_gain() {
+std::optional<Turn> Transfer::next_gain(bool is_urgent) {
+    if (is_urgent && !has_urgent_gain_) return std::nullopt;
     auto at = gains_.lower_bound(gain_at_);
     for (std::size_t looked = 0; looked < gains_.size(); ++looked, ++at) {
         if (at == gains_.end()) at = gains_.begin();
         auto& [partition, gain] = *at;
-        if (gain.rests_until > runtime_.now.instant || gain.stage != Stage::copying ||
-            progress_.is_busy(partition))
+        if (gain.is_urgent != is_urgent || gain.rests_until > runtime_.now.instant ||
+            gain.stage != Stage::copying || progress_.is_busy(partition))
             continue;
         std::vector<NodeId> nodes = sources(partition, gain);
         // An owner may be up and still not answer this request, so the one that failed last comes
@@ -390,39 +406,24 @@ bool Transfer::is_emptied(bool holds_nothing) {
     return release_.state() == CommitState::done;
 }
 
-bool Transfer::is_down(const NodeId& node) const {
-    if (failure_detector_.healthy(node)) return false;
-    const std::int64_t silence = failure_detector_.silence_us(node);
-    return silence < 0 || Duration(silence) >= is_down_after;
-}
-
-/// A list counts as soon as W of its owners are complete. Owners that had the data all along could
-/// reach that at once. Then the joining owner would count without data, and one copy less could be
-/// read until it has copied everything. No node waits for an owner that is down.
-bool Transfer::is_awaited(std::uint16_t partition) const {
-    const Routes& routes = runtime_.routes;
-    if (!was_owner(routes, runtime_.self(), partition)) return false;
-    return std::ranges::any_of(routes.owners(partition), [&](const NodeId& owner) {
-        return owner != runtime_.self() && !was_owner(routes, owner, partition) &&
-               !routes.is_synced(owner, partition) && !is_down(owner);
-    });
-}
-
 /// A partition that is reported as complete must survive a crash, like an acknowledged write. So
 /// it is reported only after its commit has succeeded.
 void Transfer::seal() {
     DYN_CHECK(runtime_.may(CopyUse::store));
     seal_at_ = Instant::max();
     std::vector<Gain*> ready;
+    std::vector<std::uint16_t> copied;
     for (auto& [partition, gain] : gains_) {
         if (gain.stage != Stage::copied) continue;
         const auto carried = registers_.find(partition);
         const bool lacks_registers = carried == registers_.end() || carried->second != gain.version;
-        if (lacks_registers || is_awaited(partition))
+        if (!lacks_registers) copied.push_back(partition);
+        if (lacks_registers || new_owners_.are_awaited(partition))
             seal_at_ = runtime_.now.instant + looks_every;
         else
             ready.push_back(&gain);
     }
+    new_owners_.tell(copied);
     if (ready.empty()) return;
     if (!put_down()) {
         seal_at_ = runtime_.now.instant + between_tries;

@@ -3,7 +3,7 @@
 //     gain    an owner of the newest list ◄── compares with a transfer quorum of the owners of each
 //             older list in force; all copied ──► noted in the ring: complete here
 //     keep    an owner of an older list and of the newest: as a gain, and noted when the joining
-//             owners are complete, or down: until then the older lists, which have it all, stay
+//             owners are complete, or down (new_owners.h)
 //     leave   a node in no list in force ──► compares with every owner of the newest list, each of
 //             which confirms what it is sent ──► dropped here
 //
@@ -50,6 +50,7 @@
 #include "daemon/node/comparison/progress.h"
 #include "daemon/node/local/local_stores.h"
 #include "daemon/node/moves/awaited_commit.h"
+#include "daemon/node/moves/new_owners.h"
 #include "daemon/node/runtime/background_part.h"
 #include "daemon/node/runtime/failure_detector.h"
 #include "daemon/node/runtime/runtime.h"
@@ -64,12 +65,16 @@ class Transfer final : public BackgroundPart {
           stores_(stores),
           failure_detector_(failure_detector),
           progress_(progress),
+          new_owners_(runtime, failure_detector),
           seal_(runtime.outbox),
           drop_(runtime.outbox),
           release_(runtime.outbox) {}
 
     /// The lists of owners may have changed. Call it at start too.
     void on_ring() override;
+    void on_new_ring() override { new_owners_.on_new_ring(); }
+    /// The sender has this node's ring.
+    void on(const NodeId& from, const wire::CopiesMade& message);
     /// The registers of a partition were written anew by all lists in force, the newest of which
     /// has this version (daemon/node/moves/register_copies.h).
     void on_registers(std::uint16_t partition, std::uint64_t version);
@@ -128,6 +133,7 @@ class Transfer final : public BackgroundPart {
         Instant rests_until;
         bool comes = true;  ///< this node has no earlier copy that counts
         Stage stage = Stage::copying;
+        bool is_urgent = false;  ///< a copy is missing, so it goes before those that only move
     };
     struct Leave {
         Instant since;              ///< when it dropped out of the last list in force
@@ -169,14 +175,12 @@ class Transfer final : public BackgroundPart {
     void follow_leaves();
     void find_lacking(const std::map<std::uint16_t, Gain>& before);
     void look_if_copied(std::uint16_t partition, Gain& gain);
-    /// Returns whether a joining owner is still copying what this node had before.
-    [[nodiscard]] bool is_awaited(std::uint16_t partition) const;
-    [[nodiscard]] bool is_down(const NodeId& node) const;
+    [[nodiscard]] bool lacks_a_copy(std::uint16_t partition) const;
     [[nodiscard]] bool has_records(std::uint16_t partition);
     [[nodiscard]] bool is_enough(std::uint16_t partition, const Gain& gain) const;
     [[nodiscard]] std::vector<NodeId> sources(std::uint16_t partition, const Gain& gain) const;
     [[nodiscard]] std::vector<NodeId> takers(std::uint16_t partition, const Leave& leave) const;
-    [[nodiscard]] std::optional<Turn> next_gain();
+    [[nodiscard]] std::optional<Turn> next_gain(bool is_urgent);
     [[nodiscard]] std::optional<Turn> next_leave();
     [[nodiscard]] bool has_gone() const;
     [[nodiscard]] bool is_confirmed(std::uint16_t partition, const Leave& leave) const;
@@ -188,11 +192,13 @@ class Transfer final : public BackgroundPart {
     LocalStores& stores_;
     FailureDetector& failure_detector_;
     Progress& progress_;
+    NewOwners new_owners_;
     std::map<std::uint16_t, Gain> gains_;
     std::map<std::uint16_t, std::uint64_t> registers_;  ///< versions that on_registers() told
     std::map<std::uint16_t, Leave> leaves_;
     std::set<std::uint16_t> served_;  ///< when on_ring() was last called
     std::uint16_t gain_at_ = 0;       ///< the partition that is tried first
+    bool has_urgent_gain_ = false;
     std::set<std::uint16_t> lacking_;
     std::vector<std::uint16_t> unreported_;  ///< have reached `committed` since take_complete()
     Instant seal_at_ = Instant::max();

@@ -31,6 +31,7 @@ Result<void> Rebuilds::on_ring(RingAdoption came) {
     if (!runtime_.is_in_ring) {
         rebuilds_.clear();
         runtime_.rebuilding.clear();
+        runtime_.catching_up.clear();
         notes_unread_ = notes_due_ = false;
         is_new_ = runtime_.routes.number() == 0;
         was_out_ = true;
@@ -313,6 +314,7 @@ void Rebuilds::compared(std::uint16_t partition) {
     tell_if_lost(partition, at->second);
     rebuilds_.erase(at);
     runtime_.rebuilding.erase(partition);
+    runtime_.catching_up.erase(partition);
     transfer_.on_rebuilt();
     notes_due_ = true;
     if (rebuilds_.empty()) runtime_.log(Severity::info, "all partitions are rebuilt");
@@ -321,6 +323,9 @@ void Rebuilds::compared(std::uint16_t partition) {
 void Rebuilds::close_to_reads() {
     runtime_.rebuilding.clear();
     for (const auto& [partition, rebuild] : rebuilds_) runtime_.rebuilding.insert(partition);
+    runtime_.catching_up.clear();
+    for (const auto& [partition, rebuild] : rebuilds_)
+        if (rebuild.own == OwnCopy::kept) runtime_.catching_up.insert(partition);
     transfer_.on_rebuilt();
 }
 

@@ -472,8 +472,10 @@ wire::RegisterRowsReply RegisterVoter::rows(const wire::RegisterRowsAsk& ask) {
     reply.has_same_lists = has_same_lists(runtime_.routes, ask);
     Result<Page> page;
     if (ask.chosen.empty() && !ask.is_done) {
-        const bool is_shorter = ask.max_bytes > 0 && ask.max_bytes < page_bytes;
-        page = read_page(ask.partition, {ask.first, {}}, is_shorter ? ask.max_bytes : page_bytes);
+        std::uint64_t max_bytes = page_bytes;
+        if (ask.max_bytes > 0)
+            max_bytes = std::min({max_bytes, ask.max_bytes, move_limits_.page_bytes()});
+        page = read_page(ask.partition, {ask.first, {}}, max_bytes);
     } else if (reply.has_same_lists && may_vote(ask.partition)) {
         if (auto stored = store_chosen(ask); !stored) page = std::unexpected(stored.error());
     }

@@ -39,6 +39,7 @@
 
 #include "daemon/node/local/local_store.h"
 #include "daemon/node/registers/gc.h"
+#include "daemon/node/registers/move_limits.h"
 #include "daemon/node/registers/unpublished.h"
 #include "daemon/node/runtime/runtime.h"
 
@@ -92,6 +93,7 @@ class RegisterVoter {
     /// Decides as a voter. The caller has checked that it serves the partition, by the same ring.
     [[nodiscard]] wire::RegisterReply answer(const wire::RegisterAsk& ask);
     [[nodiscard]] wire::RegisterRowsReply rows(const wire::RegisterRowsAsk& ask);
+    [[nodiscard]] MoveLimits& move_limits() { return move_limits_; }
 
     struct Page {
         std::vector<wire::RegisterRow> rows;  ///< also those with only a promise
@@ -160,6 +162,7 @@ class RegisterVoter {
     [[nodiscard]] std::uint64_t deleted_round(const RecordLocation& slot);
 
     NodeRuntime& runtime_;
+    MoveLimits move_limits_{runtime_};
     LocalStore& objects_;
     UnpublishedRegisters unpublished_;
     RegisterGc gc_;

@@ -55,6 +55,10 @@ void BackgroundThrottle::spend(Kind kind, std::size_t records, std::size_t bytes
 void BackgroundThrottle::moved(Kind kind, std::size_t bytes, Instant now) {
     advance(now);
     if (kind == Kind::moves) window_[present_].moved_bytes += bytes;
+    charge(kind, bytes, now);
+}
+
+void BackgroundThrottle::charge(Kind kind, std::size_t bytes, Instant now) {
     if (has_own_limit(kind)) move_account(kind, now).debt += static_cast<double>(bytes);
 }
 

@@ -89,6 +89,8 @@ class BackgroundThrottle {
     [[nodiscard]] std::uint64_t move_limit() const { return move_limit_; }
     /// A move has sent or received states.
     void moved(Kind kind, std::size_t bytes, Instant now);
+    /// A move has sent or received bytes that count for its limit, but are no progress.
+    void charge(Kind kind, std::size_t bytes, Instant now);
     /// Returns the bytes per second that Kind::moves has moved, in the last seconds.
     [[nodiscard]] std::uint64_t move_rate(Instant now);
     /// Returns how many bytes the kind may move before they are paid for.

@@ -28,6 +28,7 @@ bool FailureDetector::heard(const NodeId& node, bool is_answer) {
     }
     known->last_answer = runtime_.now.instant;
     if (suspects_.erase(node) == 0) return false;
+    known->healthy_since = runtime_.now.instant;
     runtime_.log(Severity::info, runtime_.name_of(node) + " answers again");
     return true;
 }
@@ -127,6 +128,13 @@ std::int64_t FailureDetector::silence_us(const NodeId& node) const {
     return (runtime_.now.instant - at->second.last_heard).count();
 }
 
+std::optional<Duration> FailureDetector::healthy_for(const NodeId& node) const {
+    const auto at = peers_.find(node);
+    if (at == peers_.end()) return std::nullopt;
+    return at->second.healthy_since.transform(
+        [this](Instant since) { return runtime_.now.instant - since; });
+}
+
 std::uint64_t FailureDetector::run_of(const NodeId& node) const {
     const auto at = peers_.find(node);
     return at == peers_.end() ? 0 : at->second.run;
@@ -144,6 +152,15 @@ bool FailureDetector::drained(const NodeId& node) const {
 
 void FailureDetector::set_drained(const NodeId& node, bool drained) {
     if (Peer* const known = peer(node)) known->drained = drained;
+}
+
+bool FailureDetector::is_stop_announced(const NodeId& node) const {
+    const auto at = peers_.find(node);
+    return at != peers_.end() && at->second.is_stop_announced;
+}
+
+void FailureDetector::set_stop_announced(const NodeId& node, bool is) {
+    if (Peer* const known = peer(node)) known->is_stop_announced = is;
 }
 
 Pressure FailureDetector::pressure_of(const NodeId& node) const {

@@ -58,6 +58,8 @@ class FailureDetector final : public BackgroundPart {
     [[nodiscard]] std::optional<Instant> first_probe_of(const NodeId& node) const;
     /// Returns the microseconds since the node was last heard; -1 if it never was.
     [[nodiscard]] std::int64_t silence_us(const NodeId& node) const;
+    /// Returns the time since the last suspicion of the node has ended; none if none has.
+    [[nodiscard]] std::optional<Duration> healthy_for(const NodeId& node) const;
 
     /// Returns the process run that the node's envelopes name; 0 if unknown.
     [[nodiscard]] std::uint64_t run_of(const NodeId& node) const;
@@ -71,6 +73,9 @@ class FailureDetector final : public BackgroundPart {
         return healthy(node) && !drained(node);
     }
     void set_drained(const NodeId& node, bool drained);
+    /// Returns whether an operator has drained the node, by its last gossip.
+    [[nodiscard]] bool is_stop_announced(const NodeId& node) const;
+    void set_stop_announced(const NodeId& node, bool is);
     /// By the node's last message.
     [[nodiscard]] Pressure pressure_of(const NodeId& node) const;
     [[nodiscard]] bool is_any_saturated() const { return !saturated_.empty(); }
@@ -95,6 +100,8 @@ class FailureDetector final : public BackgroundPart {
         std::optional<Instant> first_probe;  ///< of a node that is suspected for its silence
         std::uint64_t run = 0;
         bool drained = false;
+        bool is_stop_announced = false;
+        std::optional<Instant> healthy_since;
         Pressure pressure;
     };
     /// When the messages of a shard have left.

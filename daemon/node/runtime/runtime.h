@@ -66,6 +66,8 @@ class NodeRuntime {
         BackgroundThrottle throttle;
         Fence fence;
         std::set<std::uint16_t> rebuilding;
+        std::set<std::uint16_t> catching_up;
+        std::uint64_t move_limit_for_all = 0;
         Losses losses;
         Saves saves;
         Saves::Number losses_save = 0;  ///< covers the last store_losses()
@@ -123,6 +125,10 @@ class NodeRuntime {
     Fence& fence = common_->fence;
     /// Partitions whose copy here is incomplete; Rebuilds decides which these are.
     std::set<std::uint16_t>& rebuilding = common_->rebuilding;
+    /// Those of them that a change of the ring has given to this node while it was down.
+    std::set<std::uint16_t>& catching_up = common_->catching_up;
+    /// The limit of moves that an operator has last set for all nodes; 0: none.
+    std::uint64_t& move_limit_for_all = common_->move_limit_for_all;
     Losses& losses = common_->losses;
     Saves& saves = common_->saves;
     const LoadSample& load = common_->load;

@@ -24,17 +24,18 @@ std::string lower_case(std::string word) {
 /// Returns what a line grants. `words`: those after the public key; the first is the owner's name.
 Result<Grant> grant_from(const std::string& role, std::istream& words) {
     const std::string known = lower_case(role);
-    if (known == "client") return Grant{Role::client, {}};
-    if (known == "admin" || known == "administrator") return Grant{Role::admin, {}};
-    if (known == "peer") return Grant{Role::peer, {}};
+    std::string name;
+    words >> name;
+    if (name.starts_with('#')) name.clear();
+    if (known == "client") return Grant{Role::client, {}, name};
+    if (known == "admin" || known == "administrator") return Grant{Role::admin, {}, name};
+    if (known == "peer") return Grant{Role::peer, {}, name};
     if (known != "limited")
         return fail(Code::bad_request,
                     fmt::format("'{}' is not a role: write client, limited, admin or peer", role));
-    std::string name;
-    words >> name;
     auto limit = KeyLimit::from({std::istream_iterator<std::string>(words), {}});
     if (!limit) return std::unexpected(limit.error());
-    return Grant{Role::client, std::move(*limit)};
+    return Grant{Role::client, std::move(*limit), name};
 }
 
 }  // namespace

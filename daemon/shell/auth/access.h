@@ -12,8 +12,8 @@
 // and applies to open connections at once. If it is invalid then, what it was before stays in
 // force.
 //
-// Shape:   a key has one line; its name is for people, and ignored, as is what follows it unless
-//          the client is limited
+// Shape:   a key has one line; its name is for the log; what follows it is ignored unless the
+//          client is limited
 // Threads: one owner at a time
 // Errors:  bad_request with the file and the line
 #pragma once
@@ -37,6 +37,7 @@ enum class Role : std::uint8_t { none, client, admin, peer };
 struct Grant {
     Role role = Role::none;
     std::optional<KeyLimit> limit;  ///< none: any key
+    std::string name = {};
 };
 
 class Access {

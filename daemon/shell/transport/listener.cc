@@ -159,6 +159,7 @@ bool Listener::receive(std::size_t messages, std::size_t octets,
         if (options_.keys != nullptr) {
             const Grant& grant = options_.keys->access.grant_of(sender_key(parts.frames[0]));
             received.role = grant.role;
+            received.key_name = grant.name;
             received.limit = grant.limit ? &*grant.limit : nullptr;
         }
         ++taken_since_look_;

@@ -83,6 +83,7 @@ struct Received {
     Role role = Role::peer;  ///< what the sender may do
     /// The keys that the sender may use; null: all. Valid until the next wait().
     const KeyLimit* limit = nullptr;
+    std::string_view key_name = {};  ///< of its key pair in the access file; valid as long
 };
 
 /// Whether a client has much to fetch.

@@ -647,7 +647,8 @@ bool Session::may_learn_ring(Instant now) const {
 
 void Session::ask_ring(std::optional<EndpointIndex> from, Instant now) {
     refreshing_ = true;
-    start(Purpose::ring, wire::RingRequest{.rules = true, .replication = true}, from, now);
+    start(Purpose::ring, wire::RingRequest{.rules = true, .replication = true, .tags = true}, from,
+          now);
 }
 
 void Session::on_ring(const Result<wire::ClientReply>& result, Instant now) {

@@ -51,7 +51,8 @@ struct Hello {
 
 /// A change that is staged and not committed yet.
 struct StagedChange {
-    /// "add", "set", "leave", "lost", "discard", "set-rule", "remove-rule" or "replication"
+    /// "add", "set", "leave", "lost", "discard", "set-rule", "remove-rule", "replication", "out" or
+    /// "in"
     std::string kind;
     NodeInfo node;
     std::int64_t wall_ms = 0;
@@ -60,6 +61,10 @@ struct StagedChange {
     bool without_majority = false;  ///< of "lost"
     Quorums quorums = {};           ///< of "replication"
     Extension extension = {};
+
+    /// Returns who asked for it, such as "anna@10.0.0.5 as ops"; empty if that was not recorded.
+    [[nodiscard]] const std::string& caller() const;
+    void set_caller(std::string caller);
 };
 
 /// One committed version of the ring, and how it differed from the one before.
@@ -108,6 +113,10 @@ struct RingView {
     [[nodiscard]] Quorums quorums() const { return {copies, read_quorum, write_quorum}; }
     /// Returns the name of a node, or 8 digits of its id if the ring no longer has it.
     [[nodiscard]] std::string name_by_id(const std::string& id) const;
+    /// Returns, for each member that is out, the change that has taken it out.
+    [[nodiscard]] const std::vector<StagedChange>& out() const;
+    void set_out(std::vector<StagedChange> out);
+    [[nodiscard]] bool is_out(const std::string& id) const;
     /// Returns the last version that has changed more than rules; null without a history.
     [[nodiscard]] const RingEpoch* last_change() const;
     /// The partition of a key, and the indexes of the nodes that are its fallbacks.
@@ -150,6 +159,13 @@ struct PeerView {
     std::string client_address;  ///< where it answers; empty: at the address in the ring
     bool refuses_key = false;    ///< the two do not accept each other's key pairs
     Extension extension = {};
+
+    /// Whether an operator had drained it when it was last heard.
+    [[nodiscard]] bool drained() const;
+    void set_drained(bool drained);
+    /// Returns the time since it was last suspected; -1 if it never was.
+    [[nodiscard]] std::int64_t healthy_ms() const;
+    void set_healthy_ms(std::int64_t milliseconds);
 };
 
 /// A problem with names, addresses or ids of nodes that an operator has to solve.
@@ -210,12 +226,12 @@ struct Plan {
         NodeInfo node;
         unsigned owns_before = 0;  ///< partitions
         unsigned owns_after = 0;
-        unsigned gains = 0;  ///< partitions that it did not own before
+        unsigned gains = 0;  ///< partitions that it has no complete copy of yet
         double gives = 0;    ///< copies that it sends, if all owners send equally many
         Extension extension = {};
     };
     std::vector<Row> rows;        ///< every node of either ring, by name
-    unsigned moves = 0;           ///< (partition, node) copies that are new
+    unsigned moves = 0;           ///< (partition, node) copies that are still to be made
     unsigned moves_minimum = 0;   ///< no equally balanced assignment moves fewer
     unsigned replicas = 0;        ///< Q times the length of a preference list
     bool zones_distinct = false;  ///< every list spans as many zones as it can
@@ -352,6 +368,8 @@ class Admin {
     /// Limits the data that it moves for changes of the ring, in bytes per second; 0:
     /// no limit. The node stores that. A daemon before release 0.16 returns unknown_op.
     [[nodiscard]] Result<void> limit_moves_at(const std::string& address, std::uint64_t rate);
+    /// The same for a limit that all nodes get: stage_join() passes it on to nodes that join later.
+    [[nodiscard]] Result<void> limit_all_moves_at(const std::string& address, std::uint64_t rate);
     /// Makes it look at once for owners of the hints that it stores. Returns the number of hints.
     [[nodiscard]] Result<std::uint64_t> flush_hints_at(const std::string& address);
     /// Makes other nodes take over what they can of its work for clients, or ends that.
@@ -427,6 +445,20 @@ class Admin {
     /// Stages new properties of a member: name, zone, weight, addresses. Returns the number of
     /// staged changes.
     [[nodiscard]] Result<unsigned> stage_set(const NodeInfo& node, const std::string& note);
+    /// Stages that a member holds no partitions, or its share again. It may be down. Returns the
+    /// number of staged changes, or refused while a member runs a release before 0.18.
+    [[nodiscard]] Result<unsigned> stage_out(const NodeInfo& node, const std::string& note);
+    [[nodiscard]] Result<unsigned> stage_in(const NodeInfo& node, const std::string& note);
+    /// Returns what commit_out() would do, and stages nothing. Its id cannot be committed.
+    [[nodiscard]] Result<Plan> plan_out(const std::vector<std::string>& ids);
+    /// Commits that exactly the members with these ids are out, and nothing that is staged. Returns
+    /// the new ring version, or stale_plan unless the present one is `ring`. Asks exactly
+    /// `address`. Callers that may race ask the same member: a change that loses a vote stays
+    /// staged.
+    [[nodiscard]] Result<std::uint64_t> commit_out(std::uint64_t ring,
+                                                   const std::vector<std::string>& ids,
+                                                   const std::string& note,
+                                                   const std::string& address);
     /// Stages a new placement of the present members. Stages nothing and returns 0 when the ring
     /// has that placement already.
     [[nodiscard]] Result<unsigned> stage_rebalance(const std::string& note);

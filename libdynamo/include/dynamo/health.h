@@ -49,8 +49,8 @@ struct MemberReport {
     NodeInfo node;
     Result<NodeStatus> status;
     NodeWork work;  ///< all zero if it does not answer
-    /// "up", "down", "behind" (it knows an older ring), "full" (it refuses writes), "drained" or
-    /// "stranger". A removed node is "leaving", or "gone" if it does not answer.
+    /// "up", "down", "behind" (it knows an older ring), "full" (it refuses writes), "drained",
+    /// "out" or "stranger". A removed node is "leaving", or "gone" if it does not answer.
     std::string state;
     unsigned partitions = 0;      ///< number of preference lists that it is in
     double share = 0;             ///< of all copies in the ring, 0 to 1

@@ -39,6 +39,11 @@ Error refusal(const RingState& state) {
     return planned ? Error{Code::ok, "planned"} : planned.error();
 }
 
+bool is_planned_as_new_target(const RingState& state) {
+    const auto planned = plan(state, {});
+    return planned && is_new_target(state, *planned);
+}
+
 void expect_versions_follow_the_owners(const RingState& state) {
     const Epoch& head = state.head();
     const Epoch& before = state.epochs[state.epochs.size() - 2];
@@ -78,32 +83,62 @@ RC_GTEST_PROP(versions, change_where_the_set_of_owners_does_and_nowhere_else, ()
     }
 }
 
-TEST(change_under_way, lets_no_other_begin_before_its_end) {
+TEST(change_under_way, gets_a_new_target) {
     RingState state = ring_of(members(3));
     commit(state, Kind::add, member(4));
     ASSERT_TRUE(is_moving(state));
     stage(state, id(1), Kind::add, member(5), "", 1);
-    EXPECT_EQ(refusal(state).code, Code::refused);
-    EXPECT_NE(refusal(state).message.find("under way"), std::string::npos);
-    test::settle(state);
-    EXPECT_TRUE(plan(state, {}));
+    EXPECT_TRUE(is_planned_as_new_target(state));
+    commit(state);
+    expect_versions_follow_the_owners(state);
+    // The first joiner only gives copies away, so nothing that it copies is replaced by other work.
+    for (std::uint16_t p = 0; p < partitions; ++p)
+        if (owner_set(state.head(), p).contains(id(4))) {
+            EXPECT_TRUE(owner_set(state.epochs[2], p).contains(id(4))) << p;
+        }
 }
 
-TEST(change_under_way, lets_no_other_begin_though_that_would_move_nothing) {
+TEST(change_under_way, gets_a_new_target_that_moves_nothing) {
     RingState state = ring_of(members(3));
     commit(state, Kind::add, member(4));
     Member moved = member(2);
     moved.peer_address = "127.0.0.1:1";
-    stage(state, id(1), Kind::set, moved, "", 1);
-    EXPECT_NE(refusal(state).message.find("under way"), std::string::npos);
+    commit(state, Kind::set, moved);
+    EXPECT_EQ(state.head().version, state.epochs[2].version);
 }
 
-TEST(change_under_way, lets_no_other_begin_where_it_moves_copies_among_the_same_nodes) {
+TEST(change_under_way, returns_copies_to_the_nodes_that_still_have_them) {
+    RingState state = ring_of(members(8));
+    const Epoch origin = state.head();
+    stage(state, id(1), Kind::add, member(9), "", 1);
+    commit(state, Kind::add, member(10));
+    commit(state, Kind::remove, member(9));
+    const std::size_t share = test::loads(state.head()).front();
+    EXPECT_LE(copies_moved(origin, state.head()), share + 1) << "only those of the other joiner";
+}
+
+TEST(change_under_way, has_a_plan_that_stays_while_partitions_arrive) {
+    RingState state = ring_of(members(4));
+    commit(state, Kind::add, member(5));
+    stage(state, id(1), Kind::set, member(2, 2), "", 1);
+    const auto first = plan(state, {});
+    for (std::uint16_t p = 0; p < partitions / 2; ++p)
+        for (const NodeId& owner : owners_in(state.head(), p))
+            if (state.head().version[p] == state.head().number) (void)note_synced(state, owner, p);
+    ASSERT_TRUE(first && is_moving(state));
+    EXPECT_TRUE(plan(state, {}).value() == *first);
+}
+
+TEST(change_under_way, is_one_of_at_most_three) {
     RingState state = ring_of(members(5));
-    commit(state, Kind::set, member(2, 3));
-    ASSERT_TRUE(is_moving(state));
-    stage(state, id(1), Kind::set, member(3, 2), "", 1);
-    EXPECT_NE(refusal(state).message.find("under way"), std::string::npos);
+    for (const unsigned weight : {3U, 1U, 3U}) commit(state, Kind::set, member(2, weight));
+    stage(state, id(1), Kind::set, member(2, 1), "", 1);
+    EXPECT_EQ(refusal(state).code, Code::refused);
+    EXPECT_NE(refusal(state).message.find("3 changes are under way"), std::string::npos);
+    RingState with_loss = state;
+    commit(with_loss, Kind::lost, member(3));
+    test::settle(state);
+    EXPECT_TRUE(plan(state, {}));
 }
 
 TEST(change_under_way, lets_a_node_be_declared_lost) {
@@ -113,10 +148,10 @@ TEST(change_under_way, lets_a_node_be_declared_lost) {
     EXPECT_EQ(state.head().lost, ids({2}));
     EXPECT_FALSE(Routes(state, {}).is_member(id(2)));
     expect_versions_follow_the_owners(state);
-    // What is known to be lost is no reason for yet another change.
+    // What is known to be lost does not count again.
     stage(state, id(1), Kind::lost, member(2), "", 1);
     stage(state, id(1), Kind::add, member(6), "", 1);
-    EXPECT_NE(refusal(state).message.find("under way"), std::string::npos);
+    EXPECT_TRUE(is_planned_as_new_target(state));
 }
 
 TEST(lost, stays_lost_whatever_is_said_or_taken_back) {
@@ -244,7 +279,7 @@ TEST(taking_back, is_not_done_by_staging_nothing_of_weight) {
     Member moved = member(4);
     moved.client_address = "127.0.0.1:1";
     stage(state, id(1), Kind::set, moved, "", 1);
-    EXPECT_NE(refusal(state).message.find("under way"), std::string::npos)
+    EXPECT_TRUE(is_planned_as_new_target(state))
         << "the members are those of the change itself, not those of before";
 }
 
@@ -255,7 +290,7 @@ TEST(taking_back, is_a_change_under_way_itself) {
     commit(state);
     ASSERT_TRUE(is_moving(state));
     stage(state, id(1), Kind::add, member(5), "", 1);
-    EXPECT_NE(refusal(state).message.find("under way"), std::string::npos);
+    EXPECT_TRUE(is_planned_as_new_target(state));
 }
 
 TEST(taking_back, lets_one_that_was_removed_return_while_it_holds_what_it_held) {

@@ -95,8 +95,8 @@ std::vector<ClientRequest> client_requests() {
         ReverseRangeRequest{{"cart:", true, "cart:7", "cart:9", 100}}, CreateRequest{},
         CommitRuleRequest{17, "session:", 60000, true, 0, false, "note"},
         LimitMovesRequest{4u << 20},
-        MergeRunRequest{2, 17, {"cart:7"}, {encode(sample_object())}, {0}},
-        KeyRunRequest{17, 3, 5});
+        MergeRunRequest{2, 17, {"cart:7"}, {encode(sample_object())}, {0}}, KeyRunRequest{17, 3, 5},
+        CommitOutRequest{17, {Bytes(16, '\x47')}, "note", "anna"});
 }
 Pace sample_pace() { return {4u << 20, true, false, 1800, 2400}; }
 
@@ -171,7 +171,8 @@ std::vector<ClientReply> client_replies() {
         RangeReply{{{{"row-1", Bytes(16, '\x55'), 2, true}}, "cart:8"}, {0, 17}, true},
         TouchReply{{"context", true, {}}}, ReverseRangeReply{{{{}, "cart:7"}, {3, 17}}},
         CreateReply{{1}}, CommitRuleReply{{18}}, LimitMovesReply{4u << 20},
-        MergeRunReply{{0, 3}, {1}}, KeyRunReply{{"cart:7"}, {2}, {40}, {0}, Bytes(16, 's')});
+        MergeRunReply{{0, 3}, {1}}, KeyRunReply{{"cart:7"}, {2}, {40}, {0}, Bytes(16, 's')},
+        CommitOutReply{{18}});
 }
 
 RegisterValue sample_register() { return {{18, 5, 77}, {{17, 4, 76}}, encode(sample_object())}; }
@@ -243,7 +244,7 @@ std::vector<PeerMessage> peer_messages() {
                     {encode(sample_ring().head())},
                     {{9, Bytes(16, '\x47'), {3, 300}}},
                     {{Bytes(16, '\x48'), 7}}},
-        LossGroups{{{{17, 5, 4, 3, 2, 1}, Bytes(4, '\x40')}}});
+        LossGroups{{{{17, 5, 4, 3, 2, 1}, Bytes(4, '\x40')}}}, CopiesMade{Bytes(4, '\x41')});
 }
 constexpr std::string_view peer_names[] = {"read_request",
                                            "read_reply",
@@ -277,7 +278,8 @@ constexpr std::string_view peer_names[] = {"read_request",
                                            "conditional_reply",
                                            "gossip_summary",
                                            "gossip_delta",
-                                           "loss_groups"};
+                                           "loss_groups",
+                                           "copies_made"};
 static_assert(std::size(peer_names) == std::variant_size_v<PeerMessage>);
 
 // ------------------------------------------------------------------------------------ there and

@@ -31,6 +31,24 @@ TEST(gain, learns_from_owners_of_the_older_lists_only) {
     EXPECT_EQ(mover.asked(), ids({0, 1, 2})) << "4 has nothing to tell yet";
 }
 
+TEST(gain, begins_with_a_source_in_its_own_zone) {
+    RingState ring = with_one_moved();
+    for (Member& member : ring.epochs.back().members)
+        member.zone = member.id == node_id(2) || member.id == node_id(3) ? "west" : "east";
+    EXPECT_EQ(Mover(3, ring).transfer.next()->partner, node_id(2));
+}
+
+TEST(gain, of_a_missing_copy_goes_before_one_that_only_moves) {
+    RingState ring = then(at_rest(), all, kept, {0, 1, 4});
+    settle(ring);
+    const RingState moving = then(ring, all, {0, 1, 3}, {0, 1, 3});
+    Mover mover(3, moving);
+    EXPECT_EQ(mover.transfer.next()->partition, 0);
+    mover.failure_detector.unreachable(node_id(4));
+    mover.follow(moving);
+    EXPECT_EQ(mover.transfer.next()->partition, 1);
+}
+
 TEST(gain, counts_one_owner_once) {
     Mover mover(3, with_one_moved());
     mover.learn_from(1);
