@@ -14,7 +14,8 @@ install(FILES sysusers.conf RENAME dynamod.conf DESTINATION lib/sysusers.d
         COMPONENT service EXCLUDE_FROM_ALL)
 install(FILES dynamod.conf DESTINATION /etc/dynamo COMPONENT service EXCLUDE_FROM_ALL)
 
-install(FILES dyn-http.service dyn-redis.service DESTINATION lib/systemd/system
+install(FILES dyn-http.service dyn-redis.service dyn-heal.service dyn-heal.timer
+        DESTINATION lib/systemd/system
         COMPONENT gateway EXCLUDE_FROM_ALL)
 install(FILES alerts.yml dashboard.json DESTINATION ${CMAKE_INSTALL_DATADIR}/dynamo COMPONENT tools)
 

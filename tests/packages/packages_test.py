@@ -146,7 +146,8 @@ class Packages(unittest.TestCase):
             # apt replaces no package by another one of the same version: the first had this one.
             self.inside("dpkg", "--compare-versions", version, "gt", "0.1.0")
         self.inside("systemd-analyze", "verify", "dynamod.service", "dynamod@1.service",
-                    "dyn-http.service", "dyn-redis.service")
+                    "dyn-http.service", "dyn-redis.service", "dyn-heal.service", "dyn-heal.timer")
+        self.assertEqual(list(self.root.glob("etc/systemd/system/*/dyn-heal.timer")), [], "it is switched off")
 
     def test_2_the_configuration_is_accepted_with_each_option_that_it_shows(self):
         sample = (self.root / CONFIGURATION).read_text()
@@ -177,7 +178,7 @@ class Packages(unittest.TestCase):
                           *(("present", "try-restart", unit) for unit in GATEWAYS)])
         self.inside("systemctl", "enable", *GATEWAYS)
         self.assertEqual(self.calls_to_systemd(lambda: self.inside("dpkg", "--remove", "dynamo-tools")),
-                         [*(("present", "stop", unit) for unit in GATEWAYS), ("gone", "daemon-reload", "")])
+                         [*(("present", "stop", unit) for unit in (*GATEWAYS, "dyn-heal.timer")), ("gone", "daemon-reload", "")])
         links = self.root / "etc/systemd/system/multi-user.target.wants"
         self.assertEqual(sorted(link.name for link in links.glob("dyn-*")), list(GATEWAYS))
         self.inside("dpkg", "--purge", "dynamo-tools")
