@@ -119,12 +119,21 @@ class RingGuide(Guide):
         self.types("Slow down a join or leave", 1)
         self.assertEqual(self.limits(), {0})
 
+    def test_2_a_node_goes_out_and_in(self):
+        self.types("Take a node out for a while", 0)
+        self.assertEqual(self.copies("n4"), 0)
+        self.types("Heal without an operator", 0)
+        self.types("Take a node out for a while", 1)
+        self.assertEqual(self.copies("n4"), 12)
+
     def test_3_zones_are_set(self):
         self.types("Set zones")
         self.assertEqual([self.copies(name) for name in ("n1", "n2", "n3", "n4")], [16, 16, 8, 8])
 
     def test_4_nodes_come_and_go(self):
         self.types("Add a node", places={"h5": self.add()})
+        self.types("Correct a change")
+        self.assertEqual(self.members()["n5"]["weight"], 50)
         self.types("Replace a live node", places={"h2": "n5", "10.0.0.5:7100": self.add()})
         self.assertEqual(self.members().keys(), {"n1", "n2", "n3", "n4", "n6"})
         self.types("Remove a node")
