@@ -104,6 +104,23 @@ void drop_needless_cancel(Admin& admin) {
 /// Size limit of a saved ring; the largest has some thousand nodes and changes.
 constexpr std::size_t most_saved_bytes = std::size_t{256} << 20;
 
+/// A change does not wait for a node that has gone down meanwhile.
+void warn_of_silent_owners(Admin& admin, const Reporter& reporter, const DownReceivers* known) {
+    const auto survey = admin.health();
+    if (!survey) {
+        return;
+    }
+    for (const MemberReport& member : survey->members) {
+        const bool was_told =
+            known != nullptr && std::ranges::count(known->names(), member.node.name) > 0;
+        if (!member.lives() && member.partitions > 0 && !was_told) {
+            reporter.warn(member.node.name +
+                          " is down, and gets the copies that it lacks when it is back; see "
+                          "dyn-ring check");
+        }
+    }
+}
+
 }  // namespace
 
 void RingCommit::build(App& app) {
@@ -416,6 +433,7 @@ int RingCommit::make(Admin& admin, const std::string& id, const DownReceivers* d
                                         Applied::yes},
                                   id);
         }
+        warn_of_silent_owners(admin, reporter, down);
     }
     nlohmann::ordered_json object = {
         {"schema", reporter.schema()}, {"plan", id}, {"ring", *number}};

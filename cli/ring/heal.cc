@@ -33,11 +33,12 @@ void RingHeal::build(App& app) {
     App& verb = app.verb(
         "heal",
         "take out a member that is down, and take it back when it is up again; for a timer");
-    verb.option({.letter = "",
-                 .name = "--after",
-                 .help = "how long a member must have been down, or up again; required",
-                 .value = "TIME"},
-                options_.after);
+    verb.option(
+        {.letter = "",
+         .name = "--after",
+         .help = "how long a member must have been down, or up again; from 2s to 24h; required",
+         .value = "TIME"},
+        options_.after);
     verb.count({.letter = "",
                 .name = "--max",
                 .help = "refuse while more nodes are down whose copies are missing; default: 1",
@@ -140,9 +141,9 @@ int RingHeal::say(const Outcome& outcome) const {
     if (healing.is_empty()) {
         reporter.remark("nothing to do");
     } else if (is_dry_run_) {
-        reporter.remark(fmt::format("{} copies would move; nothing was changed", outcome.moves));
+        reporter.remark(fmt::format("copies to move: {}; nothing was changed", outcome.moves));
     } else {
-        reporter.remark(fmt::format("ring v{} is committed, and {} copies move; see dyn-ring wait",
+        reporter.remark(fmt::format("ring v{} is committed; copies to move: {}; see dyn-ring wait",
                                     outcome.ring, outcome.moves));
     }
     return exit;

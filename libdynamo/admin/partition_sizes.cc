@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <map>
 #include <memory>
+#include <set>
 #include <span>
 #include <string>
 #include <vector>
@@ -20,25 +21,30 @@ constexpr std::size_t max_partitions_asked = 4096;
 /// Shared with the callbacks, because answers may arrive after the call has returned.
 struct SizeSurvey {
     struct Owner {
-        std::vector<std::uint16_t> partitions;
+        std::set<std::uint16_t> partitions;  ///< that it has not answered for
         bool is_asked = false;
         bool has_failed = false;
         Instant next_request;
     };
     std::vector<std::optional<PartitionSize>> sizes;
     std::map<std::string, Owner> owners;  ///< by address
+    /// After several changes some old owners have only a part, so the largest of all answers
+    /// counts.
+    std::set<unsigned> moving;
 
-    /// Returns the partitions of the owner that have no size yet.
+    /// Returns the partitions whose size the owner still has to tell.
     [[nodiscard]] std::vector<std::uint16_t> missing(const Owner& owner) const {
         std::vector<std::uint16_t> wanted;
         for (const std::uint16_t partition : owner.partitions)
-            if (!sizes[partition] && wanted.size() < max_partitions_asked)
+            if ((!sizes[partition] || moving.contains(partition)) &&
+                wanted.size() < max_partitions_asked)
                 wanted.push_back(partition);
         return wanted;
     }
 
     /// Returns false if the reply does not have the sizes of these partitions.
-    [[nodiscard]] bool take(std::span<const std::uint16_t> asked, const wire::RootsReply& reply) {
+    [[nodiscard]] bool take(Owner& owner, std::span<const std::uint16_t> asked,
+                            const wire::RootsReply& reply) {
         if (!std::ranges::includes(asked, reply.unknown) ||
             reply.records.size() + reply.unknown.size() != asked.size() ||
             reply.bytes.size() != reply.records.size())
@@ -46,8 +52,10 @@ struct SizeSurvey {
         std::size_t at = 0;
         for (const std::uint16_t partition : asked) {
             if (std::ranges::binary_search(reply.unknown, partition)) continue;
-            sizes[partition] = {static_cast<double>(reply.records[at]),
-                                static_cast<double>(reply.bytes[at])};
+            const PartitionSize size{static_cast<double>(reply.records[at]),
+                                     static_cast<double>(reply.bytes[at])};
+            if (!sizes[partition] || sizes[partition]->bytes < size.bytes) sizes[partition] = size;
+            owner.partitions.erase(partition);
             ++at;
         }
         return true;
@@ -61,7 +69,7 @@ std::map<std::string, SizeSurvey::Owner> owners_with_copies(const RingView& ring
     std::map<std::string, SizeSurvey::Owner> owners;
     for (std::size_t partition = 0; partition < ring.owners.size(); ++partition) {
         const auto add = [&](const NodeInfo& node) {
-            owners[node.client_address].partitions.push_back(static_cast<std::uint16_t>(partition));
+            owners[node.client_address].partitions.insert(static_cast<std::uint16_t>(partition));
         };
         if (moving[partition] == nullptr) {
             for (const unsigned owner : ring.owners[partition]) add(ring.nodes[owner]);
@@ -94,6 +102,7 @@ std::vector<std::optional<PartitionSize>> Admin::partition_sizes(
     const auto survey = std::make_shared<SizeSurvey>();
     survey->sizes.resize(ring.owners.size());
     survey->owners = owners_with_copies(ring);
+    for (const MovingPartition& one : ring.moving) survey->moving.insert(one.partition);
     for (const std::string& address : silent) survey->owners.erase(address);
 
     const Instant until = steady_now() + max_wait_for_sizes;
@@ -108,7 +117,7 @@ std::vector<std::optional<PartitionSize>> Admin::partition_sizes(
             const auto take = [survey, &asked = owner, wanted](Session::Completion completion) {
                 const auto reply = reply_as<wire::RootsReply>(std::move(completion));
                 asked.is_asked = false;
-                asked.has_failed = !reply || !survey->take(wanted, *reply);
+                asked.has_failed = !reply || !survey->take(asked, wanted, *reply);
                 asked.next_request = steady_now() + between_size_requests;
             };
             parts.submit(wire::RootsRequest{wanted}, take, address);

@@ -171,13 +171,18 @@ std::vector<std::string> size_notes(const RingView& ring) {
             ++owned[owner];
         }
     }
+    for (std::size_t at = nodes; at-- > 0;) {
+        if (ring.is_out(ring.nodes[at].id)) {
+            owned.erase(owned.begin() + static_cast<std::ptrdiff_t>(at));
+        }
+    }
     const auto [least, most] = std::ranges::minmax(owned);
     if (least == most) {
         return notes;
     }
     const std::size_t better =
         std::clamp<std::size_t>(std::bit_ceil(min_per_node * nodes), 256, 16384);
-    notes.push_back(concat(ring.partitions, " partitions are too few to balance ", nodes,
+    notes.push_back(concat(ring.partitions, " partitions are too few to balance ", owned.size(),
                            " nodes: a node holds from ", least, " to ", most,
                            "; a new cluster can have --partitions ", better,
                            ", see dynamo-sizing(7)"));

@@ -43,6 +43,12 @@ std::size_t count_among(const auto& ids, const Ids& among) {
         std::ranges::count_if(ids, [&](const std::string& id) { return among.contains(id); }));
 }
 
+/// Consistent keys and locks move only with a majority of each list, whatever R and W are.
+bool has_majority(const std::vector<std::string>& owners, const Holders& holders) {
+    const std::size_t away = count_among(owners, holders.away);
+    return away == 0 || count_among(owners, holders.up) > owners.size() / 2;
+}
+
 /// Returns whether enough owners of a list are up to copy from.
 bool can_be_copied(const QuorumList& list, const Holders& holders) {
     const std::size_t quorum = std::min(list.quorums.read_quorum, list.quorums.write_quorum);
@@ -67,10 +73,11 @@ void find_stuck(const ClusterHealth& before, const Plan& plan, PlanEstimate& cos
             continue;
         }
         const std::vector<QuorumList> lists = before.lists_of(p);
-        const bool has_new_owners = nodes.size() - count_among(nodes, holders.away) >=
-                                    std::min<std::size_t>(plan.after.write_quorum, nodes.size());
+        const std::size_t needed =
+            std::clamp<std::size_t>(plan.after.write_quorum, nodes.size() / 2 + 1, nodes.size());
+        const bool has_new_owners = nodes.size() - count_among(nodes, holders.away) >= needed;
         if (has_new_owners && std::ranges::all_of(lists, [&](const QuorumList& list) {
-                return can_be_copied(list, holders);
+                return can_be_copied(list, holders) && has_majority(list.owners, holders);
             })) {
             continue;
         }

@@ -78,9 +78,11 @@ std::vector<std::string> missing_sources(const ClusterHealth& survey,
         older.push_back(moving.from);
     }
     for (std::vector<std::string>& names : older) {
+        // Consistent keys and locks need a majority, whatever R and W are.
+        const std::size_t needed = std::max<std::size_t>(moving.sources, names.size() / 2 + 1);
         const std::size_t reached =
             std::erase_if(names, [&](const std::string& name) { return answers(survey, name); });
-        if (reached < moving.sources && !names.empty()) {
+        if (reached < needed && !names.empty()) {
             std::ranges::sort(names, is_named_before);
             return names;
         }

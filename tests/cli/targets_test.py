@@ -3,6 +3,7 @@
 
     usage: targets_test.py BIN [TEST...]
 """
+import subprocess
 import time
 import unittest
 
@@ -85,6 +86,19 @@ class SlowestJoiner(Changing):
         self.ring("throttle", "--moves", "auto")
         self.ring("wait")
         self.assertEqual(self.stat("n6", "partitions.rebuilding"), 0)
+
+
+class DyingJoiner(Changing):
+    def test_the_wait_says_that_its_copies_are_missing(self):
+        self.load(2000, 1000)
+        self.join(1)
+        self.ring("throttle", "--moves", "pause")
+        with subprocess.Popen(["dyn-ring", "commit", "--wait"], env=self.environment, stdout=subprocess.DEVNULL,
+                              stderr=subprocess.PIPE) as commit:
+            self.eventually(lambda: self.json("dyn-ring", "status")["moving"], "the commit")
+            self.ok("dyn-cluster", "kill", "n4")
+            self.assertIn(b"keeps its old setting", self.tool("dyn-ring", "throttle", "--moves", "auto").stderr)
+            self.assertIn("n4 is down, and gets the copies that it lacks", commit.communicate()[1].decode())
 
 
 class OneLimit(Changing):

@@ -164,7 +164,9 @@ int Throttle::set() {
             continue;
         }
         if (const auto done = set_at(with->admin, node, *rate, table, rows); !done) {
-            static_cast<void>(reporter.error(done.error(), node.name));
+            static_cast<void>(reporter.error(
+                done.error(), node.name,
+                "this node keeps its old setting; repeat the command when it answers"));
             all = false;
         }
     }

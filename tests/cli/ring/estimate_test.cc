@@ -185,5 +185,21 @@ TEST(plan, says_what_cannot_move_while_nodes_are_away) {
     EXPECT_EQ(lost.stuck, 0u);
 }
 
+TEST(plan, needs_a_majority_of_each_list_whatever_the_quorums_are) {
+    auto reports = all_well();
+    reports[2] = fail(Code::unreachable, "refused");
+    RingView ring = three_nodes();
+    for (const std::size_t up : {0u, 1u})
+        for (PeerView& peer : reports[up]->peers) peer.suspected = peer.id == ring.nodes[2].id;
+    ring.copies = ring.read_quorum = ring.write_quorum = 2;
+    for (auto& owners : ring.owners) owners = {0, 2};
+    Plan plan;
+    plan.after = ring;
+    plan.after.owners[0] = {0, 1};
+    PlanEstimate costs;
+    find_stuck(assess_health(ring, reports), plan, costs);
+    EXPECT_THAT(costs.stuck_text(), HasSubstr("1 partition cannot move while n3 is down"));
+}
+
 }  // namespace
 }  // namespace dynamo::cli
