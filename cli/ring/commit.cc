@@ -104,6 +104,14 @@ void drop_needless_cancel(Admin& admin) {
 /// Size limit of a saved ring; the largest has some thousand nodes and changes.
 constexpr std::size_t most_saved_bytes = std::size_t{256} << 20;
 
+/// A plan keeps the copies that have arrived, so the same changes get another one while data moves.
+bool has_only_moved_on(Admin& admin, const Plan& plan, const std::vector<StagedChange>& staged) {
+    const auto present = admin.plan();
+    const auto ring = admin.ring();
+    return present && ring && present->id != plan.id && ring->number == plan.from &&
+           std::ranges::equal(ring->staged, staged, {}, staged_text, staged_text);
+}
+
 /// A change does not wait for a node that has gone down meanwhile.
 void warn_of_silent_owners(Admin& admin, const Reporter& reporter, const DownReceivers* known) {
     const auto survey = admin.health();
@@ -337,6 +345,16 @@ int RingCommit::save(CommonOptions::Operator& with) {
 }
 
 int RingCommit::commit(Admin& admin) {
+    // This ends, because a move has only so many steps.
+    while (true) {
+        if (const std::optional<int> exit = try_commit(admin)) {
+            return *exit;
+        }
+        common_.reporter().remark("copies have arrived meanwhile, so the plan is made again");
+    }
+}
+
+std::optional<int> RingCommit::try_commit(Admin& admin) {
     const Reporter reporter = common_.reporter();
     const auto plan = plan_of_staged(admin);
     if (!plan && !plan_id_) {
@@ -363,7 +381,12 @@ int RingCommit::commit(Admin& admin) {
     if (plan_id_) {
         warn(costs);
     }
-    const int exit = make(admin, (*plan)->id, &costs.down);
+    const auto number = admin.commit((*plan)->id, accept_loss_);
+    if (!number && number.error().code == Code::stale_plan && !plan_id_ &&
+        has_only_moved_on(admin, **plan, costs.staged)) {
+        return std::nullopt;
+    }
+    const int exit = report(admin, (*plan)->id, number, &costs.down);
     if (exit == exits::done && (*plan)->losses) {
         reporter.warn("keys that are not found now read as lost; next: dyn-repair lost");
     }
@@ -407,8 +430,12 @@ void RingCommit::warn(const PlanEstimate& costs) const {
 }
 
 int RingCommit::make(Admin& admin, const std::string& id, const DownReceivers* down) {
+    return report(admin, id, admin.commit(id, accept_loss_), down);
+}
+
+int RingCommit::report(Admin& admin, const std::string& id, const Result<std::uint64_t>& number,
+                       const DownReceivers* down) {
     const Reporter reporter = common_.reporter();
-    const auto number = admin.commit(id, accept_loss_);
     if (!number) {
         return refused(admin, id, number.error());
     }

@@ -34,6 +34,12 @@ class RingCommit {
     int transfers(Admin& admin);
     /// Prints what waits for nodes that are down.
     void warn(const PlanEstimate& costs) const;
+    /// Commits what is staged. Returns nothing if only the progress of a move has outdated its
+    /// plan.
+    [[nodiscard]] std::optional<int> try_commit(Admin& admin);
+    /// Waits for a commit, and prints it.
+    [[nodiscard]] int report(Admin& admin, const std::string& id,
+                             const Result<std::uint64_t>& number, const DownReceivers* down);
     /// Commits a plan. `down`: null for a plan that was committed already or does not exist.
     [[nodiscard]] int make(Admin& admin, const std::string& id,
                            const DownReceivers* down = nullptr);

@@ -157,7 +157,8 @@ void JobWatch::judge(unsigned node, const std::string& id, Job& job) {
                 continue;
             // It was damaged at a restart, perhaps after the job had compared it, and answers no
             // reads until it is repaired.
-            if ((!is_first || job.began.at(node) != run) && cluster_.is_unsound(node, key)) continue;
+            if ((!is_first || job.began.at(node) != run) && cluster_.is_unsound(node, key))
+                continue;
             const Object has = cluster_.stored(node, key).value_or(Object{});
             Object both = has;
             merge(both, object);
