@@ -123,7 +123,8 @@ dynamo_cluster_tests(ok_to_stop_test.py OkToStop Wipes OtherOptions)
 dynamo_cluster_tests(wipes_test.py RandomWipes WipesAfterRemovals)
 dynamo_cluster_tests(moves_test.py MoveLimits MovedBytes MovedRegisters LeavingNodes
                      Pauses PlansAcrossEngines AllReplicas RebuildingReplica ComparedAsOf)
-dynamo_cluster_tests(targets_test.py NewTargets SlowestJoiner DyingJoiner OneLimit OneLimitOfRegisters)
+dynamo_cluster_tests(targets_test.py NewTargets SlowestJoiner DyingJoiner OutdatedPlans OneLimit
+                     OneLimitOfRegisters)
 dynamo_cluster_tests(heal_test.py OutAndIn Heal HealRefusals)
 dynamo_cluster_tests(troubles_test.py Troubles)
 dynamo_cluster_tests(scripts_test.py Scripts)

@@ -3,6 +3,9 @@
 
     usage: targets_test.py BIN [TEST...]
 """
+import fcntl
+import os
+import pathlib
 import subprocess
 import time
 import unittest
@@ -99,6 +102,29 @@ class DyingJoiner(Changing):
             self.ok("dyn-cluster", "kill", "n4")
             self.assertIn(b"keeps its old setting", self.tool("dyn-ring", "throttle", "--moves", "auto").stderr)
             self.assertIn("n4 is down, and gets the copies that it lacks", commit.communicate()[1].decode())
+
+
+class OutdatedPlans(Changing):
+    def test_a_commit_plans_again_when_copies_have_arrived(self):
+        self.load(2000, 1000)
+        self.join(2)
+        self.ring("commit", "--wait")
+        self.ring("throttle", "--moves", "pause")
+        self.join()
+        self.ring("commit")
+        self.ring("leave", "n6")
+        # A full pipe holds the command when it prints its plan.
+        reader, writer = os.pipe()
+        os.write(writer, b"\n" * fcntl.fcntl(writer, fcntl.F_GETPIPE_SZ))
+        with subprocess.Popen(["dyn-ring", "commit"], env=self.environment, stdout=subprocess.DEVNULL,
+                              stderr=writer) as commit, open(reader, "rb") as errors:
+            os.close(writer)
+            self.eventually(lambda: "pipe_write" in pathlib.Path(f"/proc/{commit.pid}/wchan").read_text(), "the plan")
+            self.ring("throttle", "--moves", "auto")
+            self.ring("wait")
+            said = errors.read().decode().strip()
+        self.assertEqual(commit.returncode, 0, said)
+        self.assertIn("the plan is made again", said)
 
 
 class OneLimit(Changing):
