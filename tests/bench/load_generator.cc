@@ -5,6 +5,7 @@
 //     SYSTEM  dynamo, or dynamo-any for Routing::any: the cluster of $DYN_SEEDS
 //             redis: at PORT; a put waits for one replica
 //             dyn-redis: at PORT
+//             etcd: the member at PORT
 //             echo: a bare ZeroMQ server that it starts at PORT
 //     WORK    get or put, of random keys; fill stores each key once, however long that takes
 //     DEPTH   requests that a process sends together
@@ -33,6 +34,8 @@
 #include <string>
 #include <vector>
 #include <zmq.hpp>
+
+#include "tests/bench/etcd_connection.h"
 
 namespace {
 
@@ -91,14 +94,25 @@ std::string redis_command(std::initializer_list<std::string_view> words) {
     return command;
 }
 
-Call redis_call(const Settings& settings) {
+int connected_socket(const Settings& settings) {
     const int socket = ::socket(AF_INET, SOCK_STREAM, 0);
     const sockaddr_in address{AF_INET, htons(settings.port), {htonl(INADDR_LOOPBACK)}, {}};
     require(::connect(socket, reinterpret_cast<const sockaddr*>(&address), sizeof address) == 0,
-            "redis does not listen");
+            settings.system + " does not listen");
     const int on = 1;
     ::setsockopt(socket, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
-    return [socket, &settings](const Keys& keys) {
+    return socket;
+}
+
+Call etcd_call(const Settings& settings) {
+    const auto etcd = std::make_shared<dynamo::bench::EtcdConnection>(connected_socket(settings));
+    return [etcd, &settings](const Keys& keys) {
+        settings.work == "get" ? etcd->get(keys, settings.value) : etcd->put(keys, settings.value);
+    };
+}
+
+Call redis_call(const Settings& settings) {
+    return [socket = connected_socket(settings), &settings](const Keys& keys) {
         const bool reads = settings.work == "get";
         std::string sent;
         std::string expected;
@@ -150,6 +164,7 @@ void serve_echo(const Settings& settings) {
 
 void work(const Settings& settings, std::size_t number, Results& results) {
     const Call call = settings.system.ends_with("redis") ? redis_call(settings)
+                      : settings.system == "etcd"        ? etcd_call(settings)
                       : settings.system == "echo"        ? echo_call(settings)
                                                          : dynamo_call(settings);
     const bool fills = settings.work == "fill";
