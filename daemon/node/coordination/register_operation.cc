@@ -338,7 +338,10 @@ void RegisterOperation::rest() {
     const Instant now = services_.runtime.now.instant;
     // A pause of a node says nothing about a rival, and all changes of the key wait for this one.
     const Duration stall = services_.runtime.options.replica_timeout;
-    const Duration took = std::max(now - began_ < stall ? now - began_ : stall / 8, shortest_rest);
+    Duration took = std::max(now - began_ < stall ? now - began_ : stall / 8, shortest_rest);
+    // A carry goes on while a majority is down, and each attempt costs the other voters a sync.
+    const auto is_up = [&](const NodeId& node) { return services_.failure_detector.healthy(node); };
+    if (batch_.carries() && !is_majority(services_.runtime.routes, partition_, is_up)) took = stall;
     const auto longest = std::min(took * (1 << std::min(attempts_, most_doublings)), 4 * stall);
     rests_until_ = now + took / 2 +
                    Duration(static_cast<Duration::rep>(services_.runtime.random.below(

@@ -120,6 +120,11 @@ void TestCluster::start(std::size_t index) {
     flush(index);
 }
 
+void TestCluster::stop_and_refuse(std::size_t index) {
+    stop(index);
+    machines_[index]->refuses = true;
+}
+
 void TestCluster::stop(std::size_t index) {
     machines_[index]->node.reset();
     std::erase_if(letters_,
@@ -236,7 +241,12 @@ void TestCluster::settle() {
     while (!letters_.empty()) {
         Letter letter = std::move(letters_.front());
         letters_.pop_front();
-        if (!machines_[letter.to]->node) continue;
+        if (!machines_[letter.to]->node) {
+            if (!machines_[letter.to]->refuses) continue;
+            machines_[letter.from]->node->on_unreachable(id(letter.to), now_of(letter.from));
+            flush(letter.from);
+            continue;
+        }
         const auto cut = cut_.find({letter.from, letter.to});
         if (cut != cut_.end()) continue;
         if (filter && !filter(letter.from, letter.to, letter.message)) continue;

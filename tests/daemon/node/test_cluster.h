@@ -74,6 +74,8 @@ class TestCluster {
     /// Stops a node and starts it over the same data, as another run.
     void restart(std::size_t node);
     void stop(std::size_t node);
+    /// Stops it, and its host answers: who sends it a message learns that it is unreachable.
+    void stop_and_refuse(std::size_t node);
     /// The same over an empty disk: it kept its identity and the ring, and lost all else.
     void wipe(std::size_t node);
     /// Sets a node's wall clock so much behind the others'.
@@ -117,6 +119,7 @@ class TestCluster {
         wire::Ballots vote;
         std::unique_ptr<Node> node;
         WallMs behind = 0;
+        bool refuses = false;  ///< while it is stopped
         std::vector<Outbox::LogLine> log;
     };
     class Round;

@@ -96,6 +96,40 @@ TEST_F(RegisterMoves, values_that_the_owners_differ_on_get_rounds) {
     expect_all_at(comes);
 }
 
+TEST_F(RegisterMoves, rounds_are_rare_while_a_majority_is_down) {
+    rig.filter = [&](std::size_t, std::size_t to, const wire::PeerMessage& message) {
+        return to != stays || !std::holds_alternative<wire::RegisterAsk>(message);
+    };
+    static_cast<void>(rig.put(leaves, key(0), value(0)));
+    std::optional<std::size_t> carrier;
+    rig.filter = [&](std::size_t from, std::size_t, const wire::PeerMessage& message) {
+        if (std::holds_alternative<wire::RegisterAsk>(message)) carrier = from;
+        return !std::holds_alternative<wire::RegisterAsk>(message) &&
+               (from != leaves || !std::holds_alternative<wire::RegisterRowsReply>(message));
+    };
+    std::vector<std::size_t> down = rig.owners(key(0));
+    rig.leave(leaves);
+    for (int step = 0; step < 300 && !carrier; ++step) rig.pass(100ms);
+    ASSERT_TRUE(carrier);
+
+    std::erase(down, carrier);
+    down.resize(2);
+    for (const std::size_t node : down) rig.stop_and_refuse(node);
+    std::size_t asks = 0;
+    rig.filter = [&](std::size_t, std::size_t, const wire::PeerMessage& message) {
+        asks += std::holds_alternative<wire::RegisterAsk>(message) ? 1 : 0;
+        return true;
+    };
+    rig.pass(10s);
+    EXPECT_GT(asks, 0U);
+    EXPECT_LT(asks, 60U);
+
+    for (const std::size_t node : down) rig.restart(node);
+    rig.pass(30s);
+    EXPECT_TRUE(rig.routes().moving().empty());
+    EXPECT_EQ(rig.get(comes, key(0)), value(0));
+}
+
 TEST_F(RegisterMoves, a_page_at_a_minority_has_not_moved) {
     static_cast<void>(rig.put(leaves, key(0), value(0)));
     rig.filter = [&](std::size_t, std::size_t to, const wire::PeerMessage& message) {
