@@ -120,9 +120,11 @@ void add_registers_and_rate(IncomingBytes& incoming, Admin::Stats stats) {
 }
 
 bool may_be_blocked(const ClusterHealth& survey) {
-    return std::ranges::any_of(survey.members, [](const MemberReport& member) {
+    return std::ranges::any_of(survey.members, [&](const MemberReport& member) {
         constexpr std::uint64_t paused = 1024;
-        return !member.answers() || member.status->writes_refused ||
+        // A member is taken out so that nothing waits for it.
+        if (!member.answers()) return !survey.ring.is_out(member.node.id);
+        return member.status->writes_refused ||
                (member.work.fixed_rate > 0 && member.work.fixed_rate <= paused) ||
                member.work.move_limit == paused;
     });

@@ -193,7 +193,10 @@ void add_missing(ClusterHealth& survey) {
 
 void add_former(ClusterHealth& survey, const MemberReport& former) {
     const std::string& name = former.node.name;
-    if (survey.is_up(former)) {
+    if (survey.is_up(former) && former.work.move_limit == paused_moves) {
+        add_reason(survey, name + " has left, and has paused its moves before it has handed over",
+                   "dyn-ring throttle --moves auto");
+    } else if (survey.is_up(former)) {
         add_reason(survey, name + " has left and hands over what it holds", "dyn-ring wait",
                    Cause::planned);
     } else {

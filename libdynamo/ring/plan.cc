@@ -9,6 +9,7 @@
 #include "libdynamo/ring/placement.h"
 #include "libdynamo/ring/ring.h"
 #include "libdynamo/ring/transition.h"
+#include "libdynamo/text/phrases.h"
 
 namespace dynamo {
 namespace {
@@ -258,15 +259,19 @@ Result<std::uint64_t> next_ring_number(const Epoch& head) {
     return head.number + 1;
 }
 
-/// Each list has N owners while the ring has N members, so out members cannot be done without then.
+/// A list is shorter than N only in a ring of fewer members, so at least N must stay in.
 Result<void> check_enough_in(const Epoch& next, const std::set<NodeId>& out) {
     const std::size_t in = next.members.size() - out.size();
     if (out.empty() || in >= next.copies) return {};
-    const Member& first = *std::ranges::lower_bound(next.members, *out.begin(), {}, &Member::id);
-    return fail(Code::refused, "with " + first.name + " out, only " + std::to_string(in) +
-                                   " members would hold partitions, and each key needs " +
-                                   std::to_string(next.copies) +
-                                   "; join another node, or see dyn-ring in " + first.name);
+    std::vector<std::string> names;
+    for (const Member& member : next.members)
+        if (out.contains(member.id)) names.push_back(member.name);
+    return fail(
+        Code::refused,
+        concat("with ", names_text(names), " out, only ", in, in == 1 ? " member" : " members",
+               " would hold partitions, and each key needs ", next.copies,
+               "; join another node first, or take back what is up: dyn-ring in ",
+               join_texts(names, " ")));
 }
 
 Result<void> check_live_lists(const RingState& state, const Epoch& next) {

@@ -123,7 +123,7 @@ dynamo_cluster_tests(ok_to_stop_test.py OkToStop Wipes OtherOptions)
 dynamo_cluster_tests(wipes_test.py RandomWipes WipesAfterRemovals)
 dynamo_cluster_tests(moves_test.py MoveLimits MovedBytes MovedRegisters LeavingNodes
                      Pauses PlansAcrossEngines AllReplicas RebuildingReplica ComparedAsOf)
-dynamo_cluster_tests(targets_test.py NewTargets SlowestJoiner DyingJoiner OutdatedPlans OneLimit
+dynamo_cluster_tests(targets_test.py NewTargets SlowestJoiner DyingJoiner OutdatedPlans PausedLeave OneLimit
                      OneLimitOfRegisters)
 dynamo_cluster_tests(heal_test.py OutAndIn Heal HealRefusals)
 dynamo_cluster_tests(troubles_test.py Troubles)

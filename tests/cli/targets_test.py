@@ -127,6 +127,21 @@ class OutdatedPlans(Changing):
         self.assertIn("the plan is made again", said)
 
 
+class PausedLeave(Changing):
+    def test_the_verdict_names_the_pause_of_a_leaving_node(self):
+        self.load(2000, 1000)
+        self.join()
+        self.ring("commit", "--wait")
+        self.ring("throttle", "--moves", "pause", "--node", "n4")
+        self.ring("leave", "n4")
+        self.ring("commit")
+        self.eventually(lambda: b"n4 has left, and has paused its moves" in self.tool("dyn-ring", "check").stdout,
+                        "the reason")
+        self.ring("throttle", "--moves", "auto")
+        self.ring("wait")
+        self.expect_all_keys(2000)
+
+
 class OneLimit(Changing):
     limit = 32 << 10
     # What is on its way before the other end has heard of the limit.

@@ -7,6 +7,7 @@
 #include "daemon/node/membership/ring_delta.h"
 #include "libdynamo/base/check.h"
 #include "libdynamo/base/quote.h"
+#include "libdynamo/ring/transition.h"
 #include "libdynamo/text/phrases.h"
 #include "libdynamo/wire/state_codec.h"
 
@@ -623,10 +624,11 @@ Result<Epoch> Membership::proposed(const wire::CommitRequest& request) const {
     if (!is_meant()) epoch = planned();
     if (!epoch) return epoch;
     if (const std::string present = wire::plan_id(*epoch); present != request.plan)
-        return fail(Code::stale_plan, "the present plan is " + present + ", not " +
-                                          quote(request.plan) +
-                                          ": something was staged or committed since; look at it "
-                                          "with dyn-ring plan and commit that");
+        return fail(Code::stale_plan,
+                    "the present plan is " + present + ", not " + quote(request.plan) +
+                        ": something was staged or committed since" +
+                        (joined() && is_moving(*ring_) ? ", or copies have arrived" : "") +
+                        "; look at it with dyn-ring plan and commit that");
     if (const std::size_t few = short_partitions(*latest(), *epoch).size();
         few != request.accept_loss)
         return fail(Code::refused, few_copies_text(few, epoch->partitions,

@@ -547,6 +547,20 @@ TEST(progress, has_the_time_left_at_the_pace_so_far_unless_a_node_is_paused) {
               "3 of 4 copies have moved (75%)");
 }
 
+TEST(progress, has_a_time_left_while_a_member_is_down_only_if_that_one_is_out) {
+    RingView ring = three_nodes();
+    ring.nodes.push_back(node("n4"));
+    ring.owners[0] = {0, 1, 2};
+    ring.moving = {{0, {"n1", "n2"}, {"n3"}, {"n1"}, 2}};
+    ring.history = {{.wall_ms = 1000, .moves = 4}};
+    const QuorumLists lists = {{0, {{{ring.nodes[0].id, ring.nodes[1].id}, {3, 2, 2}}}}};
+    std::vector<Result<NodeStatus>> reports(4);
+    reports.back() = fail(Code::unreachable, "down");
+    EXPECT_EQ(assess_health(ring, reports, {}, lists).progress(7000)->left_ms, std::nullopt);
+    ring.set_out({{.kind = "out", .node = ring.nodes.back()}});
+    EXPECT_EQ(assess_health(ring, reports, {}, lists).progress(7000)->left_ms, 2000);
+}
+
 TEST(progress, goes_by_bytes_and_by_the_recent_rate_of_the_slowest_receiver) {
     RingView ring = three_nodes();
     ring.moving = {{0, {"n1"}, {"n2", "n3"}, {}, 1}};
