@@ -106,16 +106,4 @@ void stage_discard(RingState& state, const NodeId& issuer,
     stage(state, {issuer, 0, {}, MemberOp::Kind::discard, {}, std::move(note), kept}, wall_ms);
 }
 
-void stage_rule(RingState& state, const NodeId& issuer, MemberOp::Kind kind, const PrefixRule& rule,
-                std::string note, WallMs wall_ms) {
-    stage(state, {issuer, 0, {}, kind, {}, std::move(note), {}, rule}, wall_ms);
-}
-
-void stage_replication(RingState& state, const NodeId& issuer, const Replication& replication,
-                       std::string note, WallMs wall_ms) {
-    stage(state,
-          {issuer, 0, {}, MemberOp::Kind::replicate, {}, std::move(note), {}, {}, replication},
-          wall_ms);
-}
-
 }  // namespace dynamo

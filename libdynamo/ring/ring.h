@@ -212,14 +212,6 @@ void stage(RingState& state, const NodeId& issuer, MemberOp::Kind kind, const Me
 void stage_discard(RingState& state, const NodeId& issuer,
                    const std::map<NodeId, std::uint64_t>& kept, std::string note, WallMs wall_ms);
 
-/// Adds a `set_rule` or `remove_rule`.
-void stage_rule(RingState& state, const NodeId& issuer, MemberOp::Kind kind, const PrefixRule& rule,
-                std::string note, WallMs wall_ms);
-
-/// Adds a `replicate`.
-void stage_replication(RingState& state, const NodeId& issuer, const Replication& replication,
-                       std::string note, WallMs wall_ms);
-
 /// Returns N, R and W after a commit of all staged changes.
 [[nodiscard]] Replication replication_to_be(const RingState& state);
 

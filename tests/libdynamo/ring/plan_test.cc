@@ -17,6 +17,7 @@ using test::member;
 using test::members;
 using test::ring_of;
 using test::row;
+using test::stage_rule;
 
 const NodeId issuer = member(1).id;
 

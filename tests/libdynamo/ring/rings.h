@@ -24,6 +24,12 @@ struct Shape {
 /// A cluster founded by the first of them.
 RingState founded(const Member& founder, const Shape& shape = {});
 
+/// Adds a `set_rule` or `remove_rule`.
+inline void stage_rule(RingState& state, const NodeId& issuer, MemberOp::Kind kind,
+                       const PrefixRule& rule, const std::string& note, WallMs wall_ms) {
+    stage(state, {.issuer = issuer, .kind = kind, .note = note, .rule = rule}, wall_ms);
+}
+
 /// Stages, as `state`'s first issuer, all that turns the head's members into these, and appends the
 /// planned epoch. Fails the test when there is no plan.
 void change_to(RingState& state, const std::vector<Member>& members);

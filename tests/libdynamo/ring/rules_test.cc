@@ -17,6 +17,7 @@ using Consistency = PrefixRule::Consistency;
 using Kind = MemberOp::Kind;
 using Rules = std::vector<PrefixRule>;
 using test::member;
+using test::stage_rule;
 
 const NodeId asker = member(1).id;
 
