@@ -42,8 +42,10 @@ std::uint32_t length_of(std::size_t count) {
 
 /// Lets `write` append up to `most` bytes; it returns the end of what it wrote. An element takes
 /// half as many instructions as with std::string's own functions, which are not compiled into this.
+/// It is flattened, or each element would call reserve() for nothing.
 template <typename Write>
-[[gnu::always_inline]] inline void append(Bytes& out, std::size_t most, const Write& write) {
+[[gnu::always_inline, gnu::flatten]] inline void append(Bytes& out, std::size_t most,
+                                                        const Write& write) {
     const std::size_t before = out.size();
     if (out.capacity() - before < most) grow(out, before + most);
     if (out.capacity() < before + most) std::unreachable();
