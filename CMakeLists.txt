@@ -1,12 +1,21 @@
 # Dynamo: a daemon, its tools and the library between them. One target per layer; an arrow of the
 # house is a link line here, and tests/tidy holds the includes to it.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 # The minor version rises with each new data format or wire feature.
 project(dynamo VERSION 0.18.0 LANGUAGES C CXX)
 
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 16)
+    message(FATAL_ERROR "Dynamo needs GCC 16 or later, and ${CMAKE_CXX_COMPILER} is "
+                        "${CMAKE_CXX_COMPILER_VERSION}. Put a newer g++ first in PATH, and remove "
+                        "${CMAKE_BINARY_DIR}.")
+endif()
+
+set(CMAKE_C_STANDARD 23)
 set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
+# There are no modules, and a source that is scanned for them is left out of a unity build.
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 set(DYNAMO_SANITIZE "" CACHE STRING "Sanitizers to build with, as -fsanitize= takes them")
 # Most of a file's time goes into headers and their templates, so each layer is compiled as one file.
 if(PROJECT_IS_TOP_LEVEL)
@@ -90,6 +99,23 @@ function(dynamo_layer name)
     if(LAYER_COLD AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
         # At this level g++ takes the members of a std::variant for uninitialized.
         target_compile_options(${name} PRIVATE $<$<NOT:$<CONFIG:Debug>>:-Og> -Wno-maybe-uninitialized)
+    endif()
+endfunction()
+
+# dynamo_reuse_headers(TARGET OTHER): CMake warns if OTHER has no precompiled headers to give.
+function(dynamo_reuse_headers target other)
+    if(NOT CMAKE_DISABLE_PRECOMPILE_HEADERS)
+        target_precompile_headers(${target} REUSE_FROM ${other})
+    endif()
+endfunction()
+
+# dynamo_link_runtime(targets...): what is installed has its own libstdc++, because that of Debian is
+# older than the compiler. It is hidden, since ZeroMQ and the engines load Debian's beside it.
+function(dynamo_link_runtime)
+    if(NOT DYNAMO_SANITIZE)
+        foreach(target ${ARGN})
+            target_link_options(${target} PRIVATE -static-libstdc++ LINKER:--exclude-libs,libstdc++.a)
+        endforeach()
     endif()
 endfunction()
 

@@ -14,8 +14,8 @@ mapfile -t engines <tests/support/engines.txt
 
 # build_preset NAME [TARGET...]
 build_preset() {
-    need_packages llvm-19  # without its symbolizer, a sanitizer reports only addresses
-    cmake --preset "$1" -Wno-dev >/dev/null
+    need_packages llvm-22  # without its symbolizer, a sanitizer reports only addresses
+    cmake --preset "$1" >/dev/null
     cmake --build --preset "$1" -- --quiet "${@:2}"
 }
 

@@ -2,7 +2,7 @@
 # gets there. Does nothing, and asks for nothing, when all of it is installed.
 
 build_packages=(
-    g++ cmake ninja-build pkg-config ccache
+    libc6-dev ninja-build pkg-config ccache
     libcli11-dev libzmq3-dev cppzmq-dev libsodium-dev libmsgpack-cxx-dev libdb5.3++-dev
     libjemalloc-dev libxxhash-dev libmd-dev nlohmann-json3-dev libtomlplusplus-dev libfmt-dev
     zlib1g-dev libevent-dev libhttp-parser-dev liblua5.1-0-dev librocksdb-dev
@@ -10,18 +10,14 @@ build_packages=(
 )
 quickstart_packages=(jq python3)
 test_packages=(
-    libgtest-dev libgmock-dev librapidcheck-dev libfaketime
-    clang-19 clang-format-19 libclang-rt-19-dev
+    libgtest-dev libgmock-dev librapidcheck-dev libfaketime libnghttp2-dev
+    clang-22 clang-format-22 libclang-rt-22-dev g++-12
     python3 python3-zmq python3-msgpack python3-hypothesis valgrind mandoc bash-completion zsh fish jq procps
     strace systemd curl abigail-tools python3-pip gnuplot-nox
     gunicorn python3-flask python3-django python3-gevent python3-yaml iproute2
     redis-server python3-redis python3-flask-session python3-django-redis
 )
 lint_packages=(clang-tidy-22 shellcheck pyflakes3 mypy)
-# Debian's Node leaves npm to a package of its own; where another Node brings npm along, the two
-# exclude each other.
-command -v node >/dev/null || test_packages+=(nodejs)
-command -v npm >/dev/null || test_packages+=(npm)
 
 say() { printf '\n\033[1m%s\033[0m\n' "$*"; }
 die() { printf '%s: %s\n' "${0##*/}" "$*" >&2; exit 1; }
@@ -34,6 +30,21 @@ as_root() {
     else
         die "needs root to run: $* (log in as root, or install sudo)"
     fi
+}
+
+# need_version PROGRAM LEAST OPTION: Debian 12 has these programs only in older versions, so they are
+# checked and not installed. OPTION makes the program print its version.
+need_version() {
+    local found
+    command -v "$1" >/dev/null || die "needs $1 $2 or later, and there is none in PATH; install it first"
+    found=$("$1" "$3" | grep -oE '[0-9]+(\.[0-9]+)*' | sed -n 1p)
+    printf '%s\n' "$2" "$found" | sort --version-sort --check=quiet ||
+        die "needs $1 $2 or later, but $(command -v "$1") is $found; put a newer one first in PATH"
+}
+
+need_toolchain() {
+    need_version g++ 16 -dumpversion
+    need_version cmake 4.4 --version
 }
 
 # need_packages NAME...: installs those that are missing.
@@ -62,9 +73,9 @@ need_packages() {
         "${missing[@]}" >/dev/null
 }
 
-# configure_release [OPTION...]: warnings are errors only with the compiler of Debian 12.
+# configure_release [OPTION...]: warnings are errors only with the compiler that CI uses.
 configure_release() {
     local strict=OFF
-    [ "$(g++ -dumpversion)" != 12 ] || strict=ON
-    cmake --preset release -Wno-dev -DDYNAMO_WERROR=$strict "$@" >/dev/null
+    [[ $(g++ -dumpfullversion) != 16.* ]] || strict=ON
+    cmake --preset release -DDYNAMO_WERROR=$strict "$@" >/dev/null
 }

@@ -58,20 +58,21 @@ if(NOT DYNAMO_SANITIZE)
     target_link_libraries(dyn-bench PRIVATE PkgConfig::JEMALLOC)
     target_link_libraries(dyn-http PRIVATE PkgConfig::JEMALLOC)
 endif()
+dynamo_link_runtime(dyn dyn-bench dyn-http dyn-redis)
 install(FILES http/openapi.json DESTINATION ${CMAKE_INSTALL_DATADIR}/dynamo COMPONENT tools)
 install(TARGETS dyn dyn-bench dyn-http dyn-redis RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT tools)
 
 # What nearly every file of the tools reads, and reads for longer than it is compiled.
-# Cold layers have their own copy: g++ 14 takes none from another level of optimisation.
+# Cold layers have their own copy: g++ takes none from another level of optimisation.
 foreach(target cli_io cli_tool)
     target_precompile_headers(${target} PRIVATE <fmt/format.h> <nlohmann/json.hpp>
                               <cli/common/io/output.h> <dynamo/admin.h> <dynamo/client.h>)
 endforeach()
 foreach(target cli_bulk cli_bulk_tools cli_bench dyn-bench cli_serve cli_http dyn-http cli_redis dyn-redis)
-    target_precompile_headers(${target} REUSE_FROM cli_io)
+    dynamo_reuse_headers(${target} cli_io)
 endforeach()
 foreach(target cli_common cli_other_tools)
-    target_precompile_headers(${target} REUSE_FROM cli_tool)
+    dynamo_reuse_headers(${target} cli_tool)
 endforeach()
 
 # The manual pages and the completions repeat what the tools say of themselves: `docs` writes it

@@ -9,6 +9,7 @@ target_include_directories(dynamo_config SYSTEM PRIVATE ${TOMLPLUSPLUS_INCLUDE_D
 target_compile_definitions(dynamo_config PUBLIC DYNAMO_VERSION="${PROJECT_VERSION}")
 
 add_executable(dynamod main.cc)
+dynamo_link_runtime(dynamod)
 # Of an inline function the linker keeps the first copy, so cold code comes last.
 target_link_libraries(dynamod PRIVATE dynamo_shell dynamo_node dynamo_storage dynamo_storage_buffer
                                       dynamo_storage_bdb dynamo_wire dynamo_config)

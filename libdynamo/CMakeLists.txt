@@ -60,6 +60,7 @@ set_target_properties(dynamo_shared PROPERTIES
                       OUTPUT_NAME dynamo EXPORT_NAME dynamo VERSION ${soversion}.${PROJECT_VERSION}
                       SOVERSION ${soversion} LINK_DEPENDS ${exports})
 target_link_options(dynamo_shared PRIVATE -Wl,--version-script=${exports})
+dynamo_link_runtime(dynamo_shared)
 if(NOT DYNAMO_SANITIZE)
     target_link_options(dynamo_shared PRIVATE -Wl,--no-undefined)
 endif()

@@ -34,8 +34,10 @@ std::string KeySizes::text(const CommonOptions& common) const {
     }
     const bool counts = wanted_.by_prefix;
     const std::string title = counts ? "prefix" : "key";
-    Table table = counts ? Table({{"BYTES", true}, {"KEYS", true}, {"PREFIX"}})
-                         : Table({{"BYTES", true}, {"KEY"}});
+    Table table({{"BYTES", true}, {"KEY"}});
+    if (counts) {
+        table = Table({{"BYTES", true}, {"KEYS", true}, {"PREFIX"}});
+    }
     std::string out = common.format() != Format::csv ? ""
                       : counts                       ? common.csv_titles({"bytes", "keys", title})
                                                      : common.csv_titles({"bytes", title});

@@ -5,4 +5,4 @@ pkg_check_modules(SODIUM REQUIRED IMPORTED_TARGET libsodium)
 # The process around the node core. Only transport/ sees ZeroMQ.
 dynamo_layer(dynamo_shell FOLDERS . auth data_dir process transport
              LINKS dynamo_node dynamo_storage dynamo_keys dynamo_os PkgConfig::SODIUM PkgConfig::ZMQ fmt::fmt)
-target_precompile_headers(dynamo_shell REUSE_FROM dynamo_node)
+dynamo_reuse_headers(dynamo_shell dynamo_node)

@@ -26,6 +26,7 @@ if(ROCKSDB_INCLUDE_DIR AND ROCKSDB_LIBRARY)
     target_include_directories(dynamo_rocks SYSTEM PRIVATE ${ROCKSDB_INCLUDE_DIR})
     target_link_libraries(dynamo_rocks PRIVATE dynamo_storage_salvage ${ROCKSDB_LIBRARY} ${LZ4_LIBRARY})
     target_link_options(dynamo_rocks PRIVATE LINKER:--exclude-libs,ALL)
+    dynamo_link_runtime(dynamo_rocks)
     set_target_properties(dynamo_rocks PROPERTIES PREFIX "" OUTPUT_NAME ${rocks_name} UNITY_BUILD_BATCH_SIZE 0
                           CXX_VISIBILITY_PRESET hidden
                           LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/lib/dynamo)

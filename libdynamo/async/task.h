@@ -1,8 +1,7 @@
 // A value that comes later, and the result of a coroutine. The compiler makes the state machines.
 //
 // A coroutine runs at once, up to its first wait, and frees itself at its end. What it refers to
-// must live until then. g++ 12 miscompiles a co_await whose expression has braces, a lambda or ?:,
-// so those get a variable first.
+// must live until then.
 //
 // Threads: one; copies are handles of the same value
 #pragma once

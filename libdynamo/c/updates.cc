@@ -66,9 +66,10 @@ class UpdateRun : public std::enable_shared_from_this<UpdateRun> {
     async::Task<Result<std::string>> ask(async::Io& io, const std::optional<std::string>& old) {
         wanted_ = io.cancellable<Result<std::string>>();
         Answer question;
-        if (old)
-            question.values =
-                !siblings_.empty() && old == stand_in_ ? siblings_ : std::vector<Version>{{*old}};
+        if (!siblings_.empty() && old == stand_in_)
+            question.values = siblings_;
+        else if (old)
+            question.values.push_back({*old});
         if (io.is_cancelled()) {
             wanted_(fail(Code::cancelled, "the update was cancelled"));
         } else if (function_ != nullptr) {

@@ -16,8 +16,7 @@ from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[1]
-PACKAGES = ("g++ cmake make pkg-config libzmq3-dev libmsgpack-cxx-dev libxxhash-dev libmd-dev "
-            "nlohmann-json3-dev")
+PACKAGES = "make pkg-config libzmq3-dev libmsgpack-cxx-dev libxxhash-dev libmd-dev nlohmann-json3-dev"
 
 
 class UnsupportedOperation(Exception):
@@ -38,7 +37,7 @@ def announce(text: str) -> None:
 def library() -> bytes:
     if given := os.environ.get("DYNAMO_LIBRARY"):
         return Path(given).read_bytes()
-    advice = f"cannot build libdynamo; on Debian it needs: apt-get install {PACKAGES}"
+    advice = f"cannot build libdynamo; it needs GCC 16, CMake 4.4, and on Debian: apt-get install {PACKAGES}"
     if not shutil.which("cmake"):
         raise SystemExit(advice)
     with tempfile.TemporaryDirectory() as build:

@@ -20,7 +20,7 @@ ErrorReply to_reply(const Error& error) {
 Error to_error(const ErrorReply& reply) {
     // An unknown word counts as maybe: a client must not take it for "not applied".
     const Applied applied = reply.applied == "no" || reply.applied == applied_never ? Applied::no
-                            : reply.applied == "yes"                                ? Applied::yes
+                            : reply.applied == "yes" ? Applied::yes
                                                      : Applied::maybe;
     const std::string& message = reply.message.empty() ? no_reason : reply.message;
     return {static_cast<Code>(reply.code), message, reply.node, applied};

@@ -22,7 +22,7 @@ import sys
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 INCLUDE = ROOT / "libdynamo/include"
 RECORDS = pathlib.Path(__file__).with_name("records")
-CLANG = "clang++-19"
+CLANG = "clang++-22"
 FUNCTIONS = {"FunctionDecl", "CXXMethodDecl", "CXXConstructorDecl", "CXXDestructorDecl", "CXXConversionDecl"}
 # These structs are complete by their meaning, or only pair others. All others end with an Extension.
 CLOSED = {"ContextToken", "Histogram::Bucket", "KeyPair", "KeyState", "PartitionTree::Leaf", "Quorums",

@@ -97,7 +97,7 @@ set_tests_properties(fuzz_hostile PROPERTIES LABELS cluster TIMEOUT 900 COST 40)
 
 # A short run of each entry, for ./check --long: it compiles most of the sources once more. Without it
 # fuzz_corpus_test has what the fuzzers once found.
-find_program(DYNAMO_FUZZ_CLANG clang++-19)
+find_program(DYNAMO_FUZZ_CLANG clang++-22)
 if(DYNAMO_FUZZ_CLANG AND NOT DYNAMO_FUZZ AND NOT DYNAMO_SANITIZE)
     set(run ${CMAKE_CURRENT_SOURCE_DIR}/run --build ${CMAKE_BINARY_DIR}/fuzz)
     dynamo_add_test(NAME fuzz_build

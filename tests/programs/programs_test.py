@@ -244,7 +244,7 @@ class FromGit(Programs):
         self.write("user.cc", code_in("libdynamo.3")[-1])
         self.write("user.c", code_in("libdynamo-c.3")[0])
         self.write("CMakeLists.txt", f"""
-            cmake_minimum_required(VERSION 3.25)
+            cmake_minimum_required(VERSION 4.4)
             project(user C CXX)
             include(FetchContent)
             FetchContent_Declare(dynamo GIT_REPOSITORY file://{ROOT} GIT_TAG main)

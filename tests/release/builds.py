@@ -7,8 +7,9 @@ import tempfile
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 CACHE = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache") / "dynamo"
-OPTIONS = ("-G", "Ninja", "-DCMAKE_BUILD_TYPE=RelWithDebInfo", "-DCMAKE_CXX_COMPILER=g++",
-           "-DCMAKE_CXX_FLAGS_RELWITHDEBINFO=-O0 -DNDEBUG", "-DDYNAMO_TESTS=OFF", "-Wno-dev",
+# The releases were written for the compiler of Debian 12.
+OPTIONS = ("-G", "Ninja", "-DCMAKE_BUILD_TYPE=RelWithDebInfo", "-DCMAKE_CXX_COMPILER=g++-12",
+           "-DCMAKE_CXX_FLAGS_RELWITHDEBINFO=-O0 -DNDEBUG", "-DDYNAMO_TESTS=OFF", "-Wno-author",
            "-DCMAKE_CXX_COMPILER_LAUNCHER=")  # the programs are kept, so ccache need not keep the objects
 
 

@@ -71,8 +71,8 @@ def differences_of(table):
 def tests_of(sources, programs):
     """The script and the arguments of each chosen test, by its name in the release's own ctest."""
     build = sources / "build"
-    subprocess.run(["cmake", "-S", sources, "-B", build, "-G", "Ninja", "-Wno-dev"],
-                   stdout=subprocess.DEVNULL, check=True)
+    subprocess.run(["cmake", "-S", sources, "-B", build, "-G", "Ninja", "-Wno-author"],
+                   capture_output=True, check=True)
     listed = subprocess.run(["ctest", "--show-only=json-v1", "-LE", "long"], cwd=build,
                             capture_output=True, check=True)
     return {test["name"]: [word.replace(f"{build}/bin", str(programs)) for word in test["command"][1:] if word != "-B"]

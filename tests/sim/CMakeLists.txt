@@ -32,7 +32,7 @@ get_target_property(node_files dynamo_node SOURCES)
 list(TRANSFORM node_files PREPEND ${PROJECT_SOURCE_DIR}/daemon/node/)
 list(APPEND node_files ${PROJECT_SOURCE_DIR}/libdynamo/loss/rule.cc)
 dynamo_with_bugs(dynamo_node_planted ${node_files} LINKS dynamo_wire dynamo_storage_memory)
-target_precompile_headers(dynamo_node_planted REUSE_FROM dynamo_node)
+dynamo_reuse_headers(dynamo_node_planted dynamo_node)
 
 # The client library without sockets, clocks and threads: client/system.cc takes their place.
 set(library ${PROJECT_SOURCE_DIR}/libdynamo)
@@ -54,7 +54,7 @@ list(FILTER sim_sources EXCLUDE REGEX "^main.cc$|_test.cc$")
 dynamo_layer(dynamo_sim ${sim_sources}
     LINKS dynamo_node_planted dynamo_client_planted Threads::Threads)
 target_include_directories(dynamo_sim PUBLIC ${CMAKE_BINARY_DIR})
-target_precompile_headers(dynamo_sim REUSE_FROM dynamo_node)
+dynamo_reuse_headers(dynamo_sim dynamo_node)
 
 add_executable(dyn-sim main.cc)
 target_link_libraries(dyn-sim PRIVATE dynamo_sim)

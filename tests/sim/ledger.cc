@@ -256,8 +256,8 @@ bool Ledger::is_reduction(const Object& before, const Object& after) const {
     // Where the last write wins, and was a delete, nothing is left.
     const Sibling* last = newest(before);
     // By a rule, what a delete hides goes first, and then the delete.
-    if (last_write_wins_ && last && after.clock == before.clock &&
-        after.siblings == std::vector{*last})
+    if (last_write_wins_ && last && after.clock == before.clock && after.siblings.size() == 1 &&
+        after.siblings.front() == *last)
         return last->tombstone || may_have_ended(last->ends_ms);
     if (last_write_wins_ && last && last->tombstone) return after.empty();
     if (last_write_wins_ && last && may_have_ended(last->ends_ms) && after.empty()) return true;

@@ -17,7 +17,7 @@ dynamo_add_test(NAME tidy_quickstart_packages COMMAND ${here}/quickstart_package
 
 # It defines functions of the C library, of which fortified headers have inline versions.
 dynamo_add_test(NAME tidy_fortified_clang
-                COMMAND clang++-19 -std=c++23 -O2 -D_FORTIFY_SOURCE=2 -fsyntax-only -I${sources}
+                COMMAND clang++-22 -std=c++23 -O2 -D_FORTIFY_SOURCE=2 -fsyntax-only -I${sources}
                         ${sources}/daemon/shell/transport/calls.cc)
 
 # The node core and all of ours that it links.

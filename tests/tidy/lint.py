@@ -91,7 +91,7 @@ class Unit:
 
 
 def compiled_units(build: Path) -> list[Unit]:
-    run("cmake", "-S", ".", "-B", build, "-G", "Ninja", "-Wno-dev", "-DCMAKE_UNITY_BUILD=ON")
+    run("cmake", "-S", ".", "-B", build, "-G", "Ninja", "-DCMAKE_UNITY_BUILD=ON")
     # Asked for a generated header, ninja would first compile the libraries that its target links.
     for target in run("ninja", "-C", build, "-t", "targets", "rule", "CUSTOM_COMMAND").split("\n"):
         if target.endswith((".inc", ".h")) and not os.path.isabs(target):

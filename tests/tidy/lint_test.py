@@ -11,7 +11,7 @@ import lint
 
 BAD_CPP = "inline int BadName() { return 0; }\n"
 PROJECT = {
-    "CMakeLists.txt": """cmake_minimum_required(VERSION 3.25)
+    "CMakeLists.txt": """cmake_minimum_required(VERSION 4.4)
 project(planted CXX)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 add_custom_command(OUTPUT made.inc COMMAND touch made.inc)

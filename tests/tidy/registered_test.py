@@ -66,7 +66,7 @@ class Registered(unittest.TestCase):
         cases = {"Passed": "Planted.passes", "Skipped": "Planted.passes Planted.skips",
                  "Failed": "Planted.skips Planted.fails"}
         (folder / "CMakeLists.txt").write_text(
-            f"cmake_minimum_required(VERSION 3.25)\nproject(planted NONE)\nenable_testing()\n{function}\n" + "".join(
+            f"cmake_minimum_required(VERSION 4.4)\nproject(planted NONE)\nenable_testing()\n{function}\n" + "".join(
                 f"dynamo_add_test(NAME {name} COMMAND {sys.executable} planted.py {words})\n"
                 for name, words in cases.items()))
         subprocess.run(["cmake", "-G", "Ninja", "."], cwd=folder, capture_output=True, check=True)

@@ -53,7 +53,7 @@ class Reports(unittest.TestCase):
     def setUpClass(cls):
         cls.programs = cls.enterClassContext(tempfile.TemporaryDirectory())
         for name, sanitizers in (("asan", "address,undefined"), ("tsan", "thread")):
-            subprocess.run(["clang-19", "-xc", "-", f"-fsanitize={sanitizers}", "-fno-sanitize-recover=all",
+            subprocess.run(["clang-22", "-xc", "-", f"-fsanitize={sanitizers}", "-fno-sanitize-recover=all",
                             "-o", f"{cls.programs}/{name}"], input=PLANTED, text=True, check=True)
 
     def run_ignored(self, program):

@@ -150,7 +150,7 @@ class TestCluster {
         socket_.connect("tcp://" + to_string(transport_->client_address()));
     }
     ~TestCluster() {
-        stop();
+        static_cast<void>(stop());
         for (const int end : {signals_[0], signals_[1], discard_[0], discard_[1]}) close(end);
     }
     TestCluster(const TestCluster&) = delete;

@@ -51,7 +51,7 @@ class TwoClusters {
           has_salvages_(random_.chance(0.4)),
           has_deletes_(random_.chance(0.6)),
           has_own_writes_(!has_deletes_ && seed % 8 == 3) {
-        for (std::uint8_t number = 1; Actor & actor : actors_) {
+        for (std::uint8_t number = 1; Actor& actor : actors_) {
             actor.node.octets.fill(number++);
             actor.birth = random_.bits();
         }
