@@ -110,13 +110,24 @@ function(dynamo_reuse_headers target other)
 endfunction()
 
 # dynamo_link_runtime(targets...): what is installed has its own libstdc++, because that of Debian is
-# older than the compiler. It is hidden, since ZeroMQ and the engines load Debian's beside it.
+# older than the compiler. ZeroMQ and the engines load Debian's beside it, so ours is hidden, with
+# all templates that were instantiated for it.
 function(dynamo_link_runtime)
-    if(NOT DYNAMO_SANITIZE)
-        foreach(target ${ARGN})
-            target_link_options(${target} PRIVATE -static-libstdc++ LINKER:--exclude-libs,libstdc++.a)
-        endforeach()
+    if(DYNAMO_SANITIZE)
+        return()
     endif()
+    set(hidden ${PROJECT_BINARY_DIR}/no_cxx_exports.map)
+    file(CONFIGURE OUTPUT ${hidden} CONTENT "{ local: _Z*; };\n")
+    foreach(target ${ARGN})
+        # The packages find debug symbols by the build ID, which not every GCC writes by default.
+        target_link_options(${target} PRIVATE -static-libstdc++ LINKER:--exclude-libs,libstdc++.a
+                                              LINKER:--build-id)
+        # libdynamo.so has a list of what it exports.
+        get_target_property(type ${target} TYPE)
+        if(NOT type STREQUAL SHARED_LIBRARY)
+            target_link_options(${target} PRIVATE LINKER:--version-script=${hidden})
+        endif()
+    endforeach()
 endfunction()
 
 if(DYNAMO_LIBRARY_ONLY)
