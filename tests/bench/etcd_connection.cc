@@ -45,6 +45,7 @@ std::string_view text_of(const std::uint8_t* bytes, std::size_t size) {
     return {reinterpret_cast<const char*>(bytes), size};
 }
 
+// NOLINTNEXTLINE(readability-function-size): nghttp2 sets the parameters.
 ssize_t read_unsent(nghttp2_session* /*session*/, std::int32_t /*stream*/, std::uint8_t* buffer,
                     std::size_t room, std::uint32_t* flags, nghttp2_data_source* source,
                     void* /*connection*/) {

@@ -10,6 +10,7 @@
 // Threads: one
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <string_view>
 #include <vector>
