@@ -441,6 +441,10 @@ void Cluster::check_erased(unsigned node, unsigned owner, const Bytes& key, cons
 void Cluster::check_handed_over(const Dropped& dropped, const Routes& known, const Bytes& key,
                                 const Object& before) {
     const auto [node, kept_for] = dropped;
+    // A disk that is put back brings a former member copies that it has handed over before. It
+    // drops them unseen, because tombstone GC has not waited for it since.
+    WriteSet& handed_over = handed_over_[{node, key}];
+    const bool has_gone = known.find(processes_[node]->id()) == nullptr;
     for (const NodeId& id : known.owners(known.partition_of(position_of(key)))) {
         const unsigned owner = index_of(id);
         WriteSet missing;
@@ -449,6 +453,7 @@ void Cluster::check_handed_over(const Dropped& dropped, const Routes& known, con
                 (held >> owner & 1) == 0 && (kept_for == node || (held >> kept_for & 1) == 0))
                 missing.add(number);
         missing.remove(world_.ledger.purged(key));
+        if (has_gone) missing.remove(handed_over);
         // Its own record need not be synced yet: it precedes the hint's end in the same log.
         if (const auto own = owner == node ? stored(node, key, {}) : std::nullopt)
             missing.remove(world_.ledger.covered(key, own->clock));
@@ -461,6 +466,7 @@ void Cluster::check_handed_over(const Dropped& dropped, const Routes& known, con
                     ", and n" + std::to_string(owner + 1) + ", an owner now, never stored " +
                     world_.ledger.show(key, missing));
     }
+    handed_over.add(world_.ledger.covered(key, before.clock));
 }
 
 std::optional<Object> Cluster::stored(unsigned node, const Bytes& key, const NodeId& hint_for) {

@@ -8,6 +8,7 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <vector>
@@ -160,6 +161,7 @@ class Cluster final : public Surroundings {
     std::uint64_t asked_ = 0;
     std::map<std::uint64_t, std::string_view> operator_ops_;
     std::optional<wire::ClientReply> operator_answer_;
+    std::map<std::pair<unsigned, Bytes>, WriteSet> handed_over_;  ///< by node and key
 };
 
 }  // namespace dynamo::sim
