@@ -11,7 +11,7 @@ target_link_libraries(bare_chain PRIVATE dynamo_flags PkgConfig::ZMQ)
 set_target_properties(bare_chain PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
 pkg_check_modules(NGHTTP2 REQUIRED IMPORTED_TARGET libnghttp2)
 add_executable(load_generator EXCLUDE_FROM_ALL load_generator.cc etcd_connection.cc)
-target_link_libraries(load_generator PRIVATE dynamo_flags dynamo PkgConfig::ZMQ PkgConfig::NGHTTP2)
+target_link_libraries(load_generator PRIVATE dynamo_flags dynamo PkgConfig::NGHTTP2)
 set_target_properties(load_generator PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests
                                                 UNITY_BUILD OFF)
 add_executable(burst_generator EXCLUDE_FROM_ALL burst_generator.cc)

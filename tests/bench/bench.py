@@ -150,11 +150,10 @@ def generate(given, system, work, processes, depth=1, *, size=100, port=0, envir
     return last_object(done.stdout)
 
 
-def change(local, meanwhile=lambda: None):
+def change(local):
     """Commits what is staged. The seconds until all that moves has arrived."""
     began = time.monotonic()
     local.must("dyn-ring", "commit", "--timeout", "60s")
-    meanwhile()
     while local.tool("dyn-ring", "wait", "--timeout", "300s").returncode:
         if time.monotonic() > began + PATIENCE:
             raise Stuck("the change does not end: " + local.must("dyn-ring", "transfers"))

@@ -2,11 +2,10 @@
 //
 //     load_generator SYSTEM WORK PROCESSES DEPTH SECONDS KEYS BYTES [PORT]
 //
-//     SYSTEM  dynamo, or dynamo-any for Routing::any: the cluster of $DYN_SEEDS
+//     SYSTEM  dynamo: the cluster of $DYN_SEEDS
 //             redis: at PORT; a put waits for one replica
 //             dyn-redis: at PORT
 //             etcd: the member at PORT
-//             echo: a bare ZeroMQ server that it starts at PORT
 //     WORK    get or put, of random keys; fill stores each key once, however long that takes
 //     DEPTH   requests that a process sends together
 //
@@ -33,7 +32,6 @@
 #include <span>
 #include <string>
 #include <vector>
-#include <zmq.hpp>
 
 #include "tests/bench/etcd_connection.h"
 
@@ -69,8 +67,7 @@ void require(bool holds, const std::string& otherwise) {
 }
 
 Call dynamo_call(const Settings& settings) {
-    auto options = dynamo::options_from_environment().value();
-    if (settings.system == "dynamo-any") options.routing = dynamo::Routing::any;
+    const auto options = dynamo::options_from_environment().value();
     const auto client = std::make_shared<dynamo::Client>(dynamo::Client::open(options).value());
     return [client, &settings](const Keys& keys) {
         std::size_t left = keys.size();
@@ -133,39 +130,9 @@ Call redis_call(const Settings& settings) {
     };
 }
 
-std::string endpoint(const Settings& settings) {
-    return "tcp://127.0.0.1:" + std::to_string(settings.port);
-}
-
-Call echo_call(const Settings& settings) {
-    struct Connection {
-        zmq::context_t context;
-        zmq::socket_t socket{context, zmq::socket_type::dealer};
-    };
-    const auto connection = std::make_shared<Connection>();
-    connection->socket.connect(endpoint(settings));
-    return [connection, &settings](const Keys& keys) {
-        for (const std::string& key : keys) {
-            const std::string sent = key + settings.value;
-            connection->socket.send(zmq::buffer(sent), zmq::send_flags::none);
-        }
-        zmq::message_t reply;
-        for (std::size_t left = keys.size(); left > 0; --left) (void)connection->socket.recv(reply);
-    };
-}
-
-void serve_echo(const Settings& settings) {
-    zmq::context_t context;
-    zmq::socket_t socket(context, zmq::socket_type::router);
-    socket.bind(endpoint(settings));
-    for (zmq::message_t frame; socket.recv(frame);)
-        socket.send(frame, frame.more() ? zmq::send_flags::sndmore : zmq::send_flags::none);
-}
-
 void work(const Settings& settings, std::size_t number, Results& results) {
     const Call call = settings.system.ends_with("redis") ? redis_call(settings)
                       : settings.system == "etcd"        ? etcd_call(settings)
-                      : settings.system == "echo"        ? echo_call(settings)
                                                          : dynamo_call(settings);
     const bool fills = settings.work == "fill";
     std::mt19937_64 random(std::random_device{}());
@@ -238,7 +205,6 @@ int main(int count, char** words) try {
     ::pthread_barrierattr_init(&shared);
     ::pthread_barrierattr_setpshared(&shared, PTHREAD_PROCESS_SHARED);
     ::pthread_barrier_init(&results.ready, &shared, static_cast<unsigned>(settings.processes));
-    if (settings.system == "echo") start([&] { serve_echo(settings); });
     std::vector<pid_t> workers(settings.processes);
     for (std::size_t number = 0; number < workers.size(); ++number)
         workers[number] = start([&] { work(settings, number, results); });
