@@ -40,6 +40,17 @@ std::optional<wire::Warning> clock_warning(const NodeRuntime& runtime) {
                          "set the clock of its host, for example with NTP"};
 }
 
+/// The transport and the core both count `peers.malformed`, and a name must have only one value.
+void add_gauges(const LoadSample& load, std::vector<wire::Stat>& stats) {
+    for (const auto& [name, value] : load.gauges) {
+        const auto same = std::ranges::find(stats, name, &wire::Stat::name);
+        if (same != stats.end())
+            same->value += value;
+        else
+            stats.push_back({name, value});
+    }
+}
+
 /// Returns whether the nodes that this one hears have fewer complete copies than the partition
 /// should have. A copy that only moves to another node is not missing.
 bool is_degraded(const NodeView& node, std::uint16_t partition) {
@@ -227,7 +238,7 @@ Result<wire::StatsReply> answer(const NodeView& node, const wire::StatsRequest&)
     add("moves.rate", node.runtime.throttle.move_rate(node.runtime.now.instant));
     add_move_stats(node.move_meter, stats);
     add("requests.recent_p99", pace.p99_us);
-    for (const auto& [name, value] : node.runtime.load.gauges) stats.push_back({name, value});
+    add_gauges(load, stats);
     add_unused_counters(stats);
     std::ranges::sort(stats, {}, &wire::Stat::name);
     return wire::StatsReply{std::move(stats)};

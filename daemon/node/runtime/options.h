@@ -95,7 +95,7 @@ struct LoadSample {
     bool refuse_writes = false;   ///< the disk is below its low-water mark, or `is_saturated`
     bool refuse_deletes = false;  ///< far below it: deletes make room, but take some first
     Duration sync_time{0};        ///< of the last syncs, or of one that hangs
-    /// What only the loop can count, by dotted name; added to `stats` unchanged.
+    /// What only the loop can count, by dotted name; added to `stats`.
     std::vector<std::pair<std::string, double>> gauges;
     // As in Usage (daemon/storage/storage.h).
     std::uint64_t reserved_bytes = 0;
