@@ -17,6 +17,8 @@ namespace {
 constexpr Duration longest_timeout = std::chrono::minutes(5);
 /// The engine loads their rows together. If each of them takes long, the loop still comes round.
 constexpr std::size_t requests_begun_together = 8;
+/// The engine reads from a slow disk with several threads. Fewer rows would leave some idle.
+constexpr std::size_t requests_begun_together_at_disk = 24;
 
 /// Returns the owner that answered first when the context was read (paper section 5). Returns none
 /// if the token names none or is invalid; its coordinator will refuse an invalid token.
@@ -77,7 +79,10 @@ void Coordinator::begin_waiting() {
     NodeRuntime& runtime = services_.runtime;
     std::vector<WaitingRequest> few;
     std::size_t cost = 0;
-    while (few.size() < requests_begun_together) {
+    const std::size_t most = admission_.loop_bottleneck() == wire::Bottleneck::disk
+                                 ? requests_begun_together_at_disk
+                                 : requests_begun_together;
+    while (few.size() < most) {
         auto next = admission_.take_next();
         if (!next) break;
         // It takes room before it has begun.

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "daemon/node/runtime/message_parts.h"
+#include "daemon/node/shards/shard_parts.h"
 #include "libdynamo/base/overload.h"
 #include "tests/daemon/node/test_cluster.h"
 
@@ -97,6 +98,33 @@ TEST(admission, takes_lost_writes_for_no_queue_once_a_probe_is_answered) {
     EXPECT_EQ(burst.rig.stat(0, "overload.admitted"), begun);
     burst.rig.pass(360ms);
     EXPECT_GT(burst.rig.stat(0, "overload.admitted"), 10 * begun);
+}
+
+/// Returns how many of 100 waiting gets begin together in a loop that `bottleneck` holds up.
+std::uint64_t begun_together(wire::Bottleneck bottleneck) {
+    TestCluster rig;
+    Node& node = rig.node(0);
+    ShardParts& shard = node.shard(0);
+    Admission& admission = shard.coordinator.admission();
+    const Now now = shard.runtime.now;
+    (void)admission.on_work(now.instant - 1s);
+    EXPECT_TRUE(admission.on_work(now.instant));
+    admission.on_held_up(bottleneck);
+    for (std::uint32_t id = 1; id <= 100; ++id) {
+        wire::Request request;
+        request.id = id;
+        request.body = wire::GetRequest{.key = std::to_string(id)};
+        node.on_client(1, std::move(request), now);
+    }
+    EXPECT_EQ(admission.waiting(), 100U);
+    const std::uint64_t before = admission.admitted();
+    (void)shard.begin_waiting(now);
+    return admission.admitted() - before;
+}
+
+TEST(admission, begins_more_gets_together_behind_a_disk_than_behind_a_processor) {
+    EXPECT_EQ(begun_together(wire::Bottleneck::processor), 8U);
+    EXPECT_EQ(begun_together(wire::Bottleneck::disk), 24U);
 }
 
 TEST(admission, answers_the_waiting_requests_when_the_node_stops) {
