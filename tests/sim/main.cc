@@ -73,6 +73,8 @@ void print_recipe(std::uint64_t seed, Bug bug, const Violation& violation) {
     print_violation(seed, violation);
     std::printf("  setup %s\n", describe(setup).c_str());
     std::printf("  again dyn-sim --replay %llu%s\n", long_of(seed), with_plant(bug).c_str());
+    // Shrinking can take many minutes, and a pipe would hold back the seed until then.
+    (void)std::fflush(stdout);
     std::printf("  small (dyn-sim --scenario FILE --trace):\n%s", shrunk(setup, violation).c_str());
 }
 
