@@ -50,6 +50,7 @@ bool HintedHandoff::on(const NodeId& from, const wire::WriteReply& reply) {
     round_trip = std::min<Duration>(round_trip.value_or(Duration::max()),
                                     runtime_.now.instant - at->second.sent);
     at->second.waiting.erase(from);
+    free_room(from, at->second);
     if (!at->second.waiting.empty()) return true;
     erase(at->second);
     land(at);
@@ -143,7 +144,7 @@ bool HintedHandoff::worth_a_look(const NodeId& owner) const {
     if ((is_awaited && !failure_detector_.healthy(owner)) || runtime_.routes.number() == 0)
         return false;
     const auto known = looks_.find(owner);
-    return known == looks_.end() || !known->second.waits_for_room;
+    return known == looks_.end() || !known->second.waits_for;
 }
 
 void HintedHandoff::look(const NodeId& owner, Look& present) {
@@ -167,29 +168,28 @@ Result<std::vector<HintedHandoff::Found>> HintedHandoff::find(const NodeId& owne
     const std::size_t max_hints = max_in_flight();
     std::size_t hints = deliveries_.size();
     std::size_t bytes = bytes_in_flight_;
-    std::size_t cost = cost_in_flight(owner);
-    const std::size_t max_cost = windows_.share_of_hints(owner);
+    Costs costs = costs_in_flight_;
     const Bytes first = std::exchange(present.next_row, {});
     const auto visit = [&](BytesView row, BytesView record) {
+        const BytesView key = row.substr(std::min(row.size(), position_bytes));
+        RecordLocation slot = RecordLocation::of(runtime_.routes, key, owner);
+        const std::vector<NodeId> receivers = targets(slot);
         // One hint always has room, however large.
-        const bool full = hints >= max_hints ||
-                          (hints > 0 && bytes + record.size() > max_bytes_in_flight) ||
-                          cost >= max_cost;
-        if (full || looked_at == max_hints_per_look || octets > max_bytes_in_flight) {
-            present.waits_for_room = full;
+        const bool full =
+            hints >= max_hints || (hints > 0 && bytes + record.size() > max_bytes_in_flight);
+        present.waits_for = full ? owner : first_without_room(receivers, costs);
+        if (present.waits_for || looked_at == max_hints_per_look || octets > max_bytes_in_flight) {
             present.next_row = row;
             return false;
         }
         ++looked_at;
         octets += row.size() + record.size();
-        if (row.size() <= position_bytes) return true;
-        RecordLocation slot =
-            RecordLocation::of(runtime_.routes, row.substr(position_bytes), owner);
-        if (in_flight_.contains(slot.storage_key()) || !can_deliver(slot, record.size()))
+        if (key.empty() || in_flight_.contains(slot.storage_key()) ||
+            !can_deliver(slot, record.size(), receivers))
             return true;
         ++hints;
         bytes += record.size();
-        cost += cost_of(record.size());
+        for (const NodeId& receiver : receivers) costs[receiver] += cost_of(record.size());
         found.push_back({std::move(slot), Bytes(record)});
         return true;
     };
@@ -209,8 +209,18 @@ std::size_t HintedHandoff::max_in_flight() const {
     return runtime_.share_of(runtime_.options.hints_in_flight * (is_far ? far_factor : 1));
 }
 
-bool HintedHandoff::can_deliver(const RecordLocation& hint, std::size_t bytes) {
-    return std::ranges::all_of(targets(hint), [&](const NodeId& node) {
+/// The hints for a former owner go to other nodes, so its own window says nothing about them.
+std::optional<NodeId> HintedHandoff::first_without_room(const std::vector<NodeId>& receivers,
+                                                        Costs& costs) const {
+    for (const NodeId& receiver : receivers)
+        if (receiver != runtime_.self() && costs[receiver] >= windows_.share_of_hints(receiver))
+            return receiver;
+    return std::nullopt;
+}
+
+bool HintedHandoff::can_deliver(const RecordLocation& hint, std::size_t bytes,
+                                const std::vector<NodeId>& receivers) {
+    return std::ranges::all_of(receivers, [&](const NodeId& node) {
         return failure_detector_.healthy(node) && store_.can_send(node, hint, bytes);
     });
 }
@@ -253,6 +263,7 @@ void HintedHandoff::deliver(Found found) {
     const std::uint64_t id = runtime_.next_id();
     for (const NodeId& node : delivery.waiting) {
         windows_.sent(node, Traffic::writes, id, delivery.bytes);
+        costs_in_flight_[node] += cost_of(delivery.bytes);
         runtime_.send(node, wire::WriteRequest{id,
                                                {},
                                                Bytes(delivery.slot.key()),
@@ -265,7 +276,6 @@ void HintedHandoff::deliver(Found found) {
     if (delivery.waiting.empty()) return erase(delivery);
     in_flight_.insert(delivery.slot.storage_key());
     bytes_in_flight_ += delivery.bytes;
-    costs_in_flight_[delivery.slot.hint_for] += cost_of(delivery.bytes);
     deliveries_.emplace(id, std::move(delivery));
 }
 
@@ -320,11 +330,15 @@ void HintedHandoff::land(std::map<std::uint64_t, Delivery>::iterator at) {
     DYN_CHECK(bytes_in_flight_ >= at->second.bytes);
     in_flight_.erase(at->second.slot.storage_key());
     bytes_in_flight_ -= at->second.bytes;
-    const auto cost = costs_in_flight_.find(at->second.slot.hint_for);
-    cost->second -= cost_of(at->second.bytes);
-    if (cost->second == 0) costs_in_flight_.erase(cost);
+    for (const NodeId& receiver : at->second.waiting) free_room(receiver, at->second);
     deliveries_.erase(at);
     open_looks();
+}
+
+void HintedHandoff::free_room(const NodeId& receiver, const Delivery& delivery) {
+    const auto cost = costs_in_flight_.find(receiver);
+    cost->second -= cost_of(delivery.bytes);
+    if (cost->second == 0) costs_in_flight_.erase(cost);
 }
 
 /// Looks continue when half of the room is free, not after every single hint.
@@ -332,12 +346,13 @@ void HintedHandoff::open_looks() {
     if (deliveries_.size() > max_in_flight() / 2 || bytes_in_flight_ > max_bytes_in_flight / 2)
         return;
     for (auto& [owner, present] : looks_)
-        if (present.waits_for_room && cost_in_flight(owner) <= windows_.share_of_hints(owner) / 2)
-            present.waits_for_room = false;
+        if (const auto receiver = present.waits_for;
+            receiver && cost_in_flight(*receiver) <= windows_.share_of_hints(*receiver) / 2)
+            present.waits_for.reset();
 }
 
-std::size_t HintedHandoff::cost_in_flight(const NodeId& owner) const {
-    const auto found = costs_in_flight_.find(owner);
+std::size_t HintedHandoff::cost_in_flight(const NodeId& receiver) const {
+    const auto found = costs_in_flight_.find(receiver);
     return found == costs_in_flight_.end() ? 0 : found->second;
 }
 

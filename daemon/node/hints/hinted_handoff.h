@@ -10,7 +10,7 @@
 // confirm. A node that has left the ring erases hints that come back: it has delivered them before.
 //
 // Shape:   a bounded number of hints, and of their bytes, is in flight at a time (admission
-//          control, paper section 6.5), and at most half of an owner's window; each owner's
+//          control, paper section 6.5), and at most half of a receiver's window; each owner's
 //          hints are read piece by piece
 // Threads: event loop only
 #pragma once
@@ -59,9 +59,11 @@ class HintedHandoff final : public BackgroundPart {
     struct Look {
         Bytes next_row;
         Instant due;
-        bool waits_for_room = false;         ///< stopped because too much was in flight
+        std::optional<NodeId> waits_for;     ///< stopped because too much was in flight to it
         std::optional<Duration> round_trip;  ///< the shortest of a delivery
     };
+    /// What hints take of the window of each receiver.
+    using Costs = std::map<NodeId, std::size_t>;
     struct Found {
         RecordLocation slot;
         Bytes record;
@@ -69,9 +71,13 @@ class HintedHandoff final : public BackgroundPart {
     [[nodiscard]] std::vector<NodeId> targets(const RecordLocation& slot) const;
     /// Returns whether the hints for `owner` may include one that can be sent now.
     [[nodiscard]] bool worth_a_look(const NodeId& owner) const;
-    [[nodiscard]] bool can_deliver(const RecordLocation& hint, std::size_t bytes);
+    [[nodiscard]] bool can_deliver(const RecordLocation& hint, std::size_t bytes,
+                                   const std::vector<NodeId>& receivers);
     [[nodiscard]] std::size_t max_in_flight() const;
-    [[nodiscard]] std::size_t cost_in_flight(const NodeId& owner) const;
+    [[nodiscard]] std::size_t cost_in_flight(const NodeId& receiver) const;
+    [[nodiscard]] std::optional<NodeId> first_without_room(const std::vector<NodeId>& receivers,
+                                                           Costs& costs) const;
+    void free_room(const NodeId& receiver, const Delivery& delivery);
     void count_again();
     void look(const NodeId& owner, Look& present);
     [[nodiscard]] Result<std::vector<Found>> find(const NodeId& owner, Look& present);
@@ -96,7 +102,7 @@ class HintedHandoff final : public BackgroundPart {
     std::map<std::uint64_t, Delivery> unanswered_;
     std::set<Bytes> in_flight_;  ///< storage keys of the hints in `deliveries_`
     std::size_t bytes_in_flight_ = 0;
-    std::map<NodeId, std::size_t> costs_in_flight_;  ///< by the owner that the hints are for
+    Costs costs_in_flight_;
     std::map<NodeId, Look> looks_;
     NodeId last_served_;
     Instant paid_for_;          ///< rate limit: no hints are read before

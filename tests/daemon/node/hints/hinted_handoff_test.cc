@@ -251,6 +251,23 @@ TEST(handback, gives_a_departed_owners_hint_to_all_present_owners) {
     EXPECT_EQ(keeper.objects.hints_held(), 0u);
 }
 
+/// Returns how many of 60 hints for a departed owner leave at once. All other windows are wide.
+std::size_t sent_for_departed(const NodeId& departed, const NodeId& narrow) {
+    Keeper keeper;
+    for (const NodeId& node : {node_id(1), node_id(2), node_id(3), departed})
+        if (node != narrow) keeper.widen_window(node);
+    for (unsigned i = 0; i < 60; ++i)
+        keeper.keep(keeper.key_of(node_id(1), i), object(std::string(2000, 'x')), departed);
+    (void)keeper.tick();
+    return keeper.runtime.counters.of("hints.sent");
+}
+
+TEST(handback, follows_the_windows_of_the_present_owners_and_not_that_of_a_departed_one) {
+    const NodeId departed = node_id(60);
+    EXPECT_EQ(sent_for_departed(departed, departed), 60u);
+    EXPECT_LE(sent_for_departed(departed, node_id(1)), 5u);
+}
+
 TEST(handback, takes_over_what_it_keeps_for_somebody_whose_place_it_has) {
     Keeper keeper;
     const NodeId departed = node_id(60);
