@@ -244,6 +244,8 @@ class Process {
     std::uint64_t paid_requests_ = 0;
     std::size_t request_bytes_ = 0;  ///< of the last one that has arrived
     unsigned failed_commits_ = 0;    ///< since the last input
+    Instant last_save_;
+    unsigned saves_at_once_ = 0;  ///< that have begun at `last_save_`
     Instant turn_due_ = Instant::max();
     unsigned sending_ = 0;     ///< steps whose messages have not left
     bool has_synced_ = false;  ///< since the last turn

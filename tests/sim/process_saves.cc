@@ -82,6 +82,11 @@ void Process::check_notes(Seal seal) {
 }
 
 void Process::begin_save(const Save& save) {
+    constexpr unsigned max_saves_at_once = 1000;
+    const Instant began = world_.timeline.now();
+    saves_at_once_ = std::exchange(last_save_, began) == began ? saves_at_once_ + 1 : 1;
+    if (saves_at_once_ > max_saves_at_once)
+        world_.verdict.fail(rule::rests, {}, options_.self.name + " saves again without a pause");
     SaveParts list(*this);
     (void)carry_out(save, list);
     // A daemon that creates a cluster at its start waits for this save before it serves.

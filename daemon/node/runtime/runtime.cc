@@ -146,8 +146,10 @@ void NodeRuntime::send_losses(const NodeId& node) {
 
 Result<void> NodeRuntime::store_losses() {
     if (!losses.is_changed()) return {};
-    common_->losses_save = ask_for_sync();
-    return losses.store(node_notes(), outbox.commits);
+    auto stored = losses.store(node_notes(), outbox.commits);
+    // The end of a save makes the callers try again, so on a full disk they would never rest.
+    if (stored) common_->losses_save = ask_for_sync();
+    return stored;
 }
 
 bool NodeRuntime::has_durable_losses() const {
