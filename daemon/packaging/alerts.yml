@@ -51,7 +51,7 @@ groups:
           summary: >-
             hints and tombstones stay while a node is down: at this rate the disk of
             {{ $labels.node }} is full in {{ $value | printf "%.0f" }} hours
-          next: 'start that node, or take it out with dyn-ring remove'
+          next: 'start that node, or remove it with dyn-ring remove'
       - alert: DynamoHintsWait
         expr: dynamo_hints_held > 0
         for: 1h
