@@ -13,6 +13,8 @@ install(FILES ${CMAKE_CURRENT_BINARY_DIR}/dynamod.service
 install(FILES sysusers.conf RENAME dynamod.conf DESTINATION lib/sysusers.d
         COMPONENT service EXCLUDE_FROM_ALL)
 install(FILES dynamod.conf DESTINATION /etc/dynamo COMPONENT service EXCLUDE_FROM_ALL)
+install(FILES lintian-overrides RENAME dynamod DESTINATION share/lintian/overrides
+        COMPONENT service EXCLUDE_FROM_ALL)
 
 install(FILES dyn-http.service dyn-redis.service dyn-heal.service dyn-heal.timer
         DESTINATION lib/systemd/system
@@ -84,16 +86,13 @@ manual.")
 
 # Only a build with the shared library has all that these three consist of.
 if(DYNAMO_SHARED)
-    install(FILES lintian-overrides RENAME libdynamo3 DESTINATION share/lintian/overrides
-            COMPONENT shared EXCLUDE_FROM_ALL)
     list(APPEND CPACK_COMPONENTS_ALL shared library python)
     set(CPACK_COMPONENT_SHARED_GROUP libdynamo3)
     set(CPACK_DEBIAN_LIBDYNAMO3_PACKAGE_NAME libdynamo3)
     set(CPACK_DEBIAN_LIBDYNAMO3_PACKAGE_SECTION libs)
     file(WRITE ${CMAKE_CURRENT_BINARY_DIR}/shlibs
          "libdynamo 3 libdynamo3 (>= ${version})\n")
-    set(CPACK_DEBIAN_LIBDYNAMO3_PACKAGE_CONTROL_EXTRA ${CMAKE_CURRENT_BINARY_DIR}/shlibs
-                                                      ${here}/triggers)
+    set(CPACK_DEBIAN_LIBDYNAMO3_PACKAGE_CONTROL_EXTRA ${CMAKE_CURRENT_BINARY_DIR}/shlibs)
     set(CPACK_DEBIAN_LIBDYNAMO3_DESCRIPTION "client library of Dynamo
 The library finds the nodes that own a key, tries others when one fails, and
 administers clusters.
