@@ -71,13 +71,22 @@ std::string run_frames(std::string_view name, BytesView input) {
 
 // ------------------------------------------------------------------------------- messages, tokens
 
+/// A daemon of a release without calls stores their entries as writes, and its tokens have those of
+/// several contexts joined. So these entries have more than one form.
+std::string run_token(BytesView token) {
+    const Bytes calls_node(16, '\xfc');
+    Sample sample = sample_called("context");
+    sample.canonical = !token.contains(calls_node);
+    return check(sample, {Bytes(token)});
+}
+
 std::string run_context(BytesView input) {
-    if (auto wrong = run_part("context", input); !wrong.empty()) return wrong;
+    if (auto wrong = run_token(input); !wrong.empty()) return wrong;
     if (input.size() < 8) return "";
     Bytes repaired(input.substr(0, input.size() - 8));
     const std::uint64_t sum = checksum(repaired);
     for (int shift = 56; shift >= 0; shift -= 8) repaired += static_cast<char>(sum >> shift & 255);
-    return run_part("context", repaired);
+    return run_token(repaired);
 }
 
 bool is_message(const Sample& sample) { return sample.parts.size() == 1 && !sample.canonical; }
