@@ -299,7 +299,8 @@ std::vector<std::uint16_t> table_of(const RingState& state, const Epoch& next,
     const auto keeps_owners = [](MemberOp::Kind kind) {
         return is_about_rule(kind) || kind == MemberOp::Kind::replicate;
     };
-    if (next.copies == head.copies &&
+    // The table has indexes of members, and a ring from a peer may contradict its history.
+    if (next.copies == head.copies && same_nodes(next.members, head.members) &&
         std::ranges::all_of(staged(state), keeps_owners, &MemberOp::kind))
         return head.table;
     if (is_cancel(state, next)) {
