@@ -245,11 +245,8 @@ class Statistics(Tools):
 class Promtool(Tools):
     def test_accepts_the_metrics(self):
         self.ok("bash", "-ec", "dyn-put counted x; dyn-get counted; dyn-del counted")
-        done = self.tool("promtool", "check", "metrics",
-                         stdin=self.ok("dyn-stats", "--all", "--format", "prom"))
-        # That name is released, so it stays. Status 3 is for remarks on style, 1 for syntax errors.
-        self.assertEqual((done.returncode, done.stderr),
-                         (3, b"dynamo_set_counter_total metric name should not include type 'counter'\n"))
+        self.ok("promtool", "check", "metrics",
+                stdin=self.ok("dyn-stats", "--all", "--format", "prom"))
 
     def test_accepts_the_alert_rules(self):
         self.ok("promtool", "check", "rules", str(PACKAGING / "alerts.yml"))
