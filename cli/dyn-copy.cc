@@ -223,8 +223,7 @@ int CopyTool::take(const std::string& from, const std::string& to,
         ++conflicts_;
         progress_.clear();
         return common_.reporter().error(
-            {Code::exists,
-             "the target is a counter with another total or expiry, and is left alone"},
+            {Code::exists, "the target has a total of its own, and is left alone"},
             common_.key_text(to),
             "the source may have only what was added since an earlier move, so see 'Move counters' "
             "in dyn-copy(1)");

@@ -32,6 +32,14 @@ bool is_closed(const RingView& ring, std::string_view key) {
     return rule != nullptr && rule->consistency == PrefixRule::Consistency::closed;
 }
 
+bool is_whole_number(const Got& got) {
+    const Values values = got.values();
+    if (values.empty()) return false;
+    std::string_view digits = values.front()->value;
+    digits.remove_prefix(digits.starts_with('-') ? 1 : 0);
+    return !digits.empty() && digits.find_first_not_of("0123456789") == std::string_view::npos;
+}
+
 std::set<std::pair<std::string_view, std::int64_t>> values_and_expiries(
     const std::vector<Version>& versions, bool latest_only, std::int64_t now_ms) {
     std::set<std::pair<std::string_view, std::int64_t>> found;
@@ -85,12 +93,19 @@ TargetState compare_target(const RingView& ring, std::string_view to, const Got&
 }
 
 bool is_total(const RingView& ring, std::string_view key, const Got& got) {
-    if (got.is_counter || !ring.is_consistent(key)) return got.is_counter;
-    const Values values = got.values();
-    if (values.empty()) return false;
-    std::string_view digits = values.front()->value;
-    digits.remove_prefix(digits.starts_with('-') ? 1 : 0);
-    return !digits.empty() && digits.find_first_not_of("0123456789") == std::string_view::npos;
+    return got.is_counter || (ring.is_consistent(key) && is_whole_number(got));
+}
+
+bool may_have_earlier_total(const RingView& ring, std::string_view to, const Got& source,
+                            const Got& target) {
+    // The total of a strongly consistent key arrives elsewhere as a plain number.
+    if (!is_total(ring, to, target) && (source.is_counter || !is_whole_number(target)))
+        return false;
+    const TargetState state = compare_target(ring, to, source, target);
+    // The later additions can equal the total. An interrupted move has written the target last.
+    return state == TargetState::other ||
+           (state == TargetState::same &&
+            source.values().front()->wall_ms > target.values().front()->wall_ms);
 }
 
 Result<void> check_target_kind(const RingView& ring, std::string_view to, const Got& source) {

@@ -35,6 +35,10 @@ enum class TargetState : std::uint8_t {
 /// Returns whether additions may have made the value: it is a counter, or a whole number in a
 /// strongly consistent key, which has no mark for counters.
 [[nodiscard]] bool is_total(const RingView& ring, std::string_view key, const Got& got);
+/// For a source of which is_total() holds. Returns whether the target may have the total of an
+/// earlier move, and the source only what was added since.
+[[nodiscard]] bool may_have_earlier_total(const RingView& ring, std::string_view to,
+                                          const Got& source, const Got& target);
 
 /// Refuses siblings and counters for a kind of key that has none.
 [[nodiscard]] Result<void> check_target_kind(const RingView& ring, std::string_view to,

@@ -147,10 +147,10 @@ async::Task<Result<Copied>> KeyCopier::store(std::string to, Got source, bool mo
     // The cluster holds nothing of a lost key.
     if (!target && target.error().code == Code::lost) target = Got();
     if (!target) co_return std::unexpected(target.error());
-    const TargetState state = compare_target(ring_, to, source, *target);
-    if (state == TargetState::other && moves_total && is_total(ring_, to, *target) &&
-        (copies_prefix_ || !settings_.overwrite))
+    if (moves_total && (copies_prefix_ || !settings_.overwrite) &&
+        may_have_earlier_total(ring_, to, source, *target))
         co_return Copied::kept_total;
+    const TargetState state = compare_target(ring_, to, source, *target);
     if (state == TargetState::other && !settings_.overwrite) co_return Copied::kept;
     // A move writes an equal target again. The read does not show that W nodes have it, and a move
     // in the other direction may be about to delete it.

@@ -104,14 +104,18 @@ class KeyCopies(Tools):
         self.assertEqual(contents(self.ok, "b/"), source)
 
     def test_a_repeated_move_replaces_no_total_by_later_additions(self):
-        for source, target in (("a/", "b/"), ("strong/a/", "strong/b/"), ("c/", "strong/c/")):
+        for source, target in (("a/", "b/"), ("strong/a/", "strong/b/"), ("c/", "strong/c/"),
+                               ("strong/d/", "d/"), ("strong/e/", "lww/e/")):
             self.ok("dyn-incr", f"{source}n", "100")
+            self.ok("dyn-incr", f"{source}equal")
             self.ok("dyn-copy", "--prefix", "--move", source, target)
             self.ok("dyn-incr", f"{source}n")
+            self.ok("dyn-incr", f"{source}equal")
             for options in ("", "--overwrite", "--overwrite --dry-run"):
                 self.says(7, "^(?!.*--overwrite).*Move counters", f"dyn-copy -q --prefix --move {options} {source} {target}")
-            self.says(3, "^(?!.*--overwrite).*Move counters", f"dyn-copy --move {source}n {target}n")
-            self.assertEqual(self.ok("dyn-get", f"{source}n", f"{target}n"), b"1100")
+            for key, totals in (("n", b"1100"), ("equal", b"11")):
+                self.says(3, "^(?!.*--overwrite).*Move counters", f"dyn-copy --move {source}{key} {target}{key}")
+                self.assertEqual(self.ok("dyn-get", source + key, target + key), totals)
 
     def test_a_prefix_that_is_listed_with_its_values(self):
         """Its keys are too many for a listing from the index."""

@@ -156,7 +156,7 @@ class Machine(stateful.RuleBasedStateMachine):
     def merge(self, kind):
         self.write(int(self.states[kind].value is None), "dyn-merge", kind, "--with", "false")
 
-    def outcome_of_copy(self, source, target, overwrites):
+    def outcome_of_copy(self, source, target, overwrites, moves=False):
         """Returns the exit code, and what arrives."""
         state, old = self.states[source], self.states[target]
         if source == target or (state.is_counter and target == "lww/"):
@@ -165,21 +165,24 @@ class Machine(stateful.RuleBasedStateMachine):
             return 1, None
         if target == "expiring/" and not state.expires:
             return 6, None
+        moves_total = moves and (state.is_counter or source in CONSISTENT)
         state = state._replace(is_counter=state.is_counter and target not in CONSISTENT)
         if overwrites or old.value is None:
             return 0, state
-        # The model does not know whether two expiries are equal.
-        expiries = {self.expiry(kind) for kind in (source, target)}
+        # The model does not know which key was written last, nor whether two expiries are equal.
+        if moves_total and self.latest(source, "wall_ms") > self.latest(target, "wall_ms"):
+            return 3, None
+        expiries = {self.latest(kind, "ends_ms") for kind in (source, target)}
         return (0, state) if old == state and len(expiries) == 1 else (3, None)
 
-    def expiry(self, kind):
+    def latest(self, kind, field):
         versions = json.loads(self.run(0, "dyn-get", "--stat", "--format", "json", self.keys[kind]))["versions"]
-        return max(version.get("ends_ms") or 0 for version in versions if not version["tombstone"])
+        return max(version.get(field) or 0 for version in versions if not version["tombstone"])
 
     @stateful.rule(pair=strategies.tuples(kinds, kinds), moves=strategies.booleans(), overwrites=strategies.booleans())
     def copy(self, pair, moves, overwrites):
         source, target = pair
-        code, state = self.outcome_of_copy(source, target, overwrites)
+        code, state = self.outcome_of_copy(source, target, overwrites, moves)
         self.write(code, "dyn-copy", source, self.keys[target], *("--move",) * moves, *("--overwrite",) * overwrites)
         if code == 0:
             self.become(target, state)
