@@ -466,6 +466,7 @@ void Node::tick(Now now, const AfterWork& after_work) {
     parts.step(now);
     parts.follow_shards();
     parts.shards.collect_counters();
+    parts.shards.share_sync_time();
     parts.runtime.measured(parts.shards.pressure());
     for (std::size_t at = 0; at < parts.background.size(); ++at) {
         parts.background[at]->tick();

@@ -16,7 +16,7 @@
 
 namespace dynamo::sim {
 
-enum class Bug : std::uint8_t {
+enum class Bug : std::uint16_t {
     none,
 #define PLANTED(name, breaks) name,
 #include DYNAMO_BUG_LIST

@@ -37,15 +37,21 @@ std::optional<CongestionWindow::Sample> CongestionWindow::answered(std::uint64_t
 }
 
 /// A sample is only as high as the load was, so it shrinks the window only if a queue made it late.
-void CongestionWindow::learn(const Sample& sample, Duration allowed, Duration unqueued) {
+void CongestionWindow::learn(const Sample& sample, Duration allowed, Duration unqueued,
+                             std::size_t reserved) {
     const bool was_queued = sample.took > allowed && sample.in_flight > least;
     // Some of what was in flight may have been done long before, and only its answer held up.
     const Duration took = std::max(sample.took, sample.sending);
     double factor = static_cast<double>(allowed.count()) / static_cast<double>(took.count());
-    // Slow syncs take nearly all of the allowed time, however little is sent.
-    if (took <= unqueued) factor = std::max(factor, growth_without_queue);
-    const auto fitting = static_cast<std::size_t>(std::min(
-        static_cast<double>(sample.in_flight) * std::min(factor, max_growth), max_window_bytes));
+    std::size_t used = sample.in_flight;
+    if (took <= unqueued && factor < max_growth) {
+        // Slow syncs take nearly all of the allowed time, however little is sent.
+        factor = std::max(factor, growth_without_queue);
+        // With so small a factor, a window that is mostly reserved would never grow.
+        used += reserved;
+    }
+    const auto fitting = static_cast<std::size_t>(
+        std::min(static_cast<double>(used) * std::min(factor, max_growth), max_window_bytes));
     learnt_ = was_queued ? fitting : std::max(learnt_, fitting);
 }
 

@@ -26,11 +26,13 @@ class CongestionWindow {
   public:
     static constexpr std::size_t least = 2U << 10;
 
-    /// Before the first answer, for all shards of a node together.
+    /// Before the first answer.
     static constexpr std::size_t initial = 24U << 10;
 
-    explicit CongestionWindow(std::size_t first_size)
-        : first_size_(first_size), learnt_(first_size) {}
+    /// The shards of a node fill the same links and disk, so they share the first and the least
+    /// window.
+    explicit CongestionWindow(std::size_t first_size, unsigned shards = 1)
+        : min_size_(least / shards), first_size_(first_size / shards), learnt_(first_size_) {}
 
     struct Sample {
         Duration took;
@@ -42,7 +44,9 @@ class CongestionWindow {
     /// Returns none if the message is not in the window.
     [[nodiscard]] std::optional<Sample> answered(std::uint64_t id, Instant now);
     /// `allowed`: the time that an answer may take. `unqueued`: what it may take without a queue.
-    void learn(const Sample& sample, Duration allowed, Duration unqueued = Duration{0});
+    /// `reserved`: the cost for which requests that have begun keep room in this window.
+    void learn(const Sample& sample, Duration allowed, Duration unqueued = Duration{0},
+               std::size_t reserved = 0);
     /// Each answer takes much longer from now on, so more is in flight at the same rate.
     void widen();
     /// It was refused, which may overtake the answers to others, and says nothing about the rate.
@@ -58,7 +62,8 @@ class CongestionWindow {
     /// Returns whether nothing has been answered since much was given up.
     [[nodiscard]] bool is_stuck() const { return learnt_ == 0; }
     [[nodiscard]] std::size_t in_flight() const { return in_flight_; }
-    [[nodiscard]] std::size_t size() const { return least + learnt_; }
+    [[nodiscard]] std::size_t size() const { return min_size_ + learnt_; }
+    [[nodiscard]] std::size_t min_size() const { return min_size_; }
     [[nodiscard]] Duration last_round_trip() const { return last_round_trip_; }
 
     // These need a window that is not empty.
@@ -80,6 +85,7 @@ class CongestionWindow {
 
     std::deque<Message> messages_;
     std::size_t in_flight_ = 0;
+    std::size_t min_size_;
     std::size_t first_size_;
     std::size_t learnt_;
     Instant last_answer_;

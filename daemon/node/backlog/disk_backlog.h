@@ -15,11 +15,12 @@ namespace dynamo {
 
 class DiskBacklog {
   public:
-    explicit DiskBacklog(std::size_t first_window) : window_(first_window) {}
+    explicit DiskBacklog(unsigned shards) : window_(CongestionWindow::initial, shards) {}
 
     /// A round has ended. `queueing`: how long bytes may wait beyond the syncs' fixed time.
-    /// Returns whether a sync has ended.
-    bool follow(Unsynced& unsynced, Duration queueing, Instant now);
+    /// `reserved`: as for CongestionWindow::learn(). Returns whether a sync has ended.
+    bool follow(Unsynced& unsynced, Duration queueing, std::size_t reserved, Instant now);
+    void lower_sync_time_to(Duration time) { sync_time_.lower_to(time); }
 
     [[nodiscard]] const CongestionWindow& window() const { return window_; }
     [[nodiscard]] Duration fixed_sync_time() const { return sync_time_.value(); }
@@ -40,7 +41,7 @@ class DiskBacklog {
     [[nodiscard]] bool has_queue(Duration queueing, Instant now) const;
 
   private:
-    void on_synced(std::uint64_t commit, Duration queueing, Instant now);
+    void on_synced(std::uint64_t commit, Duration queueing, std::size_t reserved, Instant now);
 
     CongestionWindow window_;  ///< of commits
     std::uint64_t last_commit_ = 0;

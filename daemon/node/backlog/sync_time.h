@@ -27,6 +27,9 @@ class SyncTime {
         estimate_ = is_fixed ? std::min(took, longest) : std::min(took, estimate_);
     }
 
+    /// Another sync of the same disk has shown that the rest of the estimate was a queue.
+    void lower_to(Duration time) { estimate_ = std::min(estimate_, time); }
+
     [[nodiscard]] Duration value() const { return estimate_; }
 
   private:

@@ -32,8 +32,8 @@ Windows::Windows(NodeRuntime& runtime, FailureDetector& failure_detector, unsign
     : runtime_(runtime),
       failure_detector_(failure_detector),
       max_light_cost_(max_light_cost / shards),
-      new_peer_(CongestionWindow(CongestionWindow::initial / shards)),
-      disk_(CongestionWindow::initial / shards) {}
+      new_peer_(CongestionWindow(CongestionWindow::initial, shards)),
+      disk_(shards) {}
 
 void Windows::sent(const NodeId& node, Traffic traffic, std::uint64_t id, std::size_t bytes) {
     peers_.try_emplace(node, new_peer_)
@@ -60,7 +60,8 @@ void Windows::answered(const NodeId& node, Traffic traffic, std::uint64_t id) {
     peer.distance.note(sample->took - std::min(sample->took, pressure.sync_time), may_be_queued,
                        runtime_.now.instant);
     window.learn(*sample, allowed(peer, pressure),
-                 DiskBacklog::unqueued_for(pressure.sync_time, queueing()));
+                 DiskBacklog::unqueued_for(pressure.sync_time, queueing()),
+                 traffic == Traffic::writes ? announced_ : 0);
 }
 
 void Windows::refused(const NodeId& node, Traffic traffic, std::uint64_t id) {
@@ -80,7 +81,7 @@ void Windows::on_unreachable(const NodeId& node) {
 }
 
 bool Windows::follow_disk(Instant now) {
-    const bool has_synced = disk_.follow(runtime_.unsynced, queueing(), now);
+    const bool has_synced = disk_.follow(runtime_.unsynced, queueing(), announced_, now);
     // The tick of the node tells the peers what has become of the disk.
     if (!disk_.window().empty()) look_soon(now);
     return has_synced;
@@ -105,7 +106,7 @@ Windows::Fill Windows::fill_of(const NodeId& node, Traffic traffic, std::size_t 
     const Peer& peer = peer_of(node);
     const CongestionWindow& window = is_own ? disk_.window() : peer.of(traffic);
     const std::size_t cost = (is_own ? own_backlog() : window.in_flight()) + planned;
-    if (cost <= CongestionWindow::least) return {};
+    if (cost <= window.min_size()) return {};
     if (window.empty()) return {.by_cost = ratio(cost, window.size())};
     if (window.is_stuck()) return {overfull_windows, overfull_windows};
     const Duration time = (is_own ? disk_.allowed(queueing()) : allowed(peer, pressure)) +

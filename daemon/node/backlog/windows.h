@@ -43,13 +43,14 @@ class Windows final : public BackgroundPart {
     void on_unreachable(const NodeId& node);
     /// A round has ended. Returns whether the disk has made room.
     bool follow_disk(Instant now);
+    void lower_sync_time_to(Duration time) { disk_.lower_sync_time_to(time); }
     /// Writes that have begun, and have not sent their values yet, had the cost `before` and now
     /// have `after`. They count for every owner, or any number of them could begin at once.
     void announce(std::size_t before, std::size_t after) { announced_ += after - before; }
 
     /// Returns whether so little is in flight that every window has room.
     [[nodiscard]] bool is_calm() const {
-        return in_flight_ + announced_ + own_backlog() <= CongestionWindow::least &&
+        return in_flight_ + announced_ + own_backlog() <= disk_.window().min_size() &&
                !runtime_.load.is_saturated && !failure_detector_.is_any_saturated();
     }
     // For this node itself, these are about its disk.

@@ -578,7 +578,9 @@ void RegisterOperation::on_ring() {
 std::size_t RegisterOperation::unsent_cost() const {
     const bool is_recent =
         services_.runtime.now.instant - began_ < services_.runtime.options.replica_timeout;
-    return phase_ == Phase::promising && is_recent ? batch_.largest_value_bytes() : 0;
+    if (phase_ != Phase::promising || !is_recent) return 0;
+    // Each owner gets the value twice: to accept it, and as an ordinary record.
+    return 2 * cost_of(batch_.largest_value_bytes());
 }
 
 Instant RegisterOperation::wake_at() const {

@@ -123,6 +123,13 @@ Duration AllShards::sync_time() const {
     return quickest;
 }
 
+/// An estimate rises with one small sync behind large ones, and a queue keeps it up. In time that
+/// would happen to every shard, and all windows would grow with the queue.
+void AllShards::share_sync_time() {
+    const Duration quickest = sync_time();
+    for (const auto& shard : shards_) shard->windows.lower_sync_time_to(quickest);
+}
+
 /// Each change makes every peer take a step of the whole node, so small ones are not told.
 Pressure AllShards::pressure() const {
     Pressure pressure;

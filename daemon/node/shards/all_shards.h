@@ -59,6 +59,8 @@ class AllShards {
     [[nodiscard]] std::uint64_t admitted() const;
     /// Returns why requests were refused in the last seconds; the bottleneck is `none` if none was.
     [[nodiscard]] Admission::Shedding shedding() const;
+    /// Lets no shard take its wait for the syncs of others for a slow disk.
+    void share_sync_time();
     /// Returns what the peers are to be told now.
     [[nodiscard]] Pressure pressure() const;
     /// Returns the time since the last request came; zero while some are in progress.

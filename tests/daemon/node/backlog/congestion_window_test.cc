@@ -19,6 +19,26 @@ void send_and_learn(CongestionWindow& window, Duration took) {
                  100ms);
 }
 
+TEST(congestion_window, counts_reserved_room_only_behind_slow_syncs) {
+    const CongestionWindow::Sample sample{.took = 400ms, .in_flight = 10'000};
+    CongestionWindow behind_slow_syncs(0);
+    behind_slow_syncs.learn(sample, 450ms, 425ms, 20'000);
+    EXPECT_EQ(behind_slow_syncs.size(), CongestionWindow::least + 60'000);
+    CongestionWindow behind_a_queue(0);
+    behind_a_queue.learn(sample, 100ms, 25ms, 20'000);
+    EXPECT_EQ(behind_a_queue.size(), CongestionWindow::least + 2'500);
+    CongestionWindow quick(0);
+    quick.learn({.took = 5ms, .in_flight = 10'000}, 100ms, 25ms, 20'000);
+    EXPECT_EQ(quick.size(), CongestionWindow::least + 40'000);
+}
+
+TEST(congestion_window, the_shards_of_a_node_together_get_what_one_would) {
+    const CongestionWindow whole(CongestionWindow::initial);
+    const CongestionWindow quarter(CongestionWindow::initial, 4);
+    EXPECT_EQ(4 * quarter.size(), whole.size());
+    EXPECT_EQ(4 * quarter.min_size(), whole.min_size());
+}
+
 TEST(congestion_window, an_answer_ends_the_older_messages_too) {
     CongestionWindow window(0);
     for (std::uint64_t id = 1; id <= 3; ++id) window.sent(id, message_cost, first_sent + id * 1ms);
