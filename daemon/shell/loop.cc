@@ -238,7 +238,7 @@ void Loop::warn_if_long() {
     log_.write_rarely(
         "long iteration", Severity::warning,
         fmt::format("an iteration of the loop took {} ms, and all requests waited; "
-                    "{} ms went to {}",
+                    "{} ms went to {}; if this repeats, see dynamo-troubleshooting(7)",
                     in_milliseconds(activities_.total()), in_milliseconds(took), name));
 }
 

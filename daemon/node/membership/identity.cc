@@ -96,15 +96,16 @@ void Identity::on(const wire::IdentityNotice& notice) {
     if (runtime_.options.create_anyway || (!is_new && !is_alone())) return;
     if (notice.kind == wire::IdentityNotice::Kind::expected) {
         looked_for_ = true;
-        refuse(
-            misplaced_,
-            {cluster + " has " + notice.member + " at this address, and this data directory " +
-                 (is_new ? "is new" : "holds another cluster, which was created here"),
-             "if its disk is not mounted, mount it and start the daemon again; if the data of " +
-                 notice.member + " is gone for good" +
-                 (is_new ? "" : ", start the daemon with an empty --data-dir (keep the old one)") +
-                 ": dyn-ring --seed " + shell_quoted(notice.address) + " replace " + notice.member +
-                 " " + shell_quoted(here) + " --lost, then dyn-ring commit"});
+        refuse(misplaced_,
+               {cluster + " has " + notice.member + " at this address, and this data directory " +
+                    (is_new ? "is new" : "holds another cluster, which was created here"),
+                "if its disk is not mounted, mount it and start the daemon again; if the data of " +
+                    notice.member + " is gone for good" +
+                    (is_new ? ""
+                            : ", start the daemon with an empty --data-dir (keep the old one) and "
+                              "another member in --seeds") +
+                    ": dyn-ring --seed " + shell_quoted(notice.address) + " replace " +
+                    notice.member + " " + shell_quoted(here) + " --lost, then dyn-ring commit"});
     } else if (!is_new && notice.members > 1) {
         refuse(misplaced_,
                {"it is the only member of a cluster that it created when it was started without "

@@ -123,6 +123,7 @@ class Syncs(DaemonTest):
         slow_disk.delay(node.directory, 0, "read")
         wait_until(lambda: "ms went to " in node.log(), "the warning")
         self.assertRegex(node.log(), r"an iteration of the loop took \d+ ms, .*; \d+ ms went to \w")
+        self.assertIn("; if this repeats, see dynamo-troubleshooting(7)", node.log())
 
     def test_a_stop_answers_what_waits(self):
         node, = self.cluster(1)
