@@ -1,6 +1,7 @@
 // Finds out what holds up a loop that is behind: its processor, or the disk.
 //
 // A busy loop sleeps only in the storage engine, mostly for a page that is not in the cache.
+// While requests wait, it also tells whether a loop that keeps up has any time to spare.
 //
 // Threads: the loop's own
 #pragma once
@@ -21,6 +22,7 @@ class HoldUp {
     struct Measure {
         Instant at;
         Duration runnable;
+        bool is_behind = false;
     };
 
     std::optional<Measure> last_;

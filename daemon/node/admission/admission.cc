@@ -208,6 +208,8 @@ void Admission::refuse(const WaitingRequest& request, FairQueue::Verdict verdict
     const NodeId node = awaited_node(request.origin, request.body, request.position);
     if (const wire::Bottleneck own = loop_bottleneck(); own != wire::Bottleneck::none) {
         shedding_ = {own, runtime.self()};
+    } else if (!is_saturated && runtime.now.instant < processor_is_busy_until_) {
+        shedding_ = {wire::Bottleneck::processor, runtime.self()};
     } else if (node == runtime.self()) {
         shedding_ = {wire::Bottleneck::disk, node};
     } else if (!node.is_none()) {
@@ -229,6 +231,8 @@ bool Admission::on_work(Instant now) {
     if (worked >= services_.windows.queueing()) loop_is_limit_until_ = now + loop_memory;
     return is_loop_behind_ = worked >= max_work_time;
 }
+
+void Admission::on_processor_busy(Instant now) { processor_is_busy_until_ = now + loop_memory; }
 
 void Admission::on_work_done() {
     works_since_.reset();

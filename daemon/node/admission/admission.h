@@ -48,6 +48,8 @@ class Admission {
     void on_work_done();
     /// The loop has found out why it is behind.
     void on_held_up(wire::Bottleneck bottleneck) { loop_bottleneck_ = bottleneck; }
+    /// The loop has hardly slept. Syncs and answers are then late for lack of processor time.
+    void on_processor_busy(Instant now);
     /// An owner or the disk has answered.
     void on_room() { may_have_next_ = waiting() > 0; }
     /// Its reads are dropped. A client may send a write and go.
@@ -85,6 +87,7 @@ class Admission {
     bool is_loop_behind_ = false;
     wire::Bottleneck loop_bottleneck_ = wire::Bottleneck::processor;
     Instant loop_is_limit_until_;
+    Instant processor_is_busy_until_;
     std::uint64_t admitted_ = 0;
     Instant next_look_ = Instant::max();
     Shedding shedding_;

@@ -89,6 +89,17 @@ TEST(admission, refuses_what_no_quorum_has_room_for_and_applies_none_of_it) {
     EXPECT_EQ(burst.rig.stat(0, "overload.link"), 0);
 }
 
+TEST(admission, names_a_busy_processor_before_a_full_window) {
+    BurstOfPuts burst(1);
+    ShardParts& shard = burst.rig.node(0).shard(0);
+    for (int step = 0; step < 20; ++step) {
+        shard.coordinator.admission().on_processor_busy(shard.runtime.now.instant);
+        burst.pass(100ms);
+    }
+    EXPECT_GT(burst.rig.stat(0, "overload.refused_for_processor"), 150);
+    EXPECT_EQ(burst.rig.stat(0, "overload.refused_for_link"), 0);
+}
+
 TEST(admission, takes_lost_writes_for_no_queue_once_a_probe_is_answered) {
     // These are too large to be sent again soon, so only probes get answers.
     BurstOfPuts burst(1, 20'000);
