@@ -65,6 +65,8 @@ class Apply(Daemons):
         for options in ((), ("--dry-run",)):
             self.says(6, "another change is staged", *self.apply(0, 1, 2, 3), *options)
         self.tools.ok("dyn-ring", "discard")
+        # Until it has asked its seeds again, n3 refuses for another reason.
+        eventually(lambda: b"belongs to a cluster" in self.tools.run(*self.apply(3)).stderr, "n3 knows the cluster")
         self.says(6, "belongs to a cluster", *self.apply(3))
         self.start(4, seeds=[4])
         self.says(6, "different clusters", *self.apply(0, 4))
