@@ -206,17 +206,16 @@ void Admission::refuse(const WaitingRequest& request, FairQueue::Verdict verdict
                                 is_read(request.body) ? late_read() : services_.too_late(),
                                 early_refusal);
     const NodeId node = awaited_node(request.origin, request.body, request.position);
+    const bool is_processor_busy = !is_saturated && runtime.now.instant < processor_is_busy_until_;
     if (const wire::Bottleneck own = loop_bottleneck(); own != wire::Bottleneck::none) {
         shedding_ = {own, runtime.self()};
-    } else if (!is_saturated && runtime.now.instant < processor_is_busy_until_) {
-        shedding_ = {wire::Bottleneck::processor, runtime.self()};
-    } else if (node == runtime.self()) {
+    } else if (!is_processor_busy && node == runtime.self()) {
         shedding_ = {wire::Bottleneck::disk, node};
-    } else if (!node.is_none()) {
+    } else if (!is_processor_busy && !node.is_none()) {
         const wire::Bottleneck told = services_.failure_detector.pressure_of(node).bottleneck;
         shedding_ = {told == wire::Bottleneck::none ? wire::Bottleneck::link : told, node};
-    } else if (shedding_.bottleneck == wire::Bottleneck::none) {
-        // It has room now, and has waited behind requests that had none.
+    } else if (is_processor_busy || shedding_.bottleneck == wire::Bottleneck::none) {
+        // In the second case it has room now, and has waited behind requests that had none.
         shedding_ = {wire::Bottleneck::processor, runtime.self()};
     }
     shedding_.last_refusal = runtime.now.instant;
