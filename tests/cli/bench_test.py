@@ -269,7 +269,7 @@ class BenchmarksOfFailures(Bench):
     def test_without_a_cluster_errors_are_counted_at_leisure(self):
         process = subprocess.Popen(
             ["dyn-bench", "run", "--prefix", "gone:", "--keys", "50", "--for", "1h",
-             "--slo", "errors<1", "--format", "json"],
+             "--timeout", "1s", "--slo", "errors<1", "--format", "json"],
             env=self.environment, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
         try:
             self.eventually(lambda: self.tool("dyn-get", "gone:49").returncode in (0, 3), "a put")
