@@ -180,7 +180,12 @@ std::size_t Windows::share_of_hints(const NodeId& node) const {
     const Duration unqueued =
         DiskBacklog::unqueued_for(failure_detector_.pressure_of(node).sync_time, queueing()) +
         2 * peer.distance.value();
-    return window.size() / (window.last_round_trip() > unqueued ? 8 : 2);
+    if (window.last_round_trip() > unqueued) return window.size() / 8;
+    // With an older release, every loss looks like a stuck disk (forget_lost). One hint for each
+    // timeout might never end, so a peer that was quick gets as many as an unknown one.
+    if (window.is_stuck() && runtime_.lacks(node, wire::Stores::long_frames))
+        return new_peer_.of(Traffic::writes).size() / 2;
+    return window.size() / 2;
 }
 
 void Windows::tick() {

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <set>
+#include <utility>
 
 #include "tests/daemon/node/membership/node_fixture.h"
 #include "tests/libdynamo/ring/settled.h"
@@ -173,6 +174,35 @@ TEST(handback, sends_fewer_while_its_owner_has_a_queue) {
     EXPECT_LE(keeper.tick().size(), 5u);
     answer_after(Duration{0});
     EXPECT_GE(keeper.windows.share_of_hints(owner), share);
+}
+
+/// The owner is quick at first, and then leaves a whole window unanswered.
+void lose_window(Keeper& keeper, const NodeId& owner) {
+    keeper.widen_window(owner);
+    keeper.windows.sent(owner, Traffic::writes, 2, 64U << 10);
+    keeper.pass(2s);
+    keeper.windows.tick();
+}
+
+/// Returns how many of a hundred hints are sent at once.
+std::size_t sent_at_once(Keeper& keeper, const NodeId& owner) {
+    for (unsigned i = 0; i < 100; ++i) keeper.keep(keeper.key_of(owner, i), object("milk"), owner);
+    return keeper.tick().size();
+}
+
+TEST(handback, starts_anew_after_a_loss_on_the_way_to_an_older_release) {
+    const NodeId owner = node_id(1);
+    Keeper fresh;
+    Keeper keeper;
+    keeper.runtime.heard(owner, {{}, 0, std::to_underlying(wire::Stores::calls)});
+    lose_window(keeper, owner);
+    EXPECT_EQ(sent_at_once(keeper, owner), sent_at_once(fresh, owner));
+}
+
+TEST(handback, sends_one_at_a_time_to_an_owner_that_is_stuck) {
+    Keeper keeper;
+    lose_window(keeper, node_id(1));
+    EXPECT_EQ(sent_at_once(keeper, node_id(1)), 1u);
 }
 
 TEST(handback, bounds_the_bytes_on_the_way_too_but_lets_one_large_hint_pass) {
