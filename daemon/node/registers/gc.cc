@@ -43,6 +43,18 @@ void RegisterGc::remove(BytesView key) {
     due_.erase(at);
 }
 
+/// A move may leave out a value that only a minority has accepted. Nothing writes that row again.
+void RegisterGc::on_ring() {
+    const auto before = std::exchange(bases_, {});
+    for (const std::uint16_t partition : runtime_.routes.served_by(runtime_.self())) {
+        if (runtime_.shard_of(partition) != runtime_.shard) continue;
+        const std::uint64_t base = bases_[partition] = runtime_.routes.base(partition);
+        if (const auto known = before.find(partition);
+            known == before.end() || known->second != base)
+            scan_.add(partition);
+    }
+}
+
 std::vector<Bytes> RegisterGc::take_due(const FailureDetector& failure_detector) {
     const Instant now = runtime_.now.instant;
     if (now < next_look_) return {};

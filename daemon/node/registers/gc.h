@@ -4,8 +4,8 @@
 //     a tombstone, or "no    it may hide an older value at another owner. So it is written anew
 //     value" was accepted    when all owners answer, and removed when all hold it (removals.h)
 //
-// The voter reports each row that it changes. A scan finds those of an earlier process, and those
-// for which there was no memory.
+// The voter reports each row that it changes. A scan finds those of an earlier process, those for
+// which there was no memory, and those whose value the end of a move has made void (voter.h).
 //
 // Shape:   it wakes no loop unless it is behind; gossip does that often enough
 // Threads: event loop only
@@ -33,6 +33,7 @@ class RegisterGc final : public BackgroundPart {
     void add(BytesView key);
     /// It has a value, or is gone.
     void remove(BytesView key);
+    void on_ring() override;
     void rolled_back() override { scan_.add_all(); }
     /// Drops what it can. Returns keys whose registers are to be written anew.
     [[nodiscard]] std::vector<Bytes> take_due(const FailureDetector& failure_detector);
@@ -55,6 +56,7 @@ class RegisterGc final : public BackgroundPart {
     Bytes next_key_;  ///< where the next look at `due_` begins
     bool is_behind_ = false;
     RegisterScan scan_;
+    std::map<std::uint16_t, std::uint64_t> bases_;  ///< of the served partitions, at the last ring
 };
 
 }  // namespace dynamo
