@@ -96,6 +96,7 @@ bool Client::Parts::may_admit(bool is_paused, Instant now) {
         return first.is_urgent && window.count() / 2 < options.window;
     }
     if (first.is_urgent || first.deadline != Instant::max()) return true;
+    if (gives_up && !large_values.fits(first.bytes)) return false;
     // Here its timeout does not run, as it would in a queue of the session.
     return !is_paused && !((burst_since || gives_up) && session.is_holding_back());
 }
@@ -137,7 +138,7 @@ void Client::Parts::admit() {
         const Duration left = next.deadline == Instant::max() ? Duration{0} : next.deadline - now;
         callers.emplace(session.submit(std::move(next.body), now, left),
                         Caller{std::move(next.done), next.id, next.bytes, left == Duration{0},
-                               burst_since.has_value()});
+                               burst_since.has_value(), large_values.add(next.bytes, now)});
         window.add(next.bytes);
     }
     if (backlog.size() == 0) burst_since.reset();
@@ -152,6 +153,8 @@ void Client::Parts::finish(Completion&& completion) {
     if (!entry) return;
     Caller& caller = entry.mapped();
     if (caller.id != 0) window.remove(caller.bytes);
+    if (caller.large.bytes != 0)
+        large_values.remove(caller.large, completion.result.has_value(), steady_now());
     if (caller.id != 0 && completion.result) {
         succeeded_at = answered_at;
         backlog.on_success();

@@ -17,6 +17,7 @@
 #include "libdynamo/client/alarms.h"
 #include "libdynamo/client/backlog.h"
 #include "libdynamo/client/channel/channel.h"
+#include "libdynamo/client/large_value_window.h"
 #include "libdynamo/client/session/session.h"
 #include "libdynamo/client/sole_user.h"
 #include "libdynamo/os/entropy.h"
@@ -42,6 +43,7 @@ struct Client::Parts : std::enable_shared_from_this<Parts> {
         std::size_t bytes = 0;
         bool has_usual_timeout = false;
         bool is_of_burst = false;  ///< it has waited for the window
+        LargeValueWindow::Sent large{};
         // Outside the window:
         std::string address{};  ///< empty: any node
         BackOff back_off{};
@@ -163,7 +165,8 @@ struct Client::Parts : std::enable_shared_from_this<Parts> {
     /// With large values a full window would take longer than its timeout.
     static constexpr std::size_t max_window_bytes = 16U << 20;
     Inflights window{options.window, max_window_bytes};
-    Instant answered_at;   ///< the last message of a daemon
+    LargeValueWindow large_values{options.timeout};  ///< it holds back only bulk work
+    Instant answered_at;                             ///< the last message of a daemon
     Instant succeeded_at;  ///< the last success of a request in the window
     unsigned generation = fork_generation();
     std::atomic<std::thread::id> user;

@@ -93,6 +93,18 @@ TEST(waiting, also_repeats_a_request_to_one_node) {
     EXPECT_TRUE(ClientAccess::parts(client).ask(wire::GetRequest{"k"}, daemon.address()).result);
 }
 
+TEST(waiting, begins_with_one_large_value) {
+    FakeDaemon daemon(one_by_one([](const wire::Request&) { return wire::GetReply{}; }));
+    Client client = client_with_window(daemon, 8, std::chrono::seconds(20));
+    wait_out_overload(client, [] { return false; });
+    while (client.has_capacity())
+        client.put_async("k", std::string(200'000, 'v'), {}, [](const Result<Stored>&) {});
+    auto& parts = ClientAccess::parts(client);
+    parts.admit();
+    EXPECT_EQ(parts.window.count(), 1U);
+    EXPECT_EQ(parts.backlog.size(), 1U);
+}
+
 TEST(waiting, backs_off_and_ends_when_the_program_gives_up) {
     FakeDaemon daemon(one_by_one([](const wire::Request&) { return overload_reply(); }));
     Client client = client_with_window(daemon, 8, std::chrono::seconds(1));
