@@ -467,7 +467,7 @@ std::size_t Client::in_flight() const { return parts()->in_flight(); }
 bool Client::has_capacity() const {
     const Parts& own = *parts();
     // Bulk work that is interrupted still waits for all that it has submitted.
-    if (own.gives_up && own.backlog.size() > 0 &&
+    if (own.paces_large_values() && own.backlog.size() > 0 &&
         own.large_values.is_next_full(own.backlog.bytes(), own.backlog.last().bytes))
         return false;
     return !own.window.is_full(own.backlog.size(), own.backlog.bytes());

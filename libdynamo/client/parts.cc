@@ -96,7 +96,7 @@ bool Client::Parts::may_admit(bool is_paused, Instant now) {
         return first.is_urgent && window.count() / 2 < options.window;
     }
     if (first.is_urgent || first.deadline != Instant::max()) return true;
-    if (gives_up && !large_values.fits(first.bytes)) return false;
+    if (paces_large_values() && !large_values.fits(first.bytes)) return false;
     // Here its timeout does not run, as it would in a queue of the session.
     return !is_paused && !((burst_since || gives_up) && session.is_holding_back());
 }
@@ -153,8 +153,11 @@ void Client::Parts::finish(Completion&& completion) {
     if (!entry) return;
     Caller& caller = entry.mapped();
     if (caller.id != 0) window.remove(caller.bytes);
-    if (caller.large.bytes != 0)
-        large_values.remove(caller.large, completion.result.has_value(), steady_now());
+    if (caller.large.bytes != 0) {
+        const Instant now = steady_now();
+        large_values.remove(caller.large, completion.result.has_value(), now);
+        if (!completion.result && answered_at < now - options.timeout / 2) silent_at = now;
+    }
     if (caller.id != 0 && completion.result) {
         succeeded_at = answered_at;
         backlog.on_success();

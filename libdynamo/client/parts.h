@@ -124,6 +124,8 @@ struct Client::Parts : std::enable_shared_from_this<Parts> {
     void admit();
     /// Returns whether the window, and the cluster, have capacity for the first of the backlog.
     [[nodiscard]] bool may_admit(bool is_paused, Instant now);
+    /// Only bulk work does. If no daemon answers, each value would wait for a timeout of its own.
+    [[nodiscard]] bool paces_large_values() const { return gives_up && answered_at >= silent_at; }
     /// Returns whether a request with a timeout of its own has waited too long to be sent.
     [[nodiscard]] bool sheds(const Backlog::Request& request, Instant newest, Instant now);
     void give_up(std::vector<Backlog::Request> requests, const Error& error);
@@ -165,8 +167,9 @@ struct Client::Parts : std::enable_shared_from_this<Parts> {
     /// With large values a full window would take longer than its timeout.
     static constexpr std::size_t max_window_bytes = 16U << 20;
     Inflights window{options.window, max_window_bytes};
-    LargeValueWindow large_values{options.timeout};  ///< it holds back only bulk work
-    Instant answered_at;                             ///< the last message of a daemon
+    LargeValueWindow large_values{options.timeout};
+    Instant silent_at;     ///< a large value has failed, and no daemon had said anything for long
+    Instant answered_at;   ///< the last message of a daemon
     Instant succeeded_at;  ///< the last success of a request in the window
     unsigned generation = fork_generation();
     std::atomic<std::thread::id> user;

@@ -105,6 +105,17 @@ TEST(waiting, begins_with_one_large_value) {
     EXPECT_EQ(parts.backlog.size(), 1U);
 }
 
+TEST(waiting, does_not_pace_large_values_while_no_daemon_answers) {
+    FakeDaemon daemon(FakeDaemon::Answer(
+        [](const std::vector<wire::Request>&) { return std::vector<wire::Reply>{}; }));
+    Client client = client_with_window(daemon, 8, std::chrono::milliseconds(100));
+    wait_out_overload(client, [] { return false; });
+    const std::string value(200'000, 'v');
+    EXPECT_FALSE(client.put("k", value).has_value());
+    for (int i = 0; i < 4; ++i) client.put_async("k", value, {}, [](const Result<Stored>&) {});
+    EXPECT_TRUE(client.has_capacity());
+}
+
 TEST(waiting, backs_off_and_ends_when_the_program_gives_up) {
     FakeDaemon daemon(one_by_one([](const wire::Request&) { return overload_reply(); }));
     Client client = client_with_window(daemon, 8, std::chrono::seconds(1));
