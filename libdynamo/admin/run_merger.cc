@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "dynamo/admin.h"
-#include "libdynamo/admin/run_window.h"
+#include "libdynamo/bulk/adaptive_window.h"
 #include "libdynamo/client/channel/clock.h"
 #include "libdynamo/client/parts.h"
 
@@ -17,6 +17,7 @@ namespace {
 // An owner serves no request while it stores a run, so one takes a few milliseconds.
 constexpr std::size_t max_merged_records = 512;
 constexpr std::size_t max_merged_bytes = 256U << 10;
+constexpr std::size_t initial_merging_bytes = 1U << 20;
 constexpr std::size_t max_merging_bytes = 64U << 20;
 /// A run of so many records leaves when the next record is of another partition.
 constexpr std::size_t min_early_records = 16;
@@ -41,7 +42,7 @@ struct MergedRun {
     std::vector<MergedRecord> records = {};
     std::size_t bytes = 0;
     std::size_t awaited = 0;  ///< answers
-    Instant sent_at{};
+    AdaptiveWindow::Sent sent{};
     bool has_failed = false;  ///< at an owner
 };
 
@@ -65,7 +66,7 @@ class RunMerger::Impl : public std::enable_shared_from_this<Impl> {
           parts_(ClientAccess::parts(client)),
           w_(w),
           min_run_(min_run),
-          window_(max_merging_bytes, parts_.options.timeout) {}
+          window_(initial_merging_bytes, max_merging_bytes, parts_.options.timeout) {}
 
     void merge(MergedRecord record);
     void flush();
@@ -103,7 +104,7 @@ class RunMerger::Impl : public std::enable_shared_from_this<Impl> {
     std::map<std::uint16_t, MergedRun> open_;  ///< by partition
     std::uint16_t last_partition_ = 0;
     std::deque<std::shared_ptr<MergedRun>> closed_;
-    RunWindow window_;
+    AdaptiveWindow window_;
     /// They wait here and not in the client, so that an outage can end them all at once.
     std::deque<MergedRecord> singles_;
 };
@@ -204,8 +205,7 @@ void RunMerger::Impl::send_closed() {
             request.keys.push_back(record.key);
             request.states.push_back(record.state.octets);
         }
-        window_.add(run->bytes);
-        run->sent_at = steady_now();
+        run->sent = window_.add(run->bytes, steady_now());
         send(run, 0, std::move(request));
     }
 }
@@ -273,9 +273,7 @@ void RunMerger::Impl::send_copies(const std::shared_ptr<MergedRun>& run) {
 }
 
 void RunMerger::Impl::finish(MergedRun& run) {
-    // A quick failure says nothing about the time that a run needs.
-    if (!run.has_failed) window_.adapt(run.bytes, steady_now() - run.sent_at);
-    window_.remove(run.bytes);
+    window_.finish(run.sent, !run.has_failed, steady_now());
     for (MergedRecord& record : run.records) {
         if (record.is_skipped)
             singles_.push_back(std::move(record));

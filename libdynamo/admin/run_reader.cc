@@ -7,11 +7,11 @@
 #include <string>
 #include <utility>
 
-#include "libdynamo/admin/run_window.h"
 #include "libdynamo/base/check.h"
 #include "libdynamo/base/hash.h"
 #include "libdynamo/base/numbers.h"
 #include "libdynamo/base/tree_sum.h"
+#include "libdynamo/bulk/adaptive_window.h"
 #include "libdynamo/client/channel/clock.h"
 #include "libdynamo/client/parts.h"
 #include "libdynamo/ring/transition.h"
@@ -26,7 +26,7 @@ constexpr double max_run_bytes = 1U << 20;
 /// With fewer, the run would be below the leaves of the tree, or vary too much in size.
 constexpr double min_run_records = 16;
 /// The size of a run is unknown before it arrives, so the window takes each for a large one.
-constexpr std::size_t assumed_run_bytes = RunWindow::initial_bytes;
+constexpr std::size_t assumed_run_bytes = 1U << 20;
 constexpr std::size_t max_reading_bytes = 6 * assumed_run_bytes;
 /// An owner that answers nothing for longer is left out until it answers, as in a listing.
 constexpr Duration max_wait_for_run = std::chrono::seconds(1);
@@ -44,7 +44,7 @@ struct RunAnswers {
     std::optional<wire::KeyRunReply> counts;  ///< without
     std::vector<wire::TreeNodesReply> trees;
     bool is_refused = false;  ///< to a limited client, or by an older release
-    Instant asked_at{};
+    AdaptiveWindow::Sent sent{};
     Instant read_at{};  ///< when the records arrived
 };
 
@@ -104,7 +104,7 @@ struct RunReader::Impl {
     unsigned r = 0;
     Content content = Content::states;
     ClusterId cluster = {};
-    RunWindow window{max_reading_bytes, parts.options.timeout};
+    AdaptiveWindow window{assumed_run_bytes, max_reading_bytes, parts.options.timeout};
     /// When each owner has last answered. The callbacks share it.
     std::shared_ptr<std::map<std::string, Instant>> heard =
         std::make_shared<std::map<std::string, Instant>>();
@@ -149,9 +149,8 @@ struct RunReader::Impl {
 
     void request_next() {
         const auto run = std::make_shared<RunAnswers>(next_index, next_node);
-        run->asked_at = steady_now();
+        run->sent = window.add(assumed_run_bytes, steady_now());
         in_flight.push_back(run);
-        window.add(assumed_run_bytes);
         if (++next_node >> level != 0) {
             next_node = 0;
             ++next_index;
@@ -247,8 +246,8 @@ std::optional<std::vector<KeyInfo>> RunReader::take(unsigned partition, std::uin
     auto& in_flight = impl.in_flight;
     while (!in_flight.empty() &&
            (in_flight.front()->index != index || in_flight.front()->node != node)) {
+        impl.window.cancel(in_flight.front()->sent);
         in_flight.pop_front();
-        impl.window.remove(assumed_run_bytes);
     }
     if (in_flight.empty()) {
         impl.next_index = index;
@@ -260,8 +259,9 @@ std::optional<std::vector<KeyInfo>> RunReader::take(unsigned partition, std::uin
     in_flight.pop_front();
     impl.wait_for(*run);
     if (run->page || run->counts)
-        impl.window.adapt(assumed_run_bytes, run->read_at - run->asked_at);
-    impl.window.remove(assumed_run_bytes);
+        impl.window.finish(run->sent, true, run->read_at);
+    else
+        impl.window.cancel(run->sent);
     std::optional<ReadRun> read;
     if (run->page) read = run_of(std::move(*run->page), impl.cluster);
     if (run->counts) read = run_of(std::move(*run->counts));

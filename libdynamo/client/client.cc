@@ -467,8 +467,8 @@ std::size_t Client::in_flight() const { return parts()->in_flight(); }
 bool Client::has_capacity() const {
     const Parts& own = *parts();
     // Bulk work that is interrupted still waits for all that it has submitted.
-    if (own.paces_large_values() && own.backlog.size() > 0 &&
-        own.large_values.is_next_full(own.backlog.bytes(), own.backlog.last().bytes))
+    if (own.backlog.size() > 0 && own.is_paced(own.backlog.last().bytes) &&
+        own.backlog.bytes() >= own.large_values.limit())
         return false;
     return !own.window.is_full(own.backlog.size(), own.backlog.bytes());
 }

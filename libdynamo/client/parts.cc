@@ -96,7 +96,7 @@ bool Client::Parts::may_admit(bool is_paused, Instant now) {
         return first.is_urgent && window.count() / 2 < options.window;
     }
     if (first.is_urgent || first.deadline != Instant::max()) return true;
-    if (paces_large_values() && !large_values.fits(first.bytes)) return false;
+    if (is_paced(first.bytes) && !large_values.fits(first.bytes)) return false;
     // Here its timeout does not run, as it would in a queue of the session.
     return !is_paused && !((burst_since || gives_up) && session.is_holding_back());
 }
@@ -136,9 +136,11 @@ void Client::Parts::admit() {
             continue;
         }
         const Duration left = next.deadline == Instant::max() ? Duration{0} : next.deadline - now;
+        std::optional<AdaptiveWindow::Sent> large;
+        if (next.bytes >= min_large_bytes) large = large_values.add(next.bytes, now);
         callers.emplace(session.submit(std::move(next.body), now, left),
                         Caller{std::move(next.done), next.id, next.bytes, left == Duration{0},
-                               burst_since.has_value(), large_values.add(next.bytes, now)});
+                               burst_since.has_value(), large});
         window.add(next.bytes);
     }
     if (backlog.size() == 0) burst_since.reset();
@@ -153,9 +155,9 @@ void Client::Parts::finish(Completion&& completion) {
     if (!entry) return;
     Caller& caller = entry.mapped();
     if (caller.id != 0) window.remove(caller.bytes);
-    if (caller.large.bytes != 0) {
+    if (caller.large) {
         const Instant now = steady_now();
-        large_values.remove(caller.large, completion.result.has_value(), now);
+        large_values.finish(*caller.large, completion.result.has_value(), now);
         if (!completion.result && answered_at < now - options.timeout / 2) silent_at = now;
     }
     if (caller.id != 0 && completion.result) {

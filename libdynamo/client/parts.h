@@ -3,9 +3,11 @@
 // Threads: one owner at a time
 #pragma once
 
+#include <cstdint>
 #include <deque>
 #include <functional>
 #include <list>
+#include <optional>
 #include <set>
 #include <span>
 #include <string>
@@ -13,11 +15,11 @@
 
 #include "dynamo/admin.h"
 #include "dynamo/client.h"
+#include "libdynamo/bulk/adaptive_window.h"
 #include "libdynamo/bulk/inflights.h"
 #include "libdynamo/client/alarms.h"
 #include "libdynamo/client/backlog.h"
 #include "libdynamo/client/channel/channel.h"
-#include "libdynamo/client/large_value_window.h"
 #include "libdynamo/client/session/session.h"
 #include "libdynamo/client/sole_user.h"
 #include "libdynamo/os/entropy.h"
@@ -37,13 +39,17 @@ struct Client::Parts : std::enable_shared_from_this<Parts> {
     using Completion = Session::Completion;
     using Done = std::function<void(Completion&&)>;
 
+    /// Smaller requests need no pacing: the nodes refuse them in time.
+    static constexpr std::size_t min_large_bytes = 32U << 10;
+    static constexpr std::size_t initial_large_bytes = 256U << 10;
+
     struct Caller {
         Done done;
         RequestId id = 0;  ///< 0: it is outside the window
         std::size_t bytes = 0;
         bool has_usual_timeout = false;
         bool is_of_burst = false;  ///< it has waited for the window
-        LargeValueWindow::Sent large{};
+        std::optional<AdaptiveWindow::Sent> large{};
         // Outside the window:
         std::string address{};  ///< empty: any node
         BackOff back_off{};
@@ -124,8 +130,11 @@ struct Client::Parts : std::enable_shared_from_this<Parts> {
     void admit();
     /// Returns whether the window, and the cluster, have capacity for the first of the backlog.
     [[nodiscard]] bool may_admit(bool is_paused, Instant now);
-    /// Only bulk work does. If no daemon answers, each value would wait for a timeout of its own.
-    [[nodiscard]] bool paces_large_values() const { return gives_up && answered_at >= silent_at; }
+    /// Returns whether a request of this size waits for `large_values`. Only that of bulk work
+    /// does, and only while a daemon answers: otherwise each would wait for a timeout of its own.
+    [[nodiscard]] bool is_paced(std::size_t bytes) const {
+        return bytes >= min_large_bytes && gives_up && answered_at >= silent_at;
+    }
     /// Returns whether a request with a timeout of its own has waited too long to be sent.
     [[nodiscard]] bool sheds(const Backlog::Request& request, Instant newest, Instant now);
     void give_up(std::vector<Backlog::Request> requests, const Error& error);
@@ -167,7 +176,7 @@ struct Client::Parts : std::enable_shared_from_this<Parts> {
     /// With large values a full window would take longer than its timeout.
     static constexpr std::size_t max_window_bytes = 16U << 20;
     Inflights window{options.window, max_window_bytes};
-    LargeValueWindow large_values{options.timeout};
+    AdaptiveWindow large_values{initial_large_bytes, SIZE_MAX, options.timeout};
     Instant silent_at;     ///< a large value has failed, and no daemon had said anything for long
     Instant answered_at;   ///< the last message of a daemon
     Instant succeeded_at;  ///< the last success of a request in the window

@@ -1,2 +1,2 @@
 set(test_program client_tests)
-dynamo_test(admin_test admin_test.cc run_window_test.cc LINKS dynamo_client_fixture)
+dynamo_test(admin_test admin_test.cc LINKS dynamo_client_fixture)
