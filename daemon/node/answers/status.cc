@@ -274,8 +274,8 @@ Result<wire::StatusReply> answer(const NodeView& node, const wire::StatusRequest
     if (const auto shedding = node.shards.shedding(); shedding.bottleneck != wire::Bottleneck::none)
         reply.warnings.push_back(
             {node.runtime.options.self.name + " sheds load: " + cause_of(shedding, node.runtime),
-             "find the busiest clients and keys with dyn-top, and send less or add nodes; see "
-             "OVERLOAD in dynamo-operations(7)"});
+             "find the busiest clients and keys with dyn-top --keys, and send less or add nodes; "
+             "see OVERLOAD in dynamo-operations(7)"});
     if (const std::string& trouble = node.runtime.load.storage_trouble; !trouble.empty())
         reply.warnings.push_back(
             {"the storage engine of " + node.runtime.options.self.name + " " + trouble,
