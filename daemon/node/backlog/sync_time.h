@@ -2,16 +2,16 @@
 // slow disk without a queue is no overload.
 //
 // The estimate is never above the last sync's time. It rises only on a time that no queue explains:
-// the sync had next to nothing to write, or no more than the one before, which was still quick.
-// Otherwise each queue would raise it, and so allow a longer one.
+// the sync had next to nothing to write; or no more than the one before, which was still quick; or
+// the last syncs took the same time for very different amounts. Otherwise each queue would raise
+// it, and so allow a longer one.
 //
 // Threads: value type
 #pragma once
 
 #include <algorithm>
-#include <chrono>
 #include <cstddef>
-#include <utility>
+#include <deque>
 
 #include "libdynamo/base/time.h"
 
@@ -20,12 +20,7 @@ namespace dynamo {
 class SyncTime {
   public:
     /// `cost`: of all that the sync has written.
-    void note(Duration took, std::size_t cost) {
-        const bool was_quick = std::exchange(last_took_, took) < quick_sync;
-        const bool is_as_before = cost <= usual_variation * std::exchange(last_cost_, cost);
-        const bool is_fixed = cost <= light_cost || (was_quick && is_as_before && took > jump);
-        estimate_ = is_fixed ? std::min(took, longest) : std::min(took, estimate_);
-    }
+    void note(Duration took, std::size_t cost);
 
     /// Another sync of the same disk has shown that the rest of the estimate was a queue.
     void lower_to(Duration time) { estimate_ = std::min(estimate_, time); }
@@ -33,15 +28,18 @@ class SyncTime {
     [[nodiscard]] Duration value() const { return estimate_; }
 
   private:
-    static constexpr std::size_t light_cost = 3U << 10;
-    static constexpr std::size_t usual_variation = 4;
-    static constexpr Duration quick_sync = std::chrono::milliseconds(25);
-    static constexpr Duration jump = quick_sync * usual_variation;
-    static constexpr Duration longest = std::chrono::seconds(2);
+    struct Sync {
+        Duration took;
+        std::size_t cost = 0;
+    };
+
+    /// Returns 0 unless, among the slow syncs, twice the cost has taken hardly longer.
+    [[nodiscard]] Duration time_for_any_cost() const;
 
     Duration estimate_{0};
     Duration last_took_{0};
     std::size_t last_cost_ = 64U << 10;  ///< so that the first sync counts, if it is small
+    std::deque<Sync> slow_syncs_;        ///< the last ones, since a quick one
 };
 
 }  // namespace dynamo

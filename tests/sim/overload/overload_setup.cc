@@ -32,6 +32,18 @@ OverloadSetup draw_burst(unsigned nodes, Random& random) {
     return burst;
 }
 
+OverloadSetup draw_slow_syncs(const OverloadSetup& burst, Random& random) {
+    OverloadSetup slow{.shape = OverloadSetup::Shape::slow_syncs,
+                       .limit = OverloadSetup::Limit::none,
+                       .released = burst.released};
+    // A smaller change is harder to tell from a queue, above all if no sync is light.
+    if (random.chance(0.5)) {
+        slow.slow_sync_ms = static_cast<unsigned>(60 + random.below(140));
+        slow.bytes = large_value_bytes(burst);
+    }
+    return slow;
+}
+
 }  // namespace
 
 OverloadSetup draw_overload(std::uint64_t number, unsigned nodes, Random& random) {
@@ -43,9 +55,7 @@ OverloadSetup draw_overload(std::uint64_t number, unsigned nodes, Random& random
         case 3:
             return {.shape = Shape::slow_owner, .bytes = drawn.bytes, .released = drawn.released};
         case 5:
-            return {.shape = Shape::slow_syncs,
-                    .limit = OverloadSetup::Limit::none,
-                    .released = drawn.released};
+            return draw_slow_syncs(drawn, random);
         case 7:
             drawn.bytes = large_value_bytes(drawn);
             drawn.clients = 1;

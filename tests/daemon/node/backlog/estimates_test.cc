@@ -24,6 +24,25 @@ TEST(sync_time, follows_a_disk_that_becomes_slow_under_the_same_load) {
     EXPECT_EQ(time.value(), 3ms);
 }
 
+TEST(sync_time, rises_if_twice_the_bytes_take_no_longer) {
+    SyncTime time;
+    time.note(2ms, 2'000);
+    time.note(90ms, 20'000);
+    time.note(94ms, 30'000);
+    EXPECT_EQ(time.value(), 2ms);
+    time.note(92ms, 45'000);
+    EXPECT_EQ(time.value(), 90ms);
+}
+
+TEST(sync_time, does_not_rise_with_one_stalled_sync_in_a_queue) {
+    SyncTime time;
+    time.note(2ms, 2'000);
+    time.note(50ms, 100'000);
+    time.note(100ms, 200'000);
+    time.note(100ms, 50'000);
+    EXPECT_EQ(time.value(), 2ms);
+}
+
 TEST(sync_time, does_not_rise_with_a_queue) {
     SyncTime time;
     time.note(2ms, 2'000);
