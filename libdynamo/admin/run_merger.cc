@@ -17,7 +17,6 @@ namespace {
 // An owner serves no request while it stores a run, so one takes a few milliseconds.
 constexpr std::size_t max_merged_records = 512;
 constexpr std::size_t max_merged_bytes = 256U << 10;
-constexpr std::size_t initial_merging_bytes = 1U << 20;
 constexpr std::size_t max_merging_bytes = 64U << 20;
 /// A run of so many records leaves when the next record is of another partition.
 constexpr std::size_t min_early_records = 16;
@@ -66,7 +65,7 @@ class RunMerger::Impl : public std::enable_shared_from_this<Impl> {
           parts_(ClientAccess::parts(client)),
           w_(w),
           min_run_(min_run),
-          window_(initial_merging_bytes, max_merging_bytes, parts_.options.timeout) {}
+          window_(AdaptiveWindow::for_runs(max_merging_bytes, parts_.options.timeout)) {}
 
     void merge(MergedRecord record);
     void flush();

@@ -104,7 +104,7 @@ struct RunReader::Impl {
     unsigned r = 0;
     Content content = Content::states;
     ClusterId cluster = {};
-    AdaptiveWindow window{assumed_run_bytes, max_reading_bytes, parts.options.timeout};
+    AdaptiveWindow window = AdaptiveWindow::for_runs(max_reading_bytes, parts.options.timeout);
     /// When each owner has last answered. The callbacks share it.
     std::shared_ptr<std::map<std::string, Instant>> heard =
         std::make_shared<std::map<std::string, Instant>>();

@@ -3,7 +3,7 @@
 // A node never refuses a run of a dump or a load, and it admits one write of any size. So only the
 // time shows that a disk or a link has too much, and only the sender can slow down. The window
 // holds what is answered in a quarter of the timeout, at the last rate. If even the quickest answer
-// takes about that long, as with a slow sync, the others may take an eighth of the timeout more.
+// takes about that long, as with a slow sync, the others may take somewhat longer than that one.
 //
 // Shape:   one request of any size fits into an empty window
 // Threads: value type
@@ -11,6 +11,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <cstdint>
 
 #include "libdynamo/base/time.h"
 
@@ -24,9 +25,14 @@ class AdaptiveWindow {
         Instant at;
     };
 
-    /// `timeout`: of one request.
-    AdaptiveWindow(std::size_t initial_bytes, std::size_t max_bytes, Duration timeout)
-        : max_bytes_(max_bytes), timeout_(timeout), limit_(initial_bytes) {}
+    /// `timeout`: of one request. A run may wait for a running sync at one owner after the other,
+    /// so it may take much longer than the quickest.
+    [[nodiscard]] static AdaptiveWindow for_runs(std::size_t max_bytes, Duration timeout) {
+        return {initial_run_bytes, max_bytes, timeout, timeout / 4};
+    }
+    [[nodiscard]] static AdaptiveWindow for_values(Duration timeout) {
+        return {initial_value_bytes, SIZE_MAX, timeout, timeout / 8};
+    }
 
     [[nodiscard]] bool empty() const { return in_flight_ == 0; }
     [[nodiscard]] std::size_t limit() const { return limit_; }
@@ -49,7 +55,7 @@ class AdaptiveWindow {
         Duration allowed = timeout_ / 4;
         if (has_succeeded) {
             quickest_ = std::min(quickest_, took);
-            allowed = std::max(allowed, quickest_ + timeout_ / 8);
+            allowed = std::max(allowed, quickest_ + beyond_quickest_);
         }
         const double factor = std::min(
             static_cast<double>(allowed.count()) / static_cast<double>(took.count()), max_growth);
@@ -65,10 +71,20 @@ class AdaptiveWindow {
     void cancel(const Sent& sent) { in_flight_ -= sent.bytes; }
 
   private:
+    static constexpr std::size_t initial_run_bytes = 1U << 20;
+    static constexpr std::size_t initial_value_bytes = 256U << 10;
     static constexpr double max_growth = 4;
+
+    AdaptiveWindow(std::size_t initial_bytes, std::size_t max_bytes, Duration timeout,
+                   Duration beyond_quickest)
+        : max_bytes_(max_bytes),
+          timeout_(timeout),
+          beyond_quickest_(beyond_quickest),
+          limit_(initial_bytes) {}
 
     std::size_t max_bytes_;
     Duration timeout_;
+    Duration beyond_quickest_;
     std::size_t limit_;
     std::size_t in_flight_ = 0;
     Duration quickest_ = Duration::max();

@@ -3,7 +3,6 @@
 // Threads: one owner at a time
 #pragma once
 
-#include <cstdint>
 #include <deque>
 #include <functional>
 #include <list>
@@ -41,7 +40,6 @@ struct Client::Parts : std::enable_shared_from_this<Parts> {
 
     /// Smaller requests need no pacing: the nodes refuse them in time.
     static constexpr std::size_t min_large_bytes = 32U << 10;
-    static constexpr std::size_t initial_large_bytes = 256U << 10;
 
     struct Caller {
         Done done;
@@ -176,7 +174,7 @@ struct Client::Parts : std::enable_shared_from_this<Parts> {
     /// With large values a full window would take longer than its timeout.
     static constexpr std::size_t max_window_bytes = 16U << 20;
     Inflights window{options.window, max_window_bytes};
-    AdaptiveWindow large_values{initial_large_bytes, SIZE_MAX, options.timeout};
+    AdaptiveWindow large_values = AdaptiveWindow::for_values(options.timeout);
     Instant silent_at;     ///< a large value has failed, and no daemon had said anything for long
     Instant answered_at;   ///< the last message of a daemon
     Instant succeeded_at;  ///< the last success of a request in the window

@@ -46,12 +46,12 @@ WindowSeen keep_full(AdaptiveWindow& window, std::size_t bytes, SlowNode node, a
 }
 
 WindowSeen send_runs(SlowNode node) {
-    AdaptiveWindow window(megabyte, 64 * run_bytes, request_timeout);
+    auto window = AdaptiveWindow::for_runs(64 * run_bytes, request_timeout);
     return keep_full(window, run_bytes, node, [&] { return !window.is_full(); });
 }
 
 WindowSeen send_values(std::size_t bytes, SlowNode node) {
-    AdaptiveWindow window(256U << 10, 64 * megabyte, request_timeout);
+    auto window = AdaptiveWindow::for_values(request_timeout);
     return keep_full(window, bytes, node, [&] { return window.fits(bytes); });
 }
 
@@ -65,6 +65,16 @@ TEST(adaptive_window, opens_to_its_maximum_if_a_slow_sync_is_all_the_delay) {
     EXPECT_GT(send_values(40U << 10, node).max_in_flight, 64U);
 }
 
+TEST(adaptive_window, does_not_shrink_when_runs_wait_for_running_syncs) {
+    auto window = AdaptiveWindow::for_runs(64 * run_bytes, request_timeout);
+    const Instant now;
+    const Duration sync = milliseconds(200);
+    window.finish(window.add(run_bytes, now), true, now + 2 * sync);
+    const std::size_t before = window.limit();
+    window.finish(window.add(before, now), true, now + 4 * sync);
+    EXPECT_GT(window.limit(), before);
+}
+
 TEST(adaptive_window, sends_one_value_at_a_time_if_two_would_be_late) {
     EXPECT_EQ(send_values(megabyte, {request_timeout / 4}).max_in_flight, 1U);
 }
@@ -76,7 +86,8 @@ TEST(adaptive_window, fills_a_quarter_of_the_timeout) {
 }
 
 TEST(adaptive_window, shrinks_after_a_late_failure_but_not_after_a_quick_one) {
-    AdaptiveWindow window(4 * megabyte, 64 * megabyte, request_timeout);
+    auto window = AdaptiveWindow::for_values(request_timeout);
+    keep_full(window, megabyte, {milliseconds(1)}, [&] { return window.fits(megabyte); });
     const Instant now;
     const auto quick = window.add(megabyte, now);
     const auto late = window.add(megabyte, now);
