@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "dynamo/admin.h"
-#include "libdynamo/bulk/adaptive_window.h"
+#include "libdynamo/client/adaptive_window.h"
 #include "libdynamo/client/channel/clock.h"
 #include "libdynamo/client/parts.h"
 

@@ -12,7 +12,7 @@
 // changes nothing.
 //
 // Shape:   a run is bounded in records and bytes; the caller bounds the records that are not done.
-//          A closed run waits for the window of bulk/adaptive_window.h
+//          A closed run waits for the window of client/adaptive_window.h
 // Threads: that of the client
 // Errors:  those of Client::merge(), to the callback of each record
 #pragma once

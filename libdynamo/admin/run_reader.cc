@@ -11,7 +11,7 @@
 #include "libdynamo/base/hash.h"
 #include "libdynamo/base/numbers.h"
 #include "libdynamo/base/tree_sum.h"
-#include "libdynamo/bulk/adaptive_window.h"
+#include "libdynamo/client/adaptive_window.h"
 #include "libdynamo/client/channel/clock.h"
 #include "libdynamo/client/parts.h"
 #include "libdynamo/ring/transition.h"

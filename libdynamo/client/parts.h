@@ -14,8 +14,8 @@
 
 #include "dynamo/admin.h"
 #include "dynamo/client.h"
-#include "libdynamo/bulk/adaptive_window.h"
 #include "libdynamo/bulk/inflights.h"
+#include "libdynamo/client/adaptive_window.h"
 #include "libdynamo/client/alarms.h"
 #include "libdynamo/client/backlog.h"
 #include "libdynamo/client/channel/channel.h"

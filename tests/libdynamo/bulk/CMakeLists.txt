@@ -1,2 +1,2 @@
 set(test_program client_tests)
-dynamo_test(bulk_test adaptive_window_test.cc key_pager_test.cc pipeline_test.cc LINKS dynamo_client)
+dynamo_test(bulk_test key_pager_test.cc pipeline_test.cc LINKS dynamo_client)

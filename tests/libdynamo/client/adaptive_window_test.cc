@@ -1,4 +1,4 @@
-#include "libdynamo/bulk/adaptive_window.h"
+#include "libdynamo/client/adaptive_window.h"
 
 #include <gtest/gtest.h>
 
