@@ -30,11 +30,26 @@ struct Loss {
     }
 };
 
+/// An owner has lost records and has copied them from the others, who may have lacked a write.
+struct RestoredCopy {
+    std::uint16_t partition = 0;
+    Bytes owner;               ///< its id
+    std::int64_t copy_ms = 0;  ///< what it made the partition's `copy_ms`
+
+    static constexpr auto fields(auto&& use) {
+        return use(field("partition", &RestoredCopy::partition), bin("owner", &RestoredCopy::owner),
+                   field("copy_ms", &RestoredCopy::copy_ms));
+    }
+};
+
 /// All that the sender knows, for another member to merge.
 struct LossTable {
     std::vector<Loss> losses;
+    std::vector<RestoredCopy> restored{};  ///< since their partitions were healed
 
-    static constexpr auto fields(auto&& use) { return use(field("losses", &LossTable::losses)); }
+    static constexpr auto fields(auto&& use) {
+        return use(field("losses", &LossTable::losses), field("restored", &LossTable::restored));
+    }
 };
 
 /// Partitions with the same history.
@@ -50,8 +65,11 @@ struct LossGroup {
 /// A LossTable in fewer bytes: one lost disk can have held hints for every partition.
 struct LossGroups {
     std::vector<LossGroup> groups;
+    std::vector<RestoredCopy> restored{};
 
-    static constexpr auto fields(auto&& use) { return use(field("groups", &LossGroups::groups)); }
+    static constexpr auto fields(auto&& use) {
+        return use(field("groups", &LossGroups::groups), field("restored", &LossGroups::restored));
+    }
 };
 
 struct LostPartition {

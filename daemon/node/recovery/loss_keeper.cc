@@ -45,6 +45,7 @@ void LossKeeper::on(const NodeId& from, const wire::LossTable& table) {
     if (!runtime_.routes.find(from)) return;
     for (const wire::Loss& loss : table.losses)
         if (loss.partition < runtime_.routes.partitions()) runtime_.losses.merge(loss);
+    merge_restored(table.restored);
 }
 
 void LossKeeper::on(const NodeId& from, const wire::LossGroups& message) {
@@ -55,6 +56,15 @@ void LossKeeper::on(const NodeId& from, const wire::LossGroups& message) {
         if (others.size() != set_bytes(partitions)) continue;
         for (loss.partition = 0; loss.partition < partitions; ++loss.partition)
             if (is_in(others, loss.partition)) runtime_.losses.merge(loss);
+    }
+    merge_restored(message.restored);
+}
+
+void LossKeeper::merge_restored(const std::vector<wire::RestoredCopy>& copies) {
+    if (!runtime_.options.reports_losses) return;
+    for (const wire::RestoredCopy& copy : copies) {
+        runtime_.losses.add_restored(copy);
+        runtime_.count_restored(copy.partition);
     }
 }
 
@@ -70,6 +80,8 @@ void LossKeeper::on_new_ring() {
         for (std::uint16_t partition = 0; partition < epoch.partitions; ++partition)
             if (is_in(lacking, partition)) runtime_.losses.merge({partition, epoch.issued.wall_ms});
     }
+    for (const std::uint16_t partition : runtime_.losses.with_restored())
+        runtime_.count_restored(partition);
     // A healing that is dated in the future would hide all faults until then.
     const WallMs removed_ms = last_lost_fallback_ms(*ring);
     const bool is_ahead = removed_ms > runtime_.time() + ClusterTime::tolerance_ms;

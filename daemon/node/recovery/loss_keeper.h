@@ -20,6 +20,7 @@
 #pragma once
 
 #include <functional>
+#include <vector>
 
 #include "daemon/node/comparison/progress.h"
 #include "daemon/node/gc/tombstone_collector.h"
@@ -57,6 +58,7 @@ class LossKeeper final : public BackgroundPart {
         std::optional<Progress::Mark> without_hints{};
         bool is_equal = false;
     };
+    void merge_restored(const std::vector<wire::RestoredCopy>& copies);
     void heal();
     /// Returns whether all other owners were found equal since the mark; asks for the comparisons
     /// that are missing.

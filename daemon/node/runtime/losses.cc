@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <map>
+#include <ranges>
 #include <utility>
 
 #include "libdynamo/base/hash.h"
@@ -16,6 +17,17 @@ namespace {
 constexpr std::string_view losses_row = "losses";
 /// A set of partitions is shorter than their entries if it has one in so many.
 constexpr std::size_t min_group_share = 256;
+
+/// A table as older releases encode it. Members of both must find the same fingerprint for it.
+struct TableOfTimes {
+    std::vector<wire::Loss> losses;
+
+    static constexpr auto fields(auto&& use) {
+        return use(wire::field("losses", &TableOfTimes::losses));
+    }
+};
+
+WallMs settled_ms(const wire::Loss& loss) { return std::max(loss.healed_ms, loss.accepted_ms); }
 
 bool has_history(const wire::Loss& loss) { return loss != wire::Loss{loss.partition}; }
 
@@ -69,9 +81,13 @@ void Losses::lose_hints(std::uint16_t partition, WallMs now, std::size_t member)
     merge(lost_hints(find(partition), std::max(now, removed_ms_), member));
 }
 
-void Losses::lose_copy(std::uint16_t partition, WallMs now) {
+WallMs Losses::lose_copy(std::uint16_t partition, WallMs now) {
     // With a clock that is behind, the healing after a removal would pass for that of this fault.
-    merge(lost_copy(find(partition), std::max(now, removed_ms_ + 1)));
+    const wire::Loss known = find(partition);
+    const wire::Loss fault =
+        lost_copy(known, std::max({now, removed_ms_ + 1, known.accepted_ms + 1}));
+    merge(fault);
+    return fault.copy_ms;
 }
 
 void Losses::lose_member(const std::vector<std::uint16_t>& partitions, WallMs removed_ms) {
@@ -111,6 +127,7 @@ void Losses::merge(const wire::Loss& other) {
     unhealed_ -= unhealed_fault_ms(before) == 0 ? 0 : 1;
     partitions_[other.partition] = after;
     unhealed_ += unhealed_fault_ms(after) == 0 ? 0 : 1;
+    forget_restored(after);
     if (after.healed_ms >= removed_ms_) unhealed_removal_.erase(other.partition);
     size_ += has_history(before) ? 0 : 1;
     faults_ += checksum_of_faults(after) - checksum_of_faults(before);
@@ -118,8 +135,45 @@ void Losses::merge(const wire::Loss& other) {
     is_changed_ = true;
 }
 
+void Losses::add_restored(const wire::RestoredCopy& copy) {
+    const wire::Loss known = find(copy.partition);
+    // Its sender has the fault in the partition's entry too, and healing goes by that.
+    if (copy.copy_ms <= settled_ms(known) || copy.copy_ms > known.copy_ms) return;
+    WallMs& copy_ms = restored_[copy.partition][copy.owner];
+    if (copy.copy_ms <= copy_ms) return;
+    copy_ms = copy.copy_ms;
+    fingerprint_.reset();
+    is_changed_ = true;
+}
+
+void Losses::forget_restored(const wire::Loss& loss) {
+    const auto found = restored_.find(loss.partition);
+    if (found == restored_.end()) return;
+    std::erase_if(found->second, [&](const auto& copy) { return copy.second <= settled_ms(loss); });
+    if (found->second.empty()) restored_.erase(found);
+}
+
+std::vector<wire::RestoredCopy> Losses::restored(std::uint16_t partition) const {
+    std::vector<wire::RestoredCopy> copies;
+    if (const auto found = restored_.find(partition); found != restored_.end())
+        for (const auto& [owner, copy_ms] : found->second)
+            copies.push_back({partition, owner, copy_ms});
+    return copies;
+}
+
+std::vector<std::uint16_t> Losses::with_restored() const {
+    return restored_ | std::views::keys | std::ranges::to<std::vector>();
+}
+
+std::vector<wire::RestoredCopy> Losses::all_restored() const {
+    std::vector<wire::RestoredCopy> copies;
+    for (const std::uint16_t partition : with_restored())
+        std::ranges::move(restored(partition), std::back_inserter(copies));
+    return copies;
+}
+
 wire::LossTable Losses::table() const {
-    wire::LossTable table;
+    wire::LossTable table{{}, all_restored()};
     table.losses.reserve(size_);
     std::ranges::copy_if(partitions_, std::back_inserter(table.losses), has_history);
     return table;
@@ -131,7 +185,7 @@ wire::LossGroups Losses::groups(std::uint16_t partitions) const {
         if (has_history(loss) && loss.partition < partitions)
             alike[{loss.lost_ms, loss.accepted_ms, loss.copy_ms, loss.hints_ms, loss.healed_ms}]
                 .push_back(loss.partition);
-    wire::LossGroups message;
+    wire::LossGroups message{{}, all_restored()};
     for (const auto& [times, members] : alike) {
         if (members.size() * min_group_share < partitions) {
             for (const std::uint16_t partition : members)
@@ -146,8 +200,13 @@ wire::LossGroups Losses::groups(std::uint16_t partitions) const {
 }
 
 std::uint64_t Losses::fingerprint() {
-    if (!fingerprint_)
-        fingerprint_ = size_ == 0 ? 0 : checksum(wire::encode_message(table(), wire::Style::array));
+    if (size_ == 0) return 0;
+    if (fingerprint_) return *fingerprint_;
+    auto [losses, restored] = table();
+    fingerprint_ =
+        checksum(wire::encode_message(TableOfTimes{std::move(losses)}, wire::Style::array));
+    for (const wire::RestoredCopy& copy : restored)
+        *fingerprint_ += checksum(wire::encode_message(copy, wire::Style::array));
     return *fingerprint_;
 }
 
@@ -160,6 +219,7 @@ Result<void> Losses::read(Storage& storage) {
     if (!table) return fail(Code::corrupt, "the stored table of lost partitions is damaged");
     const bool knew_more = !partitions_.empty();
     for (const wire::Loss& loss : table->losses) merge(loss);
+    for (const wire::RestoredCopy& copy : table->restored) add_restored(copy);
     is_changed_ = knew_more;
     is_read_ = true;
     return {};
@@ -172,9 +232,8 @@ Result<void> Losses::store(Storage& storage, std::uint64_t commit) {
     if (!lost().empty())
         if (auto locked = storage.lock_out_older_releases(format_with_losses); !locked)
             return locked;
-    const Bytes encoded = wire::encode_message(table(), wire::Style::array);
-    if (size_ > 0) fingerprint_ = checksum(encoded);
-    auto put = storage.put(Table::notes(), losses_row, encoded);
+    auto put =
+        storage.put(Table::notes(), losses_row, wire::encode_message(table(), wire::Style::array));
     is_changed_ = !put;
     committed_from_ = commit + 1;
     return put;

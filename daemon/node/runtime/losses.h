@@ -13,6 +13,7 @@
 // Errors:  those of storage; call rolled_back() after a failed commit
 #pragma once
 
+#include <map>
 #include <optional>
 #include <set>
 #include <vector>
@@ -39,8 +40,8 @@ class Losses {
     bool lose(std::uint16_t partition, WallMs now);
     /// A fallback has lost hints. `member` is its place in the ring's list of nodes.
     void lose_hints(std::uint16_t partition, WallMs now, std::size_t member);
-    /// An owner has lost records.
-    void lose_copy(std::uint16_t partition, WallMs now);
+    /// An owner has lost records. Returns the time that is noted for it.
+    WallMs lose_copy(std::uint16_t partition, WallMs now);
     /// A node that may have held hints was removed as lost at that time. These partitions have to
     /// be healed after it. That is not stored, and makes no loss together with another fault.
     void lose_member(const std::vector<std::uint16_t>& partitions, WallMs removed_ms);
@@ -51,6 +52,11 @@ class Losses {
     /// Accepts the loss, and none that is found later.
     void accept(const wire::LostPartition& loss, WallMs now);
     void merge(const wire::Loss& other);
+    /// It is kept until the partition is healed, or a later loss of it is accepted.
+    void add_restored(const wire::RestoredCopy& copy);
+    [[nodiscard]] std::vector<wire::RestoredCopy> restored(std::uint16_t partition) const;
+    /// Returns the partitions that have restored copies.
+    [[nodiscard]] std::vector<std::uint16_t> with_restored() const;
 
     [[nodiscard]] wire::LossTable table() const;
     /// Is equal on members that know the same; 0 for an empty table.
@@ -78,7 +84,10 @@ class Losses {
 
   private:
     [[nodiscard]] wire::Loss find(std::uint16_t partition) const;
+    [[nodiscard]] std::vector<wire::RestoredCopy> all_restored() const;
+    void forget_restored(const wire::Loss& loss);
 
+    std::map<std::uint16_t, std::map<Bytes, WallMs>> restored_;  ///< by partition and owner
     std::vector<wire::Loss> partitions_;  ///< by number, up to the last one with a history
     std::size_t size_ = 0;                ///< of those with a history
     std::size_t unhealed_ = 0;

@@ -122,9 +122,30 @@ void NodeRuntime::note_releases() {
 
 void NodeRuntime::note_restored(std::uint16_t partition, bool is_covered) {
     if (!options.reports_losses) return;
-    if (has_fallbacks(routes.peers().size(), routes.least().copies))
-        losses.lose_copy(partition, time());
-    if (!is_covered && losses.lose(partition, time())) counters.add("storage.lost_partitions");
+    if (has_fallbacks(routes.peers().size(), routes.least().copies)) {
+        const WallMs copy_ms = losses.lose_copy(partition, time());
+        if (is_covered) losses.add_restored({partition, Bytes(self().bytes()), copy_ms});
+    }
+    if (is_covered) return count_restored(partition);
+    if (losses.lose(partition, time())) counters.add("storage.lost_partitions");
+}
+
+void NodeRuntime::count_restored(std::uint16_t partition) {
+    const std::vector<wire::RestoredCopy> restored = losses.restored(partition);
+    if (restored.empty() || partition >= routes.partitions()) return;
+    const auto is_further_fault = [&](const NodeId& owner) {
+        return routes.is_lost(owner) &&
+               !std::ranges::contains(restored, owner.bytes(), &wire::RestoredCopy::owner);
+    };
+    const auto is_lost = [&](const OwnerList& list) {
+        const auto removed =
+            static_cast<std::size_t>(std::ranges::count_if(list.owners, is_further_fault));
+        return may_have_held_all_copies(restored.size() + removed, list.replication.write_quorum);
+    };
+    if (std::ranges::none_of(routes.all_lists(partition), is_lost)) return;
+    // Every member finds the same time, so one acceptance ends the loss.
+    const WallMs last_ms = std::ranges::max(restored, {}, &wire::RestoredCopy::copy_ms).copy_ms;
+    losses.merge({partition, last_ms});
 }
 
 void NodeRuntime::note_lost_hints(std::uint16_t partition) {

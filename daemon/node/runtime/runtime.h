@@ -207,6 +207,9 @@ class NodeRuntime {
     /// In a step of the whole node: this node's copy of the partition had lost records, and has
     /// now what the other owners have. `is_covered`: enough of their copies were whole.
     void note_restored(std::uint16_t partition, bool is_covered);
+    /// In a step of the whole node: notes a loss if too many owners have lost their copies since
+    /// the partition was healed.
+    void count_restored(std::uint16_t partition);
     /// In a step of the whole node: hints for the partition may be lost here.
     void note_lost_hints(std::uint16_t partition);
     /// Returns Outbox::commits of the first shard, which holds the notes about the whole node.

@@ -226,7 +226,7 @@ std::vector<PeerMessage> peer_messages() {
                           {{"row-1", {18, 5, 77}, sample_register()}},
                           "row-2",
                           {17, 3, 76}},
-        LossTable{{{17, 1'700'000'000'000, 1'600'000'000'000, 3, 4, 2}}},
+        LossTable{{{17, 1'700'000'000'000, 1'600'000'000'000, 3, 4, 2}}, {{17, Bytes(16, 'a'), 3}}},
         ConditionalWrite{{8, {}, "cart:7", encode(sample_object()), 5}, 77},
         ConditionalReply{8, ConditionalReply::Verdict::declined},
         GossipSummary{Bytes(16, '\x45'),

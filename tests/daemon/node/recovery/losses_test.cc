@@ -8,6 +8,7 @@
 
 #include "daemon/node/local/notes.h"
 #include "daemon/node/shards/shard_parts.h"
+#include "libdynamo/base/hash.h"
 #include "tests/daemon/node/test_cluster.h"
 
 namespace dynamo::test {
@@ -115,6 +116,43 @@ TEST(losses, hints_and_a_copy_are_a_loss_unless_the_partition_was_healed_in_betw
     EXPECT_FALSE(losses.is_lost(2));
     losses.lose_hints(2, today - day_ms, 1);
     EXPECT_TRUE(losses.is_lost(2)) << "clocks that are behind";
+}
+
+TEST(losses, keep_restored_copies_until_they_are_healed_or_accepted) {
+    Losses losses;
+    const wire::RestoredCopy first{1, "a", losses.lose_copy(1, today)};
+    losses.add_restored(first);
+    losses.add_restored({1, "b", losses.lose_copy(1, today)});
+    losses.add_restored({1, "b", losses.lose_copy(1, today)});
+    EXPECT_EQ(losses.restored(1).size(), 2U);
+    losses.merge({.partition = 1, .healed_ms = first.copy_ms});
+    losses.add_restored(first);
+    ASSERT_EQ(losses.restored(1).size(), 1U) << "a member that has missed the healing";
+    losses.merge({.partition = 1, .accepted_ms = today + day_ms});
+    EXPECT_TRUE(losses.with_restored().empty());
+    losses.add_restored({1, "a", losses.lose_copy(1, today)});
+    EXPECT_EQ(losses.restored(1).size(), 1U) << "a clock that is behind";
+}
+
+TEST(losses, store_and_gossip_restored_copies) {
+    MemoryStorage storage;
+    Losses losses;
+    const WallMs copy_ms = losses.lose_copy(1, today);
+    const std::uint64_t without = losses.fingerprint();
+    losses.add_restored({1, "a", copy_ms});
+    EXPECT_NE(losses.fingerprint(), without);
+    EXPECT_EQ(losses.groups(4).restored.size(), 1U);
+    ASSERT_TRUE(losses.store(storage, 1));
+    Losses restarted;
+    ASSERT_TRUE(restarted.read(storage));
+    EXPECT_EQ(restarted.fingerprint(), losses.fingerprint());
+}
+
+TEST(losses, have_the_fingerprint_that_older_releases_find) {
+    Losses losses;
+    losses.lose(1, 2);
+    // One field, with one entry of six numbers.
+    EXPECT_EQ(losses.fingerprint(), checksum(Bytes("\x91\x91\x96\x01\x02\0\0\0\0", 9)));
 }
 
 TEST(losses, are_stored_again_only_if_their_own_commit_fails) {
