@@ -113,7 +113,12 @@ bool RecordRepair::on(const NodeId& from, const wire::ReadReply& reply) {
     // The owner was restored from a backup: it may lack data, and may have data that was deleted
     // since.
     if (runtime_.fence.is_too_old(reply.fence)) return true;
-    const bool whole = reply.status == wire::PeerStatusCode::ok;
+    // Damage can leave a row whose key is of another partition. No owner of this one has that key,
+    // and waiting for one to say so would keep the row for ever.
+    const bool is_foreign =
+        RecordLocation::of(runtime_.routes, job.slot.key()).partition != job.slot.partition;
+    const bool whole = reply.status == wire::PeerStatusCode::ok ||
+                       (is_foreign && reply.status == wire::PeerStatusCode::not_owner);
     if (!whole && reply.status != wire::PeerStatusCode::not_ready) return true;
     if (!reply.object.empty()) {
         const auto object = wire::decode_object(reply.object, reply.calls);

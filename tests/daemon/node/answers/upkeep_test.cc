@@ -156,6 +156,21 @@ TEST(upkeep, scrubs_slice_by_slice_and_has_damage_repaired) {
     EXPECT_EQ(refusal(rig, ScrubRequest{0, "short", {}}), "bad_request");
 }
 
+TEST(upkeep, has_a_row_erased_whose_key_is_of_another_partition) {
+    TestCluster rig({.nodes = 5});
+    const std::vector<std::size_t> owners = rig.owners("key");
+    Bytes other = "other";
+    while (std::ranges::contains(rig.owners(other), owners[1])) other += '+';
+    const RecordLocation slot = RecordLocation::of(rig.routes(), "key");
+    const Bytes row = slot.row.substr(0, position_bytes) + other;
+    ASSERT_TRUE(rig.storage(owners[0]).put(slot.table(), row, "damaged"));
+    EXPECT_EQ(scrub_all(rig, owners[0], {slot.partition, {}, {}}).damaged, 1U);
+    rig.pass(1s);
+    EXPECT_EQ(rig.stat(owners[0], "repairs.in_progress"), 0);
+    EXPECT_EQ(scrub_all(rig, owners[0], {slot.partition, {}, {}}).records, 0U);
+    EXPECT_EQ(rig.stat(owners[0], "partitions.lost"), 0);
+}
+
 TEST(upkeep, tells_hints_and_their_age_and_flushes_them) {
     TestCluster rig({.nodes = 4, .cluster = {.partitions = 1}});
     const auto owners = rig.owners("key");
