@@ -140,10 +140,18 @@ def restart_while_full(session, node):
 def resume(session):
     for node in session.nodes:
         node.must_start()
+    restarted = set()
+
+    def takes_writes(node):
+        # A write from before there was room may still end a process, but not the next one too.
+        ended = {one.name for one in session.nodes if one.ended()}
+        if ended and not ended & restarted:
+            session.tend()
+            restarted.update(ended)
+        return session.cluster.wire.ask(node, "put", key=b"full", value=b"x", overwrite=True).ok
+
     for node in session.nodes:
-        eventually(lambda: session.cluster.wire.ask(node, "put", key=b"full", value=b"x",
-                                                    overwrite=True).ok,
-                   f"writes through {node.name} resume")
+        eventually(lambda: takes_writes(node), f"writes through {node.name} resume")
     session.progress(10)
 
 
