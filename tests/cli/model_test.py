@@ -202,7 +202,9 @@ class Machine(stateful.RuleBasedStateMachine):
             self.put(source, value, True)
         state = self.outcome_of_copy(source, target, True)[1]
         words = self.move_command(source, target)
-        killed = self.test.tool("strace", "-f", "-o", "/dev/null", "-e", f"inject=sendto:signal=KILL:when={sends}", *words)
+        # The leak sanitizer cannot run under a tracer.
+        killed = self.test.tool("env", "ASAN_OPTIONS=detect_leaks=0", "strace", "-f", "-o", "/dev/null",
+                                "-e", f"inject=sendto:signal=KILL:when={sends}", *words)
         self.counts["killed move"] += killed.returncode < 0
         self.test.eventually(lambda: self.test.tool(*words).returncode in (0, 1), "the move is finished")
         self.become(target, state)
