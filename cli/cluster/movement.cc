@@ -4,11 +4,11 @@
 #include <unistd.h>
 
 #include <filesystem>
-#include <fstream>
-#include <iterator>
 #include <sstream>
 #include <string>
 #include <system_error>
+
+#include "cli/cluster/process.h"
 
 namespace dynamo::cli {
 namespace {
@@ -19,11 +19,6 @@ constexpr auto longest_rest = std::chrono::seconds(10);
 // Less activity than this within that time counts as no progress.
 constexpr milliseconds least_processor{100};
 constexpr std::uint64_t least_bytes = 1u << 20;
-
-std::string contents_of(const std::filesystem::path& path) {
-    std::ifstream file(path, std::ios::binary);
-    return {std::istreambuf_iterator<char>(file), {}};
-}
 
 /// Returns the fields after the name in a stat file: the state and numbers, see proc(5).
 std::istringstream behind_name(const std::filesystem::path& path) {

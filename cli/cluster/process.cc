@@ -16,9 +16,10 @@
 #include <cstdlib>
 #include <cstring>
 #include <filesystem>
-#include <fstream>
-#include <iterator>
+#include <limits>
 #include <thread>
+
+#include "libdynamo/os/read_file.h"
 
 namespace dynamo::cli {
 namespace {
@@ -26,11 +27,6 @@ namespace {
 bool is_program(const std::filesystem::path& path) {
     std::error_code ignored;
     return std::filesystem::is_regular_file(path, ignored) && ::access(path.c_str(), X_OK) == 0;
-}
-
-std::string contents_of(const std::string& path) {
-    std::ifstream file(path, std::ios::binary);
-    return {std::istreambuf_iterator<char>(file), {}};
 }
 
 /// Returns the command line of a process.
@@ -232,6 +228,10 @@ bool port_is_taken(unsigned port) {
     const bool taken = ::bind(probe, &generic, sizeof generic) != 0;
     ::close(probe);
     return taken;
+}
+
+std::string contents_of(const std::string& path) {
+    return read_file(path, std::numeric_limits<std::size_t>::max()).value_or("");
 }
 
 std::string last_lines(const std::string& path, std::size_t count) {

@@ -42,6 +42,10 @@ enum class ProcessState : std::uint8_t { dead, running, paused };
 /// Whether the port of 127.0.0.1 is in use, or may not be used.
 [[nodiscard]] bool port_is_taken(unsigned port);
 
+/// Returns the text of a file, or nothing if it cannot be read. A file of /proc can be opened and
+/// then fail to be read, because its process or thread has ended in between.
+[[nodiscard]] std::string contents_of(const std::string& path);
+
 /// Returns the last `count` lines of a file.
 [[nodiscard]] std::string last_lines(const std::string& path, std::size_t count);
 

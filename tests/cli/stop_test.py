@@ -39,7 +39,7 @@ class Stop(unittest.TestCase):
         self.directory = pathlib.Path(tempfile.mkdtemp(prefix="dyn-stop-test-"))
         self.addCleanup(shutil.rmtree, self.directory)
 
-    def stop(self, scripts, *options):
+    def stop(self, scripts, *options, before=lambda process: ()):
         """Stops a cluster of such daemons; what it said, and how each of them ended."""
         daemons = []
         nodes = []
@@ -58,7 +58,8 @@ class Stop(unittest.TestCase):
         state = {"schema": "dyn.cluster/1", "base_port": 7100, "daemon_options": [],
                  "formed": True, "nodes": nodes}
         (self.directory / "cluster.json").write_text(json.dumps(state))
-        done = subprocess.run([BIN / "dyn-cluster", "--dir", self.directory, "stop", *options],
+        done = subprocess.run([*before(daemons[0].pid), BIN / "dyn-cluster", "--dir", self.directory,
+                               "stop", *options],
                               capture_output=True, text=True, timeout=300, env=clean_environment())
         self.assertEqual(done.returncode, 0, done.stderr)
         return done.stderr, [daemon.wait(10) for daemon in daemons]
@@ -74,6 +75,17 @@ class Stop(unittest.TestCase):
         said, ends = self.stop([WORKS], "--wait", "1s")
         self.assertEqual(ends, [-9])
         self.assertIn("n1 did not stop within 1 s and is killed", said)
+
+    def test_a_process_may_end_between_the_open_and_the_read_of_its_file(self):
+        trace = self.directory / "trace"
+
+        def failing_reads(process):
+            # The leak sanitizer cannot run under a tracer.
+            return ("env", "ASAN_OPTIONS=detect_leaks=0", "strace", "-o", trace, "-P", f"/proc/{process}/io",
+                    "-e", "inject=read:error=ESRCH")
+
+        self.assertEqual(self.stop([WORKS], "--wait", "1s", before=failing_reads)[1], [-9])
+        self.assertIn("(INJECTED)", trace.read_text())
 
 
 if __name__ == "__main__":
