@@ -175,7 +175,9 @@ class DamagedDisks(Disks):
         self.start()
         self.tool("dyn-repair", "scrub")
         self.has_everything()
-        self.assertIn(self.status()[0]["taken"], range(1, PAGE // 100))
+        # If another owner begins the comparison and sends the records, only it counts them.
+        damaged, *others = self.status()
+        self.assertIn(damaged["taken"] or max(node["given"] for node in others), range(1, PAGE // 100))
         self.assertEqual(self.ok("dyn-merkle-diff", "--verify-tree", "n1", "n2"), b"")
 
 
