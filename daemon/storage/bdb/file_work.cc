@@ -9,6 +9,7 @@
 
 #include "daemon/fs/descriptors.h"
 #include "daemon/fs/files.h"
+#include "daemon/fs/input_file.h"
 #include "daemon/storage/bdb/hooks/process.h"
 
 namespace dynamo {

@@ -3,6 +3,7 @@
 #include <ranges>
 #include <utility>
 
+#include "libdynamo/text/reserved_keys.h"
 #include "tests/sim/checkers.h"
 #include "tests/sim/overload/library_sender.h"
 
