@@ -161,9 +161,10 @@ class Linter:
     def flags_of(self, path: Path) -> list[str]:
         source = path
         if language(path) == "header":
-            # The flags of the nearest source, preferably of one that includes the header.
+            # The flags of the nearest source, preferably of one that includes the header. The
+            # quote tells it from a system header of the same name.
             source = max(self.flags, key=lambda other: (
-                other.is_file() and f"/{path.name}".encode() in other.read_bytes(),
+                other.is_file() and f'/{path.name}"'.encode() in other.read_bytes(),
                 len(os.path.commonprefix([other.parts, path.parts]))))
         if source not in self.flags:
             raise Failure(f"{path}: no CMake target compiles this file")
