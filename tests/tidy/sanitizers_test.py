@@ -11,7 +11,9 @@ PLANTED = """
 #include <stdlib.h>
 #include <string.h>
 
-static int shared, written;
+// ThreadSanitizer records accesses per 8 bytes, without a lock. If the two variables shared those
+// bytes, the loop that polls one could overwrite the record of the write to the other.
+static long shared, written;
 
 static void* write_shared(void* unused) {
     shared = 1;
