@@ -68,6 +68,17 @@ std::string name_of_file(int descriptor) {
     return length > 0 ? std::string(path.data(), static_cast<std::size_t>(length)) : "a file";
 }
 
+[[noreturn]] void end_after_lost_write(int descriptor, const std::string& file, int number) {
+    const std::string message =
+        "the disk did not take " + file + ": " + std::generic_category().message(number) +
+        (number == ENOSPC ? "; free space on that disk" : "") + "; the device is " +
+        device_of(file) + ", and its content is uncertain";
+    // The kernel keeps the data in memory and counts it as written. The next start has to see what
+    // is on the disk.
+    (void)::posix_fadvise(descriptor, 0, 0, POSIX_FADV_DONTNEED);
+    end_process(message);
+}
+
 }  // namespace
 
 Result<Synced> sync_files(const std::filesystem::path& directory,
@@ -143,15 +154,11 @@ std::string device_of(const std::filesystem::path& path) {
 }
 
 void end_process(int descriptor, int number) {
-    const std::string file = name_of_file(descriptor);
-    const std::string message =
-        "the disk did not take " + file + ": " + std::generic_category().message(number) +
-        (number == ENOSPC ? "; free space on that disk" : "") + "; the device is " +
-        device_of(file) + ", and its content is uncertain";
-    // The kernel keeps the data in memory and counts it as written. The next start has to see what
-    // is on the disk.
-    (void)::posix_fadvise(descriptor, 0, 0, POSIX_FADV_DONTNEED);
-    end_process(message);
+    end_after_lost_write(descriptor, name_of_file(descriptor), number);
+}
+
+void end_process(const std::filesystem::path& path, int number) {
+    end_after_lost_write(open_file(path, O_RDONLY), path.string(), number);
 }
 
 void end_process(const std::string& cause) {

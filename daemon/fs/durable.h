@@ -49,6 +49,8 @@ enum class Synced : std::uint8_t {
 inline constexpr int disk_failed_exit = 8;
 /// Ends the process because a write to `descriptor` failed with the errno `number`.
 [[noreturn]] void end_process(int descriptor, int number);
+/// The same for a file or directory that is not open here, and may no longer open.
+[[noreturn]] void end_process(const std::filesystem::path& path, int number);
 /// Ends the process because it is unknown what the disk has.
 [[noreturn]] void end_process(const std::string& cause);
 

@@ -118,7 +118,7 @@ void Events::OnBackgroundError(rocksdb::BackgroundErrorReason reason, rocksdb::S
     // No new log could be made. If the memtable has a drop, the library's next attempt would fail
     // an assertion (its fix 12796).
     if (reason == rocksdb::BackgroundErrorReason::kMemTable && has_drop_in_memtable_)
-        end_process(open_file(options_.directory, O_RDONLY), status->IsNoSpace() ? ENOSPC : EIO);
+        end_process(options_.directory, status->IsNoSpace() ? ENOSPC : EIO);
     const bool is_compaction = reason == rocksdb::BackgroundErrorReason::kCompaction;
     const std::string doing = is_compaction ? "compact" : "write to";
     const Error error = failed(*status, doing).error();

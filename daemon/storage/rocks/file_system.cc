@@ -141,7 +141,7 @@ class GuardedFiles final : public rocksdb::FileSystemWrapper {
             if (is_for_manifest(path)) is_manifest_unknown_ = true;
         } else if (path.ends_with(log_suffix)) {
             *file = std::make_unique<WatchedFile>(std::move(*file), [path](const IOStatus& error) {
-                end_process(open_file(path, O_RDONLY), error.IsNoSpace() ? ENOSPC : EIO);
+                end_process(path, error.IsNoSpace() ? ENOSPC : EIO);
             });
         } else if (path.ends_with(table_suffix)) {
             *file = std::make_unique<GuardedTable>(std::move(*file), path, room_);

@@ -1,7 +1,6 @@
 // The reads and writes of RocksStorage.
 #include "daemon/storage/rocks/storage.h"
 
-#include <fcntl.h>
 #include <rocksdb/write_batch.h>
 
 #include <algorithm>
@@ -9,7 +8,6 @@
 #include <ranges>
 #include <thread>
 
-#include "daemon/fs/descriptors.h"
 #include "daemon/fs/durable.h"
 #include "daemon/fs/raise.h"
 #include "daemon/storage/rocks/scan_watch.h"
@@ -191,8 +189,7 @@ Result<void> RocksStorage::sync_log() {
     }
     const rocksdb::Status status = database_->SyncWAL();
     // Only the directory is left that can have failed.
-    if (!status.ok())
-        end_process(open_file(options_.directory, O_RDONLY), status.IsNoSpace() ? ENOSPC : EIO);
+    if (!status.ok()) end_process(options_.directory, status.IsNoSpace() ? ENOSPC : EIO);
     raise(synced_bytes_, logged);
     return {};
 }

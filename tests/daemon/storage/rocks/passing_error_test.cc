@@ -12,6 +12,7 @@
 #include <set>
 
 #include "daemon/fs/durable.h"
+#include "daemon/storage/salvage/rocks_module.h"
 #include "tests/daemon/storage/rocks/failing_calls.h"
 #include "tests/daemon/storage/rocks/fixture.h"
 
@@ -27,6 +28,8 @@ struct PassingError {
 class RocksPassingError : public Rocks {
   protected:
     void SetUp() override {
+        // This starts no thread. Each child would otherwise spend half its time on loading.
+        ASSERT_TRUE(load_rocks_module());
         void* const memory = ::mmap(nullptr, sizeof(Progress), PROT_READ | PROT_WRITE,
                                     MAP_SHARED | MAP_ANONYMOUS, -1, 0);
         ASSERT_NE(memory, MAP_FAILED);
@@ -51,8 +54,11 @@ class RocksPassingError : public Rocks {
             std::filesystem::copy(scratch_.path() / "first", options_.directory);
             progress_->calls = 0;
             progress_->rows = 2;
+            testing::internal::CaptureStderr();
             const int status = in_child([&] { work(error, place); });
-            ASSERT_TRUE(status == 0 || status == disk_failed_exit) << status;
+            const std::string said = testing::internal::GetCapturedStderr();
+            ASSERT_TRUE(status == 0 || status == disk_failed_exit) << status << ": " << said;
+            ASSERT_TRUE(status == 0 || said.contains(options_.directory.string())) << said;
             ASSERT_EQ(in_child([this] { expect_whole_store(); }), 0);
         } while (progress_->calls >= place);
         EXPECT_GT(place, 30);
