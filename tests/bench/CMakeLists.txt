@@ -59,6 +59,6 @@ set_target_properties(load_balance PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_B
 dynamo_add_test(NAME bench_paper
                 COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/paper --quick --bin ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}
                         --load-balance $<TARGET_FILE:load_balance> --out ${CMAKE_CURRENT_BINARY_DIR}/paper)
-set_tests_properties(bench_paper PROPERTIES LABELS cluster TIMEOUT 900)
+set_tests_properties(bench_paper PROPERTIES LABELS "cluster;long" TIMEOUT 900)
 
 dynamo_add_test(NAME bench_medians COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/medians_test.py)

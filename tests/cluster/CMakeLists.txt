@@ -29,6 +29,6 @@ if(NOT DYNAMO_SANITIZE)
 endif()
 
 # The seeds cover each size of cluster, kind of stop and scope of damage.
-dynamo_engine_tests(NAME cluster_campaign LABELS cluster ENVIRONMENT ${known_leaks}
+dynamo_engine_tests(NAME cluster_campaign LABELS cluster long ENVIRONMENT ${known_leaks}
                     COMMAND ${here}/campaign --bin ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} --jobs 2
                             --seeds 2,11,14,19,24,26,30,32,37,42,47,72,91,98)

@@ -93,7 +93,7 @@ endif()
 dynamo_add_test(NAME fuzz_hostile
                 COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/hostile.py
                         ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} --seed 2007 --attacks 2000)
-set_tests_properties(fuzz_hostile PROPERTIES LABELS cluster TIMEOUT 900 COST 40)
+set_tests_properties(fuzz_hostile PROPERTIES LABELS "cluster;long" TIMEOUT 900 COST 40)
 
 # A short run of each entry, for ./check --long: it compiles most of the sources once more. Without it
 # fuzz_corpus_test has what the fuzzers once found.

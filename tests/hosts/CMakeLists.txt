@@ -9,8 +9,8 @@ foreach(class Operations Beginnings)
     set_tests_properties(hosts_${name} PROPERTIES LABELS cluster TIMEOUT 900)
 endforeach()
 # The longest tests begin first, so that none runs alone at the end.
-set_tests_properties(hosts_operations PROPERTIES COST 200)
+set_tests_properties(hosts_operations PROPERTIES COST 200 LABELS "cluster;long")
 
 dynamo_add_test(NAME hosts_containers
                 COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/containers_test.py ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
-set_tests_properties(hosts_containers PROPERTIES LABELS cluster TIMEOUT 900)
+set_tests_properties(hosts_containers PROPERTIES LABELS "cluster;long" TIMEOUT 900)

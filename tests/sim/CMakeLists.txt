@@ -78,3 +78,4 @@ dynamo_add_test(NAME sim_links_no_transport_and_no_engine
                 COMMAND sh -c "! ldd $<TARGET_FILE:dyn-sim> | grep -E 'zmq|libdb'")
 set_tests_properties(sim_scenarios sim_scenarios_with_shards sim_seeds sim_planted
                      PROPERTIES TIMEOUT 900 LABELS sim)
+set_property(TEST sim_scenarios_with_shards APPEND PROPERTY LABELS long)

@@ -38,4 +38,5 @@ if(TARGET dynamo_rocks)
     set(test_program rocks_process_tests)
     dynamo_test(storage_rocks_passing_error_test rocks/passing_error_test.cc rocks/failing_calls.cc
                 LINKS dynamo_storage ${CMAKE_DL_LIBS} LOADS dynamo_rocks TIMEOUT 1800)
+    set_property(TEST storage_rocks_passing_error_test APPEND PROPERTY LABELS long)
 endif()
