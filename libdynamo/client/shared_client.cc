@@ -89,9 +89,12 @@ class SharedClient::Worker {
     /// `job` submits exactly one request, which gets the number that is returned.
     RequestId submit(std::size_t bytes, Job job) {
         std::unique_lock lock(mutex_);
-        if (!is_this_thread()) has_room_.wait(lock, [this] { return bytes_ <= max_inbox_bytes; });
+        const bool is_borrower = borrower_ == std::this_thread::get_id();
+        // Only the thread that has the client makes room, so it would wait for itself.
+        if (!is_this_thread() && !is_borrower)
+            has_room_.wait(lock, [this] { return bytes_ <= max_inbox_bytes; });
         bytes_ += bytes + request_bytes;
-        if (inbox_.empty() && borrower_ != std::this_thread::get_id()) wake();
+        if (inbox_.empty() && !is_borrower) wake();
         inbox_.emplace_back(++last_request_, std::move(job));
         return last_request_;
     }

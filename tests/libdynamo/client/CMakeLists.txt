@@ -10,7 +10,7 @@ dynamo_test(router_test session/router_test.cc LINKS dynamo_client_fixture)
 dynamo_test(retry_schedule_test session/retry_schedule_test.cc LINKS dynamo_client_fixture)
 dynamo_test(call_state_test session/call_state_test.cc LINKS dynamo_client_fixture)
 dynamo_test(client_test client_test.cc adaptive_window_test.cc backlog_test.cc
-            LINKS dynamo_client_fixture)
+            shared_client_test.cc LINKS dynamo_client_fixture)
 dynamo_test(resources_test APART resources_test.cc LINKS dynamo_client_fixture)
 dynamo_test(listing_test APART listing_test.cc LINKS dynamo_client_fixture rapidcheck)
 dynamo_test(types_test types_test.cc split_state_test.cc LINKS dynamo_client)
