@@ -105,6 +105,9 @@ class DyingJoiner(Changing):
 
 
 class OutdatedPlans(Changing):
+    # With few partitions, the leave is sometimes planned alike before and after the copies.
+    daemon_options = ("--partitions", "64", "--durability", "os")
+
     def test_a_commit_plans_again_when_copies_have_arrived(self):
         self.load(2000, 1000)
         self.join(2)
