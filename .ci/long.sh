@@ -73,14 +73,22 @@ long_debian13() {
     as_root tests/hosts/quickstart_on trixie "$last_release" 4d7ecbe4
 }
 
-# asan_seeds A..B: they must run as with g++, or a failing seed could not be replayed under ASan.
+# print_traces BUILD FIRST LAST: a line for each seed, so that a difference names its seed.
+print_traces() {
+    # shellcheck disable=SC2016  # the inner shell expands them
+    seq "$2" "$3" | xargs -P 2 -n 1 bash -c '
+        summary=$("$0" --seeds "$1..$1" --jobs 1) || { echo "$summary" >&2; exit 255; }
+        echo "seed $1: $(grep -o "traces .*" <<<"$summary")"' "$1/tests/dyn-sim" | sort
+}
+
+# asan_seeds FIRST LAST: they must run as with g++, or a failing seed could not be replayed under ASan.
 asan_seeds() {
-    local traces
     build_release
-    build-asan/tests/dyn-sim --seeds "$1" --jobs 2 | tee build-asan/seeds.txt
-    traces=$(build/tests/dyn-sim --seeds "$1" --jobs 2 | grep -o 'traces .*')
-    grep -q "$traces" build-asan/seeds.txt ||
-        die "the seeds $1 run differently with g++ and clang; compare their output with --replay"
+    say "The seeds $1..$2, with g++ and under the sanitizers"
+    print_traces build "$1" "$2" >"$scratch/g++"
+    print_traces build-asan "$1" "$2" >"$scratch/clang"
+    diff "$scratch/g++" "$scratch/clang" ||
+        die "these seeds run differently with g++ and clang; compare their output with --replay"
 }
 
 long_asan_unit() {
@@ -91,8 +99,8 @@ long_asan_unit() {
 
 long_asan() {
     build_preset asan
-    asan_seeds 200000..201000
     run_ctest asan -j 2 -LE 'cluster|unit'
+    asan_seeds 200000 201000
 }
 
 long_asan_tools() {

@@ -20,6 +20,11 @@ void Epilogue::set_clocks_right() {
     const auto put = [](const Bytes& key) {
         return wire::PutRequest{.key = key, .value = "v", .overwrite = true};
     };
+    // Both begin() and any_owner() draw random numbers, so they are not arguments of one call.
+    const auto send = [&](const Bytes& key, const wire::ClientRequest& request,
+                          const wire::Attempt& attempt) {
+        return send_attempt(any_owner(key), request, attempt);
+    };
     // Fast nodes would end the values that other parts of the run still follow.
     const bool are_nodes_fast =
         world_.setup.ttl_percent == 0 && world_.setup.callers == 0 && random_.chance(0.5);
@@ -34,27 +39,25 @@ void Epilogue::set_clocks_right() {
     const WallMs ahead_ms = are_nodes_fast ? 0 : hour_ms;
     const Instant first_sent = world_.timeline.now();
     wire::Attempt early = begin(ahead_ms);
-    const bool is_added = send_attempt(any_owner(sum), wire::AddRequest{sum}, early);
-    for (const Bytes& key : {removed, ordinary, ordinary})
-        send_attempt(any_owner(key), put(key), begin(ahead_ms));
-    send_attempt(any_owner(removed), wire::DelRequest{removed}, begin(ahead_ms));
+    const bool is_added = send(sum, wire::AddRequest{sum}, early);
+    for (const Bytes& key : {removed, ordinary, ordinary}) send(key, put(key), begin(ahead_ms));
+    send(removed, wire::DelRequest{removed}, begin(ahead_ms));
     move_clocks(-hour_ms);
 
     // These writes make the keys forget the calls from the future.
     for (int writes = 0; writes < 2; ++writes) {
-        send_attempt(any_owner(sum), wire::AddRequest{sum, 0}, begin(0));
-        send_attempt(any_owner(ordinary), put(ordinary), begin(0));
+        send(sum, wire::AddRequest{sum, 0}, begin(0));
+        send(ordinary, put(ordinary), begin(0));
         world_.run_for(seconds(16));
     }
     early.age_ms = in_milliseconds(world_.timeline.now() - first_sent);
-    send_attempt(any_owner(sum), wire::AddRequest{sum}, early);
+    send(sum, wire::AddRequest{sum}, early);
     if (is_added && value_at(any_owner(sum), sum) != "1")
         return world_.verdict.fail(rule::counted, sum, "a call from the future is applied twice");
     for (const Bytes& key : {removed, sum, ordinary}) {
         wire::Attempt resend = begin(0);
         resend.age_ms = 1;
-        if (!send_attempt(any_owner(key), put(key), resend) &&
-            last_error_.contains("to tell whether"))
+        if (!send(key, put(key), resend) && last_error_.contains("to tell whether"))
             return world_.verdict.fail(rule::served, key,
                                        "a resend fails with right clocks: " + last_error_);
     }
