@@ -233,6 +233,7 @@ Result<std::optional<Bytes>> Buffer::get(Table table, BytesView key) {
     auto stored = engine_->get(table, key);
     if (!stored || !*stored) return stored;
     large_ = {table.partition, (*stored)->size() > options_.largest_row ? Bytes(key) : Bytes()};
+    large_bytes_ = (*stored)->size();
     keep(table.partition, key, **stored);
     return stored;
 }
@@ -260,20 +261,23 @@ Result<void> Buffer::went_direct(Table table, BytesView key, std::optional<Bytes
         change = static_cast<char>(Entry::erase);
     else if (value->size() <= options_.largest_row)
         change.append(1, static_cast<char>(Entry::put)).append(*value);
+    const std::size_t larger_bytes = std::max(
+        value.value_or("").size(), replaces_large(table.partition, key) ? large_bytes_ : 0);
+    if (larger_bytes > options_.largest_row) count_unbuffered(key.size() + larger_bytes);
     append_entry(entries_, Entry::direct, table.partition, key, change);
     evict(table.partition, key);
     return done;
 }
 
 /// Twice, because the engine logs the row again when it is replaced or erased.
-void Buffer::count_unbuffered(BytesView key, BytesView value) {
+void Buffer::count_unbuffered(std::size_t row_bytes) {
     const bool is_log_kept = progress_.in_round || progress_.octets > 0;
-    if (is_log_kept) unbuffered_bytes_ += 2 * (key.size() + value.size());
+    if (is_log_kept) unbuffered_bytes_ += 2 * row_bytes;
 }
 
 Result<void> Buffer::put(Table table, BytesView key, BytesView value) {
     if (table.kind != Table::Kind::objects) {
-        count_unbuffered(key, value);
+        count_unbuffered(key.size() + value.size());
         return engine_->put(table, key, value);
     }
     if (auto fits = check_row(key, value); !fits) return fits;
@@ -292,7 +296,7 @@ Result<void> Buffer::put(Table table, BytesView key, BytesView value) {
 /// Such rows are sorted already, and would only push those of requests out of the memory.
 Result<void> Buffer::append(Table table, BytesView key, BytesView value) {
     if (table.kind != Table::Kind::objects) {
-        count_unbuffered(key, value);
+        count_unbuffered(key.size() + value.size());
         return engine_->append(table, key, value);
     }
     auto done = went_direct(table, key, value, engine_->append(table, key, value));
@@ -357,9 +361,11 @@ bool Buffer::has_changes() const { return !entries_.empty() || engine_->has_chan
 Result<void> Buffer::commit(Durability durability) {
     Result<void> done;
     if (!entries_.empty() || progress_.number != committed_.number) {
+        const std::uint64_t unbuffered =
+            progress_.unbuffered - committed_.unbuffered + unbuffered_bytes_;
         const std::uint64_t added = progress_.octets - committed_.octets + entries_.size() +
                                     seal_bytes + shrunk_bytes_ +
-                                    std::min<std::uint64_t>(unbuffered_bytes_, most_entries);
+                                    std::min<std::uint64_t>(unbuffered, most_entries);
         if (!progress_.in_round && progress_.logged() >= options_.journal_bytes / 2) begin_round();
         if (progress_.in_round) done = write_back(step_due(added));
         if (done && !entries_.empty()) done = write_journal();

@@ -16,8 +16,8 @@
 // short of space: only rows that were erased in the tables can make room.
 //
 // The engine keeps its whole log from a journal's first row on, and a start reads all of it. So
-// writes to other tables count towards the limit. The numbers of the journal's rows skip as many
-// bytes, which tells the next process.
+// large rows and writes to other tables count towards the limit. The numbers of the journal's rows
+// skip as many bytes, which tells the next process.
 //
 // Shape:   only tables of objects are buffered; a large row goes to the engine at once, and so does
 //          a row that replaces a large one, is appended, or is not buffered while memory is full
@@ -106,7 +106,7 @@ class Buffer final : public Storage {
         /// Size of the journal that is written. The engine logs the old value of a row too when it
         /// is written back, so deletes of large values count as much.
         std::uint64_t octets = 0;
-        std::uint64_t unbuffered = 0;  ///< bytes that other tables have logged between its rows
+        std::uint64_t unbuffered = 0;  ///< bytes of large rows and other tables, between its rows
         bool in_round = false;         ///< the other journal is still needed
         std::size_t partition = 0;     ///< all partitions before it are written back
         Bytes key;                     ///< all rows of `partition` before this key are written back
@@ -154,8 +154,8 @@ class Buffer final : public Storage {
     void count_journal(std::size_t row_bytes) {
         progress_.octets += row_bytes + std::exchange(shrunk_bytes_, 0);
     }
-    /// For a row of a table that is not buffered.
-    void count_unbuffered(BytesView key, BytesView value);
+    /// For a row that is in the engine's log, and in no journal.
+    void count_unbuffered(std::size_t row_bytes);
     /// For a commit that adds so much to the journal.
     [[nodiscard]] Step step_due(std::uint64_t added_bytes) const;
     void begin_round();
@@ -177,6 +177,7 @@ class Buffer final : public Storage {
     Row* found_ = nullptr;                   ///< the row that was found last, while it stays
     std::uint16_t found_partition_ = 0;      ///< where it is
     std::pair<std::uint16_t, Bytes> large_;  ///< the large row that was read last
+    std::size_t large_bytes_ = 0;            ///< of its value
     std::size_t room_ = 0;                   ///< partition where room is made next
     std::size_t room_after_ = 0;             ///< room is made when so many more rows have come
     std::vector<std::pair<Table, std::uint64_t>> expected_;  ///< with their positions

@@ -198,6 +198,43 @@ TEST_F(buffer, writes_to_other_tables_end_a_journal_also_across_kills) {
     EXPECT_EQ(disk_.get(table_, "a").value(), "1");
 }
 
+TEST_F(buffer, large_rows_end_a_journal_also_across_kills) {
+    for (int i = 0; i < 30; ++i) put(table_, "key" + std::to_string(i), "1");
+    commit();
+    const Bytes first_row = disk_.image().at(Table::journal(0)).begin()->first;
+    const Bytes large(500, 'x');
+    for (std::size_t written = 0; written < small.journal_bytes / 2; written += large.size()) {
+        put(table_, "large", large);
+        commit();
+        // Until the round begins: after a kill it would start again at its first row.
+        if (written < small.journal_bytes / 4 - large.size()) restart();
+    }
+    EXPECT_EQ(disk_.get(Table::journal(0), first_row).value(), std::nullopt);
+    EXPECT_EQ(disk_.get(table_, "key9").value(), "1");
+    EXPECT_EQ(get(table_, "large"), large);
+}
+
+TEST_F(buffer, large_rows_that_are_erased_or_shrunk_end_a_journal) {
+    const Bytes large(500, 'x');
+    const std::size_t count = small.journal_bytes / 2 / large.size();
+    for (const bool erases : {true, false}) {
+        for (std::size_t i = 0; i < count; ++i) put(table_, std::to_string(i), large);
+        commit();
+        buffer_.reset();
+        start();
+        put(table_, "a", "1");
+        commit();
+        const Bytes first_row = disk_.image().at(Table::journal(0)).begin()->first;
+        for (std::size_t i = 0; i < count; ++i) {
+            const Bytes key = std::to_string(i);
+            ASSERT_EQ(get(table_, key), large);
+            ASSERT_TRUE(erases ? buffer_->erase(table_, key) : buffer_->put(table_, key, "small"));
+            commit();
+        }
+        EXPECT_EQ(disk_.get(Table::journal(0), first_row).value(), std::nullopt) << erases;
+    }
+}
+
 TEST_F(buffer, a_round_writes_at_an_even_pace_however_many_unchanged_rows_are_held) {
     const auto key_of = [](int number) { return std::to_string(10'000'000 + number); };
     buffer_.reset();
