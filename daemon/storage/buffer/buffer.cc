@@ -224,7 +224,11 @@ void Buffer::make_room() {
 // ---------------------------------------------------------------------------------------- storage
 
 Result<std::optional<Bytes>> Buffer::get(Table table, BytesView key) {
-    if (table.kind != Table::Kind::objects) return engine_->get(table, key);
+    if (table.kind != Table::Kind::objects) {
+        auto stored = engine_->get(table, key);
+        read_bytes_ = stored && *stored ? (*stored)->size() : 0;
+        return stored;
+    }
     if (Row* const row = find(table.partition, key)) {
         row->was_used = true;
         if (row->is_erased) return std::nullopt;
@@ -304,7 +308,11 @@ Result<void> Buffer::append(Table table, BytesView key, BytesView value) {
 }
 
 Result<void> Buffer::erase(Table table, BytesView key) {
-    if (table.kind != Table::Kind::objects) return engine_->erase(table, key);
+    if (table.kind != Table::Kind::objects) {
+        // The engine logs the value. A hint, which may be large, is read just before it is erased.
+        count_unbuffered(key.size() + std::exchange(read_bytes_, 0));
+        return engine_->erase(table, key);
+    }
     if (replaces_large(table.partition, key)) {
         const auto done = went_direct(table, key, std::nullopt, engine_->erase(table, key));
         // At once, as in put().
@@ -515,7 +523,9 @@ void Buffer::flush() {
 }
 
 Result<bool> Buffer::tidy(const Upkeep& upkeep) {
-    const bool is_due = upkeep.is_short || rounds_owed_ > 0 ||
+    // A commit that changes only other tables begins no round.
+    const bool is_at_limit = progress_.logged() + unbuffered_bytes_ >= options_.journal_bytes / 2;
+    const bool is_due = upkeep.is_short || rounds_owed_ > 0 || is_at_limit ||
                         std::chrono::steady_clock::now() - round_began_ >= options_.longest_wait;
     const auto tidy_engine = [&] {
         auto more = engine_->tidy(upkeep);

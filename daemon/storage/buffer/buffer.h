@@ -183,6 +183,7 @@ class Buffer final : public Storage {
     std::vector<std::pair<Table, std::uint64_t>> expected_;  ///< with their positions
 
     std::uint64_t unbuffered_bytes_ = 0;  ///< in the log since the journal's last row
+    std::size_t read_bytes_ = 0;          ///< of the value that was read last from another table
 
     // State of the present transaction.
     Bytes entries_;                   ///< the journal row that is being built

@@ -235,6 +235,24 @@ TEST_F(buffer, large_rows_that_are_erased_or_shrunk_end_a_journal) {
     }
 }
 
+TEST_F(buffer, hints_that_are_handed_off_end_a_journal_while_no_object_is_written) {
+    const Bytes hint(500, 'x');
+    const std::size_t count = small.journal_bytes / 2 / hint.size();
+    for (std::size_t i = 0; i < count; ++i) put(Table::hints(), std::to_string(i), hint);
+    put(table_, "a", "1");
+    commit();
+    ASSERT_TRUE(buffer_->tidy({}));
+    ASSERT_EQ(disk_.get(table_, "a").value(), std::nullopt);
+    for (std::size_t i = 0; i < count; ++i) {
+        ASSERT_EQ(get(Table::hints(), std::to_string(i)), hint);
+        ASSERT_TRUE(buffer_->erase(Table::hints(), std::to_string(i)));
+        commit();
+        ASSERT_TRUE(buffer_->tidy({}));
+    }
+    EXPECT_EQ(disk_.get(table_, "a").value(), "1");
+    for (const std::uint16_t journal : journals) EXPECT_EQ(scan(Table::journal(journal)), Rows{});
+}
+
 TEST_F(buffer, a_round_writes_at_an_even_pace_however_many_unchanged_rows_are_held) {
     const auto key_of = [](int number) { return std::to_string(10'000'000 + number); };
     buffer_.reset();
