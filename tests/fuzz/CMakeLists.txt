@@ -102,7 +102,8 @@ if(DYNAMO_FUZZ_CLANG AND NOT DYNAMO_FUZZ AND NOT DYNAMO_SANITIZE)
     set(run ${CMAKE_CURRENT_SOURCE_DIR}/run --build ${CMAKE_BINARY_DIR}/fuzz)
     dynamo_add_test(NAME fuzz_build
                     COMMAND ${run} --build-only)
-    set_tests_properties(fuzz_build PROPERTIES FIXTURES_SETUP fuzzers PROCESSORS 2 TIMEOUT 3600
+    # Alone, because it takes every core. Beside other tests, it and they come near their timeouts.
+    set_tests_properties(fuzz_build PROPERTIES FIXTURES_SETUP fuzzers RUN_SERIAL ON TIMEOUT 3600
                                                COST 1000 LABELS long)
     # As many executions as take a few seconds.
     foreach(one requests:20000 replies:20000 peer:20000 message:20000 context:20000 object:20000
