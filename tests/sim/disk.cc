@@ -260,7 +260,7 @@ Result<void> Disk::commit(unsigned shard, Durability durability) {
     --commits_left_;
     const auto is_over = [&](const Damage& one) { return one.shard == shard && one.is_salvaged; };
     const bool salvages = std::ranges::any_of(damage_, is_over);
-    if (salvages && (sync_fails_ || sync_failed_)) {
+    if (salvages && (std::exchange(sync_fails_, false) || sync_failed_)) {
         sync_failed_ = true;
         take_back(shard, changes);
         return cannot_sync();

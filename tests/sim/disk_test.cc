@@ -65,6 +65,21 @@ TEST(simulated_disk, a_commit_that_finds_no_room_undoes_everything_since_the_las
     EXPECT_EQ(at(disk, "a"), "3");
 }
 
+TEST(simulated_disk, the_sync_of_a_salvage_fails_only_once) {
+    Disk disk;
+    store(disk, "a", "1", Durability::sync);
+    disk.damage_pages(table, Salvage::incomplete, 1, Random(1));
+    disk.check();
+    disk.fail_sync();
+    ASSERT_TRUE(disk.put(table, "b", "1"));
+    EXPECT_EQ(disk.commit(Durability::sync).error().code, Code::storage);
+    disk.kill();
+    disk.open();
+    disk.check();
+    store(disk, "b", "2", Durability::sync);
+    EXPECT_FALSE(disk.has_failed_sync());
+}
+
 TEST(simulated_disk, a_failing_read_is_an_error_and_never_absence) {
     Disk disk;
     store(disk, "a", "1", Durability::sync);
