@@ -4,6 +4,7 @@
 #include <cstdlib>
 #include <string>
 
+#include "libdynamo/base/check.h"
 #include "libdynamo/wire/state_codec.h"
 #include "tests/sim/client/host.h"
 #include "tests/sim/cluster.h"
@@ -25,6 +26,21 @@ bool was_resent(const Cluster& cluster, const Bytes& key, const Stored& stored) 
     return context && std::ranges::any_of(context->seen.entries(), [](const Clock::Entry& entry) {
                return entry.actor.node == resend_node;
            });
+}
+
+/// Returns whether the copies of the later read knew all that the earlier one has shown.
+bool follows(const Cluster& cluster, const Bytes& key, const Got& later, const Got& earlier) {
+    const auto decode = [&](const Got& got) {
+        return wire::decode_context(got.context.octets, cluster.id(), position_of(key));
+    };
+    const auto known = decode(later);
+    const auto shown = decode(earlier);
+    DYN_CHECK(known && shown);
+    return known->seen.covers(shown->seen);
+}
+
+bool has_only_new(const Got& got) {
+    return got.versions.size() == 1 && got.versions.front().value == "new";
 }
 
 }  // namespace
@@ -84,13 +100,21 @@ void Expiries::rewrite(Client& client, const Bytes& key, bool updates) {
         return;
     }
     const Got after = client.get(key).value_or(Got{});
-    for (const Version& version : after.versions) {
-        const bool has_replaced = after.versions.size() == 1 && version.value == "new";
-        if (version.ends_ms != ends_ms &&
-            (has_replaced || (version.tombstone && version.ends_ms != 0)))
-            world_.verdict.fail(
-                rule::own_clock, key,
-                "the expiry has moved by " + std::to_string(version.ends_ms - ends_ms) + " ms");
+    // `existed` tells of the last attempt. This read may show only the first one, from a node that
+    // had no expiry to keep. So the key is judged when the copies have met.
+    if (has_only_new(after) && after.versions.front().ends_ms == 0 &&
+        !follows(cluster_, key, after, *before))
+        rewrites_.push_back({key, ends_ms});
+    else
+        check_kept({key, ends_ms}, after);
+}
+
+void Expiries::check_kept(const Rewrite& rewritten, const Got& got) {
+    for (const Version& version : got.versions) {
+        const WallMs moved_ms = version.ends_ms - rewritten.ends_ms;
+        if (moved_ms != 0 && (has_only_new(got) || (version.tombstone && version.ends_ms != 0)))
+            world_.verdict.fail(rule::own_clock, rewritten.key,
+                                "the expiry has moved by " + std::to_string(moved_ms) + " ms");
     }
 }
 
@@ -119,6 +143,8 @@ void Expiries::touch_or_replace(Client& client, Random& random) {
 }
 
 void Expiries::check(Client& client) {
+    for (const Rewrite& rewritten : rewrites_)
+        if (const auto got = client.get(rewritten.key)) check_kept(rewritten, *got);
     for (const Ending& ending : endings_) {
         const auto got = client.get(ending.key);
         if (!got) continue;

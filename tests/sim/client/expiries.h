@@ -31,9 +31,15 @@ class Expiries {
     void check(Client& client);
 
   private:
+    struct Rewrite {
+        Bytes key;
+        WallMs ends_ms = 0;
+    };
+
     void extend(Client& client, const Bytes& key);
     void shorten(Client& client, const Bytes& key);
     void rewrite(Client& client, const Bytes& key, bool updates);
+    void check_kept(const Rewrite& rewritten, const Got& got);
 
     struct Ending {
         Bytes key;
@@ -44,6 +50,7 @@ class Expiries {
     unsigned stories_ = 0;
     WallMs last_expiry_ms_ = 0;  ///< each call of the shared story has its own
     std::vector<Ending> endings_;
+    std::vector<Rewrite> rewrites_;  ///< those that are judged after the healing
 };
 
 }  // namespace dynamo::sim
