@@ -140,10 +140,12 @@ void Transfer::follow_leaves() {
         if (!routes.is_owner(runtime_.self(), partition))
             (void)stores_.of(partition).trees().want(partition);
     }
+    // A partition whose drop was undone comes back here.
+    const Instant rests_until = std::max(runtime_.now.instant, commits_rest_until_);
     for (const std::uint16_t partition : candidates)
         if (!served_.contains(partition) && has_records(partition))
-            leaves_.try_emplace(partition, Leave{.since = runtime_.now.instant,
-                                                 .rests_until = runtime_.now.instant});
+            leaves_.try_emplace(partition,
+                                Leave{.since = runtime_.now.instant, .rests_until = rests_until});
     std::erase_if(leaves_, [&](const auto& entry) { return served_.contains(entry.first); });
     for (auto& [partition, leave] : leaves_) {
         if (leave.version == routes.version(partition)) continue;
@@ -169,7 +171,7 @@ void Transfer::rolled_back() {
     drop_.forget();
     release_.forget();
     // The next commit would fail too, and with it the requests that share it.
-    release_rests_until_ = runtime_.now.instant + between_tries;
+    commits_rest_until_ = runtime_.now.instant + between_tries;
     seal_at_ = Instant::max();
     invalidate_inventory();
     on_ring();
@@ -400,8 +402,8 @@ bool Transfer::has_left() const {
 bool Transfer::is_emptied(bool holds_nothing) {
     if (!holds_nothing)
         release_.forget();
-    else if (release_.state() == CommitState::none &&
-             runtime_.now.instant >= release_rests_until_ && put_down())
+    else if (release_.state() == CommitState::none && runtime_.now.instant >= commits_rest_until_ &&
+             put_down())
         release_.await();
     return release_.state() == CommitState::done;
 }

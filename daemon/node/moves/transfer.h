@@ -202,7 +202,7 @@ class Transfer final : public BackgroundPart {
     std::set<std::uint16_t> lacking_;
     std::vector<std::uint16_t> unreported_;  ///< have reached `committed` since take_complete()
     Instant seal_at_ = Instant::max();
-    Instant release_rests_until_;  ///< wakes no loop; gossip does that often enough
+    Instant commits_rest_until_;  ///< wakes no loop; gossip does that often enough
 
     Inventory inventory_ = Inventory::starting;
     Reporting reporting_ = Reporting::active;
