@@ -190,6 +190,8 @@ TEST(leave, is_still_to_be_done_when_the_commit_of_the_drop_failed) {
     leaver.step(1ms);
     EXPECT_FALSE(leaver.transfer.has_left());
     EXPECT_TRUE(leaver.transfer.leaves(0));
+    EXPECT_FALSE(leaver.transfer.next().has_value()) << "the next commit would fail too";
+    leaver.step(250ms);
     for (const unsigned owner : {0u, 1u, 3u}) leaver.confirm(owner);
     EXPECT_FALSE(leaver.holds(leaver.key_in(0)));
 }
