@@ -225,13 +225,20 @@ void Windows::forget_lost(const NodeId& node, Peer& peer) {
         runtime_.lacks(node, wire::Stores::long_frames))
         return;
     // The peer needs some time to notice that its disk is late.
-    const Instant sent =
-        failure_detector_.reached_at(node) - allowed(peer, pressure) - 2 * queueing();
-    in_flight_ -= peer.in_flight();
+    const Duration patience = allowed(peer, pressure) + 2 * queueing();
     // A forward may wait there for its admission.
-    for (const Traffic traffic : {Traffic::reads, Traffic::writes})
-        peer.of(traffic).forget_before(sent);
-    in_flight_ += peer.in_flight();
+    for (const Traffic traffic : {Traffic::reads, Traffic::writes}) {
+        CongestionWindow& window = peer.of(traffic);
+        in_flight_ -= window.in_flight();
+        window.forget_before(failure_detector_.reached_at(node) - patience);
+        in_flight_ += window.in_flight();
+        // A peer that answers other requests gets no probe from the failure detector. What it has
+        // lost would then keep out the very messages whose answers could end it.
+        const bool is_overdue =
+            !window.empty() && runtime_.now.instant - window.silent_since() > patience;
+        if (is_overdue && !has_room(node, traffic) && failure_detector_.healthy(node))
+            failure_detector_.probe(node);
+    }
 }
 
 bool Windows::look_after(const NodeId& node, Peer& peer) {

@@ -111,6 +111,21 @@ TEST(admission, takes_lost_writes_for_no_queue_once_a_probe_is_answered) {
     EXPECT_GT(burst.rig.stat(0, "overload.admitted"), 10 * begun);
 }
 
+TEST(admission, probes_for_lost_writes_while_the_peers_answer_reads) {
+    BurstOfPuts burst(1, 20'000);
+    const double waiting = burst.rig.stat(0, "overload.waiting");
+    ASSERT_GT(waiting, 150);
+    burst.rig.filter = nullptr;
+    for (Duration passed{0}; passed < 750ms; passed += 10ms) {
+        const auto reply = burst.rig.call(0, wire::GetRequest{.key = "other", .r = 3});
+        ASSERT_TRUE(std::holds_alternative<wire::GetReply>(reply));
+        burst.rig.pass(10ms);
+    }
+    // The window itself gives up only after 800 ms.
+    EXPECT_LT(burst.rig.stat(0, "overload.waiting"), waiting / 2);
+    EXPECT_EQ(burst.rig.stat(0, "overload.refused_for_link"), 0);
+}
+
 /// Returns how many of 100 waiting gets begin together in a loop that `bottleneck` holds up.
 std::uint64_t begun_together(wire::Bottleneck bottleneck) {
     TestCluster rig;
