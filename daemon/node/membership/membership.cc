@@ -179,6 +179,7 @@ void Membership::tick() {
     }
     if (runtime_.now.instant < next_gossip_) return;
     next_gossip_ = runtime_.now.instant + runtime_.options.gossip_interval;
+    greet_all_if_set_back();
     if (!ring_) seeds_.ask();
     if (joined() && ++rounds_ % rounds_per_look == 0) look_for_forced();
     std::vector<const Member*> others;
@@ -197,6 +198,18 @@ void Membership::tick() {
     send(root_message(chosen < others.size() ? others[chosen]->id : NodeId{}));
     if (auto places = whereabouts_.places(); !places.places.empty()) send(std::move(places));
     runtime_.counters.add("gossip.sent");
+}
+
+/// A round of gossip reaches one member. The others would take this clock for fast until it is
+/// their turn, and so keep its marks from the future (daemon/node/runtime/forgotten_calls.h).
+void Membership::greet_all_if_set_back() {
+    const Now last = std::exchange(last_round_, runtime_.now);
+    if (last.wall_ms == 0) return;
+    const WallMs expected_ms =
+        last.wall_ms + static_cast<WallMs>(in_milliseconds(runtime_.now.instant - last.instant));
+    if (expected_ms - runtime_.now.wall_ms <= ClusterTime::tolerance_ms) return;
+    for (const Member& member : runtime_.routes.peers())
+        if (member.id != runtime_.self()) greet(member.id);
 }
 
 void Membership::look_for_forced() {

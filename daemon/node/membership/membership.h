@@ -177,6 +177,7 @@ class Membership final : public BackgroundPart {
                                          bool answer_wanted);
     [[nodiscard]] bool shuts_out_sender(const wire::PeerEnvelope& from) const;
     void look_for_forced();
+    void greet_all_if_set_back();
     [[nodiscard]] Result<RingState> followed_by(BytesView epoch) const;
     /// Sends all peers what the last take_up() has changed.
     void tell_all();
@@ -200,6 +201,7 @@ class Membership final : public BackgroundPart {
     std::set<std::string> refusals_told_;  ///< lines that have been logged once
     Instant next_gossip_;
     unsigned rounds_ = 0;  ///< of gossip
+    Now last_round_;
     bool is_replaced_ = false;
 };
 

@@ -149,5 +149,18 @@ TEST_F(AfterRestore, resends_succeed_for_every_kind_of_key_after_all_clocks_were
     }
 }
 
+TEST_F(AfterRestore, resends_succeed_when_a_node_stops_soon_after_its_clock_was_set_right) {
+    rig_.set_behind(2, -hour_ms);
+    rig_.pass(seconds(20));
+    ASSERT_TRUE(succeeds(wire::PutRequest{key_, "v"}, {0, 1U << 20U, now() + hour_ms, 0}));
+    ASSERT_TRUE(succeeds(wire::DelRequest{key_}, {0, 2U << 20U, now() + hour_ms, 0}));
+    rig_.pass(seconds(20));
+    rig_.set_behind(2, 0);
+    // One round of gossip, which by itself reaches only one of the two others.
+    rig_.pass(seconds(1));
+    rig_.stop(2);
+    EXPECT_TRUE(succeeds(wire::PutRequest{key_, "v"}, {0, 3U << 20U, now() - 1000, 1000}));
+}
+
 }  // namespace
 }  // namespace dynamo
