@@ -395,8 +395,7 @@ void Node::Parts::take_news(ShardParts& shard) {
     if (shard.register_turns.wanted_lead_ms() <= runtime.token_lead_ms) return;
     runtime.raise_token_lead(shard.register_turns.wanted_lead_ms());
     // The first lock after a load may be taken at any member, sooner than gossip gets there.
-    for (const Member& peer : runtime.routes.peers())
-        if (peer.id != runtime.self()) membership.greet(peer.id);
+    membership.greet_all();
 }
 
 void Node::Parts::follow_fence() {

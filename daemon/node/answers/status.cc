@@ -314,8 +314,7 @@ Result<wire::DrainReply> answer(const NodeView& node, const wire::DrainRequest& 
         node.runtime.drain(request.step == wire::DrainStep::begin);
         if (node.runtime.drained) node.shards.flush_hints();
         // The stop may follow sooner than gossip.
-        for (const Member& peer : node.runtime.routes.peers())
-            if (peer.id != node.runtime.self()) node.membership.greet(peer.id);
+        node.membership.greet_all();
     }
     return wire::DrainReply{node.runtime.drained, node.shards.in_progress(),
                             static_cast<std::uint64_t>(node.shards.idle().count()) / 1000,

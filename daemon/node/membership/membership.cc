@@ -207,9 +207,7 @@ void Membership::greet_all_if_set_back() {
     if (last.wall_ms == 0) return;
     const WallMs expected_ms =
         last.wall_ms + static_cast<WallMs>(in_milliseconds(runtime_.now.instant - last.instant));
-    if (expected_ms - runtime_.now.wall_ms <= ClusterTime::tolerance_ms) return;
-    for (const Member& member : runtime_.routes.peers())
-        if (member.id != runtime_.self()) greet(member.id);
+    if (expected_ms - runtime_.now.wall_ms > ClusterTime::tolerance_ms) greet_all();
 }
 
 void Membership::look_for_forced() {
@@ -620,6 +618,11 @@ Result<void> Membership::check_releases(MemberOp::Kind kind) {
 }
 
 void Membership::greet(const NodeId& node) { runtime_.send(node, root_message(node)); }
+
+void Membership::greet_all() {
+    for (const Member& member : runtime_.routes.peers())
+        if (member.id != runtime_.self()) greet(member.id);
+}
 
 Result<wire::PlanReply> Membership::plan() const {
     auto epoch = planned();

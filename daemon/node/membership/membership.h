@@ -102,6 +102,7 @@ class Membership final : public BackgroundPart {
 
     /// Tells a member of this node's release and ring.
     void greet(const NodeId& node);
+    void greet_all();
 
     [[nodiscard]] Result<wire::StageReply> stage(const wire::StageRequest& request);
     /// Adds the rule to the history, and returns the id of the plan that commits it alone.
