@@ -44,6 +44,7 @@ class Epilogue {
     void contend_for(const Bytes& key, const Answers& answers);
     void stall_link(unsigned from, unsigned to, Duration round_trip);
     void set_clocks_right();
+    void freeze_after_correction();
 
     [[nodiscard]] Bytes consistent_key(std::string_view name) const;
     [[nodiscard]] unsigned any_owner(const Bytes& key);
