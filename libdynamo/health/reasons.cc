@@ -223,6 +223,15 @@ bool can_cancel(const RingView& ring) {
            });
 }
 
+/// Returns whether the node is about to hold less.
+bool hands_over(const RingView& ring, const std::string& name) {
+    return std::ranges::any_of(ring.moving, [&](const MovingPartition& moving) {
+        return std::ranges::contains(moving.from, name) &&
+               !std::ranges::contains(moving.waiting, name) &&
+               !std::ranges::contains(moving.complete, name);
+    });
+}
+
 /// A weight has no effect if each node holds everything.
 std::string step_for_full(const ClusterHealth& survey, const NodeInfo& node) {
     const bool receives = std::ranges::any_of(survey.ring.moving, [&](const auto& moving) {
@@ -232,11 +241,18 @@ std::string step_for_full(const ClusterHealth& survey, const NodeInfo& node) {
     if (receives && can_cancel(survey.ring)) {
         return "make room there, or take back the change that gives it more: dyn-ring cancel";
     }
+    // The last change may be enough, and a partition takes only three changes at a time.
+    if (!receives && hands_over(survey.ring, node.name)) {
+        return "make room there, or let it finish handing over partitions: dyn-ring wait";
+    }
     if (survey.members.size() - survey.ring.out().size() <= survey.ring.copies) {
         return "make room there; each node holds all keys, so it can hold less only after a join";
     }
+    if (node.weight <= 1) {
+        return "make room there; it already has the lowest weight";
+    }
     return concat("make room there, or have it hold less: dyn-ring set ", node.name, " --weight ",
-                  std::max(node.weight / 2, 1U), ", then dyn-ring commit");
+                  node.weight / 2, ", then dyn-ring commit");
 }
 
 bool has_stuck_disk(const MemberReport& member) {

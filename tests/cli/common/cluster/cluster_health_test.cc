@@ -147,6 +147,22 @@ TEST(survey, names_a_node_with_an_older_ring_or_a_full_disk) {
     EXPECT_EQ(survey.members[2].state, "full");
 }
 
+TEST(survey, advises_a_lower_weight_for_a_full_disk_only_if_that_can_help) {
+    RingView ring = three_nodes();
+    ring.copies = 2;
+    ring.nodes[1].weight = 50;
+    auto reports = all_well();
+    reports[1]->writes_refused = true;
+    const auto step = [&] { return next_steps_of(assess_health(ring, reports)).at(0); };
+    EXPECT_THAT(step(), HasSubstr("dyn-ring set n2 --weight 25"));
+    ring.moving = {{0, {"n1", "n2"}, {"n3"}, {"n1"}, 2}};
+    EXPECT_THAT(step(), HasSubstr("finish handing over partitions: dyn-ring wait"));
+    ring.moving = {{0, {"n1", "n2"}, {"n3"}, {"n2"}, 2}};
+    EXPECT_THAT(step(), HasSubstr("dyn-ring set n2 --weight 25")) << "it keeps that partition";
+    ring.nodes[1].weight = 1;
+    EXPECT_EQ(step(), "make room there; it already has the lowest weight");
+}
+
 TEST(survey, counts_no_full_node_for_the_majority_of_a_consistent_key) {
     RingView ring = three_nodes();
     ring.read_quorum = ring.write_quorum = 1;
