@@ -314,7 +314,7 @@ class Round:
             self.found = f"{state}"
             for reason, step in zip(state["reasons"], state["next"], strict=True):
                 # The others tell to wait, or to look at something.
-                if not re.search("dyn-ring (wait|rtt)|dyn-repair (hints|status)", step):
+                if not re.search("dyn-ring (wait|rtt)|dyn-repair (hints|status)|dyn-top", step):
                     self.story.append(f"{reason}; next: {step}")
                     return self.follow(reason, step)
             return state["healthy"]
