@@ -241,9 +241,10 @@ std::string step_for_full(const ClusterHealth& survey, const NodeInfo& node) {
     if (receives && can_cancel(survey.ring)) {
         return "make room there, or take back the change that gives it more: dyn-ring cancel";
     }
-    // The last change may be enough, and a partition takes only three changes at a time.
+    // The last change may be enough, and a partition takes only three changes at a time. Waiting
+    // is no sure remedy: a move cannot end while a majority needs the vote of the full node.
     if (!receives && hands_over(survey.ring, node.name)) {
-        return "make room there, or let it finish handing over partitions: dyn-ring wait";
+        return "make room there; it is already handing over partitions: dyn-ring transfers";
     }
     if (survey.members.size() - survey.ring.out().size() <= survey.ring.copies) {
         return "make room there; each node holds all keys, so it can hold less only after a join";

@@ -156,7 +156,7 @@ TEST(survey, advises_a_lower_weight_for_a_full_disk_only_if_that_can_help) {
     const auto step = [&] { return next_steps_of(assess_health(ring, reports)).at(0); };
     EXPECT_THAT(step(), HasSubstr("dyn-ring set n2 --weight 25"));
     ring.moving = {{0, {"n1", "n2"}, {"n3"}, {"n1"}, 2}};
-    EXPECT_THAT(step(), HasSubstr("finish handing over partitions: dyn-ring wait"));
+    EXPECT_THAT(step(), HasSubstr("already handing over partitions: dyn-ring transfers"));
     ring.moving = {{0, {"n1", "n2"}, {"n3"}, {"n2"}, 2}};
     EXPECT_THAT(step(), HasSubstr("dyn-ring set n2 --weight 25")) << "it keeps that partition";
     ring.nodes[1].weight = 1;
